@@ -12,7 +12,7 @@ add_executable(spawn_pool spawn_pool.cc)
 
 # The Guide's pipeline, to be measured beside ours by ring_bench.py and compare.
 add_executable(guide_pipeline guide_pipeline.cc)
-target_link_libraries(guide_pipeline PRIVATE PkgConfig::ZeroMQ)
+target_link_libraries(guide_pipeline PRIVATE PkgConfig::fanmill_zmq)
 
 # The least that a durable ring can cost, and one task at a time through ours, for compare.
 add_executable(durable_ring durable_ring.cc)

@@ -23,7 +23,7 @@ def processor_seconds(pid):
 
 def pids_of(state):
     with open(state + "/pids", encoding="utf-8") as file:
-        return {name: int(pid) for pid, _, name in map(str.split, file)}
+        return {name: int(pid) for pid, _, name, *_ in map(str.split, file)}
 
 
 def tasks_out(fanmill, batch):

@@ -4,47 +4,41 @@ C++, which makes nothing durable and acknowledges nothing."""
 import contextlib
 import json
 import os
-import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 
-def guide(bin_dir, tasks, workers):
+def guide(bin_dir: str, tasks: int, workers: int) -> float:
     """Tasks a second through the Guide's pipeline."""
     out = subprocess.run([bin_dir + "/guide_pipeline", str(tasks), str(workers)], check=True,
                          capture_output=True, text=True, timeout=120).stdout
     return float(out)
 
 
-def local_sh_of(bin_dir, folder):
-    """deploy/local.sh beside a build whose executables are those of bin_dir."""
-    shutil.copytree(ROOT + "/deploy", folder + "/deploy")
-    os.mkdir(folder + "/build")
-    os.symlink(bin_dir, folder + "/build/bin")
-    return folder + "/deploy/local.sh"
-
-
 @contextlib.contextmanager
-def cluster(bin_dir, workers, durability="full", parent=None):
+def cluster(bin_dir: str, workers: int, durability: str = "full",
+            parent: str | None = None) -> Iterator[tuple[str, str]]:
     """While the block lasts, one with one slot a worker. Gives the folder of its state, which is in
     `parent`, and its address."""
     with tempfile.TemporaryDirectory(dir=parent) as folder:
-        local = [local_sh_of(bin_dir, folder)]
         state = folder + "/state"
-        subprocess.run(local + ["up", "-w", str(workers), "-n", "1", "-l", "127.0.0.1:0", "-d",
-                                state, "--durability", durability],
+        fanmill = [bin_dir + "/fanmill"]
+        where = ["--state", state]
+        subprocess.run(fanmill + ["up", "--workers", str(workers), "--slots", "1", "--listen",
+                                  "127.0.0.1:0", "--no-key", "--durability", durability] + where,
                        check=True, capture_output=True, timeout=60 + workers)
         try:
             with open(state + "/address", encoding="utf-8") as file:
                 yield state, file.read().strip()
         finally:
-            subprocess.run(local + ["down", "-d", state, "--now"], check=False,
-                           capture_output=True, timeout=60 + workers)
+            subprocess.run(fanmill + ["down", "--now"] + where, check=False, capture_output=True,
+                           timeout=60 + workers)
 
 
-def rate_of_noops(bin_dir, address, tasks, workers):
+def rate_of_noops(bin_dir: str, address: str, tasks: int, workers: int) -> float:
     """Tasks a second by the report's own elapsed time."""
     command = [bin_dir + "/fanmill"]
     to = ["--controller", address]
@@ -56,4 +50,4 @@ def rate_of_noops(bin_dir, address, tasks, workers):
     report = json.loads(subprocess.run(command + ["report", "--json", batch] + to, check=True,
                                        capture_output=True, text=True, timeout=60).stdout)
     assert report["ok"] == tasks, report
-    return tasks / report["elapsed_s"]
+    return tasks / float(report["elapsed_s"])

@@ -47,7 +47,7 @@ def note_peaks(state, peaks):
     """Of each part's memory, by its name."""
     with open(state + "/pids", encoding="utf-8") as file:
         for line in file:
-            pid, _, name = line.split()  # with the time of its start between
+            pid, _, name, *_ = line.split()  # with the time of its start between
             peak = max(peak_mib(p) for p in tree(int(pid)))
             peaks[name] = max(peaks.get(name, 0.0), peak)
 

@@ -19,6 +19,7 @@ int main(int argc, char** argv) {
   }
   fanmill::client::Options options;
   options.controller = argv[1];
+  if (const char* key = std::getenv("FANMILL_KEY")) options.key_file = key;
   auto to = fanmill::client::Cluster::Connect(options);
   auto from = fanmill::client::Cluster::Connect(options);
   FANMILL_CHECK(to.ok() && from.ok());

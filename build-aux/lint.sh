@@ -1,17 +1,19 @@
 #!/bin/sh
 # Lints the files that are new since a commit: C++, Python and shell scripts. Every finding is an error.
-# A file that was moved, or split off another one, is not new. Raise `since` when this takes too long.
+# A file that was moved, or split off another one, is not new.
+# Exits with 77 (skipped) in a clone without that commit.
+#   build-aux/lint.sh [COMMIT]
 set -eu
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
 . build-aux/prepare.sh
-since=f03827e
+since=${1:-f03827e}
 build="build-lint"
 
 if ! git cat-file -e "$since^{commit}" 2>/dev/null; then
-  say "fanmill: this clone lacks commit $since, so the linters cannot tell which files are new."
+  say "skipped: this clone lacks commit $since, so the linters cannot tell which files are new."
   say "To get the whole history: git fetch --unshallow"
-  exit 69
+  exit 77
 fi
 
 # new PATTERN...: prints the new files. Git follows a file best from commit to commit.
@@ -31,28 +33,48 @@ lint() {
   exit 1
 }
 
+# units FILE...: prints what clang-tidy has to read to see these files. Nearly all of its time goes into
+# the headers of libraries, so it reads the units of the unity build, cut down to these files.
+units() {
+  printf '%s\n' "$@" | sed 's|.*|#include "'"$root"'/&"|' >"$build/includes"
+  : >"$build/covered"
+  find "$build" -name 'unity_*.cxx' | while read -r unit; do
+    kept=$(grep -Fxf "$build/includes" "$unit" | grep -vFxf "$build/covered") || continue
+    echo "$kept" | tee -a "$build/covered" >"$unit"
+    echo "$unit"
+  done
+  for file in "$@"; do
+    grep -qFx -e "#include \"$root/$file\"" -e "#include \"$file\"" "$build/covered" "$@" || echo "$file"
+  done
+}
+
 mkdir -p "$build"
 cc=$(new '*.cc' '*.h')
 if [ -n "$cc" ]; then
   # shellcheck disable=SC2086  # the words are packages
   need $build_packages $test_packages clang-tidy-16
-  # A database of its own, since the files of a unity build have no commands of their own.
-  cmake -S . -B "$build" -G Ninja -DCMAKE_UNITY_BUILD=OFF -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DCCACHE=OFF \
+  find "$build" -name 'unity_*.cxx' -delete
+  cmake -S "$root" -B "$build" -G Ninja -DCMAKE_UNITY_BUILD=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DCCACHE=OFF \
     -DCMAKE_CXX_FLAGS=-Wno-unknown-warning-option >"$build/build.log"
-  cmake --build "$build" --target proto/fanmill.pb.h proto/records.pb.h >>"$build/build.log"
+  printf '%s\n' proto/*.proto | sed 's/proto$/pb.h/' | xargs cmake --build "$build" --target >>"$build/build.log"
   lines=$(echo "$cc" | sed 's/.*/{"name": "&"},/')
-  # A header is read with the source beside it, or else alone. The analyzer would take as long again.
-  echo "$cc" | while read -r file; do
-    [ "$file" != "${file%.h}" ] && [ -e "${file%.h}.cc" ] || echo "$file"
-  done | lint clang-tidy clang-tidy-16 -p "$build" --quiet --checks='-clang-analyzer-*' \
-    --warnings-as-errors='*' --header-filter='.*' --line-filter="[${lines%,}]"
+  # The analyzer would take as long again.
+  # shellcheck disable=SC2086  # the words are files
+  units $cc | lint clang-tidy clang-tidy-16 -p "$build" --quiet --checks='-clang-analyzer-*' \
+    --extra-arg="-I$root/include" --warnings-as-errors='*' --header-filter='.*' --line-filter="[${lines%,}]"
 fi
 
 py=$(new '*.py')
 if [ -n "$py" ]; then
-  need flake8 mypy
+  need flake8 mypy protobuf-compiler python3-zmq
   echo "$py" | lint flake8 flake8 --max-line-length=100
-  echo "$py" | grep -v '^tests/' | lint mypy mypy --strict --ignore-missing-imports
+  echo "$py" | grep -v '^tests/\|^python/' >"$build/typed" || true
+  # The package is checked whole, with the types of its generated messages.
+  rm -rf "$build/typed-package"
+  cp -r python "$build/typed-package"
+  protoc -Iproto --pyi_out="$build/typed-package/fanmill" fanmill.proto
+  MYPYPATH=$build/typed-package xargs mypy --config-file build-aux/mypy.ini --cache-dir "$build/mypy" \
+    "$build/typed-package/fanmill" <"$build/typed"
 fi
 
 need shellcheck

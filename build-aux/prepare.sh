@@ -1,10 +1,15 @@
-# Sourced by ./run, ./test and .ci/run: brings what a build needs, configures and builds.
+# Sourced by ./run, ./test, ./package and .ci/run: brings what a build needs, configures and builds.
 # POSIX sh. Expects $root, the folder of the checkout.
 
 # What Debian 12 must have to build and run Fanmill, and to test it.
 build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-dev libzmq3-dev
-  cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev"
-test_packages="libgtest-dev libgmock-dev python3 python3-protobuf iproute2 openssh-client openssh-server"
+  cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev
+  python3-zmq python3-protobuf"
+test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
+  busybox-static nodejs git"
+
+# The executables that users get.
+programs="fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-worker fanmill-relay"
 
 say() { echo "$@" >&2; }
 
@@ -16,6 +21,12 @@ missing() {
   done
 }
 
+# Sets as_root to what a command of root needs in front. Fails if that would ask for a password.
+find_root() {
+  as_root=
+  [ "$(id -u)" = 0 ] || { sudo -n true 2>/dev/null && as_root=sudo; }
+}
+
 # need PACKAGE...: installs what is missing, or says how to and exits with 69 (EX_UNAVAILABLE).
 need() {
   if ! command -v dpkg-query >/dev/null 2>&1; then
@@ -24,9 +35,7 @@ need() {
   fi
   absent=$(missing "$@")
   [ -n "$absent" ] || return 0
-  if [ "$(id -u)" = 0 ]; then as_root=
-  elif sudo -n true 2>/dev/null; then as_root=sudo
-  else
+  if ! find_root; then
     say "fanmill: some packages are missing, and only root can install them. Run this command, then try again:"
     say "  sudo apt-get update && sudo apt-get install -y --no-install-recommends $absent"
     exit 69

@@ -5,19 +5,19 @@ add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(local)
 
-add_library(fanmill_cli STATIC bash_completion.cc child_process.cc completion.cc demo.cc
-            demo_cluster.cc inspect.cc keygen.cc prune.cc run.cc status_json.cc steer.cc submit.cc
-            tables.cc verify.cc zsh_completion.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_run
+add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.cc demo.cc down.cc drain.cc
+  fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc receipts.cc results.cc run.cc
+  status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc zsh_completion.cc)
+target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run
                       PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
 
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli libzmq_on_demand)
+target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_version libzmq_on_demand)
 if(NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
-fanmill_man_pages(fanmill demo run continue submit start cancel shutdown list status wait results
+fanmill_man_pages(fanmill demo run continue up add drain down submit start cancel shutdown list status wait results
   report prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash

@@ -130,7 +130,8 @@ std::string Entry(const CLI::App& command) {
   std::string entry =
       absl::StrCat("    ", name, ")\n      options='", absl::StrJoin(names, " "), "'\n");
   std::vector<std::string> commands;
-  for (const CLI::App* each : command.get_subcommands({})) commands.push_back(each->get_name());
+  for (const CLI::App* each : command.get_subcommands(IsListed))
+    commands.push_back(each->get_name());
   if (!commands.empty()) {
     absl::StrAppend(&entry, "      commands='", absl::StrJoin(commands, " "), "'\n");
   }
@@ -153,7 +154,9 @@ std::string BashCompletion(const CLI::App& app) {
       "  options='' commands='' operand='' takes=()\n"
       "  case $1 in\n";
   absl::StrAppend(&script, Entry(app));
-  for (const CLI::App* command : app.get_subcommands({})) absl::StrAppend(&script, Entry(*command));
+  for (const CLI::App* command : app.get_subcommands(IsListed)) {
+    absl::StrAppend(&script, Entry(*command));
+  }
   absl::StrAppend(&script, "  esac\n}\n", kFunction);
   return script;
 }

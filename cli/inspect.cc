@@ -1,16 +1,18 @@
-// The commands that only look: list, status, wait, results, report.
+// The commands that only look: list, status, wait, report.
 #include <algorithm>
-#include <csignal>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
+#include "cli/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
+#include "cli/results.h"
 #include "cli/status_json.h"
 #include "cli/tables.h"
+#include "lib/client/await.h"
 #include "lib/daemon/option_text.h"
 #include "lib/os/clock.h"
 
@@ -46,10 +48,11 @@ int Status(const ClusterOptions& options, bool json) {
   if (!cluster.ok()) return Complain(cluster.status());
   absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  if (json) return PrintOut(StatusLine(*status));
+  const std::string slurm = SlurmStatus(options.controller);
+  if (json) return PrintOut(StatusLine(*status, slurm));
   const size_t left_out = LeaveOutOldEnded(status->batches);
   std::string text = absl::StrCat(MemberTable(status->members), DurabilityLine(status->durability),
-                                  "\n", BatchTable(status->batches));
+                                  SlurmLines(slurm), "\n", BatchTable(status->batches));
   if (left_out > 0) {
     absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
   }
@@ -58,7 +61,7 @@ int Status(const ClusterOptions& options, bool json) {
 
 TaskWords HostWords(WorkerHosts& hosts) {
   TaskWords words;
-  words.host = [&hosts](uint32_t worker) { return hosts.Of(worker); };
+  words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   return words;
 }
 
@@ -110,26 +113,10 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
   return code;
 }
 
-int Results(const ClusterOptions& options, uint32_t batch, bool json) {
-  WatchSignals();
-  auto cluster = Connect(options);
-  if (!cluster.ok()) return Complain(cluster.status());
-  OutputOptions wanted;
-  wanted.format = json ? "jsonl" : "text";
-  WorkerHosts hosts;
-  hosts.Use(**cluster, batch);
-  auto output = Output::Open(wanted, HostWords(hosts));
-  if (!output.ok()) return Complain(output.status());
-  auto followed = Follow(**cluster, batch, **output, {.stop = [] { return SignalSeen() != 0; }});
-  if (!followed.ok()) return Complain(followed.status());
-  if (followed->ended) return Conclude(batch, *followed);
-  return kExitSignalBase + (followed->reader_gone ? SIGPIPE : SignalSeen());
-}
-
 int Report(const ClusterOptions& options, uint32_t batch, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  absl::StatusOr<client::Report> report = AwaitReport(**cluster, batch);
+  absl::StatusOr<client::Report> report = client::AwaitReport(**cluster, batch);
   if (!report.ok()) return Complain(report.status());
   if (!report->complete) {
     Say(absl::StrCat("batch ", batch,
@@ -144,16 +131,6 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json) {
   return PrintOut(json ? report->json : report->text);
 }
 
-// A subcommand with the positional BATCH.
-CLI::App* WithBatch(CLI::App& app, const char* name, const char* what, uint32_t& batch,
-                    const char* footer) {
-  CLI::App* command = app.add_subcommand(name, what);
-  AddBatchNumber(*command, batch)->required();
-  command->footer(footer);
-  BeginGroup(*command, kOutputOptions);
-  return command;
-}
-
 struct InspectOptions {
   std::vector<uint32_t> batches;
   uint32_t batch = 0;
@@ -161,31 +138,17 @@ struct InspectOptions {
   std::string timeout;
 };
 
-void AddResultsAndReport(CLI::App& app, CommandLine& line,
-                         const std::shared_ptr<InspectOptions>& options) {
-  CLI::App* results = WithBatch(
-      app, "results",
-      "Print the outputs of a batch.\n\n"
-      "The outputs appear in the order in which the tasks ended. If tasks are still running, the "
-      "command waits for them.",
-      options->batch,
-      "  fanmill results 3 > all.txt\n"
-      "  fanmill results 3 --json | jq 'select(.status != \"ok\") | .task'");
-  results->add_flag(
-      "--json", options->json,
-      "print a JSON object for each task. Bytes that are not UTF-8 become U+FFFD, and "
-      "\"stdout_is_exact\" is then false");
-  results->callback([&line, options] {
-    line.chosen = [&line, options] { return Results(line.cluster, options->batch, options->json); };
-  });
-  CLI::App* report = WithBatch(
-      app, "report",
+void AddReport(CLI::App& app, CommandLine& line, const std::shared_ptr<InspectOptions>& options) {
+  CLI::App* report = app.add_subcommand(
+      "report",
       "Show where the time of a batch went.\n\n"
       "Run time and the causes of lost time add up to the time for which the slots were available. "
-      "For a batch that is still running, the report covers the time so far.",
-      options->batch,
+      "For a batch that is still running, the report covers the time so far.");
+  AddBatchNumber(*report, options->batch)->required();
+  report->footer(
       "  fanmill report 3\n"
       "  fanmill report 3 --json | jq .efficiency");
+  BeginGroup(*report, kOutputOptions);
   report->add_flag("--json", options->json, "print the report as JSON");
   report->callback([&line, options] {
     line.chosen = [&line, options] { return Report(line.cluster, options->batch, options->json); };
@@ -242,7 +205,8 @@ void AddInspect(CLI::App& app, CommandLine& line) {
       return Wait(line.cluster, options->batches, options->timeout);
     };
   });
-  AddResultsAndReport(app, line, options);
+  AddResults(app, line);
+  AddReport(app, line, options);
 }
 
 }  // namespace fanmill::cli

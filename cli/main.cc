@@ -39,9 +39,9 @@ constexpr size_t kMessageBytesMax = 2000;
 constexpr char kFooter[] =
     "  ls *.log | fanmill run gzip            # compresses each log file\n"
     "  fanmill demo                           # shows a cluster at work\n"
-    "  fanmill-controller & fanmill-ventilator & fanmill-sink & fanmill-worker &\n"
-    "  seq 100 | fanmill submit --wait echo task {}\n"
-    "  fanmill shutdown\n\n"
+    "  fanmill up node1 node2                 # starts a cluster: workers over ssh\n"
+    "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
+    "  fanmill down\n\n"
     "fanmill COMMAND --help shows the options of a command, with examples.\n\n"
     "Exit codes: 0 success, 1 a task failed, 2 wrong usage, 3 cancelled, 4 a timeout expired, 5 "
     "Fanmill itself failed (no controller, port in use, disk full), 6 a process did not confirm "
@@ -96,7 +96,11 @@ void AddCommands(CLI::App& app, CommandLine& line) {
   AddContinue(app, line);
   AddDemo(app, line);
   app.group("On a cluster");
+  AddUp(app, line);
+  AddAdd(app, line);
+  AddDown(app, line);
   UseClusterOptions(app, true);
+  AddAllocate(app, line);
   AddSubmit(app, line);
   AddInspect(app, line);
   AddSteer(app, line);
@@ -106,6 +110,7 @@ void AddCommands(CLI::App& app, CommandLine& line) {
   AddVerify(app, line);
   UseClusterOptions(app, true);
   AddPrune(app, line);
+  AddDrain(app, line);
   AddShutdown(app, line);
 }
 

@@ -33,7 +33,9 @@ Json OfMember(const client::MemberStatus& member) {
           {"slots", member.slots},
           {"running", member.running},
           {"silent_s", InSeconds(member.silent)},
-          {"waiting", member.waiting}};
+          {"waiting", member.waiting},
+          {"draining", member.draining},
+          {"via", member.via}};
 }
 
 std::string LineOf(const Json& json) {
@@ -48,12 +50,14 @@ std::string BatchLines(const client::ClusterStatus& status) {
   return lines;
 }
 
-std::string StatusLine(const client::ClusterStatus& status) {
+std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm) {
   Json members = Json::array();
   Json batches = Json::array();
   for (const client::MemberStatus& member : status.members) members.push_back(OfMember(member));
   for (const client::BatchStatus& batch : status.batches) batches.push_back(OfBatch(batch));
-  return LineOf({{"members", members}, {"batches", batches}, {"durability", status.durability}});
+  Json line = {{"members", members}, {"batches", batches}, {"durability", status.durability}};
+  if (!slurm.empty()) line["slurm"] = slurm;
+  return LineOf(line);
 }
 
 }  // namespace fanmill::cli

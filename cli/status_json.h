@@ -11,8 +11,9 @@ namespace fanmill::cli {
 
 // {"batch": 3, "phase": "running", ...} for each batch.
 std::string BatchLines(const client::ClusterStatus& status);
-// {"members": [...], "batches": [...], "durability": "full"}
-std::string StatusLine(const client::ClusterStatus& status);
+// {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
+// "slurm", unless that is empty.
+std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm);
 
 }  // namespace fanmill::cli
 

@@ -1,20 +1,18 @@
 // The commands that change something: start, cancel, shutdown.
-#include <cstdio>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
-#include "cli/output/ever_longer.h"
+#include "cli/receipts.h"
+#include "lib/client/ever_longer.h"
 #include "lib/core/count_text.h"
-#include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
 #include "lib/net/address.h"
 #include "lib/net/listener.h"
+#include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -25,8 +23,7 @@ constexpr Duration kEndPatience = Seconds(2);
 constexpr Duration kKnockEvery = Millis(5);
 constexpr Duration kSilentMax = Seconds(1);
 constexpr Duration kCancelPatience = Seconds(20);
-constexpr size_t kNameBytesShown = 60;
-constexpr size_t kNamedAtOnce = 10;  // of those that have confirmed; more are counted
+constexpr size_t kUnfinishedShown = 10;  // batches; more are counted
 
 int Start(const ClusterOptions& options, uint32_t batch) {
   auto cluster = Connect(options);
@@ -35,93 +32,20 @@ int Start(const ClusterOptions& options, uint32_t batch) {
   return kExitOk;
 }
 
-std::string NameOf(const client::MemberStatus& member) {
-  const std::string name =
-      member.name.empty() ? absl::StrCat(member.host, ":", member.pid) : member.name;
-  return absl::StrCat(member.role, member.number == 0 ? "" : absl::StrCat(" ", member.number), " (",
-                      Printable(name, kNameBytesShown), ")");
-}
-
-// Empty if the controller no longer knows the member.
-std::string SilenceOf(const client::MemberStatus& member) {
-  if (member.silent == Duration{0}) return {};
-  return absl::StrFormat(" (last message %.1f s ago)", member.silent.count() / 1e6);
-}
-
-std::string ReceiptOf(const client::MemberStatus& member) {
-  return absl::StrCat(NameOf(member), member.role == "worker"
-                                          ? " confirmed that it and its tasks have stopped"
-                                          : " confirmed that it has stopped");
-}
-
-// Reports the progress of a shutdown, each fact once.
-class Receipts {
- public:
-  explicit Receipts(bool now) : now_(now) {}
-
-  void Show(const std::vector<client::MemberStatus>& members, const std::string& waiting) {
-    SayWhatIsWaitedFor(members);
-    if (!waiting.empty() && !std::exchange(said_waiting_, true)) SayWaiting(0, waiting);
-    std::vector<std::string> confirmed;
-    for (const client::MemberStatus& member : members) {
-      if (member.confirmed && told_.insert(NameOf(member)).second) {
-        confirmed.push_back(ReceiptOf(member));
-      }
-    }
-    if (confirmed.size() > kNamedAtOnce) {
-      return Say(absl::StrCat(confirmed.size(),
-                              " processes confirmed that they and their tasks have stopped"));
-    }
-    for (const std::string& receipt : confirmed) Say(receipt);
-  }
-
-  // `what`: the subject that should have stopped; `then`: a sentence to append. Returns the exit
-  // code.
-  int ShowMissing(const std::vector<client::MemberStatus>& members, const std::string& what,
-                  const std::string& then = "") const {
-    bool missing = false;
-    for (const client::MemberStatus& member : members) {
-      if (member.confirmed || told_.contains(NameOf(member))) continue;
-      missing = true;
-      Say(absl::StrCat(
-          NameOf(member), " did NOT confirm that ", what, " has stopped", SilenceOf(member),
-          member.gone && member.role == "worker" ? "; its tasks may still be running" : "", then));
-    }
-    return missing ? kExitNoReceipt : kExitOk;
-  }
-
- private:
-  void SayWhatIsWaitedFor(const std::vector<client::MemberStatus>& members) {
-    if (now_ || said_running_) return;
-    uint64_t running = 0;
-    for (const client::MemberStatus& member : members) running += member.gone ? 0 : member.running;
-    if (running == 0) return;
-    said_running_ = true;
-    Say(absl::StrCat("waiting for ", CountText(running, "running task"),
-                     running == 1 ? " to end; to stop it now" : " to end; to stop them now",
-                     ": fanmill shutdown --now"));
-  }
-
-  bool now_;
-  bool said_running_ = false;
-  bool said_waiting_ = false;
-  std::set<std::string> told_;
-};
-
 // Lists the batches that a shutdown leaves unfinished.
 void ShowUnfinished(const std::vector<client::BatchStatus>& batches) {
   size_t unfinished = 0;
   for (const client::BatchStatus& batch : batches) {
     const uint64_t ended = batch.ok + batch.failed + batch.cancelled;
     if (ended >= batch.tasks || batch.phase == "draining") continue;
-    if (++unfinished > kNamedAtOnce) continue;
+    if (++unfinished > kUnfinishedShown) continue;
     Say(absl::StrCat("batch ", batch.batch, " has ", CountText(batch.tasks - ended, "task"),
                      " left and continues when the cluster starts again. To drop it then: fanmill "
                      "cancel ",
                      batch.batch));
   }
-  if (unfinished <= kNamedAtOnce) return;
-  Say(absl::StrCat("further batches that continue then: ", unfinished - kNamedAtOnce));
+  if (unfinished <= kUnfinishedShown) return;
+  Say(absl::StrCat("further batches that continue then: ", unfinished - kUnfinishedShown));
 }
 
 // Waits until the controller has exited, so that the next one can use its address. Another program
@@ -137,7 +61,7 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
   std::string waiting;
   const Instant begun = Now();
   bool said_waiting = false;
-  EverLonger pause;
+  client::EverLonger pause;
   while (Now() < begun + kCancelPatience) {
     absl::StatusOr<bool> confirmed = cluster.Cancel(batch, &workers, &waiting);
     if (!confirmed.ok()) return Complain(confirmed.status());
@@ -146,7 +70,7 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
       Say(absl::StrCat("batch ", batch, " is cancelled",
                        all ? ": all its processes have stopped"
                            : ", but some workers did not confirm that it has stopped"));
-      return Receipts(true).ShowMissing(workers, absl::StrCat("batch ", batch));
+      return Receipts().ShowMissing(workers, absl::StrCat("batch ", batch));
     }
     if (!waiting.empty() && Now() - begun > kSilentMax && !std::exchange(said_waiting, true)) {
       SayWaiting(batch, waiting);
@@ -156,7 +80,7 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
   Say(absl::StrCat("batch ", batch, " is cancelled, but did not end within ",
                    kCancelPatience / Seconds(1), " s; to check it again: fanmill status ", batch));
   SayWaiting(batch, waiting);
-  Receipts(true).ShowMissing(workers, absl::StrCat("batch ", batch));
+  Receipts().ShowMissing(workers, absl::StrCat("batch ", batch));
   return kExitNoReceipt;
 }
 
@@ -181,19 +105,22 @@ int Cancel(const ClusterOptions& options, const std::vector<uint32_t>& batches) 
 
 }  // namespace
 
-int ShutDown(const ClusterOptions& options, bool now, const std::string& timeout_text) {
+int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
+             std::vector<client::MemberStatus>* silent, const std::string& command) {
   absl::StatusOr<std::optional<Duration>> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
+  const absl::Status found = FindCluster(options.controller, options.key);
+  if (!found.ok()) return Complain(found);
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
-  Receipts receipts(now);
+  Receipts receipts(now ? "" : command + " --now");
   std::vector<client::MemberStatus> members;
   std::vector<client::BatchStatus> unfinished;
   std::string waiting;
   bool asked = false;
-  EverLonger pause;
+  client::EverLonger pause;
   do {
     absl::StatusOr<bool> done = (*cluster)->Shutdown(now, &members, &waiting, &unfinished);
     if (absl::IsCancelled(done.status())) break;
@@ -203,7 +130,9 @@ int ShutDown(const ClusterOptions& options, bool now, const std::string& timeout
     if (*done) {
       ShowUnfinished(unfinished);
       AwaitItsEnd(options);
-      return receipts.ShowMissing(members, "it");
+      if (silent == nullptr) return receipts.ShowMissing(members, "it");
+      *silent = receipts.Missing(members);
+      return kExitOk;
     }
     WaitFor(pause.Next());
   } while (Now() < deadline && SignalSeen() == 0);
@@ -229,9 +158,9 @@ void AddSteer(CLI::App& app, CommandLine& line) {
   CLI::App* cancel = app.add_subcommand(
       "cancel",
       "Stop batches.\n\n"
-      "Running tasks are stopped, and waiting tasks do not start. Existing results stay available. "
-      "The command returns when every worker has confirmed that it no longer runs any of the "
-      "tasks.");
+      "Running tasks are stopped, and waiting tasks do not start. Existing results stay available "
+      "until the sink needs their space. The command returns when every worker has confirmed that "
+      "it no longer runs any of the tasks.");
   AddBatchNumbers(*cancel, options->batches)->required();
   cancel->footer(
       "  fanmill cancel 3 4\n\n"

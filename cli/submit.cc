@@ -15,8 +15,10 @@
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/worker_hosts.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
+#include "lib/core/handlers.h"
 #include "lib/core/names.h"
 #include "lib/daemon/option_text.h"
 #include "lib/os/clock.h"
@@ -40,10 +42,6 @@ constexpr char kSubmitExamples[] =
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
     "  fanmill start $batch; fanmill wait $batch; fanmill report $batch";
-
-// How long the controller may take to hear of a batch that the ventilator has opened.
-constexpr Duration kNewsTakeMax = Seconds(5);
-constexpr Duration kAskAgainAfter = Millis(20);
 
 struct SubmitOptions {
   BatchOptions batch;
@@ -85,15 +83,10 @@ bool CancelledMeanwhile(client::Cluster& cluster, uint32_t batch, const absl::St
   return phase == PhaseName(v1::DRAINING) || phase == PhaseName(v1::BATCH_CANCELLED);
 }
 
-// The controller may not have heard of the batch yet, for the ventilator tells of it.
 absl::Status CancelNew(client::Cluster& cluster, uint32_t batch) {
-  const Instant give_up = After(Now(), kNewsTakeMax);
-  while (true) {
-    std::vector<client::MemberStatus> workers;
-    const absl::Status cancelled = cluster.Cancel(batch, &workers).status();
-    if (!absl::IsNotFound(cancelled) || Now() >= give_up) return cancelled;
-    WaitFor(kAskAgainAfter);
-  }
+  if (absl::Status known = client::AwaitKnown(cluster, batch); !known.ok()) return known;
+  std::vector<client::MemberStatus> workers;
+  return cluster.Cancel(batch, &workers).status();
 }
 
 // A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
@@ -148,6 +141,16 @@ void SayOutage(uint32_t batch, bool silent) {
                           : "answers again"));
 }
 
+// The name of a worker's tool may be misspelt.
+void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
+  if (!client::AwaitKnown(cluster, batch).ok()) return;
+  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
+  if (!status.ok() || status->batches.empty()) return;
+  const std::string& waiting = status->batches.front().waiting;
+  if (waiting.find("with handler") == waiting.npos) return;
+  Say(absl::StrCat("batch ", batch, ": ", waiting));
+}
+
 // The batch goes on where its id found no taker, so that it is said elsewhere.
 int PrintId(uint32_t batch) {
   const int code = PrintOut(absl::StrCat(batch, "\n"));
@@ -163,7 +166,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   }
   absl::StatusOr<client::BatchSpec> spec = submit.batch.ToSpec();
   if (!spec.ok()) return Complain(spec.status());
-  if (spec->handler == "exec" && spec->cwd.empty()) {  // or each worker would take its own
+  if (HasCommand(spec->handler) && spec->cwd.empty()) {  // or each worker would take its own
     return Complain(
         absl::InvalidArgumentError("the current directory no longer exists, and the tasks would "
                                    "run there: choose another one with --cwd"));
@@ -174,7 +177,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   TaskValues values;
   WorkerHosts hosts;
   TaskWords words = WordsOf(RecipeOf(*spec), values);
-  words.host = [&hosts](uint32_t worker) { return hosts.Of(worker); };
+  words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   auto output =
       submit.wait ? Output::Open(submit.output, std::move(words)) : std::make_unique<Output>();
   if (!output.ok()) return Complain(output.status());
@@ -203,6 +206,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (sent.ok()) sent = (*writer)->Seal();
   if (!sent.ok()) return ConcludeUnsent(options, **cluster, batch, sent, follow);
   if (submit.wait) return ConcludeWait(batch, *follow);
+  if (IsWorkersTool(spec->handler)) SayIfNotOffered(**cluster, batch);
   return PrintId(batch);
 }
 

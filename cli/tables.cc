@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 
@@ -14,6 +16,11 @@ constexpr size_t kCellBytesMax = 40;
 constexpr size_t kReasonShownMax = 400;
 
 std::string Age(Duration age) { return absl::StrFormat("%.1fs", age.count() / 1e6); }
+
+std::string ShownStateOf(const client::MemberStatus& member) {
+  const std::string state = StateOf(member);
+  return member.draining && state == "ready" ? "draining" : state;
+}
 
 }  // namespace
 
@@ -59,10 +66,12 @@ std::string MemberTable(const std::vector<client::MemberStatus>& members) {
     };
     const std::string name =
         member.name.empty() ? absl::StrCat(member.host, ":", member.pid) : member.name;
+    const std::string via =
+        member.via.empty() ? "" : " (through " + Printable(member.via, kCellBytesMax) + ")";
     absl::StrAppendFormat(&table, "%-11s %4s  %-8s %6s %8s %8s  %s\n", member.role,
-                          if_worker(member.number), StateOf(member), if_worker(member.slots),
+                          if_worker(member.number), ShownStateOf(member), if_worker(member.slots),
                           if_worker(member.running), Age(member.silent),
-                          Printable(name, kCellBytesMax));
+                          Printable(name, kCellBytesMax) + via);
     if (!member.waiting.empty()) ++joining[member.waiting];
   }
   for (const auto& [why, workers] : joining) {
@@ -78,6 +87,13 @@ std::string DurabilityLine(const std::string& durability) {
   if (durability == "os")
     return "Durability: os (a machine crash may lose acknowledged tasks and results)\n";
   return "";
+}
+
+std::string SlurmLines(const std::string& text) {
+  if (text.empty()) return "";
+  std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
+  for (std::string& line : lines) line = Printable(line, kReasonShownMax);
+  return absl::StrCat("Slurm: ", absl::StrJoin(lines, "\n        "), "\n");
 }
 
 }  // namespace fanmill::cli

@@ -9,6 +9,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
 #include "lib/journal/state_directory.h"
+#include "lib/os/user.h"
 #include "lib/verify/prove.h"
 
 namespace fanmill::cli {

@@ -80,7 +80,7 @@ std::string Arguments(const CLI::App& command, const std::string& flags,
 std::string ZshCompletion(const CLI::App& app) {
   std::string names;
   std::string cases;
-  for (const CLI::App* command : app.get_subcommands({})) {
+  for (const CLI::App* command : app.get_subcommands(IsListed)) {
     const std::string& name = command->get_name();
     absl::StrAppend(&names, "    ", Quoted(absl::StrCat(name, ":", Escaped(BriefOf(*command)))),
                     "\n");

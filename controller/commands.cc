@@ -7,6 +7,7 @@
 #include "controller/controller.h"
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -53,11 +54,28 @@ std::string HasEndedText(uint32_t batch, pb::BatchPhase phase) {
   return absl::StrCat("batch ", batch, " has ended (", std::string(PhaseName(phase)), ")");
 }
 
+// R131. Later versions may wish for more.
+bool DrainsWorkers(const pb::Command& command) {
+  return !command.workers().empty() &&
+         std::ranges::none_of(command.workers(),
+                              [](const pb::WorkerWish& each) { return each.wish() == pb::RUN; });
+}
+
 std::string HasEndedText(uint32_t batch, const control::Reports::Ended* ended) {
   if (ended == nullptr) {
     return absl::StrCat("batch ", batch, " ended long ago, and its status is no longer kept");
   }
   return HasEndedText(batch, ended->report.phase());
+}
+
+// Lists the handlers of the ready workers. Empty if there are none.
+std::string OffersText(const control::Membership& members) {
+  constexpr size_t kOffersBytesShown = 200;
+  std::string names;
+  for (const auto& [handler, workers] : members.offering()) {
+    if (workers > 0) absl::StrAppend(&names, names.empty() ? "" : ", ", handler);
+  }
+  return names.empty() ? "" : "the workers offer " + Printable(names, kOffersBytesShown);
 }
 
 }  // namespace
@@ -88,6 +106,12 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
       *reply.mutable_state() = State(now);
       reply.set_done(members_.ventilator() != nullptr && members_.sink() != nullptr);
       break;
+    case pb::Command::NONE:
+      if (DrainsWorkers(command)) {
+        answered = DrainWorkers(now, from, wire, reply, outbox);
+        break;
+      }
+      [[fallthrough]];
     default:
       reply.set_error(
           "the controller does not support this command; use the same version of Fanmill for the "
@@ -137,8 +161,9 @@ std::string Controller::WhyItWaits(Instant now, const Batch& batch) const {
   }
   if (batch.phase == pb::FORMING && batch.listed) {
     const bool held = batch.progress.hold() && !batch.released;
-    return Joined({silent, WaitingText(batch, Offering(batch)), held ? "" : JoiningText(members_),
-                   batch.progress.waiting()});
+    return Joined({silent, WaitingText(batch, Offering(batch)),
+                   held || Offering(batch) > 0 ? "" : OffersText(members_),
+                   held ? "" : JoiningText(members_), batch.progress.waiting()});
   }
   if (batch.phase != pb::DRAINING) return silent.empty() ? batch.progress.waiting() : silent;
   const auto owed = OwedReceipts(batch, members_);
@@ -153,6 +178,7 @@ std::string Controller::WhyItWaits(Instant now, const Batch& batch) const {
 void Controller::Show(Instant now, const Batch& batch, pb::CommandReply& reply) const {
   pb::BatchProgress& shown = *reply.add_batches();
   shown = batch.progress;
+  shown.set_hold(shown.hold() && !batch.released);
   shown.set_age_us(control::AgeUs(batch, now));
   shown.set_waiting(WhyItWaits(now, batch));
   *reply.add_states() = control::StateOf(batch, now);

@@ -74,13 +74,13 @@ void Controller::OnStranger() {
 // R1, R2
 void Controller::OnBadFrame(PeerId from, const BadFrame& bad, Outbox& outbox) {
   Count("bad_frame");
-  if (from.channel != Channel::kControl || bad.protocol == 0 || bad.protocol == kProtocolVersion) {
-    return Count("R1");
-  }
+  if (from.channel != Channel::kControl || !bad.protocol.has_value()) return Count("R1");
   Count("R2");
+  const char* const remedy = *bad.protocol == 0 ? "set Envelope.protocol in every message"
+                                                : "use the same version of Fanmill for both";
   Refuse(from,
          absl::StrCat("the controller uses protocol ", kProtocolVersion, ", and this process uses ",
-                      bad.protocol, "; use the same version of Fanmill for both"),
+                      *bad.protocol, "; ", remedy),
          outbox);
 }
 
@@ -144,6 +144,7 @@ void Controller::Sweep(Instant now, Outbox& outbox) {
     ReviewOwed(member);
   }
   for (Member member : swept.forgotten) {
+    EndWorkerWish(member);
     if (member.left) continue;
     member.left = true;
     WriteMember(member, outbox);
@@ -173,7 +174,7 @@ void Controller::WaitForBook(PeerId from, const Wire& request) {
 
 const pb::ClusterState& Controller::State(Instant now) {
   Count("R12");
-  return view_.State(now, members_, wishes_, batches_, reports_);
+  return view_.State(now, members_, wishes_, worker_wishes_, batches_, reports_);
 }
 
 void Controller::Notice(std::string text) {

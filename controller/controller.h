@@ -23,6 +23,7 @@
 #include "controller/reports.h"
 #include "controller/state_view.h"
 #include "controller/wishes.h"
+#include "controller/worker_wishes.h"
 #include "lib/core/node.h"
 #include "lib/core/wire.h"
 
@@ -193,6 +194,16 @@ class Controller final : public Node {
   void ShowEnded(Instant now, const control::Reports::Ended& ended, pb::CommandReply& reply) const;
   std::string WhyItWaits(Instant now, const Batch& batch) const;
 
+  // drain.cc: wishes for single workers. R131
+  // Returns false when the request waits and is answered later.
+  bool DrainWorkers(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
+                    Outbox& outbox);
+  void WriteWorkerWish(const Member& worker, pb::Wish wish, Outbox& outbox);
+  void ApplyWorkerWish(const pb::WorkerWish& wish, Outbox& outbox);
+  void RecoverWorkerWish(uint64_t row, const pb::WorkerWish& wish, Outbox& outbox);
+  void EndWorkerWish(const Member& worker);
+  void ShowStranded(Instant now, pb::CommandReply& reply) const;
+
   // shutdown.cc: wishes for the whole cluster. R102
   void ApplyClusterWish(Instant now, const pb::ClusterWish& wish, Outbox& outbox);
   void AdvanceShutdown(Instant now, Outbox& outbox);
@@ -204,6 +215,7 @@ class Controller final : public Node {
   control::Book book_;
   control::Membership members_;
   control::Wishes wishes_;
+  control::WorkerWishes worker_wishes_;
   control::Reports reports_;
   control::StateView view_;
   std::map<uint32_t, Batch> batches_;  // not ended, or their report not durable yet

@@ -124,6 +124,8 @@ control::Member& Controller::Join(Instant now, const pb::Envelope& envelope, pb:
     NoticeJoin(*member);
     ReviewOwed(*member);
   }
+  // A number that a silent worker had may be this one's now.
+  if (!worker_wishes_.empty() && (fresh || was_gone || renumbered)) view_.Changed();
   if (role != pb::WORKER) {
     if (moved) {
       if (role == pb::VENTILATOR) members_.SetReady({});
@@ -243,6 +245,7 @@ void Controller::OnDeath(Instant now, const pb::Envelope& envelope, Outbox& outb
 
 void Controller::OnLeaving(Instant now, Member& member, Outbox& outbox) {
   members_.Leave(now, member);
+  EndWorkerWish(member);
   ReviewOwed(member);
   WriteMember(member, outbox);
   member.left_row = book_.last();
@@ -264,6 +267,7 @@ void Controller::OnReceipts(Instant now, Member& worker, const pb::Heartbeat& he
                             Outbox& outbox) {
   worker.running = worker.left ? 0 : heartbeat.running();
   worker.ran = worker.ran || worker.running > 0;
+  if (heartbeat.draining() && !worker.draining) members_.Drain(worker);
   for (const pb::SlotAccount& account : heartbeat.accounts()) {
     OnAccount(worker, account, heartbeat.leaving());
   }

@@ -1,6 +1,7 @@
 // fanmill-controller: the one whom everybody finds first.
 #include "controller/controller.h"
 #include "lib/daemon/daemon.h"
+#include "lib/net/own_cluster.h"
 
 namespace fanmill {
 namespace {
@@ -48,7 +49,7 @@ int Main(int argc, char** argv) {
   CLI::App app(kAbout, flags.common.program);
   app.footer(kExamples);
   AddDaemonFlags(app, flags);
-  return RunDaemon(app, flags, argc, argv, [&flags] { return Serve(flags); });
+  return RunDaemon(app, flags.common, argc, argv, [&flags] { return Serve(flags); });
 }
 
 }  // namespace

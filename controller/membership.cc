@@ -43,6 +43,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_incarnation(member.incarnation);
   shown.set_name(member.hello.name());
   shown.set_host(member.hello.host());
+  shown.set_via(member.hello.via());
   shown.set_pid(member.hello.pid());
   shown.set_slots(member.hello.slots());
   shown.set_running(member.running);
@@ -51,6 +52,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_confirmed(member.confirmed);
   shown.set_gone(!member.live());
   shown.set_version(member.hello.version());
+  shown.set_draining(member.draining && member.live());
   return shown;
 }
 
@@ -58,6 +60,7 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   pb::Hello kept;
   kept.set_version(Printable(hello.version(), kTextBytesMax));
   kept.set_host(Printable(hello.host(), kTextBytesMax));
+  kept.set_via(Printable(hello.via(), kTextBytesMax));
   kept.set_pid(hello.pid());
   kept.set_name(Printable(hello.name(), kTextBytesMax));
   kept.set_directory(hello.directory());
@@ -143,6 +146,17 @@ void Membership::Return(Instant now, Member& member) {
   next_sweep_ = std::min(next_sweep_, After(now, limits_.lease));
 }
 
+void Membership::RecoverJoin(Instant now, Member& member, const pb::Hello& hello) {
+  for (auto& [incarnation, worker] : workers_) {
+    if (!worker.live() || worker.hello.number() != hello.number()) continue;
+    worker.gone = true;
+    worker.away = now;
+  }
+  member.hello = hello;
+  SawNumber(hello.number());
+  Return(now, member);
+}
+
 void Membership::Leave(Instant now, Member& member) {
   if (member.live()) member.away = now;
   member.left = true;
@@ -150,6 +164,11 @@ void Membership::Leave(Instant now, Member& member) {
   member.running = 0;
   Withdraw(member);
   next_sweep_ = std::min(next_sweep_, After(now, limits_.gone_shown));
+}
+
+void Membership::Drain(Member& worker) {
+  worker.draining = true;
+  Withdraw(worker);
 }
 
 void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all) {
@@ -161,9 +180,10 @@ void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWork
   for (const pb::ReadyWorker& ready : all) {
     Member* worker = Find(pb::WORKER, ready.incarnation());
     if (worker != nullptr && worker->left) continue;  // the ventilator notices it a lease later
+    if (worker != nullptr) worker->ready = worker->live();
+    if (worker != nullptr && worker->draining) continue;
     for (const std::string& handler : ready.handlers()) ++offering_[handler];
     if (worker == nullptr) continue;
-    worker->ready = worker->live();
     worker->offers.assign(ready.handlers().begin(), ready.handlers().end());
   }
 }

@@ -40,6 +40,7 @@ struct Member {
   bool ran = false;        // was there while a batch ran: something of it may run
   bool asked = false;      // a cluster wish concerns it: it was here then, came later, or lacks
   bool confirmed = false;  // gave its receipt: nothing of it runs, nor ever will
+  bool draining = false;   // a worker that takes no more tasks, and leaves when it has none
   Instant away;            // since when it is gone or left
   uint64_t left_row = 0;   // of the book, that says so
 
@@ -83,17 +84,25 @@ class Membership {
   uint32_t NumberFor(uint32_t asked);
   uint32_t last_number() const { return last_number_; }  // given
   void SawNumber(uint32_t number) { last_number_ = std::max(last_number_, number); }
+  // Whether a live worker has the number.
+  bool NumberTaken(uint32_t number) const;
   bool Full() const { return LiveWorkers() >= limits_.workers_max; }
   // Its heartbeat came, and said when the next one does.
   void Heard(Instant now, Member& member, Duration next);
   // It said Hello. One who left stays so.
   void Return(Instant now, Member& member);
+  // The book says that it joined, or returned with another number. Numbers of live workers are not
+  // given out, so a worker that had this one before was silent. R15
+  void RecoverJoin(Instant now, Member& member, const pb::Hello& hello);
   void Leave(Instant now, Member& member);
+  // The worker takes no more tasks.
+  void Drain(Member& worker);
 
   // The ventilator's complete list of ready workers. R23
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
-  // How many ready workers offer the handler. A worker that has left does not count. R90
+  // How many ready workers offer the handler. Workers that drain or have left do not count. R90
   uint32_t Offering(const std::string& handler) const;
+  const std::map<std::string, uint32_t>& offering() const { return offering_; }
 
   Swept Sweep(Instant now);  // R16
   Instant next_sweep() const { return next_sweep_; }
@@ -118,7 +127,6 @@ class Membership {
 
  private:
   void Withdraw(Member& worker);
-  bool NumberTaken(uint32_t number) const;
   std::vector<Member*> EverybodyMutable();
 
   const Limits limits_;

@@ -47,10 +47,13 @@ void Controller::Recover(Instant now, uint64_t row, const pb::BookRecord& record
       RecoverBatch(id);
       return ApplyWish(now, record.batch(), outbox);
     }
+    case pb::BookRecord::kWorker:
+      return RecoverWorkerWish(row, record.worker(), outbox);
     case pb::BookRecord::kWhole:
       wishes_.SawGeneration(record.whole().generation());
       if (record.whole().wish() == pb::RUN) {
         wishes_.Reset();
+        worker_wishes_ = {};
         return members_.BeginAfresh();
       }
       return ApplyClusterWish(now, record.whole(), outbox);
@@ -108,7 +111,9 @@ void Controller::RecoverMember(Instant now, uint64_t row, const pb::MemberFact& 
       if (member->role == pb::WORKER && batch.started) Serve(batch, *member);
     }
   }
+  if (!fact.left()) members_.RecoverJoin(now, *member, fact.hello());
   if (member != nullptr && fact.left()) {
+    worker_wishes_.End(fact.incarnation());
     // Before a shutdown nobody asks after those who left: they need not come back from the book.
     if (wishes_.wish() == pb::RUN && fact.role() == pb::WORKER) {
       members_.Remove(fact.role(), fact.incarnation());
@@ -138,6 +143,9 @@ void Controller::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
         break;
       case pb::BookRecord::kWhole:
         ApplyClusterWish(now, record.whole(), outbox);
+        break;
+      case pb::BookRecord::kWorker:
+        ApplyWorkerWish(record.worker(), outbox);
         break;
       case pb::BookRecord::kPinned:
         members_.Pin(record.pinned().role(), record.pinned().directory());

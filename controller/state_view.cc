@@ -1,6 +1,7 @@
 #include "controller/state_view.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace fanmill::control {
 namespace {
@@ -28,10 +29,10 @@ pb::BatchState StateOf(const Batch& batch, Instant now) {
 }
 
 const pb::ClusterState& StateView::State(Instant now, const Membership& members,
-                                         const Wishes& wishes,
+                                         const Wishes& wishes, const WorkerWishes& worker_wishes,
                                          const std::map<uint32_t, Batch>& batches,
                                          const Reports& reports) {
-  if (built_.version() != version_) Build(members, wishes, batches, reports);
+  if (built_.version() != version_) Build(members, wishes, worker_wishes, batches, reports);
   for (int i = 0; i < built_.batches_size(); ++i) {
     const Ages& ages = ages_[static_cast<size_t>(i)];
     FillAges(*built_.mutable_batches(i), now, ages.start, ages.end);
@@ -40,7 +41,8 @@ const pb::ClusterState& StateView::State(Instant now, const Membership& members,
 }
 
 void StateView::Build(const Membership& members, const Wishes& wishes,
-                      const std::map<uint32_t, Batch>& batches, const Reports& reports) {
+                      const WorkerWishes& worker_wishes, const std::map<uint32_t, Batch>& batches,
+                      const Reports& reports) {
   built_.Clear();
   ages_.clear();
   built_.set_version(version_);
@@ -63,6 +65,9 @@ void StateView::Build(const Membership& members, const Wishes& wishes,
   for (pb::BatchState& owed : reports.Owed(members)) {  // R92
     *built_.add_batches() = std::move(owed);
     ages_.emplace_back();
+  }
+  for (pb::WorkerWish& wish : worker_wishes.InForce(members)) {  // R131
+    *built_.add_workers() = std::move(wish);
   }
   built_.set_batches_through(batches_through_);
   built_.set_ledger_through(ledger_through_);

@@ -12,6 +12,7 @@
 #include "controller/membership.h"
 #include "controller/reports.h"
 #include "controller/wishes.h"
+#include "controller/worker_wishes.h"
 
 namespace fanmill::control {
 
@@ -41,6 +42,7 @@ class StateView {
 
   // Good until the next call. Built once per version; only the ages are filled in anew.
   const pb::ClusterState& State(Instant now, const Membership& members, const Wishes& wishes,
+                                const WorkerWishes& worker_wishes,
                                 const std::map<uint32_t, Batch>& batches, const Reports& reports);
 
  private:
@@ -48,7 +50,7 @@ class StateView {
     Instant start;
     Instant end;
   };
-  void Build(const Membership& members, const Wishes& wishes,
+  void Build(const Membership& members, const Wishes& wishes, const WorkerWishes& worker_wishes,
              const std::map<uint32_t, Batch>& batches, const Reports& reports);
 
   uint64_t version_;

@@ -1,10 +1,15 @@
-# targets of this folder
+# The public library and the code below it.
 add_subdirectory(core)
 add_subdirectory(command)
 add_subdirectory(os)
-add_subdirectory(journal)
 add_subdirectory(net)
-add_subdirectory(daemon)
 add_subdirectory(report)
 add_subdirectory(client)
-add_subdirectory(verify)
+add_subdirectory(api)
+
+if(FANMILL_BUILD_PROGRAMS)
+  add_subdirectory(journal)
+  add_subdirectory(daemon)
+  add_subdirectory(fleet)
+  add_subdirectory(verify)
+endif()

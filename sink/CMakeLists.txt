@@ -5,5 +5,5 @@ add_library(sink_core STATIC ack_link.cc acks.cc batch_fold.cc checkpoint_writer
 target_link_libraries(sink_core PUBLIC fanmill_core absl::btree)
 
 add_executable(fanmill-sink main.cc)
-target_link_libraries(fanmill-sink PRIVATE sink_core fanmill_daemon)
+target_link_libraries(fanmill-sink PRIVATE sink_core fanmill_daemon fanmill_version)
 fanmill_man_pages(fanmill-sink)

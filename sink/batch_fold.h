@@ -76,8 +76,9 @@ class BatchFold {
   bool sealed() const { return sealed_; }
   uint64_t tasks() const { return tasks_; }  // when sealed
   bool closed() const { return closed_; }
-  bool IsComplete() const;         // sealed, and each of its tasks has its end
-  pb::BatchClosed Closed() const;  // as it stands; final when closed()
+  bool cancelled() const { return cancelled_; }  // when closed
+  bool IsComplete() const;                       // sealed, and each of its tasks has its end
+  pb::BatchClosed Closed() const;                // as it stands; final when closed()
   pb::BatchSummary Summary(Instant now) const;
 
   // ---- For reading the rows again ----

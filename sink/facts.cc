@@ -72,6 +72,24 @@ pb::KnownFacts AnswerBatch(const pb::BatchFacts& asked, const Batch* batch, Fact
   return known;
 }
 
+// R135
+pb::Ranges WithoutResults(const pb::Ranges& asked, const Batches& batches) {
+  RangeSet ended;
+  RangeSet::Unpack(asked, UINT64_MAX, &ended);
+  RangeSet deleted;
+  for (const auto& [begin, end] : ended.ranges()) {
+    uint64_t from = begin;
+    for (auto at = batches.all().lower_bound(static_cast<uint32_t>(begin));
+         at != batches.all().end() && at->first < end; ++at) {
+      if (at->second.forgotten()) continue;
+      if (from < at->first) deleted.Add(from, at->first);
+      from = uint64_t{at->first} + 1;
+    }
+    if (from < end) deleted.Add(from, end);
+  }
+  return deleted.Pack();
+}
+
 }  // namespace
 
 pb::FactsReply AnswerFacts(const pb::FactsRequest& request, const Batches& batches,
@@ -81,6 +99,7 @@ pb::FactsReply AnswerFacts(const pb::FactsRequest& request, const Batches& batch
   for (const pb::BatchFacts& asked : request.batches()) {
     *reply.add_batches() = AnswerBatch(asked, batches.Find(asked.batch()), limits);
   }
+  if (request.has_ended()) *reply.mutable_deleted() = WithoutResults(request.ended(), batches);
   return reply;
 }
 

@@ -81,7 +81,7 @@ int Main(int argc, char** argv) {
       ->transform(Number(1, LedgerOptions().batches_max))
       ->type_name("N")
       ->default_str("all that fit on disk");
-  return RunDaemon(app, flags, argc, argv, [&] {
+  return RunDaemon(app, flags.common, argc, argv, [&] {
     return Serve(flags, disk->empty() ? 0 : flags.journal_bytes, keep_batches);
   });
 }

@@ -14,6 +14,24 @@ pb::TerminalRow* LastOf(pb::ReadReply& reply) {
   return reply.rows_size() == 0 ? nullptr : reply.mutable_rows(reply.rows_size() - 1);
 }
 
+std::string ReadErrorText(pb::ReadError kind, uint32_t batch) {
+  const std::string number = std::to_string(batch);
+  switch (kind) {
+    case pb::DELETED:
+      return "the results of batch " + number +
+             " were deleted (disk space, or fanmill prune); for its report: fanmill report " +
+             number;
+    case pb::RELEASED:
+      return "the results of batch " + number +
+             " were deleted after their first reader had received them";
+    case pb::CURSOR_LOST:
+      return "the sink has lost results of batch " + number +
+             " that were already read, and their tasks ran again; read the results from the start";
+    default:
+      return NoSuchBatch(batch);
+  }
+}
+
 }  // namespace
 
 bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
@@ -148,36 +166,14 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
   if (batch == nullptr) {
     const bool may_come = reader.reply.batch() != 0;
     if (may_come && scene.now < reader.deadline) return false;
-    reader.reply.set_error(NoSuchBatch(reader.reply.batch()));
-    Answer(reader, scene);
-    return true;
+    return Refuse(reader, pb::UNKNOWN_BATCH, scene);
   }
-  if (batch->forgotten()) {  // R68
-    const std::string number = std::to_string(reader.reply.batch());
-    reader.reply.clear_rows();
-    reader.reply.set_error("the results of batch " + number +
-                           " were deleted (disk space, or fanmill prune); for its report: fanmill "
-                           "report " +
-                           number);
-    Answer(reader, scene);
-    return true;
-  }
-  if (reader.is_lost) {  // R110
-    reader.reply.set_lost(true);
-    reader.reply.set_error("the sink has lost results of batch " +
-                           std::to_string(reader.reply.batch()) +
-                           " that were already read, and their tasks ran again; read the results "
-                           "from the start");
-    Answer(reader, scene);
-    return true;
-  }
+  if (batch->forgotten()) return Refuse(reader, pb::DELETED, scene);  // R68
+  if (reader.is_lost) return Refuse(reader, pb::CURSOR_LOST, scene);  // R110
   const auto released = releases_.find(reader.reply.batch());
   if (released != releases_.end() && reader.at.sequence <= released->second.gone() &&
       !reader.releases) {  // R105
-    reader.reply.set_error("the results of batch " + std::to_string(reader.reply.batch()) +
-                           " were deleted after their first reader had received them");
-    Answer(reader, scene);
-    return true;
+    return Refuse(reader, pb::RELEASED, scene);
   }
   const BatchFold& fold = batch->fold;
   const Turn turn = Render(reader, fold, scene);
@@ -302,6 +298,16 @@ void Reads::TakeSource(Reader& reader, const JournalRows& rows, const Scene& sce
   }
   scene.counts.Add("journal_gap");
   reader.source_missing = reader.source;
+}
+
+// Returns true, as Continue does after an answer.
+bool Reads::Refuse(Reader& reader, pb::ReadError kind, const Scene& scene) {
+  reader.reply.clear_rows();
+  reader.reply.set_error(ReadErrorText(kind, reader.reply.batch()));
+  reader.reply.set_error_kind(kind);
+  reader.reply.set_lost(kind == pb::CURSOR_LOST);
+  Answer(reader, scene);
+  return true;
 }
 
 void Reads::Answer(Reader& reader, const Scene& scene) {

@@ -128,6 +128,7 @@ class Reads {
   void Fetch(Reader& reader, uint64_t from, uint64_t source, const Scene& scene);
   void TakePage(Reader& reader, const JournalRows& rows, const Scene& scene);
   void TakeSource(Reader& reader, const JournalRows& rows, const Scene& scene);
+  bool Refuse(Reader& reader, pb::ReadError kind, const Scene& scene);
   void Answer(Reader& reader, const Scene& scene);
 
   ReadLimits limits_;

@@ -30,6 +30,27 @@ inline uint64_t RunAt(const pb::ResultChunk& chunk, uint64_t i) {
   return chunk.run_us(chunk.run_us_size() == 1 ? 0 : static_cast<int>(i));
 }
 
+// Both are 0 if the worker did not send them.
+struct TaskStart {
+  uint64_t unix_us = 0;
+  uint32_t slot = 0;
+};
+
+// Returns one for each task. R133
+inline std::vector<TaskStart> StartsOf(const pb::ResultChunk& chunk) {
+  std::vector<TaskStart> starts(chunk.tasks().count());
+  uint64_t span_start = chunk.origin_unix_us();
+  uint64_t i = 0;
+  for (int span = 0; span < chunk.start_us_size(); ++span) {
+    span_start += static_cast<uint64_t>(chunk.start_us(span));
+    const uint64_t end = i + (chunk.span_tasks().empty() ? 1 : chunk.span_tasks(span));
+    for (uint64_t start = span_start; i < end; start += RunAt(chunk, i++)) {
+      starts[i] = {start, chunk.slot(span)};
+    }
+  }
+  return starts;
+}
+
 // The bytes of each task: where they lie in the chunk is found once. The chunk outlives it.
 class ResultBytes {
  public:

@@ -93,8 +93,8 @@ void Ledger::WarnIfNearlyFull() {
       "results use " + SizeText(used) + " in " + FolderText() + " (still available: " +
       AvailableText() + "). When the space is used up, results of ended batches are deleted" +
       (HasLimit() ? ""
-                  : " if a client has read them; all others stay, and tasks "
-                    "wait until there is space") +
+                  : " if a client has read them or the batch was cancelled; all others stay, and "
+                    "tasks wait until there is space") +
       ". To free space: fanmill prune --keep N, or start fanmill-sink with --keep N");
 }
 
@@ -134,13 +134,15 @@ std::vector<const Batch*> Ledger::Droppable(Instant now, Outbox& outbox) {
   if (ended_.empty() || now < readers_return_by_) return {};
   const absl::btree_set<uint32_t> being_read = reads_.BeingRead(SceneNow(now, outbox));
   std::vector<const Batch*> read;
+  std::vector<const Batch*> cancelled;  // unread, as the next
   std::vector<const Batch*> unread;
   for (const uint32_t number : ended_) {
     if (being_read.contains(number)) continue;
     const Batch* batch = batches_.Find(number);
-    (batch->read ? read : unread).push_back(batch);
+    (batch->read ? read : batch->fold.cancelled() ? cancelled : unread).push_back(batch);
   }
   std::ranges::stable_sort(read, std::ranges::greater(), &Batch::bytes);
+  read.insert(read.end(), cancelled.begin(), cancelled.end());
   if (HasLimit()) read.insert(read.end(), unread.begin(), unread.end());
   return read;
 }

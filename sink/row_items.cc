@@ -48,9 +48,17 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   end.set_attempt(AttemptAt(chunk, item.index));
   end.set_run_us(RunAt(chunk, item.index));
   end.set_worker(chunk.worker());
-  end.set_value(std::string(source.bytes->value(item.index)));
-  end.set_stdout_bytes(std::string(source.bytes->out(item.index)));
-  end.set_stderr_bytes(std::string(source.bytes->err(item.index)));
+  end.set_host(chunk.host());
+  const TaskStart start = source.StartAt(item.index);
+  end.set_start_unix_us(start.unix_us);
+  end.set_slot(start.slot);
+  // Setting an empty text would allocate it.
+  if (const auto value = source.bytes->value(item.index); !value.empty())
+    *end.mutable_value() = value;
+  if (const auto out = source.bytes->out(item.index); !out.empty())
+    *end.mutable_stdout_bytes() = out;
+  if (const auto err = source.bytes->err(item.index); !err.empty())
+    *end.mutable_stderr_bytes() = err;
   uint64_t dropped = 0;
   for (const pb::LargeOutput& large : chunk.large()) {
     if (large.task() == item.task) dropped += large.dropped();
@@ -72,10 +80,13 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
   }
   const pb::ResultChunk& chunk = row.row.envelope->results();
   const uint32_t i = item.index;
+  const TaskStart start = row.StartAt(i);
+  const uint64_t last_end = last.start_unix_us() + (last.more() + 1) * last.run_us();
+  if (start.slot != last.slot() || (start.slot != 0 && start.unix_us != last_end)) return false;
   return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && row.bytes->IsEmpty(i) &&
          AttemptAt(chunk, i) == last.attempt() && RunAt(chunk, i) == last.run_us() &&
          CodeAt(chunk, i) == last.code() && chunk.worker() == last.worker() &&
-         ChunkEpoch(chunk.chunk()) == last.epoch();
+         ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host();
 }
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {

@@ -28,8 +28,18 @@ struct OpenRow {
       bytes.emplace(row.envelope->results());
     }
   }
+  // REQUIRES: the row has results.
+  TaskStart StartAt(uint32_t index) const {
+    if (starts_.empty()) starts_ = StartsOf(row.envelope->results());
+    return starts_[index];
+  }
+
   LedgerRow row;
   std::optional<ResultBytes> bytes;  // when it has results
+
+ private:
+  // Filled at the first use, because one page of rows may have millions of tasks.
+  mutable std::vector<TaskStart> starts_;
 };
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold);

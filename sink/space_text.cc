@@ -47,8 +47,7 @@ std::string SpaceText(const Batches& batches, bool has_limit) {
   if (!ended.empty()) return uses + "fanmill prune" + ended;
   if (EndedBytes(batches) >= kMentionedBytesMin) return uses + "fanmill prune --keep N";
   if (largest.empty()) return "Other files use the space: delete some of them";
-  const std::string number = std::to_string(largest.front()->fold.batch());
-  return uses + "fanmill cancel " + number + (has_limit ? "" : " && fanmill prune " + number);
+  return uses + "fanmill cancel " + std::to_string(largest.front()->fold.batch());
 }
 
 }  // namespace fanmill

@@ -4,7 +4,7 @@ import pathlib
 import re
 import sys
 
-FAULTS = 41
+FAULTS = 44
 
 
 def tests_in(root):

@@ -8,7 +8,7 @@ import sys
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-ROLES = {"ventilator", "worker", "sink", "controller"}
+ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
 PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
@@ -18,6 +18,7 @@ PURE_TARGETS = {
     "worker": "worker_core",
     "sink": "sink_core",
     "controller": "controller_core",
+    "relay": "relay_core",
 }
 PURE_SYSTEM_HEADERS_BANNED = re.compile(
     r"#include <(thread|mutex|fstream|iostream|random|filesystem|future|condition_variable|ctime|"
@@ -68,8 +69,8 @@ def pure_files():
 
 def folder_of(path):
     """The folder that counts as one layer, or None outside the product."""
-    if path.startswith("ventilator/"):
-        return "ventilator"  # schedule/ is a part of its machine
+    if path.startswith(("ventilator/", "relay/")):
+        return path.split("/")[0]  # their folders are parts of one machine
     if path.startswith(("lib/", "cli/", "worker/", "sink/", "controller/")):
         return os.path.dirname(path)
     return None
@@ -125,6 +126,12 @@ class LayeringTest(unittest.TestCase):
                 for name in includes(path):
                     with self.subTest(path=path, include=name):
                         self.assertNotIn(name.split("/")[0], ROLES | {"tests", "bench"})
+
+    def test_public_headers_include_no_other_library(self):
+        for path in tracked(".h"):
+            if path.startswith("include/"):
+                with self.subTest(path=path):
+                    self.assertNotRegex(read(path), r'#include ("|<zmq|<(?!sys/).*/)')
 
     def test_the_simulator_includes_no_shell(self):
         pure = set(pure_files())

@@ -162,7 +162,8 @@ class BatchTasks {
 
   // ---- costs ----------------------------------------------------------------------------------
   void OnFinished(Instant now, const std::string& host, const pb::Finished& finished);
-  uint64_t CostNs(uint64_t task) const;  // declared, else learned, else 0
+  uint64_t CostNs(uint64_t task) const;                // declared, else learned, else 0
+  uint64_t learned_ns() const { return learned_ns_; }  // mean run time of a task; 0: unknown
   // Of all that is left: the sum in the look-ahead, and what is not there as if each took so long.
   double LeftNs(uint64_t cost_ns) const;
   uint64_t chunk_max() const { return chunk_max_; }  // grows while costs prove small

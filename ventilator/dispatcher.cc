@@ -20,6 +20,10 @@ void Dispatcher::Handle(Instant now, PeerId from, const Message& message, Outbox
 }
 
 void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& outbox) {
+  if (const auto* piece = std::get_if<JournalCheckpoint>(&message)) {
+    if (!intake_.OnCheckpoint(now, *piece)) RestartWithAllRows(outbox);
+    return;
+  }
   if (const auto* page = std::get_if<JournalRecovered>(&message)) {
     return OnRecovered(now, *page, outbox);
   }
@@ -62,6 +66,7 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
     return OnAck(now, envelope.ack(), outbox);
   }
   if (from.channel == Channel::kFacts && envelope.has_facts_reply()) {
+    stored_.OnResultsDeleted(envelope.facts_reply().deleted(), outbox);
     for (const pb::BatchClosed& closed : facts_.OnReply(now, envelope.facts_reply(), outbox)) {
       CloseBatch(now, closed, outbox);
     }
@@ -149,7 +154,7 @@ void Dispatcher::ForgetSettled(Outbox& outbox) {
   std::set<uint32_t> wanted;
   for (const pb::BatchState& batch : mill_.member.state().batches()) wanted.insert(batch.batch());
   for (const auto& [id, batch] : mill_.batches) {
-    if (batch->closed() && !wanted.contains(id)) intake_.ForgetRows(*batch, outbox);
+    if (batch->closed() && !wanted.contains(id)) intake_.SettleBatch(*batch, outbox);
   }
 }
 
@@ -163,7 +168,7 @@ void Dispatcher::ForgetOldest(Outbox& outbox) {
       ++it;
       continue;
     }
-    intake_.ForgetRows(*it->second, outbox);
+    intake_.SettleBatch(*it->second, outbox);
     it = mill_.batches.erase(it);
     --closed;
   }
@@ -224,6 +229,8 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
       return intake_.OnAppend(now, from, envelope.append(), outbox);
     case pb::Envelope::kSeal:
       return intake_.OnSeal(from, envelope.seal(), outbox);
+    case pb::Envelope::kValuesRequest:
+      return value_reads_.OnRequest(from, envelope.values_request(), outbox);
     default:
       return mill_.Count("unexpected");
   }
@@ -241,6 +248,7 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
 // ---- start, stop, time --------------------------------------------------------------------------
 
 void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
+  if (lost_row_) return;  // without their checkpoint, the rows are incomplete
   intake_.OnRecovered(now, page, outbox);
   if (!page.last) return;
   ForgetOldest(outbox);
@@ -253,7 +261,12 @@ void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& 
 }
 
 void Dispatcher::OnRows(const JournalRows& rows, Outbox& outbox) {
-  if (refill_.OnRows(rows) || done_) return;
+  value_reads_.OnRows(rows, outbox);
+  if (!refill_.OnRows(rows)) RestartWithAllRows(outbox);
+}
+
+void Dispatcher::RestartWithAllRows(Outbox& outbox) {  // R111
+  if (done_) return;
   lost_row_ = done_ = true;
   outbox.Send(PeerId{Channel::kJournal}, JournalReadAll{});
   mill_.notices.push_back(
@@ -292,6 +305,7 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
     facts_.Tick(now, outbox);
     lanes_.Tick(now, outbox);
     intake_.Tick(now, outbox);
+    stored_.Tick(now, outbox);
     WakeResting(now);
     if (now >= leave_at_) done_ = true;
   }

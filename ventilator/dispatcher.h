@@ -7,6 +7,7 @@
 //   Refill   what of the manifest must be in memory after a restart     R56
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
+//   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
 //
 // It does not decide when a batch starts or is cancelled (the controller), nor when it is over (the
 // sink).
@@ -25,6 +26,8 @@
 #include "ventilator/options.h"
 #include "ventilator/refill.h"
 #include "ventilator/schedule/feeder.h"
+#include "ventilator/stored_values.h"
+#include "ventilator/value_reads.h"
 
 namespace fanmill {
 
@@ -56,6 +59,7 @@ class Dispatcher final : public Node {
   void OnState(Instant now, Outbox& outbox);
   void OnStopAsked();
   void OnRows(const JournalRows& rows, Outbox& outbox);
+  void RestartWithAllRows(Outbox& outbox);
   void StartBatch(Instant now, ventilator::BatchTasks& batch, Outbox& outbox);
   void CancelBatch(Instant now, ventilator::BatchTasks& batch);
   void CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox);
@@ -69,7 +73,9 @@ class Dispatcher final : public Node {
 
   ventilator::Mill mill_;
   ventilator::Lanes lanes_{mill_};
-  ventilator::Intake intake_{mill_};
+  ventilator::StoredValues stored_{mill_};
+  ventilator::ValueReads value_reads_{mill_, stored_};
+  ventilator::Intake intake_{mill_, stored_};
   ventilator::Facts facts_{mill_, lanes_};
   ventilator::Feeder feeder_{mill_, lanes_};
   ventilator::Refill refill_{mill_};

@@ -249,8 +249,9 @@ void Intake::TellRoom(Outbox& outbox) {
 void Intake::Write(Record record, uint64_t value, PeerId reply_to, Outbox& outbox) {
   pending_.push_back({++sequence_, record.fact_case(), record.batch(), value, reply_to});
   const uint32_t owner = record.has_forgotten() ? 0 : record.batch();
-  outbox.Send(PeerId{Channel::kJournal},
-              JournalWrite{sequence_, owner, record.SerializeAsString(), {}});
+  std::string bytes = record.SerializeAsString();
+  stored_.OnRow(owner, sequence_, bytes.size());
+  outbox.Send(PeerId{Channel::kJournal}, JournalWrite{sequence_, owner, std::move(bytes), {}});
 }
 
 bool Intake::IsPending(uint32_t batch, Record::FactCase fact) const {
@@ -266,6 +267,7 @@ void Intake::OnDurable(Instant now, const JournalDurable& durable, Outbox& outbo
     pending_.pop_front();
     Apply(now, pending, outbox);
   }
+  SaveIfDue(outbox);
 }
 
 void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
@@ -319,33 +321,6 @@ void Intake::WriteClosed(const pb::BatchClosed& closed, Outbox& outbox) {
 
 void Intake::WriteBlames(Outbox& outbox) {
   for (Record& record : std::exchange(mill_.blames, {})) Write(std::move(record), 0, {}, outbox);
-}
-
-void Intake::ForgetRows(BatchTasks& batch, Outbox& outbox) {
-  if (batch.settled()) return;
-  mill_.Count("settled");
-  batch.Settle();
-  if (!forgotten_.contains(batch.id())) {  // else a restart came between this and the next
-    Record record;
-    record.set_batch(batch.id());
-    record.mutable_forgotten()->set_token_high(token_of_.at(batch.id()).first);
-    record.mutable_forgotten()->set_token_low(token_of_.at(batch.id()).second);
-    Write(std::move(record), 0, {}, outbox);
-    forgotten_[batch.id()] = sequence_;
-  }
-  if (!mill_.options.keeps_rows) outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch.id()});
-  if (forgotten_.size() <= mill_.options.closed_kept_max) return;
-  const auto [oldest, row] = *forgotten_.begin();
-  ForgetToken(oldest);
-  forgotten_.erase(oldest);
-  outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
-}
-
-void Intake::ForgetToken(uint32_t batch) {
-  const auto token = token_of_.find(batch);
-  if (token == token_of_.end()) return;
-  tokens_.erase(token->second);
-  token_of_.erase(token);
 }
 
 void Intake::MoveFrontiers(Outbox& outbox) {

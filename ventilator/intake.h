@@ -12,12 +12,13 @@
 
 #include "proto/records.pb.h"
 #include "ventilator/mill.h"
+#include "ventilator/stored_values.h"
 
 namespace fanmill::ventilator {
 
 class Intake {
  public:
-  explicit Intake(Mill& mill) : mill_(mill) {}
+  Intake(Mill& mill, StoredValues& stored) : mill_(mill), stored_(stored) {}
 
   // ---- clients --------------------------------------------------------------------------------
   void OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox& outbox);
@@ -29,14 +30,16 @@ class Intake {
   void OnUndeliverable(const Undeliverable& failed);
 
   // ---- the journal ----------------------------------------------------------------------------
+  // Returns false if the checkpoint cannot be read.
+  bool OnCheckpoint(Instant now, const JournalCheckpoint& piece);
   void OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox);
   bool recovered() const { return recovered_; }
   void OnDurable(Instant now, const JournalDurable& durable, Outbox& outbox);
   void WriteStarted(uint32_t batch, Outbox& outbox);
   void WriteClosed(const pb::BatchClosed& closed, Outbox& outbox);
   void WriteBlames(Outbox& outbox);  // so that a restart does not forget them. R54
-  // The batch ended, and others know how: its rows may go, but for its token. R80
-  void ForgetRows(BatchTasks& batch, Outbox& outbox);
+  // The batch ended, and others know how: only its token and its values stay. R80, R135
+  void SettleBatch(BatchTasks& batch, Outbox& outbox);
   // Keeps the durable frontier ahead of what is handed out. R56
   void MoveFrontiers(Outbox& outbox);
 
@@ -59,6 +62,9 @@ class Intake {
   void Write(Record record, uint64_t value, PeerId reply_to, Outbox& outbox);
   void Apply(Instant now, const Pending& pending, Outbox& outbox);
   void Recover(Instant now, uint64_t row, const Record& record);
+  void RecoverSettled(uint32_t batch);
+  void SaveIfDue(Outbox& outbox);
+  Record TokenRecord(uint32_t batch) const;
   void DropBroken(Outbox& outbox);
   void ForgetToken(uint32_t batch);
   void HearFrom(Instant now, PeerId submitter, BatchTasks& batch);
@@ -71,13 +77,14 @@ class Intake {
   bool WillBeWritten() const { return mill_.journal_room > 0; }
 
   Mill& mill_;
+  StoredValues& stored_;
   bool recovered_ = false;
   uint64_t sequence_ = 0;  // of the row that was written last
   uint64_t durable_ = 0;
   uint32_t last_batch_ = 0;
   std::map<Token, uint32_t> tokens_;
   std::map<uint32_t, Token> token_of_;
-  std::map<uint32_t, uint64_t> forgotten_;  // batches without rows; the row with the token of each
+  std::map<uint32_t, uint64_t> forgotten_;  // settled batches; the row with the token of each
   std::set<uint32_t> broken_;               // while recovering: what lacks tasks,
   std::set<uint32_t> damaged_;  // and what has rows of which nobody knows what they said
   std::map<uint32_t, uint64_t> frontiers_;  // asked for, durable or not

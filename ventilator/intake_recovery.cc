@@ -10,6 +10,8 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   if (recovered_) return mill_.Count("stray_recovery");
   for (const JournalRow& row : page.rows) {
     sequence_ = durable_ = std::max(sequence_, row.sequence);
+    stored_.OnRow(row.batch, row.sequence, row.bytes.bytes.size());
+    if (stored_.IsSettled(row.batch)) continue;
     Record record;
     if (row.is_frame ||
         !record.ParseFromArray(row.bytes.bytes.data(), static_cast<int>(row.bytes.bytes.size())) ||
@@ -50,6 +52,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
     }
     return;
   }
+  if (record.settled()) return RecoverSettled(id);
   BatchTasks* batch = mill_.Find(id);
   if (batch == nullptr) return mill_.Count("bad_row");
   switch (record.fact_case()) {
@@ -89,7 +92,7 @@ void Intake::DropBroken(Outbox& outbox) {
                             "the manifest");
     mill_.batches.erase(found);
     ForgetToken(id);
-    outbox.Send(PeerId{Channel::kJournal}, JournalForget{id});
+    stored_.Delete(id, outbox);
   }
   broken_.clear();
 }

@@ -67,6 +67,8 @@ struct Lane {
   struct Running {
     uint64_t chunk;
     uint32_t index;
+    uint32_t slot;
+    Instant since;
   };
   std::vector<Running> running;  // as last reported
   Instant changed{};             // when Lanes::Changed was last said of it

@@ -80,7 +80,8 @@ void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::L
   lane->spool_full = report.spool_room_bytes() == 0;
   lane->running.clear();
   for (const pb::RunningTask& task : report.running()) {
-    lane->running.push_back({task.chunk(), task.index()});
+    const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
+    lane->running.push_back({task.chunk(), task.index(), task.slot(), since});
   }
   const ReconcileTimes times = Times(now);
   const uint64_t unfinished = lane->unfinished;

@@ -68,8 +68,11 @@ void Lanes::RefuseLane(const pb::LeaseHello& hello) {
 }
 
 Lane& Lanes::NewLane(uint64_t incarnation, Outbox& outbox) {
-  uint64_t token = random_.Next();
-  while (token == 0 || lanes_.contains(token)) token = random_.Next();
+  const auto draw = [this] {
+    return mill_.options.draw_token ? mill_.options.draw_token() : random_.Next();
+  };
+  uint64_t token = draw();
+  while (token == 0 || lanes_.contains(token)) token = draw();
   Lane& lane = lanes_[token];
   lane.token = token;
   lane.incarnation = incarnation;

@@ -1,10 +1,9 @@
 // fanmill-ventilator: takes tasks in and hands them out.
-#include <cstdio>
 #include <memory>
 #include <string>
 
 #include "lib/daemon/daemon.h"
-#include "lib/daemon/option_text.h"
+#include "lib/daemon/listening.h"
 #include "ventilator/dispatcher.h"
 
 namespace fanmill {
@@ -28,24 +27,6 @@ constexpr char kExamples[] =
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use, disk "
     "full).";
 
-// Reads "FIRST-LAST" or "any". Returns what is wrong with it, for a person.
-std::string ReadLanePorts(const std::string& text, LaneOptions& lanes) {
-  if (text == "any") {
-    lanes.first_port = 0;
-    return "";
-  }
-  unsigned first = 0;
-  unsigned last = 0;
-  int used = 0;
-  if (std::sscanf(text.c_str(), "%5u-%5u%n", &first, &last, &used) != 2 ||
-      static_cast<size_t>(used) != text.size() || first == 0 || first > last || last > 65535) {
-    return "invalid port range '" + text + "' (expected FIRST-LAST or any)";
-  }
-  lanes.first_port = static_cast<uint16_t>(first);
-  lanes.last_port = static_cast<uint16_t>(last);
-  return "";
-}
-
 absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_ports) {
   absl::StatusOr<std::unique_ptr<Daemon>> daemon = Daemon::Start(flags);
   if (!daemon.ok()) return daemon.status();
@@ -61,6 +42,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_port
 
   DispatcherOptions options;
   (*daemon)->Introduce(options);
+  options.draw_token = RandomId;
   options.controller = (*daemon)->controller();
   options.folder = (*daemon)->state().path();
   options.endpoints.set_acks(*acks);
@@ -82,16 +64,8 @@ int Main(int argc, char** argv) {
   app.footer(kExamples);
   AddControllerFlag(app, flags.common);
   AddDaemonFlags(app, flags);
-  app.add_option("--lane-ports", lane_ports,
-                 "ports for the connections to workers: a range, or any")
-      ->check([](const std::string& text) {
-        LaneOptions lanes;
-        return ReadLanePorts(text, lanes);
-      })
-      ->type_name("FIRST-LAST")
-      ->default_str("21100-21999, or any if --listen has port 0")
-      ->group(kClusterOptions);
-  return RunDaemon(app, flags, argc, argv, [&] { return Serve(flags, lane_ports); });
+  AddLanePortsFlag(app, lane_ports)->default_str("21100-21999, or any if --listen has port 0");
+  return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags, lane_ports); });
 }
 
 }  // namespace

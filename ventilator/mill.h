@@ -33,6 +33,7 @@ struct Mill {
   std::string sink_full;   // its words for why there is none
   Instant sink_heard{};
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
+  uint64_t last_read_token = 0;            // of a JournalRead
   bool feed_all = false;                   // something became available that any lane may take
   bool facts_news = false;                 // the sink should be told at once
   std::vector<pb::ManifestRecord> blames;  // to be written. R54

@@ -3,6 +3,7 @@
 #define FANMILL_VENTILATOR_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "lib/core/instant.h"
@@ -14,6 +15,9 @@ struct DispatcherOptions {
   uint64_t epoch = 1;
   uint64_t directory = 0;
   uint64_t seed = 0;
+  // Draws a lane's token, which may be its password. Others must not be able to guess it from the
+  // tokens that they know, as they could with numbers from the seed. Empty: from the seed.
+  std::function<uint64_t()> draw_token;
   std::string version, host, name;
   uint64_t pid = 0;
   v1::Durability durability = v1::DURABILITY_UNKNOWN;  // of the journal
@@ -26,7 +30,7 @@ struct DispatcherOptions {
   Duration lease = Seconds(5);
   bool workers_are_new = false;        // none from before this start comes back: nothing rests. R56
   bool values_may_change = false;      // when a task is added again after a crash. R113
-  bool keeps_rows = false;             // of ended batches, in the journal. R95
+  bool keeps_rows = false;             // and reads them at a restart, also of ended batches. R95
   Duration probe_soon = Millis(1);     // from the first probe to the second, and ever longer
   Duration probe_every = Millis(200);  // at most
   Duration ping_busy = Millis(100);
@@ -39,12 +43,14 @@ struct DispatcherOptions {
   Duration facts_every = Millis(500);
   Duration facts_soon = Millis(20);    // first repetition while the sink owes a finalise
   Duration sink_silence = Seconds(2);  // a sink silent for this long cannot be late with acks
+  Duration values_every = Seconds(2);  // R135
   Duration recall_every = Millis(10);
   Duration leave_after = Seconds(1);  // leaving unanswered
 
   uint64_t intake_bytes_max = uint64_t{128} << 20;       // payloads held in memory, all batches
   uint64_t intake_batch_bytes_min = 128 << 10;           // of one batch, whatever the others hold
   uint64_t intake_client_bytes_max = uint64_t{4} << 20;  // unanswered, of one client
+  uint64_t checkpoint_bytes = uint64_t{64} << 20;        // R135
   uint32_t intake_waiters_max = 1024;
   uint32_t batches_live_max = 1024;
   uint32_t closed_kept_max = 256;  // ended batches that are still reported

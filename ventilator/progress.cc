@@ -37,7 +37,9 @@ std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Ba
   if (mill.IsShuttingDown()) return kShuttingDown;
   const pb::Spec& spec = batch.spec();
   const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
-    return entry.second.ready && entry.second.Offers(spec.handler());
+    const Lane& lane = entry.second;
+    return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
+           lane.Offers(spec.handler());
   });
   if (offering == 0 && batch.HasWork()) {  // R94
     return "waiting for workers with handler '" + Printable(spec.handler(), 64) +
@@ -88,6 +90,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_closed(batch.closed());
   progress.set_cancelled(batch.cancelled());
   progress.set_expected_us(batch.blocks().expected_us());
+  progress.set_cost_us((batch.learned_ns() + 999) / 1000);
   progress.set_retried(batch.retried());
   progress.set_age_us(static_cast<uint64_t>((now - batch.opened()).count()));
   progress.set_name(batch.spec().name());

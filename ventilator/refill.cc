@@ -17,7 +17,8 @@ void Refill::Ask(Outbox& outbox) {
     asked_ = true;
     batch_ = id;
     row_ = row;
-    outbox.Send(PeerId{Channel::kJournal}, JournalRead{++token_, id, row, kPageBytes});
+    token_ = ++mill_.last_read_token;
+    outbox.Send(PeerId{Channel::kJournal}, JournalRead{token_, id, row, kPageBytes});
     return;
   }
   mill_.lacks_bytes = false;

@@ -1,4 +1,5 @@
 add_subdirectory(process)
+add_subdirectory(tool)
 add_subdirectory(exec)
 
 # The worker's side of the protocol: decides what runs, never runs it.
@@ -7,6 +8,6 @@ add_library(worker_core STATIC held_chunks.cc lane.cc leaving.cc output_transfer
   session_tasks.cc slot_account.cc slot_schedule.cc slot_tally.cc)
 target_link_libraries(worker_core PUBLIC fanmill_core)
 
-add_executable(fanmill-worker main.cc death_report.cc guarded_session.cc)
-target_link_libraries(fanmill-worker PRIVATE worker_core worker_exec fanmill_daemon)
+add_executable(fanmill-worker main.cc death_report.cc guarded_session.cc handler_flags.cc)
+target_link_libraries(fanmill-worker PRIVATE worker_core worker_exec fanmill_daemon fanmill_version)
 fanmill_man_pages(fanmill-worker)

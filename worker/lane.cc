@@ -24,13 +24,15 @@ bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbo
   paused_ = false;
   hello_wait_ = hello_every_;
   epoch_ = std::max(epoch_, epoch);
-  if (granted_ && token_ == grant.lane()) return false;
-  // Granted again before anything was sent on it: its socket is there already.
-  const bool again = token_ == grant.lane();
+  // Granted again before anything was sent on it: its socket is there already, unless a restarted
+  // relay has given the lane another port.
+  const bool again = token_ == grant.lane() && lane_endpoint_ == grant.endpoint();
+  if (granted_ && again) return false;
   granted_ = true;
   lane_heard_ = now;
   if (again) return true;
   token_ = grant.lane();
+  lane_endpoint_ = grant.endpoint();
   ready_ = false;
   nonce_.reset();
   echo_due_ = kNever;

@@ -77,6 +77,7 @@ class Lane {
   bool ready_ = false;
   bool paused_ = false;
   uint64_t token_ = 0;
+  std::string lane_endpoint_;
   uint64_t through_ = 0;
   uint64_t durable_ = 0;
   std::optional<uint64_t> nonce_;

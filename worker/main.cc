@@ -1,30 +1,40 @@
 // fanmill-worker: runs tasks for a cluster. Three processes: this one and its fork are guardians,
 // the fork of that works (see guardian.h).
 #include <spdlog/spdlog.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/limits.h"
+#include "lib/daemon/cluster_key.h"
 #include "lib/daemon/flags.h"
+#include "lib/daemon/log_file.h"
 #include "lib/daemon/option_text.h"
+#include "lib/daemon/own_controller.h"
 #include "lib/net/address.h"
 #include "lib/net/keys.h"
 #include "lib/net/loop.h"
+#include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
 #include "lib/os/person.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"
 #include "worker/death_report.h"
+#include "worker/departure.h"
 #include "worker/exec/executor.h"
 #include "worker/guarded_session.h"
+#include "worker/handler_flags.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/usable_cpus.h"
@@ -44,11 +54,12 @@ constexpr char kAbout[] =
 constexpr char kExamples[] =
     "  fanmill-worker                         # one slot per CPU\n"
     "  fanmill-worker --controller head:21000 --key cluster.key\n"
+    "  fanmill-worker --tool resize='python3 resize.py'\n"
     "  fanmill-worker --slots 2 --handler sleep\n\n"
     "Ctrl-C or SIGTERM lets the running tasks finish, and returns the others. A second one kills "
     "them.\n\n"
-    "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed, 128+N stopped by "
-    "a second signal N.";
+    "Exit codes: 0 stopped on request or by a time limit, 2 wrong usage, 5 Fanmill itself failed "
+    "(also after --controller-timeout), 128+N stopped by a second signal N.";
 
 constexpr uint64_t kSpoolBytesMax = uint64_t{1} << 40;
 
@@ -57,10 +68,31 @@ struct WorkerFlags {
   uint32_t slots = 1;
   uint64_t pid = static_cast<uint64_t>(getpid());  // of the guardian: it is who hears signals
   std::string name;
-  std::vector<std::string> handlers = HandlerNames();
+  HandlerFlags handlers;
+  ExecutorOptions executor;  // what `handlers` say
   uint64_t spool_bytes = SessionOptions().spool_bytes;
   std::string spill_dir = "/var/tmp";
+  worker::DepartureOptions departure;
 };
+
+void AddTimeFlags(CLI::App& app, worker::DepartureOptions& times) {
+  BeginGroup(app, kTimeOptions);
+  AddDuration(app, "--controller-timeout", times.controller_timeout, Seconds(1),
+              "stop the running tasks and leave if neither the controller nor the ventilator sends "
+              "a message for this time. Other workers run these tasks again")
+      ->default_str("never");
+  AddDuration(app, "--idle-timeout", times.idle_timeout, Millis(1),
+              "leave after this time without a task")
+      ->default_str("never");
+  AddDuration(app, "--lifetime", times.lifetime, Millis(1),
+              "after this time, take no more tasks, and leave when the running ones have ended; in "
+              "a Slurm job, at the latest a minute before the job ends")
+      ->default_str("no limit");
+  AddDuration(app, "--drain-timeout", times.drain_timeout, Duration{0},
+              "after Ctrl-C or SIGTERM, give the running tasks this time. Then stop them; other "
+              "workers run them again")
+      ->default_str("no limit");
+}
 
 void AddWorkerFlags(CLI::App& app, WorkerFlags& flags) {
   flags.slots = std::min<uint32_t>(static_cast<uint32_t>(UsableCpus()), kSlotsPerWorkerMax);
@@ -76,13 +108,7 @@ void AddWorkerFlags(CLI::App& app, WorkerFlags& flags) {
       ->check(FitsName)
       ->type_name("NAME")
       ->default_str("HOST:PID");
-  OneOf(app.add_option(
-            "--handler", flags.handlers,
-            "what the worker can run: exec runs commands; sleep and noop are for tests and run "
-            "none"),
-        HandlerNames())
-      ->allow_extra_args(false)
-      ->default_str("all");
+  flags.handlers.AddTo(app);
   BeginGroup(app, kOutputOptions);
   app.add_option(
          "--spool-bytes", flags.spool_bytes,
@@ -96,7 +122,19 @@ void AddWorkerFlags(CLI::App& app, WorkerFlags& flags) {
       ->capture_default_str()
       ->check(NotEmpty)
       ->type_name("DIR");
+  AddTimeFlags(app, flags.departure);
   AddCommonFlags(app, flags.common);
+}
+
+// Slurm kills what still runs at the end of a job. Older versions do not set this variable.
+Duration LifetimeOf(const worker::DepartureOptions& departure) {
+  const char* const job_end = std::getenv("SLURM_JOB_END_TIME");  // in seconds since 1970
+  int64_t end = 0;
+  const bool is_limited = departure.lifetime != worker::DepartureOptions::kForever;
+  if (!is_limited || job_end == nullptr || !absl::SimpleAtoi(job_end, &end) || end <= 0) {
+    return departure.lifetime;
+  }
+  return worker::LifetimeInJob(departure.lifetime, end - std::time(nullptr));
 }
 
 SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& controller) {
@@ -109,14 +147,15 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
   options.slots = flags.slots;
-  options.handlers = flags.handlers;
+  options.handlers = flags.executor.handlers;
   options.spool_bytes = flags.spool_bytes;
+  options.departure = flags.departure;
+  options.departure.lifetime = LifetimeOf(flags.departure);
   return options;
 }
 
 ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
-  ExecutorOptions options;
-  options.handlers = flags.handlers;
+  ExecutorOptions options = flags.executor;
   options.spill_dir = flags.spill_dir;
   options.environment = OwnEnvironment();
   options.host = HostName();
@@ -151,10 +190,13 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   Executor executor(ExecutorOptionsOf(flags), table);
   const SessionOptions options = SessionOptionsOf(flags, *controller);
   Session session(options);
-  GuardedSession node(session, table, options);
+  GuardedSession guarded(session, table, options);
+  OwnController own(guarded, [&options] { return CheckControllersOwner(options.controller); });
+  Node& node = flags.common.is_guess ? static_cast<Node&>(own) : guarded;
   spdlog::info("event=started version={} name={} slots={} handlers={} controller={}", Version(),
-               Quoted(flags.name), flags.slots, absl::StrJoin(flags.handlers, ","),
+               Quoted(flags.name), flags.slots, absl::StrJoin(flags.executor.handlers, ","),
                controller->Endpoint());
+  WarnWithoutKey(flags.common, *controller);
   int code = 0;
   {
     Loop loop(**sockets, {flags.common.program, flags.common.trace_messages});
@@ -179,13 +221,9 @@ int WorkOrComplain(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
 void OnDeath(const WorkerFlags& flags, SlotTable& table, const Death& death) {
   const ExitWatchdog watchdog(kGuardianDiedCode, 3 * kDeathReportPatience);
   StartLogging(flags.common);
-  absl::StatusOr<KeyPair> key = KeyPair();
-  if (!flags.common.key_file.empty()) key = LoadKeyFile(flags.common.key_file);
-  const KeyPair* curve = key.ok() && !key->public_key.empty() ? &*key : nullptr;
-  const absl::Status ventilator =
-      key.ok() ? TellVentilator(table, death.status, curve) : key.status();
-  const absl::Status controller =
-      key.ok() ? TellController(table, death.left_over == 0, curve) : key.status();
+  const KeyPair* const key = flags.common.key.has_value() ? &*flags.common.key : nullptr;
+  const absl::Status ventilator = TellVentilator(table, death.status, key);
+  const absl::Status controller = TellController(table, death.left_over == 0, key);
   const auto told = [](const absl::Status& status) {
     return Quoted(status.ok() ? "reported" : std::string(status.message()));
   };
@@ -194,16 +232,31 @@ void OnDeath(const WorkerFlags& flags, SlotTable& table, const Death& death) {
                 told(ventilator), told(controller));
 }
 
+// In each of the three processes, of which the first one reports an error.
+void OnHangup(const WorkerFlags& flags) {
+  const absl::Status opened = ReopenLog(flags.common.log_file);
+  if (!opened.ok() && static_cast<uint64_t>(getpid()) == flags.pid) {
+    Complain(flags.common, opened);
+  }
+}
+
 int Main(int argc, char** argv) {
   WorkerFlags flags;
   flags.common.program = "fanmill-worker";
+  prctl(PR_SET_NAME, "fanmill-worker");  // else ps and top show the loader that started it
   CLI::App app(kAbout, flags.common.program);
   AddWorkerFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
   IgnoreHangupWithoutTerminal();
+  absl::Status status = flags.handlers.Fill(flags.executor);
+  if (status.ok()) status = OpenLog(flags.common.log_file);
+  // Here, before there are guardians: they need the key as well.
+  if (status.ok()) status = FindCluster(flags.common);
+  if (!status.ok()) return Complain(flags.common, status);
   SlotTable table(flags.slots);
   GuardianHooks hooks;
   hooks.on_child_death = [&](const Death& death) { OnDeath(flags, table, death); };
+  if (!flags.common.log_file.empty()) hooks.on_hangup = [&flags] { OnHangup(flags); };
   return RunGuarded([&](int signals_fd) { return WorkOrComplain(flags, table, signals_fd); },
                     hooks);
 }

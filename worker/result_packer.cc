@@ -13,14 +13,26 @@ uint32_t PartsOf(uint64_t size) {
   return static_cast<uint32_t>((size + kPartBytes - 1) / kPartBytes);
 }
 
+uint64_t MeanUs(const PlainRun& run) { return static_cast<uint64_t>(run.run.count()) / run.count; }
+
+void SetRunTimes(const std::vector<PlainRun>& runs, pb::ResultChunk& results) {
+  const uint64_t first = MeanUs(runs.front());
+  if (std::ranges::all_of(runs, [first](const PlainRun& run) { return MeanUs(run) == first; })) {
+    return results.add_run_us(first);
+  }
+  for (const PlainRun& run : runs) {
+    results.mutable_run_us()->Resize(results.run_us_size() + static_cast<int>(run.count),
+                                     MeanUs(run));
+  }
+}
+
 class Packer {
  public:
-  Packer(const Identity& identity, uint32_t worker, const pb::TaskChunk& chunk,
-         const ChunkTasks& tasks)
-      : identity_(identity), worker_(worker), chunk_(chunk), tasks_(tasks) {}
+  Packer(const ResultSender& sender, const pb::TaskChunk& chunk, const ChunkTasks& tasks)
+      : sender_(sender), chunk_(chunk), tasks_(tasks) {}
 
   void PackPlain(std::vector<PlainRun> runs);
-  void PackOthers(std::vector<TaskOutcome> outcomes);
+  void PackOthers(std::vector<SlotOutcome> outcomes);
   std::vector<ResultPacket> Take(bool none_before);
 
  private:
@@ -31,8 +43,9 @@ class Packer {
     return outcome.value.size() + outcome.out.size() + outcome.err.size();
   }
   pb::ResultChunk& Open();
+  void AddSpan(uint32_t slot, Instant began, pb::ResultChunk& results);
   void SetTasks(const std::vector<uint32_t>& indexes, pb::ResultChunk& results) const;
-  void PackColumns(const TaskOutcome* begin, const TaskOutcome* end);
+  void PackColumns(const SlotOutcome* begin, const SlotOutcome* end);
   void AddLarge(const TaskOutcome& outcome, const SpilledOutput& spill, uint32_t stream,
                 pb::ResultChunk& results);
 
@@ -40,20 +53,30 @@ class Packer {
     pb::Envelope envelope;
     std::vector<LargePart> large;
   };
-  const Identity& identity_;
-  const uint32_t worker_;
+  const ResultSender& sender_;
   const pb::TaskChunk& chunk_;
   const ChunkTasks& tasks_;
   std::vector<Draft> drafts_;
+  Instant last_start_{};  // in the newest draft
 };
 
 pb::ResultChunk& Packer::Open() {
-  drafts_.push_back({NewEnvelope(identity_), {}});
+  drafts_.push_back({NewEnvelope(sender_.identity), {}});
   pb::ResultChunk& results = *drafts_.back().envelope.mutable_results();
   results.set_chunk(chunk_.chunk());
   results.set_batch(chunk_.batch());
-  results.set_worker(worker_);
+  results.set_worker(sender_.number);
+  results.mutable_host()->assign(sender_.host);
+  results.set_origin_unix_us(
+      static_cast<uint64_t>((sender_.origin.time_since_epoch() + sender_.unix_offset).count()));
+  last_start_ = sender_.origin;
   return results;
+}
+
+void Packer::AddSpan(uint32_t slot, Instant began, pb::ResultChunk& results) {  // R133
+  results.add_slot(slot + 1);
+  results.add_start_us((began - last_start_).count());
+  last_start_ = began;
 }
 
 void Packer::SetTasks(const std::vector<uint32_t>& indexes, pb::ResultChunk& results) const {
@@ -72,15 +95,15 @@ void Packer::PackPlain(std::vector<PlainRun> runs) {
   uint64_t count = 0;
   uint32_t expected = runs.front().first;
   bool gapless = true;
-  Duration sum{0};
+  pb::ResultChunk& results = Open();
   for (const PlainRun& run : runs) {
     gapless = gapless && run.first == expected;
     expected = run.first + run.count;
     count += run.count;
-    sum += run.run;
+    AddSpan(run.slot, run.began, results);
+    results.add_span_tasks(run.count);
   }
-  pb::ResultChunk& results = Open();
-  results.add_run_us(static_cast<uint64_t>(sum.count()) / count);
+  SetRunTimes(runs, results);
   if (count == tasks_.size()) {
     *results.mutable_tasks() = chunk_.tasks();
     *results.mutable_attempt() = chunk_.attempt();
@@ -96,12 +119,12 @@ void Packer::PackPlain(std::vector<PlainRun> runs) {
   }
 }
 
-void Packer::PackOthers(std::vector<TaskOutcome> outcomes) {
+void Packer::PackOthers(std::vector<SlotOutcome> outcomes) {
   std::sort(outcomes.begin(), outcomes.end(),
             [](const TaskOutcome& a, const TaskOutcome& b) { return a.index < b.index; });
-  const TaskOutcome* const end = outcomes.data() + outcomes.size();
-  for (const TaskOutcome* begin = outcomes.data(); begin != end;) {
-    const TaskOutcome* next = begin + 1;
+  const SlotOutcome* const end = outcomes.data() + outcomes.size();
+  for (const SlotOutcome* begin = outcomes.data(); begin != end;) {
+    const SlotOutcome* next = begin + 1;
     size_t bytes = BytesOf(*begin);
     while (!IsLarge(*begin) && next != end && !IsLarge(*next) &&
            bytes + BytesOf(*next) <= kResultChunkBytesMax) {
@@ -112,11 +135,11 @@ void Packer::PackOthers(std::vector<TaskOutcome> outcomes) {
   }
 }
 
-void Packer::PackColumns(const TaskOutcome* begin, const TaskOutcome* end) {
+void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
   pb::ResultChunk& results = Open();
   std::vector<uint32_t> indexes;
   bool status = false, code = false, host_error = false, value = false, out = false, err = false;
-  for (const TaskOutcome* outcome = begin; outcome != end; ++outcome) {
+  for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     indexes.push_back(outcome->index);
     status |= outcome->status != pb::OK;
     code |= CodeIn(outcome->code) != 0;
@@ -127,7 +150,7 @@ void Packer::PackColumns(const TaskOutcome* begin, const TaskOutcome* end) {
   }
   SetTasks(indexes, results);
   std::string& bytes = *results.mutable_bytes();
-  for (const TaskOutcome* outcome = begin; outcome != end; ++outcome) {
+  for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     if (status) results.add_status(outcome->status);
     if (code) results.add_code(CodeIn(outcome->code));
     if (host_error) results.add_host_error(HostErrorIn(outcome->code));
@@ -135,6 +158,7 @@ void Packer::PackColumns(const TaskOutcome* begin, const TaskOutcome* end) {
     if (out) results.add_stdout_size(static_cast<uint32_t>(outcome->out.size()));
     if (err) results.add_stderr_size(static_cast<uint32_t>(outcome->err.size()));
     results.add_run_us(static_cast<uint64_t>(std::max<int64_t>(0, outcome->run.count())));
+    AddSpan(outcome->slot, outcome->began, results);
     bytes.append(outcome->value).append(outcome->out).append(outcome->err);
     AddLarge(*outcome, outcome->out_spill, 1, results);
     AddLarge(*outcome, outcome->err_spill, 2, results);
@@ -184,10 +208,10 @@ std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome) {
   return handles;
 }
 
-std::vector<ResultPacket> PackResults(const Identity& identity, uint32_t worker,
-                                      const pb::TaskChunk& chunk, const ChunkTasks& tasks,
-                                      PendingResults pending, bool none_before) {
-  Packer packer(identity, worker, chunk, tasks);
+std::vector<ResultPacket> PackResults(const ResultSender& sender, const pb::TaskChunk& chunk,
+                                      const ChunkTasks& tasks, PendingResults pending,
+                                      bool none_before) {
+  Packer packer(sender, chunk, tasks);
   packer.PackPlain(std::move(pending.plain));
   packer.PackOthers(std::move(pending.others));
   return packer.Take(none_before);

@@ -1,11 +1,13 @@
 // From what the executor told to the packets that answer a chunk. Plain successes, in runs, become
-// one ResultChunk without status, code or size columns and with one mean run time. Other outcomes
-// carry the columns they need. One with a large output goes alone, after the parts of that output.
+// one ResultChunk without status, code or size columns, and with a mean time for each run. Other
+// outcomes carry the columns they need. One with a large output goes alone, after the parts of that
+// output.
 #ifndef FANMILL_WORKER_RESULT_PACKER_H_
 #define FANMILL_WORKER_RESULT_PACKER_H_
 
 #include <cstdint>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "lib/core/chunk_tasks.h"
@@ -24,12 +26,27 @@ struct PlainRun {
   uint32_t first;
   uint32_t count;
   Duration run;  // in sum
+  uint32_t slot;
+  Instant began;
+};
+
+struct SlotOutcome : TaskOutcome {
+  uint32_t slot;
+};
+
+// The worker, as its results name it. R133
+struct ResultSender {
+  Identity identity;
+  uint32_t number;
+  std::string_view host;
+  Instant origin;  // of the batch
+  Duration unix_offset;
 };
 
 // Outcomes of one chunk that are in no packet yet.
 struct PendingResults {
   std::vector<PlainRun> plain;
-  std::vector<TaskOutcome> others;
+  std::vector<SlotOutcome> others;
   bool empty() const { return plain.empty() && others.empty(); }
 };
 
@@ -55,9 +72,9 @@ std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome);
 
 // `none_before`: nothing of this chunk was packed before, so that a packet may be the whole of it.
 // R67
-std::vector<ResultPacket> PackResults(const Identity& identity, uint32_t worker,
-                                      const pb::TaskChunk& chunk, const ChunkTasks& tasks,
-                                      PendingResults pending, bool none_before);
+std::vector<ResultPacket> PackResults(const ResultSender& sender, const pb::TaskChunk& chunk,
+                                      const ChunkTasks& tasks, PendingResults pending,
+                                      bool none_before);
 
 }  // namespace fanmill::worker
 

@@ -26,6 +26,7 @@ Session::Session(SessionOptions options)
       schedule_(options_.slots, options_.bite, options_.start_gap),
       accounts_(options_.slots, Instant{}),
       transfer_(options_.retry_after),
+      departure_(options_.departure),
       leaving_(options_.leave_after) {
   FANMILL_CHECK(options_.incarnation != 0 && options_.slots > 0);
 }
@@ -33,6 +34,7 @@ Session::Session(SessionOptions options)
 void Session::Start(Instant now, Outbox& outbox) {
   ticked_ = now;
   accounts_ = worker::SlotAccounts(options_.slots, now);
+  departure_.Start(now);
   member_.Start(now, outbox);
 }
 
@@ -56,6 +58,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
 void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
   if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
+  departure_.OnMessage(now);
   switch (from.channel) {
     case Channel::kControl:
       return OnControl(now, envelope, outbox);
@@ -80,6 +83,7 @@ void Session::NoticePause(Instant now) {  // R55
   Count("R55");
   const Duration pause = now - due;
   member_.Excuse(pause);
+  departure_.ExtendDeadlines(pause);
   lane_.Pause(now, pause);
 }
 
@@ -89,6 +93,7 @@ void Session::Settle(Instant now, Outbox& outbox) {
   transfer_.Ask(now, outbox);
   if (told_full_ && SpoolRoom() > 0) report_due_ = true;
   NewsOfReceipts(now);
+  departure_.SetBusy(now, !held_.chunks().empty());
   MaybeLeave(now, outbox);
   if (report_due_ && lane_.granted()) Report(now, 0, outbox);
   report_due_ = false;
@@ -98,6 +103,7 @@ void Session::Tick(Instant now, Outbox& outbox) {
   NoticePause(now);
   ticked_ = now;
   leaving_.Tick(now);
+  LeaveIfDue(now, outbox);
   switch (lane_.Tick(now, outbox)) {
     case worker::Lane::Word::kHello:
       SayHello(outbox);
@@ -122,7 +128,8 @@ void Session::Tick(Instant now, Outbox& outbox) {
 Instant Session::NextDeadline() const {
   if (Done()) return kNever;
   Instant due = std::min({member_.NextDeadline(), lane_.NextDeadline(), transfer_.NextDeadline(),
-                          leaving_.NextDeadline(), specs_due_, words_due_, start_due_});
+                          leaving_.NextDeadline(), departure_.NextDeadline(), specs_due_,
+                          words_due_, start_due_});
   if (!flush_due_.empty()) due = std::min(due, flush_due_.front().due);
   // Where nothing is due for longer than a lease, a pause that long would not be noticed.
   return std::min(due, ticked_ + options_.lease / 2);
@@ -130,7 +137,9 @@ Instant Session::NextDeadline() const {
 
 bool Session::Done() const { return leaving_.gone() || !member_.refused().empty(); }
 
-int Session::ExitCode() const { return member_.refused().empty() ? 0 : kCouldNotWork; }
+int Session::ExitCode() const {
+  return member_.refused().empty() && !departure_.is_lost() ? 0 : kCouldNotWork;
+}
 
 void Session::CheckInvariants() const {
   held_.CheckInvariants();

@@ -5,7 +5,7 @@
 //
 // This file is the table of contents; the ideas live in member.h (joining), lane.h (the talk with
 // the ventilator), held_chunks.h, slot_schedule.h, slot_account.h, result_packer.h,
-// output_transfer.h and leaving.h.
+// output_transfer.h, departure.h and leaving.h.
 #ifndef FANMILL_WORKER_SESSION_H_
 #define FANMILL_WORKER_SESSION_H_
 
@@ -19,6 +19,7 @@
 
 #include "lib/core/member.h"
 #include "lib/core/node.h"
+#include "worker/departure.h"
 #include "worker/held_chunks.h"
 #include "worker/lane.h"
 #include "worker/leaving.h"
@@ -51,6 +52,7 @@ struct SessionOptions {
   Duration retry_after = Millis(20);  // a part of an output that found no room
   Duration leave_after = Seconds(1);
   Duration signal_patience = Millis(500);
+  worker::DepartureOptions departure;
 };
 
 class Session final : public Node {
@@ -106,6 +108,7 @@ class Session final : public Node {
   void OnSignal(Instant now, const Signal& signal, Outbox& outbox);
   void OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox);
   void Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation, Outbox& outbox);
+  void LeaveIfDue(Instant now, Outbox& outbox);
   void OnStopped(const TasksStopped& stopped);
   void KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox);
   void Fill(Instant now, pb::Heartbeat& heartbeat);
@@ -138,7 +141,8 @@ class Session final : public Node {
   void OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void TakePlain(worker::HeldChunk& chunk, const TasksRan& ran);
   // Whether it was stopped before it ended.
-  bool TakeOutcome(worker::HeldChunk& chunk, const TaskOutcome& outcome, Outbox& outbox);
+  bool TakeOutcome(worker::HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome,
+                   Outbox& outbox);
   void AddWord(Instant now, const worker::HeldChunk& chunk, uint32_t tasks, uint32_t failed,
                Duration run);
   void GiveBackAll(Instant now);
@@ -162,6 +166,7 @@ class Session final : public Node {
   worker::SlotAccounts accounts_;
   worker::OutputTransfer transfer_;
   uint64_t parts_at_resend_ = 0;  // of transfer_.parts_sent()
+  worker::Departure departure_;
   worker::Leaving leaving_;
   worker::DeadBatches dead_;
   std::map<uint32_t, SpecAsked> specs_;
@@ -171,6 +176,7 @@ class Session final : public Node {
   std::set<uint32_t> ran_;          // batches of which something was handed to a slot
   std::set<uint32_t> receipted_;    // batches whose receipts were told as news
   Instant ticked_{};                // last
+  Duration unix_offset_{0};         // as the executor last reported it
   Instant words_due_ = kNever;
   Instant specs_due_ = kNever;
   Instant start_due_ = kNever;

@@ -104,6 +104,7 @@ void Session::OnSignal(Instant now, const Signal& signal, Outbox& outbox) {  // 
 
 void Session::OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox) {  // R103
   Count("R103");
+  departure_.OnStopSignal(now);
   if (asked.times > 1) {
     notices_.push_back("stopping at once: killing the running tasks (" +
                        std::to_string(schedule_.busy()) + ")");
@@ -114,10 +115,21 @@ void Session::OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox) {
   Obey(now, pb::DRAIN, false, 0, outbox);
 }
 
+void Session::LeaveIfDue(Instant now, Outbox& outbox) {  // R130
+  const worker::Departure::Reason due = departure_.TakeDue(now);
+  if (due.wish <= leaving_.wish()) return;
+  Count("R130");
+  notices_.push_back((due.wish == pb::KILL ? "stopping the running tasks and leaving: "
+                                           : "taking no more tasks and leaving: ") +
+                     due.text);
+  Obey(now, due.wish, false, 0, outbox);
+}
+
 void Session::Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation, Outbox& outbox) {
   if (!leaving_.Obey(now, wish, cluster, generation)) return;
   Count(wish == pb::KILL ? "R101" : "R100");
   accounts_.BecomeDraining(now);
+  member_.News(now);  // status shows that it drains
   GiveBackAll(now);
   report_due_ = true;
   if (wish != pb::KILL) {
@@ -172,6 +184,7 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
   }
   heartbeat.set_running(schedule_.busy());
   heartbeat.set_leaving(leaving_.leaving());
+  heartbeat.set_draining(leaving_.wish() != pb::RUN);
 }
 
 void Session::NewsOfReceipts(Instant now) {

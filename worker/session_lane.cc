@@ -212,9 +212,11 @@ void Session::Report(Instant now, uint64_t sequence, Outbox& outbox) {
   report.set_sequence(sequence);
   report.set_named_through(held_.Describe(false, transfer_, report.mutable_held()));
   if (report.named_through() != 0) Count("held_cut");
-  for (const std::optional<worker::Bite>& bite : schedule_.bites()) {
-    if (!bite.has_value() || bite->next == bite->end) continue;
+  for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {
+    const worker::Bite* bite = schedule_.InSlot(slot);
+    if (bite == nullptr || bite->next == bite->end) continue;
     pb::RunningTask& running = *report.add_running();
+    running.set_slot(slot + 1);
     running.set_chunk(bite->chunk);
     running.set_index(bite->next);
     running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));

@@ -8,9 +8,11 @@ namespace fanmill {
 
 void Session::Flush(worker::HeldChunk& chunk, Outbox& outbox) {  // R67
   if (chunk.pending.empty()) return;
+  const worker::ResultSender sender{member_.identity(), member_.number(), options_.host,
+                                    accounts_.Origin(chunk.batch()), unix_offset_};
   std::vector<worker::ResultPacket> packets =
-      worker::PackResults(member_.identity(), member_.number(), chunk.source->chunk(),
-                          chunk.source->tasks, std::exchange(chunk.pending, {}), !chunk.packed);
+      worker::PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
+                          std::exchange(chunk.pending, {}), !chunk.packed);
   chunk.packed = true;
   for (worker::ResultPacket& packet : packets) {
     const bool large = !packet.large.empty();

@@ -41,13 +41,14 @@ void Session::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   const worker::Bite* const bite = schedule_.InSlot(ran.slot);
   FANMILL_CHECK(bite != nullptr, "an empty slot reported tasks");
   worker::HeldChunk& chunk = *held_.Find(bite->chunk);
+  unix_offset_ = ran.unix_offset;
   Duration run = ran.ok_run;
   Duration stopped_run{0};
   uint32_t ended = ran.ok_count;
   uint32_t failed = 0;
   if (ran.ok_count > 0) TakePlain(chunk, ran);
   for (const TaskOutcome& outcome : ran.outcomes) {
-    if (TakeOutcome(chunk, outcome, outbox)) {
+    if (TakeOutcome(chunk, ran.slot, outcome, outbox)) {
       stopped_run += outcome.run;
       continue;
     }
@@ -77,10 +78,11 @@ void Session::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
 void Session::TakePlain(worker::HeldChunk& chunk, const TasksRan& ran) {
   FANMILL_CHECK(ran.chunk == chunk.id());
   chunk.Ended(ran.ok_first, ran.ok_first + ran.ok_count);
-  chunk.pending.plain.push_back({ran.ok_first, ran.ok_count, ran.ok_run});
+  chunk.pending.plain.push_back({ran.ok_first, ran.ok_count, ran.ok_run, ran.slot, ran.ok_began});
 }
 
-bool Session::TakeOutcome(worker::HeldChunk& chunk, const TaskOutcome& outcome, Outbox& outbox) {
+bool Session::TakeOutcome(worker::HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome,
+                          Outbox& outbox) {
   FANMILL_CHECK(outcome.chunk == chunk.id());
   if (outcome.status == pb::CANCELLED) {  // R66
     Count("R66");
@@ -91,7 +93,7 @@ bool Session::TakeOutcome(worker::HeldChunk& chunk, const TaskOutcome& outcome, 
     return true;
   }
   chunk.Ended(outcome.index, outcome.index + 1);
-  chunk.pending.others.push_back(outcome);
+  chunk.pending.others.push_back({outcome, slot});
   return false;
 }
 

@@ -57,6 +57,7 @@ void SlotAccounts::BatchStarted(Instant now, uint32_t batch, Instant start) {
   if (known.start.has_value()) return;
   // The age of the start has grown on its way here; tasks that came before prove it older.
   if (known.first_came.has_value()) start = std::min(start, *known.first_came);
+  known.origin = start;
   known.start = std::clamp(start, arrival_, std::max(arrival_, now));
   known.at_start = PartsAt(*known.start, batch, known);
 }
@@ -119,6 +120,12 @@ std::vector<uint32_t> SlotAccounts::Batches() const {
   std::vector<uint32_t> numbers;
   for (const auto& [number, batch] : batches_) numbers.push_back(number);
   return numbers;
+}
+
+Instant SlotAccounts::Origin(uint32_t batch) const {
+  const auto known = batches_.find(batch);
+  if (known == batches_.end()) return arrival_;
+  return known->second.origin.value_or(known->second.first_came.value_or(arrival_));
 }
 
 pb::SlotAccount SlotAccounts::Account(Instant now, uint32_t batch) const {

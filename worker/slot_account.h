@@ -50,6 +50,8 @@ class SlotAccounts {
 
   bool Knows(uint32_t batch) const { return batches_.contains(batch); }
   std::vector<uint32_t> Batches() const;
+  // Returns when the batch started, as far as this worker knows. It may be before its arrival. R133
+  Instant Origin(uint32_t batch) const;
   // The whole account of an ended batch; of one that has not ended, up to `now`.
   pb::SlotAccount Account(Instant now, uint32_t batch) const;
 
@@ -89,7 +91,8 @@ class SlotAccounts {
     std::deque<Piece> pieces;      // the last ones of these
     std::optional<Instant> first_came;
     Parts at_first_came{};
-    std::optional<Instant> start;
+    std::optional<Instant> origin;
+    std::optional<Instant> start;  // of the account
     Parts at_start{};
     std::optional<pb::SlotAccount> final;
   };

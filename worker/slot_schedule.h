@@ -55,7 +55,6 @@ class SlotSchedule {
   uint32_t busy() const { return slots() - idle(); }
   uint32_t BusyWith(uint32_t batch) const;
   Instant OldestStart() const;  // of the tasks that run; kNever: none does
-  const std::vector<std::optional<Bite>>& bites() const { return bites_; }
   void ForgetBatch(uint32_t batch) { learned_.erase(batch); }
 
   void CheckInvariants(const HeldChunks& held) const;

@@ -1,4 +1,5 @@
 # What every command shares: the command line, its options, stdout, exit codes, the progress line.
 add_library(fanmill_cli_base STATIC batch_options.cc command.cc command_words.cc foreign_options.cc
+            handler_options.cc
             progress.cc progress_line.cc shell_script.cc stdout.cc value_lists.cc)
-target_link_libraries(fanmill_cli_base PUBLIC fanmill_client CLI11::CLI11 absl::str_format)
+target_link_libraries(fanmill_cli_base PUBLIC fanmill_client fanmill_daemon absl::str_format)

@@ -9,12 +9,13 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
+#include "cli/base/handler_options.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/value_lists.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
@@ -24,9 +25,7 @@
 namespace fanmill::cli {
 namespace {
 
-const char* const kHandlers[] = {"exec", "sleep", "noop"};
 constexpr uint32_t kMinWorkersMax = 1'000'000;
-const std::vector<std::string> kEmptyCommand = {""};  // "--" and nothing behind it
 
 absl::Status Wrong(const std::string& sentence) { return absl::InvalidArgumentError(sentence); }
 
@@ -35,20 +34,6 @@ std::string Quoted(const std::string& text) {
 }
 
 using Words = std::vector<std::string>;
-
-absl::Status CheckHandlerWith(const BatchOptions& options, const Words& command) {
-  if (absl::Status exists = options.CheckHandler(); !exists.ok()) return exists;
-  if (options.handler == "exec") return absl::OkStatus();
-  if (!command.empty() && command != kEmptyCommand) {
-    return Wrong(absl::StrCat("--handler ", options.handler, " takes no COMMAND: remove ",
-                              Quoted(command[0])));
-  }
-  if (options.dry_run) {
-    return Wrong(
-        absl::StrCat("--dry-run prints commands, and --handler ", options.handler, " runs none"));
-  }
-  return absl::OkStatus();
-}
 
 absl::Status CheckCommand(const BatchOptions& options, const Words& command) {
   if (command.empty()) {
@@ -101,6 +86,10 @@ absl::Status AddTimeout(const BatchOptions& options, client::BatchSpec& spec) {
   }
   absl::StatusOr<uint32_t> percent = Percent(options.timeout);
   if (!percent.ok()) return percent.status();
+  if (IsTool(options.handler)) {
+    return Wrong(absl::StrCat("--timeout ", Quoted(options.timeout),
+                              ": a tool needs a duration, such as 30s"));
+  }
   if (options.handler != "exec") {
     return Wrong(absl::StrCat("--timeout ", Quoted(options.timeout),
                               " works only with COMMAND: --handler ", options.handler,
@@ -274,7 +263,8 @@ void BatchOptions::AddExecutionTo(CLI::App& app) {
   BeginGroup(app, kExecutionOptions);
   app.add_flag("--shell", shell,
                "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
-  app.add_flag("--dry-run", dry_run, "print the command of each task, and run nothing");
+  app.add_flag("--dry-run", dry_run,
+               "print the command of each task, or its value for a tool, and run nothing");
   app.add_option("--cwd", cwd, "run the tasks in DIR")
       ->check(NotEmpty)
       ->type_name("DIR")
@@ -291,11 +281,7 @@ void BatchOptions::AddExecutionTo(CLI::App& app) {
       ->check(FitsName)
       ->type_name("NAME")
       ->default_str("the name of the program");
-  app.add_option("--handler", handler,
-                 "exec runs COMMAND. For tests, sleep waits for each value, such as 50ms or 1500 "
-                 "(microseconds), and noop does nothing")
-      ->capture_default_str()
-      ->type_name(absl::StrJoin(kHandlers, "|"));
+  AddHandlerOptions(app, *this);
 }
 
 void BatchOptions::AddFailuresTo(CLI::App& app) {
@@ -345,14 +331,6 @@ void BatchOptions::AddTimesTo(CLI::App& app) {
       ->type_name("DURATION");
 }
 
-absl::Status BatchOptions::CheckHandler() const {
-  if (std::find(std::begin(kHandlers), std::end(kHandlers), handler) != std::end(kHandlers)) {
-    return absl::OkStatus();
-  }
-  return Wrong(absl::StrCat("--handler ", Quoted(handler),
-                            " does not exist (expected exec, sleep or noop)"));
-}
-
 absl::StatusOr<client::BatchSpec> BatchOptions::ToSpec() const {
   absl::StatusOr<CommandAndLists> words = SplitValueLists(command);
   if (!words.ok()) return words.status();
@@ -366,7 +344,10 @@ absl::StatusOr<client::BatchSpec> BatchOptions::ToSpec() const {
   if (absl::Status again = AddRetries(*this, spec); !again.ok()) return again;
   if (absl::Status environment = AddEnvironment(*this, spec); !environment.ok()) return environment;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
-  if (handler != "exec") return spec;
+  if (!HasCommand(handler)) return spec;
+  if (tool_start_timeout > Duration{0}) {
+    spec.env.push_back(kToolStartTimeoutEntry + FormatDuration(tool_start_timeout));
+  }
   if (absl::Status is = CheckCommand(*this, words->command); !is.ok()) return is;
   AddCommand(*this, words->command, spec);
   if (const std::string note = NoteOnShellSigns(spec.argv); !note.empty()) Say(note);

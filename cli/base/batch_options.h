@@ -27,6 +27,7 @@ inline constexpr char kPlaceholders[] =
 
 struct BatchOptions {
   std::string handler = "exec";
+  Duration tool_start_timeout{0};  // 0: that of the workers
   std::string file;  // -a; empty: stdin, unless an array is given, or values after :::
   std::string array;
   bool nul = false;  // values end in NUL
@@ -54,8 +55,6 @@ struct BatchOptions {
   std::vector<std::string> command;  // with ::: and all that follows it
 
   void AddTo(CLI::App& app);
-  // Returns an error if there is no such handler.
-  absl::Status CheckHandler() const;
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<client::BatchSpec> ToSpec() const;
   // What stands between the braces, where --expect names one of a task's values.

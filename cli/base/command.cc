@@ -11,6 +11,8 @@
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
@@ -76,9 +78,12 @@ void AddTimeout(CLI::App& command, std::string& timeout, const std::string& what
 absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& options,
                                                          OnSignal on_signal,
                                                          std::function<bool()> over) {
+  ShareOneHeap();
   client::Options client;
   client.controller = options.controller;
   client.key_file = options.key;
+  if (absl::Status found = FindCluster(client.controller, client.key_file); !found.ok())
+    return found;
   client.insecure_network = options.insecure_network;
   client.interrupted = [stops = on_signal == OnSignal::kStopWaiting, over = std::move(over)] {
     return (stops && SignalSeen() != 0) || (over && over());

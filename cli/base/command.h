@@ -19,7 +19,7 @@ namespace fanmill::cli {
 
 // Options of every command that talks to a cluster.
 struct ClusterOptions {
-  std::string controller = "127.0.0.1:21000";
+  std::string controller;  // empty: as FindCluster says
   std::string key;
   bool insecure_network = false;
 };
@@ -44,6 +44,11 @@ void AddSubmit(CLI::App& app, CommandLine& line);
 void AddInspect(CLI::App& app, CommandLine& line);  // status, list, wait, results, report
 void AddSteer(CLI::App& app, CommandLine& line);    // start, cancel
 void AddShutdown(CLI::App& app, CommandLine& line);
+void AddUp(CLI::App& app, CommandLine& line);
+void AddAdd(CLI::App& app, CommandLine& line);
+void AddDown(CLI::App& app, CommandLine& line);
+void AddAllocate(CLI::App& app, CommandLine& line);
+void AddDrain(CLI::App& app, CommandLine& line);
 void AddPrune(CLI::App& app, CommandLine& line);
 void AddKeygen(CLI::App& app, CommandLine& line);
 void AddVerify(CLI::App& app, CommandLine& line);
@@ -63,7 +68,11 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(
     std::function<bool()> over = nullptr);
 
 // Asks for the shutdown until all have left, and shows the receipts. `timeout` empty: no limit.
-int ShutDown(const ClusterOptions& options, bool now, const std::string& timeout);
+// `silent` receives the members that did not confirm, for the caller to show. `command`: what the
+// user types for a shutdown.
+int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
+             std::vector<client::MemberStatus>* silent = nullptr,
+             const std::string& command = "fanmill shutdown");
 
 void Say(const std::string& line);  // "fanmill: LINE" to stderr
 // Why nothing of the batch moves (0: of the cluster), in the words of who knows. Empty: nothing.

@@ -38,16 +38,19 @@ std::vector<std::string> TakeCommandWords(const CLI::App& app, std::vector<std::
       continue;
     }
     if (level->get_option_no_throw(kCommandName) != nullptr) break;
+    if (level->get_option_no_throw(kPassedOn) != nullptr) continue;
     const auto named = level->get_subcommands(
         [&word = words[at]](const CLI::App* subcommand) { return subcommand->check_name(word); });
     if (named.empty()) return {};
     level = named.front();
   }
-  if (at >= words.size() || level->get_option_no_throw(kCommandName) == nullptr) return {};
+  const bool runs_command = level->get_option_no_throw(kCommandName) != nullptr;
+  const bool passes_on = level->get_option_no_throw(kPassedOn) != nullptr;
+  if (at >= words.size() || !(runs_command || passes_on)) return {};
   const auto begin = words.begin() + static_cast<ptrdiff_t>(at);
   std::vector<std::string> command(std::make_move_iterator(*begin == "--" ? begin + 1 : begin),
                                    std::make_move_iterator(words.end()));
-  if (*begin == "--" && (command.empty() || command[0].starts_with(":::"))) {
+  if (runs_command && *begin == "--" && (command.empty() || command[0].starts_with(":::"))) {
     command.insert(command.begin(), "");
   }
   words.erase(begin, words.end());

@@ -109,7 +109,7 @@ constexpr struct {
      "Fanmill copies no files to other machines; tasks run in the directory with the same path "
      "there"},
     {"-S --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster --hostgroups --hgrp",
-     "start a cluster with deploy/ssh.sh up node1 node2, and use it with --controller ADDRESS"},
+     "start a cluster with fanmill up node1 node2, then use fanmill submit --wait"},
     {"--onall --nonall", "use: fanmill run --tag ssh {} COMMAND ::: node1 node2"},
 };
 

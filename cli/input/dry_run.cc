@@ -5,13 +5,18 @@
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "lib/command/template.h"
+#include "lib/core/handlers.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr Duration kFlushAfter = Millis(20);
 
-absl::Status PrintCommands(TaskSource& source, const Template& command) {
+absl::Status PrintCommands(TaskSource& source, const client::BatchSpec& spec) {
+  const Template command(RecipeOf(spec));
+  const auto line_of = [&](std::string_view payload, uint64_t number) {
+    return IsTool(spec.handler) ? std::string(payload) : command.CommandLine(payload, number);
+  };
   TaskSource::Task task;
   for (uint64_t number = 1; SignalSeen() == 0;) {
     const absl::StatusOr<Got> got = source.Next(kFlushAfter, task);
@@ -19,7 +24,7 @@ absl::Status PrintCommands(TaskSource& source, const Template& command) {
     if (*got == Got::kEnd) return FlushStdout();
     absl::Status printed = *got == Got::kNothingYet
                                ? FlushStdout()
-                               : WriteStdout(command.CommandLine(task.payload, number++) + "\n");
+                               : WriteStdout(line_of(task.payload, number++) + "\n");
     if (!printed.ok()) return printed;
   }
   return absl::CancelledError("interrupted");
@@ -29,7 +34,7 @@ absl::Status PrintCommands(TaskSource& source, const Template& command) {
 
 int DryRun(TaskSource& source, const client::BatchSpec& spec) {
   WatchSignals();
-  const absl::Status printed = PrintCommands(source, Template(RecipeOf(spec)));
+  const absl::Status printed = PrintCommands(source, spec);
   if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;  // as quietly as any filter
   return printed.ok() ? kExitOk : Complain(printed);
 }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
@@ -79,7 +80,9 @@ absl::Status JsonlSource::TakeLine(std::string_view line, std::vector<std::strin
         "not valid JSON. Each line must be one complete JSON value, such as an object, "
         "and numbers must not exceed 1.8e308. To write each value on one line: jq -c ",
         line.starts_with('[') ? "'.[]'" : ".", " FILE"));
-  if (!wanted_.keys.empty()) {
+  if (wanted_.is_text) {
+    values.push_back(line);
+  } else if (!wanted_.keys.empty()) {
     for (const std::string& key : wanted_.keys) {
       const absl::StatusOr<std::string_view> value = Find(*text, key);
       if (!value.ok()) return value.status();

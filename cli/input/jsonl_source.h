@@ -18,6 +18,7 @@ struct JsonlWanted {
   // Of an object: the values of these. None: the elements of an array, else the line as one value.
   std::vector<std::string> keys;
   std::string last_key;  // the value of this comes behind them; empty: none does
+  bool is_text = false;  // the one value is the JSON text of the line, whatever its kind
 };
 
 // Waits for the first line, and returns the keys of its object in `keys`; none if it is no object.

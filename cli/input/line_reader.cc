@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/input/text_check.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/limits.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"

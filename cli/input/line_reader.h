@@ -19,9 +19,6 @@ namespace fanmill::cli {
 // is not part of the first line.
 enum class LineEnd { kNewline, kNul };
 
-inline constexpr std::string_view kByteOrderMark =
-    "\xef\xbb\xbf";  // some programs begin a text with it
-
 // Ends a message about a stray carriage return. With -s, tr also turns CR CR LF into one line end.
 inline constexpr char kConvertReturns[] =
     "contains a carriage return. If lines end in it, convert them first: tr -s '\\r' '\\n' < FILE";

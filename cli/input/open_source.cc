@@ -20,6 +20,7 @@
 #include "cli/input/number_source.h"
 #include "cli/input/table_source.h"
 #include "lib/command/template.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/os/process.h"
 
@@ -117,6 +118,11 @@ absl::Status AddUnusualKeys(const client::BatchSpec& spec, LineReader& lines,
 absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const client::BatchSpec& spec,
                                      LineReader& lines) {
   JsonlWanted wanted;
+  if (IsTool(spec.handler)) {
+    wanted.is_text = true;
+    wanted.last_key = options.ExpectColumn().value_or("");
+    return wanted;
+  }
   wanted.keys = NamesInCommand(spec, {});
   if (absl::Status added = AddUnusualKeys(spec, lines, wanted.keys); !added.ok()) return added;
   const Template command({spec.argv, spec.shell, spec.replace, true, wanted.keys});
@@ -191,7 +197,9 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, client::Batc
   std::string name = options.file;
   if (name.empty() || name == "-") {
     name = "stdin";
-    if (absl::Status usable = CheckStdin(options.command.empty()); !usable.ok()) return usable;
+    if (absl::Status usable = CheckStdin(options.command.empty() && options.handler == "exec");
+        !usable.ok())
+      return usable;
   } else {
     absl::StatusOr<FileDescriptor> file = OpenFile(name);
     if (!file.ok()) return file.status();
@@ -214,7 +222,7 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, client::Batc
 size_t RoomForValues(const client::BatchSpec& spec) {
   const Template command({spec.argv, spec.shell, spec.replace, spec.packed, spec.names});
   const size_t copies = command.copies_of_values();
-  if (spec.argv.empty() || copies == 0 || command.values_needed() > 0) return SIZE_MAX;
+  if (spec.handler != "exec" || copies == 0 || command.values_needed() > 0) return SIZE_MAX;
   size_t taken = kSpareCommandBytes;
   const auto take = [&taken](std::string_view text) { taken += text.size() + 1 + sizeof(char*); };
   for (const std::string& word : spec.argv) take(word);

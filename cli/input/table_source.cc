@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"

@@ -8,10 +8,12 @@
 #include "cli/base/shell_script.h"
 #include "cli/input/names.h"
 #include "cli/input/open_source.h"
+#include "cli/input/tool_value.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
@@ -51,7 +53,7 @@ absl::Status CheckNumbers(const Template& command, Recipe recipe) {
 
 // A column may be called by a name that looks the same.
 absl::Status MatchNames(const BatchOptions& options, client::BatchSpec& spec) {
-  std::vector<std::string> words = spec.argv;
+  std::vector<std::string> words = RecipeOf(spec).words;
   words.push_back(options.expect);
   AcceptLookAlikes(words, spec.names);
   return CheckColumns(RecipeOf(spec));
@@ -74,6 +76,7 @@ absl::StatusOr<std::string> SleepValue(std::string_view text) {
 }
 
 Recipe RecipeOf(const client::BatchSpec& spec) {
+  if (IsTool(spec.handler)) return {{}, false, "", spec.packed, spec.names, true};
   return {spec.argv, spec.shell, spec.replace, spec.packed, spec.names};
 }
 
@@ -113,7 +116,7 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   if (absl::Status cost = source.TakeCost(options, recipe); !cost.ok()) return cost;
   const bool values_are_payloads = !spec.packed && !source.cost_index_.has_value();
   source.may_be_quoted_ = !options.csv && (options.colsep == "\\t" || options.colsep == "\t");
-  source.commands_ = checks && RunsEachValue(spec.argv, spec.replace);
+  source.commands_ = checks && RunsEachValue(recipe.words, spec.replace);
   source.plain_ = values_are_payloads && !source.sleep_ && !source.commands_;
   if (values_are_payloads) source.range_ = opened->range;
   if (checks && opened->reads_text) {
@@ -121,6 +124,11 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   }
   if (opened->range.has_value() && !recipe.words.empty() && command.appends() && !options.dry_run) {
     ShowAddedNumber(command, *opened->range);
+  }
+  if (IsTool(spec.handler) && std::exchange(spec.packed, false)) {
+    if (absl::Status keys = CheckKeys(spec.names); !keys.ok()) return keys;
+    source.packed_ = false;
+    if (!options.jsonl) source.json_keys_ = std::exchange(spec.names, {});
   }
   return source;
 }
@@ -197,8 +205,10 @@ absl::Status TaskSource::MakeTask(Task& task) {
                                                    "}, but this task has ",
                                                    CountText(values_.size(), "value")));
   }
-  if (packed_) {
-    if (may_be_quoted_) NoteQuotes();
+  if (may_be_quoted_) NoteQuotes();
+  if (json_keys_.has_value()) {
+    if (absl::Status made = MakeToolValue(*json_keys_, values_, payload_); !made.ok()) return made;
+  } else if (packed_) {
     payload_.clear();
     for (const std::string_view value : values_) PackValue(value, payload_);
   } else if (sleep_) {

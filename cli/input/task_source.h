@@ -86,7 +86,8 @@ class TaskSource {
   bool sleep_ = false;     // values are durations
   bool commands_ = false;  // values are commands for /bin/sh, and are checked
   bool packed_ = false;
-  bool may_be_quoted_ = false;        // spreadsheets put some columns into quotes
+  std::optional<std::vector<std::string>> json_keys_;  // for a tool; empty: it gets an array
+  bool may_be_quoted_ = false;                         // spreadsheets put some columns into quotes
   size_t values_needed_ = 0;          // by COMMAND, where that can only be told from the values
   std::optional<size_t> cost_index_;  // which value is the task's cost; kLastValue: and no more
   std::vector<std::string_view> values_;

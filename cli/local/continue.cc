@@ -23,6 +23,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
 #include "lib/os/process.h"
+#include "lib/os/user.h"
 
 namespace fanmill::cli {
 namespace {

@@ -14,6 +14,7 @@
 #include "cli/local/run_facts.h"
 #include "lib/journal/disk.h"
 #include "lib/os/clock.h"
+#include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -92,12 +93,8 @@ std::vector<uint64_t> KeptRun::Numbers(const std::string& state) {
 
 absl::StatusOr<KeptRun> KeptRun::Make(const std::string& state, Durability durability,
                                       uint64_t from) {
-  std::error_code error;
-  fs::create_directories(FolderOf(state), error);
-  if (error) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot create ", FolderOf(state), ": ", ErrorText(error.value())));
-  }
+  const absl::Status own = MakeOwnDirectory(FolderOf(state), MadeFor::kFanmill);
+  if (!own.ok()) return own;
   Prune(state);
   if (const uint64_t free = DiskAt(FolderOf(state)).free; free < kKeptFreeBytesMin) {
     return absl::UnavailableError(absl::StrCat("only ", free >> 20, " MiB free in ",
@@ -114,6 +111,7 @@ absl::StatusOr<KeptRun> KeptRun::Make(const std::string& state, Durability durab
     }
     auto directory = StateDirectory::Open(path, durability == Durability::kFull);
     if (!directory.ok()) {
+      std::error_code error;
       fs::remove_all(path, error);
       return directory.status();
     }
@@ -132,6 +130,8 @@ absl::StatusOr<KeptRun> KeptRun::TakeUp(const std::string& state, uint64_t numbe
     return absl::NotFoundError(absl::StrCat("no run ", number, " in ", FolderOf(state),
                                             "; to see the runs: fanmill continue --list"));
   }
+  const absl::Status own = CheckOwnDirectory(FolderOf(state), MadeFor::kFanmill);
+  if (!own.ok()) return own;
   if (!AwaitGuardians(path)) {
     return absl::FailedPreconditionError(
         absl::StrCat("run ", number, " is still running (process ", HolderOf(path), ")"));
@@ -151,14 +151,15 @@ std::string KeptRun::FailedOf(uint32_t round) const { return File(absl::StrCat("
 
 bool KeptRun::Begun() const { return fs::exists(File(kRunFactsFile)); }
 
-uint64_t KeptRun::Bytes() const {
-  uint64_t bytes = 0;
+uint64_t KeptRun::BytesOf(const std::string& path) {
+  struct stat file = {};  // segments have holes
+  if (lstat(path.c_str(), &file) != 0) return 0;
+  uint64_t bytes = static_cast<uint64_t>(file.st_blocks) * 512;
+  if (!S_ISDIR(file.st_mode)) return bytes;
   std::error_code error;
-  for (fs::recursive_directory_iterator entry(path(), error), end; !error && entry != end;
+  for (fs::directory_iterator entry(path, error), end; !error && entry != end;
        entry.increment(error)) {
-    struct stat file = {};  // segments have holes
-    if (lstat(entry->path().c_str(), &file) == 0)
-      bytes += static_cast<uint64_t>(file.st_blocks) * 512;
+    bytes += BytesOf(entry->path());
   }
   return bytes;
 }

@@ -45,7 +45,7 @@ class KeptRun {
   std::string FailedOf(uint32_t round) const;
   uint64_t directory_id() const { return directory_.id(); }
   uint64_t epoch() const { return directory_.epoch(); }
-  uint64_t Bytes() const;      // that its files take there
+  uint64_t Bytes() const { return BytesOf(path()); }
   uint64_t FreeBytes() const;  // on its disk
   // Whether there is something to take up.
   bool Begun() const;
@@ -60,6 +60,8 @@ class KeptRun {
   // Those that are there, the oldest first.
   static std::vector<uint64_t> Numbers(const std::string& state);
   static std::string PathOf(const std::string& state, uint64_t number);
+  // Returns the disk space of a file, or of all files below a directory.
+  static uint64_t BytesOf(const std::string& path);
   // Removes the oldest of those that need not stay, and what never began; none that runs.
   static void Prune(const std::string& state);
 

@@ -29,12 +29,14 @@ absl::Status ForEachRow(RowStore& store, absl::FunctionRef<void(const JournalRow
   return absl::OkStatus();
 }
 
-// Adds what the row says about ends of tasks, as a sink does when it starts.
+// Adds what the row says about the batch and the ends of its tasks, as a sink does when it starts.
 void Fold(const LedgerRow& row, BatchFold& fold) {
   if (row.envelope != nullptr && row.envelope->has_results()) {
     fold.ApplyResults(row.sequence, row.envelope->results(), row.arrived);
   } else if (row.envelope != nullptr) {
     fold.ApplyPart(row.sequence, row.envelope->output());
+  } else if (row.record->has_opened()) {
+    fold.Open(row.arrived);
   } else if (row.record->has_sealed()) {
     fold.Seal(row.record->sealed().tasks());
   } else if (row.record->has_final_failed()) {
@@ -83,11 +85,18 @@ absl::StatusOr<ReopenedBatch> ReopenedBatch::Read(const std::string& directory,
     }
     if (row.batch != batch) return;
     if (record != nullptr && record->has_sealed()) read.sealed_row_ = row.sequence;
-    if (record != nullptr && record->has_closed()) read.closed_row_ = row.sequence;
+    if (record != nullptr && record->has_closed()) {
+      read.closed_row_ = row.sequence;
+    } else {
+      read.result_rows_.push_back(row.sequence);
+    }
     Fold(*parsed, fold);
   });
   if (!all.ok()) return all;
   read.gone_ = GoneOf(read.released_, fold);
+  fold.ApplyReleased(read.released_, Now());
+  read.ends_ = fold.Released();
+  read.is_complete_ = fold.IsComplete();
   absl::StatusOr<RowStore> manifest = read.Open(kManifest);
   if (!manifest.ok()) return manifest.status();
   const absl::StatusOr<RowStore::Page> tasks = manifest->Read(batch, 1, 1);
@@ -101,29 +110,35 @@ absl::StatusOr<ReopenedBatch> ReopenedBatch::Read(const std::string& directory,
 absl::Status ReopenedBatch::Reopen(bool keep_ends, bool keep_seal) const {
   using Manifest = v1::ManifestRecord;
   absl::Status done = DropFromManifest({Manifest::kClosed, Manifest::kForgotten});
-  if (done.ok()) done = RewriteLedger(keep_ends, keep_seal);
+  std::vector<uint64_t> deleted = {closed_row_, keep_seal ? 0 : sealed_row_};
+  std::erase(deleted, uint64_t{0});
+  v1::ReleasedFact released = released_;
+  if (!keep_ends) released.clear_ok(), released.clear_failed();
+  if (!keep_seal) released.clear_sealed(), released.clear_tasks();
+  if (done.ok()) done = RewriteLedger(deleted, released, false);
   return keep_seal || !done.ok() ? done : DropFromManifest({Manifest::kSealed});
 }
 
-// Checkpoints know what is taken back, so that they go too.
-absl::Status ReopenedBatch::RewriteLedger(bool keep_ends, bool keep_seal) const {
+// The row that closed the batch alone says how it ended.
+absl::Status ReopenedBatch::DropResults() const { return RewriteLedger(result_rows_, ends_, true); }
+
+// `released` takes the place of the newest such row. Checkpoints know what is taken back, so that
+// they go too.
+absl::Status ReopenedBatch::RewriteLedger(const std::vector<uint64_t>& deleted,
+                                          const v1::ReleasedFact& released, bool compact) const {
   absl::StatusOr<RowStore> ledger = Open(kLedger);
   if (!ledger.ok()) return ledger.status();
   absl::Status done = ledger->Begin();
   if (done.ok()) done = ledger->checkpoints().DropAll();
-  for (const uint64_t row : {closed_row_, keep_seal ? 0 : sealed_row_}) {
-    if (done.ok() && row != 0) done = ledger->Forget(batch_, {row}, 0);
-  }
-  if (done.ok() && released_row_ != 0) {
+  if (done.ok() && !deleted.empty()) done = ledger->Forget(batch_, deleted, 0);
+  if (done.ok() && released_row_ != 0) done = ledger->Forget(0, {released_row_}, 0);
+  if (done.ok() && released.batch() != 0) {
     v1::LedgerRecord record;
-    v1::ReleasedFact& released = *record.mutable_released();
-    released = released_;
-    if (!keep_ends) released.clear_ok(), released.clear_failed();
-    if (!keep_seal) released.clear_sealed(), released.clear_tasks();
-    done = ledger->Forget(0, {released_row_}, 0);
-    if (done.ok()) done = ledger->Write(ledger->last() + 1, 0, false, record.SerializeAsString());
+    *record.mutable_released() = released;
+    done = ledger->Write(ledger->last() + 1, 0, false, record.SerializeAsString());
   }
-  return done.ok() ? ledger->Commit() : done;
+  if (done.ok()) done = ledger->Commit();
+  return done.ok() && compact ? ledger->Compact() : done;
 }
 
 // Deletes the rows that say one of these things of the batch.

@@ -14,11 +14,13 @@
 #include "cli/local/halt.h"
 #include "cli/local/slot_count.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
 #include "lib/journal/state_directory.h"
+#include "lib/os/user.h"
 #include "worker/process/usable_cpus.h"
 
 namespace fanmill::cli {
@@ -39,6 +41,16 @@ std::string ReadSlots(std::string& text) {
   }
   text = absl::StrCat(*count);
   return "";
+}
+
+absl::Status CheckOwnHandler(const BatchOptions& batch) {
+  if (IsWorkersTool(batch.handler)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--handler '", Printable(batch.handler, kTypedBytesShown),
+                     "' does not exist (expected exec, sleep or noop). To run a tool here, use "
+                     "--tool COMMAND; for a tool of a cluster's workers, use fanmill submit"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -131,7 +143,7 @@ bool RunOptions::PrintsToStdout() const {
 }
 
 absl::Status RunOptions::Check() const {
-  if (absl::Status exists = batch.CheckHandler(); !exists.ok()) return exists;
+  if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
   if (batch.hold || batch.min_workers > 1 || !batch.start_timeout.empty()) {
     return absl::InvalidArgumentError(
         "--hold, --min-workers and --start-timeout work only on a cluster: add --controller, or "
@@ -154,7 +166,7 @@ absl::Status RunOptions::Check() const {
   }
   if (direct() && batch.handler != "exec") {
     return absl::InvalidArgumentError(
-        "-u and --line-buffer work only with COMMAND, not with --handler");
+        "-u and --line-buffer work only with COMMAND, not with --handler or --tool");
   }
   return output.Check();
 }
@@ -167,6 +179,7 @@ absl::Status RunOptions::CheckStdout() const {
 }
 
 absl::Status RunOptions::CheckForCluster() const {
+  if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
   const bool here_alone = direct() || progress || halt != "never" || !delay.empty() ||
                           !report.empty() || !report_file.empty();
   if (!here_alone) return output.Check();

@@ -1,9 +1,7 @@
 #include "cli/local/run_state.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
@@ -16,12 +14,14 @@
 #include "cli/base/progress.h"
 #include "cli/local/earlier_outputs.h"
 #include "cli/local/failed_tasks.h"
+#include "cli/local/printed_outputs.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_progress.h"
 #include "cli/local/running.h"
 #include "cli/local/sudden_death.h"
 #include "lib/core/printable.h"
 #include "lib/journal/disk.h"
+#include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
@@ -36,25 +36,12 @@ constexpr char kLeftFile[] = "left";
 constexpr size_t kPathShownBytesMax = 300;
 constexpr size_t kReasonShownBytesMax = 1000;
 
-// Made, and nobody else's.
-absl::Status MakeOwn(const std::string& path) {
-  struct stat status = {};
-  if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
-    return absl::UnavailableError(absl::StrCat("cannot create ", path, ": ", ErrorText(errno)));
-  }
-  const bool own = lstat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
-                   status.st_uid == geteuid() && (status.st_mode & 022) == 0;
-  return own ? absl::OkStatus()
-             : absl::UnavailableError(
-                   absl::StrCat(path, " is not a directory that only you can write to"));
-}
-
 absl::StatusOr<KeptRun> Keep(const RunOrder& order) {
   const std::string& wanted = order.options.state;
   if (order.facts.durability == Durability::kFull) return KeptRun::Make(wanted, Durability::kFull);
   const std::string state = LocalState(wanted);
   if (state == wanted) return KeptRun::Make(state, Durability::kOs);
-  if (absl::Status made = MakeOwn(state); !made.ok()) return made;
+  if (absl::Status own = MakeOwnDirectory(state); !own.ok()) return own;
   if (wanted.empty()) return KeptRun::Make(state, Durability::kOs);
   Say(absl::StrCat(Printable(wanted, kPathShownBytesMax),
                    " is not on a known local file system, so this run is stored in ", state));
@@ -104,7 +91,9 @@ int Leave(RunOrder& order, int code) {
     return code;
   }
   // In this order: what comes after the end of a run is another run (continue.cc).
-  KeptRun::Prune(fs::path(kept.path()).parent_path().parent_path());
+  const std::string state = fs::path(kept.path()).parent_path().parent_path();
+  KeptRun::Prune(state);
+  TrimPrintedOutputs(state);
   std::ofstream(kept.File(kLeftFile)) << code << "\n";
   if (!has_outputs) SayHowToContinue(order);
   return code;

@@ -23,6 +23,7 @@
 #include "cli/local/run_choice.h"
 #include "lib/client/batch_writer.h"
 #include "lib/command/template.h"
+#include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
@@ -45,8 +46,9 @@ constexpr size_t kPathShownBytes = 300;
 
 // Better now than once for each task.
 absl::Status FindProgram(const client::BatchSpec& spec) {
-  if (spec.handler != "exec") return absl::OkStatus();
-  const std::optional<std::string> program = Template(RecipeOf(spec)).program();
+  std::optional<std::string> program;
+  if (spec.handler == "exec") program = Template(RecipeOf(spec)).program();
+  if (spec.handler == kToolHandler && !spec.shell) program = spec.argv[0];
   if (!program.has_value()) return absl::OkStatus();
   std::string search = std::getenv("PATH") == nullptr ? kDefaultSearchPath : std::getenv("PATH");
   for (const std::string& variable : spec.env) {
@@ -74,6 +76,12 @@ bool WroteToNobody(const client::Result& result) {
   if (!by_signal && !by_its_shell) return false;
   pollfd out{STDOUT_FILENO, 0, 0};
   return poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0;
+}
+
+void ShowToolLine(const ToolLine& line) {
+  const std::string text(line.text);
+  if (line.is_own) return WriteStderr(text + "\n").IgnoreError();
+  Say(absl::StrCat("slot ", line.slot, ": tool '", std::string(line.tool), "' ", text));
 }
 
 // Before there was anything to stop.
@@ -104,7 +112,7 @@ absl::Status Running::LookAtInput() {
   if (absl::Status kept = OpenKept(); !kept.ok()) return kept;
   absl::StatusOr<client::BatchSpec> spec = options_.batch.ToSpec();
   if (!spec.ok()) return spec.status();
-  if (spec->handler == "exec" && spec->cwd.empty()) {
+  if (HasCommand(spec->handler) && spec->cwd.empty()) {
     return absl::InvalidArgumentError(
         "the current directory no longer exists, and the tasks would run there: change to another "
         "one, or choose one with --cwd");
@@ -235,6 +243,7 @@ EmbeddedOptions Running::ClusterOptions() {
   };
   embedded.executor.is_last = [this](bool ok) { return tally_->OnEnd(ok); };
   embedded.executor.on_leftovers = [](const auto& leftovers) { Say(KilledText(leftovers)); };
+  embedded.executor.tool.log = ShowToolLine;
   embedded.on_worker_left = [this] { events_.Tell(Events::kWorkerLeft); };
   embedded.on_trouble = [this](const absl::Status& why) { events_.TellTrouble(why); };
   if (!order_.kept.has_value()) return embedded;
@@ -312,9 +321,14 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   const absl::StatusOr<Followed>& followed = reader.Result();
   progress.reset();
   cluster.AwaitLines();
-  return End(
-      {followed, sent, input.over(), stopping_.signal(), options_.progress || ProgressFits()},
-      **control, output);
+  const int code =
+      End({followed, sent, input.over(), stopping_.signal(), options_.progress || ProgressFits()},
+          **control, output);
+  if (IsTool(spec_.handler) && followed.ok() && (followed->ended || cut_)) {
+    cluster.DrainWorker();  // the tools see the end of their stdin, and may finish their files
+    events_.AwaitAny(Events::kWorkerLeft | Events::kTrouble);
+  }
+  return code;
 }
 
 // None: the batch has ended, and takes nothing.

@@ -9,6 +9,7 @@
 #include "cli/base/progress.h"
 #include "cli/base/stdout.h"
 #include "cli/local/running.h"
+#include "lib/client/await.h"
 #include "lib/core/count_text.h"
 
 namespace fanmill::cli {
@@ -122,7 +123,7 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
     Say("no report is available: all tasks had ended earlier, and their timing data is lost");
     return kExitOk;
   }
-  const absl::StatusOr<client::Report> report = AwaitReport(control, batch_, ended);
+  const absl::StatusOr<client::Report> report = client::AwaitReport(control, batch_, ended);
   if (!report.ok()) return Complain(report.status());
   const std::string& said = options_.report == "text" ? report->run_text : report->json;
   if (report_file_.has_value()) {

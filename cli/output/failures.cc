@@ -13,6 +13,7 @@
 #include "cli/base/exit_code.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
+#include "lib/core/handlers.h"
 #include "lib/core/notes.h"
 #include "lib/core/printable.h"
 
@@ -31,8 +32,24 @@ std::string_view TakeLastLine(std::string_view& text) {
   return line;
 }
 
+// Returns where the last lines of a tool begin that its worker has quoted, or npos.
+size_t FindToolLines(std::string_view text) {
+  return text.find(absl::StrCat(kToolLinesHead, kToolLineMark));
+}
+
+std::vector<std::string> ToolLinesIn(std::string_view text) {
+  std::vector<std::string> lines;
+  if (FindToolLines(text) == text.npos) return lines;
+  for (std::string_view line; (line = TakeLastLine(text)).starts_with(kToolLineMark);) {
+    lines.push_back(Printable(line, kCommandShownBytesMax));
+  }
+  std::ranges::reverse(lines);
+  return lines;
+}
+
 // What most often says why: the last line that the task wrote.
 std::string_view LastWords(std::string_view text) {
+  text = text.substr(0, FindToolLines(text));
   const std::string_view line = TakeLastLine(text);
   return line.starts_with(kLeftProcessesNote) ? TakeLastLine(text) : line;
 }
@@ -127,7 +144,8 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   const std::string text = CauseOf(result);
   auto cause = std::find_if(causes_.begin(), causes_.end(),
                             [&text](const Cause& known) { return known.text == text; });
-  if (cause == causes_.end()) cause = causes_.insert(cause, Cause{text, {}, {}});
+  if (cause == causes_.end())
+    cause = causes_.insert(cause, Cause{text, {}, {}, ToolLinesIn(result.err)});
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);
   // The text names the host that could not start a task.
   if (!host.empty() && result.status != "not_started") cause->hosts.insert(host);
@@ -156,6 +174,7 @@ std::vector<FailureGroup> Failures::Groups() const {
     if (!cause.hosts.empty()) {
       absl::StrAppend(&group.text, " (on ", absl::StrJoin(cause.hosts, ", "), ")");
     }
+    group.commands = cause.tool_lines;
     for (const auto& [task, command] : cause.tasks) {
       if (!command.empty()) group.commands.push_back(command);
     }

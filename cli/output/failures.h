@@ -21,8 +21,9 @@ bool LeftProcesses(const client::Result& result);
 
 // Tasks that failed for the same reason.
 struct FailureGroup {
-  std::string text;                   // "tasks 3, 5-7: exit code 1: No such file"
-  std::vector<std::string> commands;  // that run them again, where they are known, in that order
+  std::string text;  // "tasks 3, 5-7: exit code 1: No such file"
+  // That run them again, where they are known, in that order. For a tool: its last lines.
+  std::vector<std::string> commands;
 };
 
 class Failures {
@@ -48,6 +49,7 @@ class Failures {
     std::string text;
     std::map<uint64_t, std::string> tasks;  // their numbers and commands
     std::set<std::string> hosts;            // where they ran
+    std::vector<std::string> tool_lines;    // of the first of them
   };
   std::vector<Cause> causes_;
   size_t shown_ = 0;

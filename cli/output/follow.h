@@ -44,8 +44,7 @@ struct Followed {
   bool reader_gone = false;  // because nobody reads stdout any more
   bool deleted = false;      // the results, so that it is not known which tasks failed
   client::BatchEnd end;
-  uint64_t results = 0;  // of so many tasks, whole
-  uint64_t missing = 0;  // the others that ended: their results are damaged
+  uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
 };
 
@@ -61,10 +60,8 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
                                              const std::function<bool()>& stop);
 
-// The report of the batch; of one that has just ended, with the last of the workers' accounts.
-// `ended`: the caller knows that it has, which the controller may hear a little later.
-absl::StatusOr<client::Report> AwaitReport(client::Cluster& cluster, uint32_t batch,
-                                           bool ended = false);
+// Prints the start or the end of an outage to stderr.
+void SayOutage(uint32_t batch, const char* server, bool silent);
 
 // The failures and the commands that run them again, on stderr.
 void SayFailures(const Failures& failures);

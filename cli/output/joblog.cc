@@ -64,16 +64,15 @@ absl::Status Joblog::Take(const client::Result& result, const std::string* paylo
   const uint64_t received = std::exchange(part_bytes_, 0) + result.out.size() + result.err.size();
   const uint64_t number = words_.NumberOf(result.task);
   if (logged_.Contains(number)) return absl::OkStatus();
-  // A result does not tell when its task began. It is told of soon after its end, so that this is
-  // late by the time it was under way, and by as long as reading paused.
-  const double started = InSeconds(now_() - result.run);
+  const bool estimates = result.start == Duration{0} && now_;
+  const double started = InSeconds(estimates ? now_() - result.run : result.start);
   const auto [exitval, signal] = ExitvalAndSignal(result);
-  const std::string host = words_.HostOf(result.worker);
+  const std::string host = words_.HostOf(result);
   return file_.Append(absl::StrFormat("%d\t%s\t%.3f\t%10.3f\t%d\t%d\t%d\t%d\t%s\n", number,
                                       host.empty() ? ":" : host, started, InSeconds(result.run),
                                       0,  // no files are sent
                                       received, exitval, signal,
-                                      OneLineCommand(words_.CommandOf(result.task, payload))));
+                                      OneLineCommand(words_.CommandOf(result, payload))));
 }
 
 }  // namespace fanmill::cli

@@ -20,7 +20,7 @@ namespace fanmill::cli {
 
 class Joblog final : public Stage {
  public:
-  // Time since 1970.
+  // Time since 1970, to estimate a start that a result lacks. Without it, such a start is 0.
   using Calendar = std::function<Duration()>;
   static Duration SystemCalendar();
 

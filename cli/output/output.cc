@@ -22,8 +22,8 @@ absl::StatusOr<std::unique_ptr<Output>> Output::Open(const OutputOptions& option
     output->beside_.push_back(*std::move(directory));
   }
   if (!options.joblog.empty()) {
-    auto joblog =
-        Joblog::Open(options.joblog, output->words_, Joblog::SystemCalendar, options.round);
+    auto joblog = Joblog::Open(options.joblog, output->words_,
+                               options.is_live ? Joblog::SystemCalendar : nullptr, options.round);
     if (!joblog.ok()) return joblog.status();
     output->beside_.push_back(*std::move(joblog));
   }
@@ -36,15 +36,19 @@ absl::StatusOr<std::unique_ptr<Output>> Output::Open(const OutputOptions& option
     output->order_ =
         std::make_unique<InOrder>(*output->printer_, options.spool_directory, limits, options.turn);
   }
-  output->needs_payloads_ = options.tag || options.prints_json() || !output->beside_.empty();
+  output->needs_payloads_ = options.shows_values();
   output->synced_ = options.synced;
   output->tells_of_dropped_ = !options.prints_json();
   return output;
 }
 
 absl::Status Output::Take(const client::Result& result) {
-  const std::optional<std::string> payload =
-      needs_payloads_ ? PayloadOf(result.task) : std::nullopt;
+  std::optional<std::string> payload;
+  if (needs_payloads_) {
+    absl::StatusOr<std::optional<std::string>> found = PayloadOf(result.task);
+    if (!found.ok()) return found.status();
+    payload = *std::move(found);
+  }
   const std::string* known = payload.has_value() ? &*payload : nullptr;
   for (const std::unique_ptr<Stage>& stage : beside_) {
     if (absl::Status taken = stage->Take(result, known); !taken.ok()) return taken;
@@ -82,12 +86,13 @@ absl::Status Output::Finish() {
   return Flush();
 }
 
-std::string Output::CommandOf(uint64_t task) const {
-  const std::optional<std::string> payload = PayloadOf(task);
-  return words_.CommandOf(task, payload.has_value() ? &*payload : nullptr);
+std::string Output::CommandOf(const client::Result& result) const {
+  const std::optional<std::string> payload = PayloadOf(result.task).value_or(std::nullopt);
+  return words_.CommandOf(result, payload.has_value() ? &*payload : nullptr);
 }
 
-std::optional<std::string> Output::PayloadOf(uint64_t task) const {
+absl::StatusOr<std::optional<std::string>> Output::PayloadOf(uint64_t task) const {
+  if (words_.read_payload) return words_.read_payload(task);
   return words_.payloads == nullptr ? std::nullopt : words_.payloads->Of(task);
 }
 

@@ -64,12 +64,12 @@ class Output {
   absl::Status Finish();
 
   uint64_t NumberOf(uint64_t task) const { return words_.NumberOf(task); }
-  std::string HostOf(uint32_t worker) const { return words_.HostOf(worker); }
+  std::string HostOf(const client::Result& result) const { return words_.HostOf(result); }
   // The command that runs the task again, for a shell; empty: not known. Before its end is taken.
-  std::string CommandOf(uint64_t task) const;
+  std::string CommandOf(const client::Result& result) const;
 
  private:
-  std::optional<std::string> PayloadOf(uint64_t task) const;
+  absl::StatusOr<std::optional<std::string>> PayloadOf(uint64_t task) const;
 
   TaskWords words_;
   bool in_task_ = false;  // parts of one were taken, and not its end

@@ -23,6 +23,7 @@ struct OutputOptions {
   // Nor these.
   uint32_t round = 0;   // of the run that continues the joblog and the results; 0: both are new
   uint64_t turn = 0;    // with keep_order: all that tasks below it wrote was printed before
+  bool is_live = true;  // results arrive soon after their tasks end
   bool synced = false;  // what is flushed survives a crash of the machine too
 
   void AddTo(CLI::App& app);
@@ -32,6 +33,7 @@ struct OutputOptions {
   bool any() const;  // whether anything was asked for
   bool prints_text() const { return !prints_json() && (results.empty() || asks_for_text()); }
   bool prints_json() const { return format == "jsonl"; }
+  bool shows_values() const { return tag || prints_json() || !results.empty() || !joblog.empty(); }
 
  private:
   bool asks_for_text() const { return format == "text" || keep_order || tag; }

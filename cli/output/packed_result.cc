@@ -13,6 +13,8 @@ struct Head {
   uint64_t epoch;
   uint64_t dropped;
   int64_t run_us;
+  int64_t start_us;
+  uint32_t slot;
   int32_t code;
   uint32_t attempt;
   uint32_t worker;
@@ -46,6 +48,8 @@ std::string PackResult(const client::Result& result, const std::string* payload)
   head.epoch = result.epoch;
   head.dropped = result.dropped;
   head.run_us = result.run.count();
+  head.start_us = result.start.count();
+  head.slot = result.slot;
   head.code = result.code;
   head.attempt = result.attempt;
   head.worker = result.worker;
@@ -54,8 +58,9 @@ std::string PackResult(const client::Result& result, const std::string* payload)
   head.has_payload = payload != nullptr;
   std::string packed(reinterpret_cast<const char*>(&head), sizeof(head));
   const std::string none;
-  for (const std::string* text : {&result.text, &result.status, &result.value, &result.out,
-                                  &result.err, payload == nullptr ? &none : payload}) {
+  for (const std::string* text :
+       {&result.text, &result.status, &result.value, &result.out, &result.err, &result.host,
+        payload == nullptr ? &none : payload}) {
     Add(packed, *text);
   }
   return packed;
@@ -72,13 +77,15 @@ UnpackedResult UnpackResult(std::string_view packed) {
   result.epoch = head.epoch;
   result.dropped = head.dropped;
   result.run = Micros(head.run_us);
+  result.start = Micros(head.start_us);
+  result.slot = head.slot;
   result.code = head.code;
   result.attempt = head.attempt;
   result.worker = head.worker;
   result.part = head.part;
   result.is_stderr = head.is_stderr;
   for (std::string* text :
-       {&result.text, &result.status, &result.value, &result.out, &result.err}) {
+       {&result.text, &result.status, &result.value, &result.out, &result.err, &result.host}) {
     *text = TakeText(packed);
   }
   if (head.has_payload) unpacked.payload = TakeText(packed);

@@ -107,7 +107,7 @@ absl::Status ResultDirectory::Take(const client::Result& result, const std::stri
     if (absl::Status opened = OpenFiles(result.task); !opened.ok()) return opened;
   }
   if (result.part) return Write(result.is_stderr, result.text);
-  absl::Status written = Write(false, result.out);
+  absl::Status written = Write(false, result.out + result.value);
   if (written.ok()) written = Write(true, result.err);
   if (!written.ok()) return written;
   out_ = FileDescriptor();

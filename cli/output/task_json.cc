@@ -51,8 +51,12 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
   line["code"] = result.code;
   line["run_s"] = static_cast<double>(result.run.count()) / 1e6;
   line["worker"] = result.worker;
-  if (std::string host = words.HostOf(result.worker); !host.empty()) line["host"] = host;
+  if (std::string host = words.HostOf(result); !host.empty()) line["host"] = host;
   line["attempt"] = result.attempt;
+  if (result.slot != 0) {
+    line["slot"] = result.slot;
+    line["start_unix_s"] = static_cast<double>(result.start.count()) / 1e6;
+  }
   if (!result.value.empty()) line["value"] = result.value;
   std::string text = Dump(line);
   text.pop_back();

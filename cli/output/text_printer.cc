@@ -20,11 +20,22 @@ absl::Status Write(bool to_stderr, const std::string& text) {
   return WriteStderr(text);
 }
 
+std::string AsLine(const std::string& text) { return text.ends_with('\n') ? text : text + '\n'; }
+
 }  // namespace
 
 absl::Status TextPrinter::Take(const client::Result& result, const std::string* payload) {
   // That is Fanmill's word and no output; it stands among the failures, once for each cause.
   if (result.status == "not_started" || result.status == "lost") return absl::OkStatus();
+  if ((!words_.is_tool && result.value.empty()) || result.part) return Print(result, payload);
+  client::Result lines;
+  lines.task = result.task;
+  if (result.ok()) lines.out = AsLine(result.out + result.value);
+  if (!result.err.empty()) lines.err = AsLine(result.err);
+  return Print(lines, payload);
+}
+
+absl::Status TextPrinter::Print(const client::Result& result, const std::string* payload) {
   if (tag_) return TakeTagged(result, payload);
   if (result.part) return Write(result.is_stderr, result.text);
   if (absl::Status written = Write(false, result.out); !written.ok()) return written;

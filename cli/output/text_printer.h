@@ -34,6 +34,7 @@ class TextPrinter final : public Stage {
     bool in_line_ = false;
   };
 
+  absl::Status Print(const client::Result& result, const std::string* payload);
   absl::Status TakeTagged(const client::Result& result, const std::string* payload);
   std::string TagOf(uint64_t task, const std::string* payload) const;
 

@@ -12,7 +12,9 @@ constexpr size_t kHostBytesShown = 255;
 
 }  // namespace
 
-std::string WorkerHosts::Of(uint32_t worker) {
+std::string WorkerHosts::Of(const client::Result& result) {
+  if (!result.host.empty()) return Printable(result.host, kHostBytesShown);
+  const uint32_t worker = result.worker;
   const auto known = hosts_.find(worker);
   if (known != hosts_.end()) return known->second;
   if (cluster_ == nullptr || Now() < ask_at_) return "";

@@ -1,4 +1,5 @@
-// WorkerHosts: the host of each worker of a batch, as the batch's report names it.
+// WorkerHosts: the host on which a task ran. Results of older versions do not name it, so it then
+// comes from the batch's report.
 #ifndef FANMILL_CLI_OUTPUT_WORKER_HOSTS_H_
 #define FANMILL_CLI_OUTPUT_WORKER_HOSTS_H_
 
@@ -7,19 +8,20 @@
 #include <string>
 
 #include "lib/client/cluster.h"
+#include "lib/client/result_reader.h"
 
 namespace fanmill::cli {
 
 class WorkerHosts {
  public:
-  // Until this is called, no host is known. `cluster` outlives the last call of Of, and is used by
+  // Until this is called, no report is used. `cluster` outlives the last call of Of, and is used by
   // the same thread.
   void Use(client::Cluster& cluster, uint32_t batch) {
     cluster_ = &cluster;
     batch_ = batch;
   }
-  // Fit for a terminal. Asks the controller if the worker is new. Empty: not known.
-  std::string Of(uint32_t worker);
+  // Fit for a terminal. May ask the controller. Empty: not known.
+  std::string Of(const client::Result& result);
 
  private:
   client::Cluster* cluster_ = nullptr;

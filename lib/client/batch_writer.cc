@@ -1,5 +1,6 @@
 #include "lib/client/batch_writer.h"
 
+#include <deque>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -61,9 +62,11 @@ v1::Spec ToSpec(const BatchSpec& from) {
 struct BatchWriter::State {
   State(Connection& connection, uint32_t batch, uint64_t room_bytes, uint64_t durable)
       : connection(connection), batch(batch), queue(batch, room_bytes, durable) {}
+  ~State() { connection.CloseInbox(batch); }
 
   Connection& connection;
   uint32_t batch;
+  std::deque<v1::Appended>& inbox = connection.OpenInbox(batch);
   AppendQueue queue;
   Instant filling_since{};
   bool sealing = false;
@@ -80,9 +83,15 @@ struct BatchWriter::State {
 
   bool waits() const { return !queue.all_durable() || (sealing && !sealed); }
 
+  // A message that finds the socket's queue full is like a lost one: OnSilence repeats it.
+  absl::Status Send(v1::Envelope& envelope) {
+    const absl::Status sent = connection.Send(Channel::kIntake, envelope);
+    return absl::IsUnavailable(sent) ? absl::OkStatus() : sent;
+  }
+
   absl::Status SendWhatMay() {
     while (v1::Envelope* next = queue.TakeNext()) {
-      if (absl::Status sent = connection.Send(Channel::kIntake, *next); !sent.ok()) return sent;
+      if (absl::Status sent = Send(*next); !sent.ok()) return sent;
     }
     return absl::OkStatus();
   }
@@ -92,7 +101,7 @@ struct BatchWriter::State {
     v1::Envelope envelope;
     envelope.mutable_seal()->set_batch(batch);
     envelope.mutable_seal()->set_tasks(queue.added());
-    return connection.Send(Channel::kIntake, envelope);
+    return Send(envelope);
   }
 
   absl::Status Speak() {
@@ -100,7 +109,7 @@ struct BatchWriter::State {
     v1::Envelope envelope;
     envelope.mutable_append()->set_batch(batch);
     envelope.mutable_append()->set_first(queue.durable());
-    return connection.Send(Channel::kIntake, envelope);
+    return Send(envelope);
   }
 
   // Nothing was heard for a while: says it again, and at last gives up, or goes on waiting.
@@ -171,12 +180,13 @@ struct BatchWriter::State {
   absl::Status Pump(Duration timeout) {
     if (!refused.ok()) return refused;
     while (true) {
-      auto answer = connection.Receive(Channel::kIntake, timeout);
+      auto answer = connection.Receive(Channel::kIntake, inbox.empty() ? timeout : Duration{0});
       if (!answer.ok()) return answer.status();
       if (!answer->has_value()) break;
       timeout = Duration{0};
-      if (!(*answer)->has_appended() || (*answer)->appended().batch() != batch) continue;
-      refused = OnAnswer((*answer)->appended());
+    }
+    for (; !inbox.empty(); inbox.pop_front()) {
+      refused = OnAnswer(inbox.front());
       if (!refused.ok()) return refused;
     }
     if (waits()) {
@@ -263,6 +273,11 @@ bool BatchWriter::IsUnderWay() {
 absl::Status BatchWriter::Flush() {
   state_->queue.Close();
   return state_->SendAll();
+}
+
+absl::Status BatchWriter::Poll() {
+  state_->queue.Close();
+  return state_->Pump(Duration{0});
 }
 
 absl::Status BatchWriter::AwaitDurable() {

@@ -49,6 +49,8 @@ class BatchWriter {
   bool IsUnderWay();
   // Sends what waits to be sent, without waiting for its answer. For producers that pause.
   absl::Status Flush();
+  // Like Flush, but sends only as much as the ventilator has room for, so it does not block.
+  absl::Status Poll();
   // Returns once everything added is durable.
   absl::Status AwaitDurable();
   // Likewise, and then the batch is closed to more.

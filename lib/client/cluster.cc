@@ -1,5 +1,6 @@
 #include "lib/client/cluster.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/client/connection.h"
@@ -21,7 +22,17 @@ MemberStatus ToMember(const v1::Member& member) {
                       member.ready(),
                       member.gone(),
                       member.confirmed(),
-                      Micros(static_cast<int64_t>(member.silent_us()))};
+                      Micros(static_cast<int64_t>(member.silent_us())),
+                      "",
+                      member.draining(),
+                      member.via()};
+}
+
+// The run times of the newest tasks count most, and a declared time only until one has ended.
+Duration CostOf(const v1::BatchProgress& progress) {
+  const uint64_t declared = progress.tasks() == 0 ? 0 : progress.expected_us() / progress.tasks();
+  const uint64_t cost = progress.cost_us() > 0 ? progress.cost_us() : declared;
+  return Micros(static_cast<int64_t>(std::min<uint64_t>(cost, INT64_MAX)));
 }
 
 BatchStatus ToBatch(const v1::BatchProgress& progress) {
@@ -39,6 +50,9 @@ BatchStatus ToBatch(const v1::BatchProgress& progress) {
   batch.ended_through = progress.ended_through();
   batch.retried = progress.retried();
   batch.age = Micros(static_cast<int64_t>(progress.age_us()));
+  batch.cost = CostOf(progress);
+  batch.held = progress.hold() && !progress.started();
+  batch.min_workers = progress.min_workers();
   batch.waiting = progress.waiting();
   batch.passing = progress.passing();
   batch.results_dropped = progress.results_dropped();
@@ -118,6 +132,22 @@ absl::StatusOr<bool> Cluster::Shutdown(bool now, std::vector<MemberStatus>* memb
   *members = ToMembers(*reply);
   if (waiting != nullptr) *waiting = FirstWaiting(*reply);
   if (unfinished != nullptr) *unfinished = ToBatches(*reply);
+  return reply->done();
+}
+
+absl::StatusOr<bool> Cluster::Drain(const std::vector<uint32_t>& numbers, bool now,
+                                    std::vector<MemberStatus>* workers,
+                                    std::vector<BatchStatus>* stranded) {
+  v1::Command command;  // R131
+  for (const uint32_t number : numbers) {
+    v1::WorkerWish& wish = *command.add_workers();
+    wish.set_number(number);
+    wish.set_wish(now ? v1::KILL : v1::DRAIN);
+  }
+  absl::StatusOr<v1::CommandReply> reply = connection_->Command(std::move(command));
+  if (!reply.ok()) return reply.status();
+  *workers = ToMembers(*reply);
+  if (stranded != nullptr) *stranded = ToBatches(*reply);
   return reply->done();
 }
 

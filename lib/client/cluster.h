@@ -34,7 +34,9 @@ struct MemberStatus {
   bool gone = false;
   bool confirmed = false;  // has given its receipt for a shutdown
   Duration silent{0};
-  std::string waiting;  // why a worker is not ready yet; empty for all others
+  std::string waiting;    // why a worker is not ready yet; empty for all others
+  bool draining = false;  // a worker that takes no more tasks, and leaves when it has none
+  std::string via = {};   // the relay that it is behind; empty: none
 };
 
 struct BatchStatus {
@@ -52,8 +54,11 @@ struct BatchStatus {
   uint64_t ended_through = 0;  // every task below it has reached its end
   uint64_t retried = 0;
   Duration age{0};
-  std::string waiting;                 // why nothing moves; empty: it moves
-  bool passing = false;                // what it waits for comes by itself
+  Duration cost{0};          // mean run time of a task: measured, else declared; 0: unknown
+  bool held = false;         // it waits for Start
+  uint32_t min_workers = 1;  // it starts once so many are ready
+  std::string waiting;       // why nothing moves; empty: it moves
+  bool passing = false;      // what it waits for comes by itself
   std::vector<std::string> set_aside;  // a sentence for each host that gets no more of it for now
   bool ended = false;
   bool results_dropped = false;  // the sink has deleted its results
@@ -108,6 +113,13 @@ class Cluster {
   absl::StatusOr<bool> Shutdown(bool now, std::vector<MemberStatus>* members,
                                 std::string* waiting = nullptr,
                                 std::vector<BatchStatus>* unfinished = nullptr);
+  // Asks the workers of these numbers to leave, after their running tasks or (`now`) at once. True
+  // once none of them is live. Repeat it until then. `workers` shows them; `stranded` gets the
+  // batches with waiting tasks that no other ready worker can run. kFailedPrecondition: the
+  // controller is older than this call.
+  absl::StatusOr<bool> Drain(const std::vector<uint32_t>& numbers, bool now,
+                             std::vector<MemberStatus>* workers,
+                             std::vector<BatchStatus>* stranded = nullptr);
   // Drops the results of a batch that has ended; returns the bytes that are free now, 0 when they
   // were dropped before. kNotFound: the sink knows no such batch. kFailedPrecondition: it has not
   // ended.

@@ -7,11 +7,13 @@
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/daemon/flags.h"
 #include "lib/net/address.h"
 #include "lib/net/hub.h"
+#include "lib/net/listener.h"
+#include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/user.h"
 
 namespace fanmill::client {
 namespace {
@@ -25,6 +27,13 @@ constexpr Duration kLookUpEvery = Millis(50);
 constexpr Duration kLookUpAgainPatience = Millis(500);
 constexpr size_t kReasonBytesMax = 300;
 
+v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
+  v1::Command command;
+  command.set_verb(verb);
+  command.set_batch(batch);
+  return command;
+}
+
 const char* WhoAnswers(Channel channel) {
   switch (channel) {
     case Channel::kIntake:
@@ -36,12 +45,27 @@ const char* WhoAnswers(Channel channel) {
   }
 }
 
+// Names the owner of the port if it is another user of this machine. With sudo, the cluster is
+// often that of the user who typed the command.
+std::string OtherOwner(const std::string& endpoint) {
+  const absl::StatusOr<Address> address = ParseEndpoint(endpoint);
+  if (!address.ok() || !IsLocal(*address)) return "";
+  const std::optional<uid_t> owner = ListenerOwner(*address);
+  if (!owner.has_value() || *owner == geteuid()) return "";
+  return absl::StrCat(" The process at that address belongs to ", UserName(*owner), ".");
+}
+
 }  // namespace
 
 Connection::Connection(Options options)
     : options_(std::move(options)), self_{v1::CLIENT, RandomId(), 0}, request_(RandomId() >> 1) {}
 
-absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& options) {
+absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& given) {
+  Options options = given;
+  if (options.inside == nullptr && options.controller.empty()) {
+    const absl::Status found = FindCluster(options.controller, options.key_file);
+    if (!found.ok()) return found;
+  }
   std::unique_ptr<Connection> connection(new Connection(options));
   if (!options.key_file.empty()) {
     absl::StatusOr<KeyPair> key = LoadKeyFile(options.key_file);
@@ -91,7 +115,8 @@ absl::Status Connection::LookUp(Channel channel, Duration patience) {
   const Instant deadline = Now() + patience;
   Duration wait = kLookUpSoon;
   do {
-    absl::StatusOr<v1::CommandReply> reply = CommandFor(patience, v1::Command::ENDPOINTS, 0);
+    absl::StatusOr<v1::CommandReply> reply =
+        CommandFor(patience, CommandOf(v1::Command::ENDPOINTS, 0));
     if (reply.ok()) {
       const v1::ClusterState& state = reply->state();
       const std::string& endpoint =
@@ -119,29 +144,30 @@ absl::Status Connection::Interrupted() const {
   return now ? absl::CancelledError("interrupted") : absl::OkStatus();
 }
 
-std::string Connection::Silent(Channel channel) const {
+std::string Connection::Silent(Channel channel, Duration waited) const {
   const char* const who = WhoAnswers(channel);
   const Conversation& conversation = conversations_.at(channel);
-  std::string text = absl::StrCat("no ", who, " answered at ", conversation.endpoint, " within ",
-                                  FormatDuration(options_.patience), " (asked every ",
-                                  FormatDuration(kRepeatEvery), ").");
+  std::string text =
+      absl::StrCat("no ", who, " answered at ", conversation.endpoint, " within ",
+                   FormatDuration(waited), " (asked every ", FormatDuration(kRepeatEvery), ").");
   if (conversation.dealer != nullptr) {
     if (const std::string bad = conversation.dealer->LastBadFrame(); !bad.empty()) {
       absl::StrAppend(&text, " A message from that address was invalid (",
                       Printable(bad, kReasonBytesMax), ").");
     }
   }
+  absl::StrAppend(&text, OtherOwner(conversation.endpoint));
   if (channel == Channel::kControl) {
     absl::StrAppend(&text,
-                    " Start one with: fanmill-controller; or pass the address of a running one with"
+                    " Start a cluster with: fanmill up; or pass the address of a running one with"
                     " --controller HOST[:PORT] or FANMILL_CONTROLLER.");
   } else {
     absl::StrAppend(&text, " If it has stopped, start it again with: fanmill-", who,
                     " --controller ", options_.controller, ".");
   }
-  absl::StrAppend(&text, key_ == nullptr ? " If the cluster has a key, pass it with --key FILE."
-                                         : " Check that the --key file belongs to this cluster.");
-  return text;
+  if (key_ == nullptr) return text + " If the cluster has a key, pass it with --key FILE.";
+  return absl::StrCat(text, " Check that the --key file belongs to this cluster. The key is from ",
+                      Printable(options_.key_file, kReasonBytesMax), ".");
 }
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
@@ -155,8 +181,10 @@ absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   request.set_cluster(channel == Channel::kControl ? 0 : self_.cluster);
   Conversation& conversation = conversations_.at(channel);
   if (!conversation.unanswered_since.has_value()) conversation.unanswered_since = Now();
-  if (!(*dealer)->Send(request)) return absl::UnavailableError(Silent(channel));
-  return absl::OkStatus();
+  if ((*dealer)->Send(request)) return absl::OkStatus();
+  // The other side has ended the connection, such as one without the right key.
+  const Duration waited = Now() - *conversation.unanswered_since;
+  return absl::UnavailableError(Silent(channel, waited - waited % Millis(10)));
 }
 
 absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel, Duration timeout) {
@@ -165,7 +193,11 @@ absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel,
   absl::StatusOr<Dealer*> dealer = DealerFor(channel);
   if (!dealer.ok()) return dealer.status();
   std::optional<v1::Envelope> answer = (*dealer)->Receive(std::min(timeout, kWaitSliceMax));
-  if (answer.has_value()) conversations_.at(channel).unanswered_since.reset();
+  if (!answer.has_value()) return answer;
+  conversations_.at(channel).unanswered_since.reset();
+  if (const auto inbox = inboxes_.find(answer->appended().batch()); inbox != inboxes_.end()) {
+    inbox->second.push_back(answer->appended());
+  }
   return answer;
 }
 
@@ -193,7 +225,7 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
       if (accept(**answer)) return **std::move(answer);
     }
   }
-  return absl::UnavailableError(Silent(channel));
+  return absl::UnavailableError(Silent(channel, deadline() - begun));
 }
 
 absl::Status Connection::Listen() {
@@ -224,16 +256,18 @@ bool Connection::ShutdownHeard() {
 }
 
 absl::StatusOr<v1::CommandReply> Connection::Command(v1::Command::Verb verb, uint32_t batch) {
-  return CommandFor(options_.patience, verb, batch);
+  return Command(CommandOf(verb, batch));
 }
 
-absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::Command::Verb verb,
-                                                        uint32_t batch) {
-  v1::Envelope envelope;
+absl::StatusOr<v1::CommandReply> Connection::Command(v1::Command command) {
+  return CommandFor(options_.patience, std::move(command));
+}
+
+absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::Command command) {
   const uint64_t request = NextRequest();
-  envelope.mutable_command()->set_verb(verb);
-  envelope.mutable_command()->set_batch(batch);
-  envelope.mutable_command()->set_request(request);
+  command.set_request(request);
+  v1::Envelope envelope;
+  *envelope.mutable_command() = std::move(command);
   absl::StatusOr<v1::Envelope> answer =
       AskFor(patience, Channel::kControl, envelope, [request](const v1::Envelope& answer) {
         return answer.has_command_reply() && answer.command_reply().request() == request;

@@ -5,6 +5,7 @@
 #ifndef FANMILL_LIB_CLIENT_CONNECTION_H_
 #define FANMILL_LIB_CLIENT_CONNECTION_H_
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -36,11 +37,16 @@ class Connection {
   // One command to the controller; its error text becomes kNotFound when there is no such batch,
   // else kFailedPrecondition.
   absl::StatusOr<v1::CommandReply> Command(v1::Command::Verb verb, uint32_t batch);
+  absl::StatusOr<v1::CommandReply> Command(v1::Command command);  // `request` is filled in
 
   // Fills the header and sends, without waiting for an answer; on a new socket when the
   // conversation has been silent for too long.
   absl::Status Send(Channel channel, v1::Envelope& request);
   absl::StatusOr<std::optional<v1::Envelope>> Receive(Channel channel, Duration timeout);
+  // Several writers may share the connection. Until CloseInbox, Receive copies each Appended of the
+  // batch to the inbox, so that no reply is lost while the caller waits for another one.
+  std::deque<v1::Appended>& OpenInbox(uint32_t batch) { return inboxes_[batch]; }
+  void CloseInbox(uint32_t batch) { inboxes_.erase(batch); }
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -59,18 +65,18 @@ class Connection {
   explicit Connection(Options options);
   absl::StatusOr<v1::Envelope> AskFor(Duration patience, Channel channel, v1::Envelope& request,
                                       const Accept& accept);
-  absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command::Verb verb,
-                                              uint32_t batch);
+  absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(Channel channel, Duration patience);
   absl::Status Interrupted() const;
-  std::string Silent(Channel channel) const;
+  std::string Silent(Channel channel, Duration waited) const;
 
   Options options_;
   std::unique_ptr<KeyPair> key_;
   Identity self_;
   std::map<Channel, Conversation> conversations_;
+  std::map<uint32_t, std::deque<v1::Appended>> inboxes_;
   std::unique_ptr<Ear> ear_;  // null: does not listen
   bool shutdown_heard_ = false;
   uint64_t request_ = 0;

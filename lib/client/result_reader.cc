@@ -21,6 +21,9 @@ Result ToResult(v1::TerminalRow& row) {
   result.epoch = row.epoch();
   result.attempt = row.attempt();
   result.worker = row.worker();
+  result.slot = row.slot();
+  result.host = std::move(*row.mutable_host());
+  result.start = Micros(static_cast<int64_t>(row.start_unix_us()));
   result.run = Micros(static_cast<int64_t>(row.run_us()));
   result.value = std::move(*row.mutable_value());
   result.out = std::move(*row.mutable_stdout_bytes());
@@ -54,6 +57,7 @@ Result ResultReader::Take() {
   if (front.more > 0) {
     Result result = front.result;
     ++front.result.task;
+    if (result.slot != 0) front.result.start += result.run;
     --front.more;
     return result;
   }

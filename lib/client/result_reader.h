@@ -24,6 +24,10 @@ struct Result {
   uint64_t epoch = 0;    // of the ventilator that made the attempt
   uint32_t attempt = 0;  // 1: the first
   uint32_t worker = 0;
+  // The next three are 0 or empty if the task was lost, or ran under an older version.
+  uint32_t slot = 0;  // from 1
+  std::string host;
+  Duration start{0};  // since 1970, by the worker's clock
   Duration run{0};
   std::string value;
   std::string out;

@@ -20,6 +20,7 @@ std::string Obstacle(const v1::CommandReply& status, const v1::Member& worker, v
     return absl::StrCat("there is no ", name, "; start one with fanmill-", name);
   }
   if (found->gone()) return absl::StrCat("no contact with the ", name);
+  if (!worker.via().empty()) return "";  // only the relay has to reach the address
   if (!address.ok() || !IsLocal(*address) || found->host() == worker.host()) return "";
   return absl::StrCat("the ", name, " listens on ", address->ForPeople(),
                       ", which other machines cannot reach; restart it with --listen ADDRESS");

@@ -24,6 +24,7 @@ struct Recipe {
   std::string replace;             // stands for the value, in place of {}; empty: {}
   bool packed = false;             // payloads are several values
   std::vector<std::string> names;  // of them
+  bool is_tool = false;            // the values go to a tool, so there are no words
 };
 
 struct Placeholder {

@@ -4,3 +4,5 @@ add_library(fanmill_core STATIC chunk_tasks.cc count_text.cc describe.cc duratio
             printable.cc random.cc range_set.cc retry_on.cc routes.cc signal.cc size_text.cc sketch.cc
             task_set.cc validate.cc validate_chunks.cc wire.cc)
 target_link_libraries(fanmill_core PUBLIC fanmill_proto absl::function_ref)
+target_include_directories(fanmill_core PUBLIC ${PROJECT_SOURCE_DIR})
+target_compile_features(fanmill_core PUBLIC cxx_std_20)

@@ -178,6 +178,17 @@ void DescribeIntake(const pb::Envelope& e, Line& line) {
     case pb::Envelope::kSeal:
       line.Number("batch", e.seal().batch()).Number("tasks", e.seal().tasks());
       break;
+    case pb::Envelope::kActivityReply:
+      line.Number("tasks", static_cast<uint64_t>(e.activity_reply().tasks_size()));
+      break;
+    case pb::Envelope::kValuesRequest:
+      line.Number("batch", e.values_request().batch());
+      line.Number("cursor", e.values_request().cursor());
+      break;
+    case pb::Envelope::kValuesReply:
+      line.Number("batch", e.values_reply().batch()).Number("next", e.values_reply().next());
+      line.Flag("last", e.values_reply().last()).Text("error", e.values_reply().error());
+      break;
     default:
       break;
   }

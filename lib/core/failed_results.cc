@@ -11,15 +11,30 @@
 #include "lib/core/wire.h"
 
 namespace fanmill {
+namespace {
+
+// Names the part's task, as a result chunk does.
+pb::ResultChunk ResultOf(const pb::OutputPart& part) {
+  pb::ResultChunk result;
+  result.set_chunk(part.chunk());
+  result.set_batch(part.batch());
+  result.mutable_tasks()->set_first(part.task());
+  result.mutable_tasks()->set_count(1);
+  result.add_attempt(part.attempt());
+  return result;
+}
+
+}  // namespace
 
 std::optional<Wire> FailedResultsOf(const Frame& invalid, std::string_view why) {
   pb::Envelope envelope;
   const bool parsed =
       envelope.ParseFromArray(invalid.bytes.data(), static_cast<int>(invalid.bytes.size()));
-  if (!parsed || envelope.protocol() != kProtocolVersion || !envelope.has_results()) {
-    return std::nullopt;
-  }
-  pb::ResultChunk& from = *envelope.mutable_results();
+  if (!parsed || envelope.protocol() != kProtocolVersion) return std::nullopt;
+  const bool is_part = envelope.has_output();
+  if (!is_part && !envelope.has_results()) return std::nullopt;
+  pb::ResultChunk from =
+      is_part ? ResultOf(envelope.output()) : std::move(*envelope.mutable_results());
   if (from.tasks().count() > kTasksPerChunkMax) return std::nullopt;
   auto failed = std::make_shared<pb::Envelope>(
       NewEnvelope({pb::WORKER, envelope.epoch(), envelope.cluster()}));
@@ -31,8 +46,10 @@ std::optional<Wire> FailedResultsOf(const Frame& invalid, std::string_view why) 
   results.mutable_tasks()->Swap(from.mutable_tasks());
   results.mutable_attempt()->Swap(from.mutable_attempt());
   results.add_run_us(0);
-  const std::string text = "invalid result from worker " + std::to_string(from.worker()) + ": " +
-                           std::string(why) + "\n";
+  const std::string text =
+      (is_part ? "invalid part of its output: "
+               : "invalid result from worker " + std::to_string(from.worker()) + ": ") +
+      std::string(why) + "\n";
   for (uint64_t i = 0; i < results.tasks().count(); ++i) {
     results.add_status(pb::FAILED);
     results.add_code(EX_PROTOCOL);

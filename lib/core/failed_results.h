@@ -1,4 +1,4 @@
-// An invalid result chunk as failed attempts of its tasks, so that these tasks come to an end. R117
+// An invalid result as failed attempts of its tasks, so that these tasks come to an end. R117
 #ifndef FANMILL_LIB_CORE_FAILED_RESULTS_H_
 #define FANMILL_LIB_CORE_FAILED_RESULTS_H_
 
@@ -10,8 +10,8 @@
 namespace fanmill {
 
 // Returns a valid result chunk in which every task of the invalid one failed, with `why` on its
-// stderr. Returns nullopt if the frame does not name a batch, a chunk, its tasks and their
-// attempts.
+// stderr. The task of an invalid output part fails likewise. Returns nullopt if the frame does not
+// name a batch, a chunk, its tasks and their attempts.
 std::optional<Wire> FailedResultsOf(const Frame& invalid, std::string_view why);
 
 }  // namespace fanmill

@@ -35,11 +35,13 @@ inline constexpr size_t kInlineOutputBytesMax = 64 << 10;  // larger ones travel
 inline constexpr size_t kOutputPartBytesMax = 1 << 20;
 inline constexpr size_t kResultChunkBytesMax = 2 << 20;  // target; a chunk is cut there
 inline constexpr uint64_t kOutputStreamBytesMax = uint64_t{1} << 30;  // per task and stream
+inline constexpr size_t kErrorLineBytesMax = 1024;                    // with its marks
 
 // Fleet.
 inline constexpr uint32_t kSlotsPerWorkerMax = 4096;
 inline constexpr uint32_t kHandlersPerWorkerMax = 64;
 inline constexpr size_t kNameBytesMax = 255;
+inline constexpr size_t kHealthBytesMax = 8 << 10;  // of Heartbeat.health
 inline constexpr uint32_t kRetriesMax = 1000;
 inline constexpr uint32_t kExitCodeMax = 255;
 inline constexpr uint32_t kSignalNumberMax = 64;

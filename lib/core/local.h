@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,7 +68,7 @@ struct Undeliverable {
 // and dropped by everybody; the controller answers one of another version with Refused.
 struct BadFrame {
   std::string reason;
-  uint32_t protocol;  // the sender's when it could be read and is not ours, else 0
+  std::optional<uint32_t> protocol = {};  // the sender's, if it is readable and not ours
 };
 
 // ---- kPerson ---------------------------------------------------------------------------------
@@ -186,6 +187,8 @@ struct TaskOutcome {
   std::string err;
   SpilledOutput out_spill;
   SpilledOutput err_spill;
+  Instant began{};
+  std::string err_tail{};  // of a failed task whose stderr is spilled: its last bytes
 };
 // Executor -> session: the slot's tasks ended, or some of them (`idle` false: the rest goes on).
 // Plain successes without a byte of output are told as a run: `ok_first`, `ok_count` indexes of
@@ -198,8 +201,10 @@ struct TasksRan {
   uint32_t ok_count = 0;
   Duration ok_run{0};
   std::vector<TaskOutcome> outcomes;
-  Instant began;  // when the first of these began to run
-  Instant ended;  // when the last of these ended
+  Instant began;            // when the first of these began to run
+  Instant ended;            // when the last of these ended
+  Instant ok_began{};       // when the first of the plain successes began
+  Duration unix_offset{0};  // the time since 1970 minus the Instant, as the clocks stand now
 };
 // Session -> executor: stop whatever of this batch runs or waits in slots (0: of all). Each such
 // task is answered with status CANCELLED. The grace between TERM and KILL is the spec's; `now`

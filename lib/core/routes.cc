@@ -29,8 +29,14 @@ Route RouteOf(const v1::Envelope& envelope) {
       return {Channel::kLane, From(v1::VENTILATOR)};
     case v1::Envelope::kResults:
     case v1::Envelope::kOutput:
-    case v1::Envelope::kProbeEcho:
       return {Channel::kResults, From(v1::WORKER)};
+    case v1::Envelope::kProbeEcho:
+      return {Channel::kResults,
+              From(v1::WORKER) | (envelope.probe_echo().timed() ? From(v1::VENTILATOR) : 0)};
+    case v1::Envelope::kProbeRequest:
+      return {Channel::kIntake, From(v1::CLIENT)};
+    case v1::Envelope::kProbeReply:
+      return {Channel::kIntake, From(v1::VENTILATOR)};
     case v1::Envelope::kBatchOpen:
       return {Channel::kResults, From(v1::VENTILATOR)};
     case v1::Envelope::kAck:
@@ -50,9 +56,13 @@ Route RouteOf(const v1::Envelope& envelope) {
     case v1::Envelope::kOpenBatch:
     case v1::Envelope::kAppend:
     case v1::Envelope::kSeal:
+    case v1::Envelope::kValuesRequest:
+    case v1::Envelope::kActivityRequest:
       return {Channel::kIntake, From(v1::CLIENT)};
     case v1::Envelope::kBatchOpened:
     case v1::Envelope::kAppended:
+    case v1::Envelope::kValuesReply:
+    case v1::Envelope::kActivityReply:
       return {Channel::kIntake, From(v1::VENTILATOR)};
     case v1::Envelope::kFactsRequest:
       return {Channel::kFacts, From(v1::VENTILATOR)};

@@ -16,6 +16,7 @@ namespace {
 constexpr const char* kNoBatch = "missing batch id";
 constexpr const char* kTooMuch = "batch details too large";
 constexpr uint64_t kNumberLimit = uint64_t{1} << 32;                       // of batches
+constexpr int kWishesPerCommandMax = 4096;                                 // for single workers
 constexpr uint64_t kDurationMax = uint64_t{10} * 365 * 86400 * 1'000'000;  // 10 years
 
 bool IsName(const std::string& text) { return text.size() <= kNameBytesMax; }
@@ -122,7 +123,8 @@ const char* WhyInvalid(const v1::BatchReport& report) {
 // ---- Control -----------------------------------------------------------------------------------
 
 const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
-  if (!IsName(hello.version()) || !IsName(hello.host()) || !IsName(hello.name())) {
+  if (!IsName(hello.version()) || !IsName(hello.host()) || !IsName(hello.name()) ||
+      !IsName(hello.via())) {
     return "name too long";
   }
   if (hello.slots() > kSlotsPerWorkerMax) return "too many slots";
@@ -148,10 +150,20 @@ const char* WhyInvalid(const v1::HeartbeatReply& reply) {
 const char* WhyInvalid(const v1::Heartbeat& heartbeat, v1::Role role) {
   if (role == v1::GUARDIAN && !heartbeat.leaving()) return "guardian heartbeat without a death";
   if (heartbeat.running() > kSlotsPerWorkerMax) return "too many running tasks";
+  if (heartbeat.health().size() > kHealthBytesMax) return "health report too large";
   if (heartbeat.next_us() > kDurationMax) return "duration above 10 years";
   if (const char* why = WhyAnyInvalid(heartbeat.accounts())) return why;
   if (const char* why = WhyAnyInvalid(heartbeat.batches())) return why;
   return WhyAnyInvalid(heartbeat.ready());
+}
+
+const char* WhyInvalid(const v1::Command& command) {
+  if (!v1::Command_Verb_IsValid(command.verb())) return "unknown command";
+  if (command.workers_size() > kWishesPerCommandMax) return "too many workers";
+  for (const v1::WorkerWish& wish : command.workers()) {
+    if (wish.number() == 0) return "missing worker number";
+  }
+  return WhyAnyInvalid(command.workers());
 }
 
 const char* WhyInvalid(const v1::CommandReply& reply) {
@@ -188,6 +200,7 @@ const char* WhyInvalid(const v1::LeaseGrant& grant) {
 }
 
 const char* WhyInvalid(const v1::RunningTask& running) {
+  if (running.age_us() > kDurationMax) return "age out of range";
   return running.index() < kTasksPerChunkMax ? nullptr : "task index out of range";
 }
 
@@ -237,6 +250,11 @@ const char* WhyInvalid(const v1::Seal& seal) {
   return seal.tasks() <= kTasksPerBatchMax ? nullptr : "too many tasks";
 }
 
+const char* WhyInvalid(const v1::ValuesReply& reply) {
+  if (const char* why = WhyInvalid(reply.spec())) return why;
+  return WhyAnyInvalid(reply.tasks());
+}
+
 const char* WhyInvalid(const v1::BatchFacts& facts) {
   if (facts.batch() == 0) return kNoBatch;
   if (facts.tasks() > kTasksPerBatchMax) return "too many tasks";
@@ -252,6 +270,16 @@ const char* WhyInvalid(const v1::KnownFacts& facts) {
   }
   if (facts.answered_through() > kTasksPerBatchMax) return "too many tasks";
   return WhyAnyInvalid(facts.attempts());
+}
+
+const char* WhyInvalid(const v1::FactsRequest& request) {
+  if (!RangeSet::IsValid(request.ended(), kNumberLimit)) return "invalid batch ranges";
+  return WhyAnyInvalid(request.batches());
+}
+
+const char* WhyInvalid(const v1::FactsReply& reply) {
+  if (!RangeSet::IsValid(reply.deleted(), kNumberLimit)) return "invalid batch ranges";
+  return WhyAnyInvalid(reply.batches());
 }
 
 const char* WhyInvalid(const v1::ReadReply& reply) {
@@ -279,7 +307,7 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
     case v1::Envelope::kHeartbeatReply:
       return WhyInvalid(e.heartbeat_reply());
     case v1::Envelope::kCommand:
-      return v1::Command_Verb_IsValid(e.command().verb()) ? nullptr : "unknown command";
+      return WhyInvalid(e.command());
     case v1::Envelope::kCommandReply:
       return WhyInvalid(e.command_reply());
     case v1::Envelope::kTasks:
@@ -320,10 +348,12 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyInvalid(e.appended());
     case v1::Envelope::kSeal:
       return WhyInvalid(e.seal());
+    case v1::Envelope::kValuesReply:
+      return WhyInvalid(e.values_reply());
     case v1::Envelope::kFactsRequest:
-      return WhyAnyInvalid(e.facts_request().batches());
+      return WhyInvalid(e.facts_request());
     case v1::Envelope::kFactsReply:
-      return WhyAnyInvalid(e.facts_reply().batches());
+      return WhyInvalid(e.facts_reply());
     case v1::Envelope::kSummaryRequest:
       return WhyNoBatch(e.summary_request().batch());
     case v1::Envelope::kSummaryReply:
@@ -331,11 +361,16 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
     case v1::Envelope::kReadReply:
       return WhyInvalid(e.read_reply());
     case v1::Envelope::kReadRequest:  // a client that asks for batch 0 gets an error in reply
+    case v1::Envelope::kValuesRequest:
+    case v1::Envelope::kActivityRequest:
+    case v1::Envelope::kActivityReply:  // its numbers are only shown
     case v1::Envelope::kPruneRequest:
     case v1::Envelope::kPruneReply:
     case v1::Envelope::kRefused:
     case v1::Envelope::kFinished:
     case v1::Envelope::kBatchOpened:
+    case v1::Envelope::kProbeRequest:
+    case v1::Envelope::kProbeReply:
     case v1::Envelope::BODY_NOT_SET:
       return nullptr;
   }

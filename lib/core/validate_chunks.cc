@@ -91,6 +91,23 @@ const char* WhyLargeInvalid(const v1::ResultChunk& chunk) {
   return nullptr;
 }
 
+const char* WhySpansInvalid(const v1::ResultChunk& chunk) {
+  if (chunk.host().size() > kNameBytesMax) return "name too long";
+  const auto spans = static_cast<uint64_t>(chunk.start_us_size());
+  if (chunk.slot_size() != chunk.start_us_size() || !Fits(chunk.span_tasks(), spans) ||
+      !Fits(chunk.cost_us(), spans)) {
+    return "span columns differ in length";
+  }
+  if (spans == 0) return nullptr;
+  const uint64_t tasks = chunk.span_tasks().empty() ? spans : Sum(chunk.span_tasks());
+  if (tasks != chunk.tasks().count() || !AllFromOne(chunk.span_tasks())) {
+    return "spans do not match the tasks";
+  }
+  return AllFromOne(chunk.slot()) && AllAtMost(chunk.slot(), kSlotsPerWorkerMax)
+             ? nullptr
+             : "slot out of range";
+}
+
 // A worker reports ends that happened there: CANCELLED is none, LOST is the ventilator's word.
 bool IsResultStatus(int status) {
   return v1::Status_IsValid(status) && status != v1::CANCELLED && status != v1::LOST;
@@ -106,6 +123,7 @@ const char* WhyInvalid(const v1::TaskChunk& chunk) {
     return "column length differs from the number of tasks";
   }
   if (!AllFromOne(chunk.attempt())) return "attempt numbers must start at 1";
+  if (chunk.cost_us_size() != 1 && !Fits(chunk.cost_us(), count)) return "wrong number of costs";
   if (!AllAtMost(chunk.payload_size(), kTaskPayloadBytesMax)) return "payload too large";
   if (Sum(chunk.payload_size()) != chunk.payloads().size()) {
     return "payload sizes do not match the payloads";
@@ -122,7 +140,8 @@ const char* WhyInvalid(const v1::ResultChunk& chunk) {
   const uint64_t count = chunk.tasks().count();
   if (!Fits(chunk.attempt(), count) || !Fits(chunk.status(), count) || !Fits(chunk.code(), count) ||
       !Fits(chunk.value_size(), count) || !Fits(chunk.stdout_size(), count) ||
-      !Fits(chunk.stderr_size(), count) || !Fits(chunk.host_error(), count)) {
+      !Fits(chunk.stderr_size(), count) || !Fits(chunk.host_error(), count) ||
+      !Fits(chunk.error_line(), count)) {
     return "column length differs from the number of tasks";
   }
   if (chunk.run_us_size() != 1 && static_cast<uint64_t>(chunk.run_us_size()) != count) {
@@ -137,9 +156,13 @@ const char* WhyInvalid(const v1::ResultChunk& chunk) {
       !AllAtMost(chunk.stderr_size(), kInlineOutputBytesMax)) {
     return "output too large for a result chunk";
   }
+  for (const std::string& line : chunk.error_line()) {
+    if (line.size() > kErrorLineBytesMax) return "error line too long";
+  }
   const uint64_t bytes =
       Sum(chunk.value_size()) + Sum(chunk.stdout_size()) + Sum(chunk.stderr_size());
   if (bytes != chunk.bytes().size()) return "output sizes do not match the outputs";
+  if (const char* why = WhySpansInvalid(chunk)) return why;
   return WhyLargeInvalid(chunk);
 }
 

@@ -29,10 +29,6 @@ uint32_t PeekProtocol(std::string_view bytes) {
   return 0;
 }
 
-BadFrame Bad(std::string reason, uint32_t protocol = kProtocolVersion) {
-  return {std::move(reason), protocol == kProtocolVersion ? 0 : protocol};
-}
-
 Message DecodeEnvelope(Channel channel, Frame frame) {
   auto envelope = std::make_shared<pb::Envelope>();
   const bool parsed =
@@ -40,13 +36,15 @@ Message DecodeEnvelope(Channel channel, Frame frame) {
   const uint32_t protocol = parsed ? envelope->protocol() : PeekProtocol(frame.bytes);
   // A refusal is for those of another version: it reads the same in all of them.  R2
   const bool refusal = parsed && channel == Channel::kControl && envelope->has_refused();
-  if (protocol != kProtocolVersion && protocol != 0 && !refusal) {
-    return Bad("protocol version " + std::to_string(protocol) + ", expected " +
-                   std::to_string(kProtocolVersion),
-               protocol);
+  const bool has_body = parsed && envelope->body_case() != pb::Envelope::BODY_NOT_SET;
+  // Version 0 with a body is a field that the sender forgot. Without one, it is garbage.
+  if (protocol != kProtocolVersion && (protocol != 0 || has_body) && !refusal) {
+    return BadFrame{"protocol version " + std::to_string(protocol) + ", expected " +
+                        std::to_string(kProtocolVersion),
+                    protocol};
   }
-  if (!parsed || protocol == 0) return Bad("not a Fanmill message");
-  if (const char* why = WhyInvalid(channel, *envelope)) return Bad(why);
+  if (!parsed || protocol == 0) return BadFrame{"not a Fanmill message"};
+  if (const char* why = WhyInvalid(channel, *envelope)) return BadFrame{why};
   return Wire{std::move(envelope), std::move(frame)};
 }
 
@@ -101,12 +99,12 @@ Frame Encode(const Message& message) {
 // R1
 Message Decode(Channel channel, Frame frame) {
   if (frame.bytes.size() > FrameBytesMax(channel)) {
-    return Bad("frame of " + std::to_string(frame.bytes.size()) + " bytes (maximum " +
-               std::to_string(FrameBytesMax(channel)) + ")");
+    return BadFrame{"frame of " + std::to_string(frame.bytes.size()) + " bytes (maximum " +
+                    std::to_string(FrameBytesMax(channel)) + ")"};
   }
   if (channel != Channel::kSignal) return DecodeEnvelope(channel, std::move(frame));
   if (const std::optional<Signal> signal = DecodeSignal(frame.bytes)) return *signal;
-  return Bad("not a signal");
+  return BadFrame{"not a signal"};
 }
 
 }  // namespace fanmill

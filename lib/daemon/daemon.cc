@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -9,13 +10,19 @@
 #include <string>
 #include <system_error>
 
+#include "lib/daemon/cluster_key.h"
+#include "lib/daemon/listening.h"
+#include "lib/daemon/log_file.h"
 #include "lib/daemon/option_text.h"
+#include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
 #include "lib/journal/durable_journal.h"
+#include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/last_words.h"
+#include "lib/os/user.h"
 
 namespace fanmill {
 namespace {
@@ -55,6 +62,7 @@ absl::Status CheckSpace(const DaemonFlags& flags, const std::string& directory) 
 // Not at once: a disk that goes on giving back other bytes must not keep the machine busy.
 int BeginAgain(const CommonFlags& flags, char** argv) {
   WaitFor(Seconds(1));
+  KeepKey(flags);
   std::error_code error;
   const std::string self = std::filesystem::read_symlink("/proc/self/exe", error);
   execv(self.c_str(), argv);      // by its name, as people look for it
@@ -74,17 +82,10 @@ void AddDaemonFlags(CLI::App& app, DaemonFlags& flags) {
                  "ports")
       ->check(NotEmpty)
       ->type_name("ADDRESS")
-      ->default_str(flags.common.controller.empty()
+      ->default_str(flags.port == kControlPort
                         ? here
                         : here + ", or the address that reaches a controller elsewhere");
-  app.add_option("--advertise", flags.advertise, "host that the other processes connect to")
-      ->check(NotEmpty)
-      ->type_name("HOST")
-      ->default_str("the host of --listen");
-  app.add_option("--address-file", flags.address_file,
-                 "write the address to FILE once the process listens")
-      ->check(NotEmpty)
-      ->type_name("FILE");
+  AddAdvertiseFlags(app, flags.advertise, flags.address_file);
   BeginGroup(app, kGeneralOptions);
   flags.state = DefaultState();
   auto* state =
@@ -111,6 +112,7 @@ Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory sta
       addresses_(std::move(addresses)),
       sockets_(std::move(sockets)),
       state_(std::move(state)),
+      person_(HangupOf(flags.common)),
       journal_(std::move(journal)),
       loop_(*sockets_, {flags.common.program, flags.common.trace_messages}) {
   loop_.AddPeer(Channel::kJournal, *journal_);
@@ -161,16 +163,9 @@ absl::StatusOr<Daemon::Addresses> Daemon::Resolve(const DaemonFlags& flags,
   if (!listen.ok()) return listen.status();
   if (absl::Status allowed = sockets.Allow(*listen); !allowed.ok()) return allowed;
   addresses.listen = *std::move(listen);
-  if (!flags.advertise.empty()) {
-    absl::StatusOr<std::string> host = ResolveHost(flags.advertise);
-    if (!host.ok()) return host.status();
-    addresses.advertise_host = *std::move(host);
-  } else if (IsWildcard(addresses.listen)) {
-    return absl::InvalidArgumentError(
-        fmt::format("--listen {} covers every address of this machine: add --advertise HOST, the "
-                    "one that the other processes connect to",
-                    addresses.listen.ForPeople()));
-  }
+  absl::StatusOr<std::string> host = AdvertisedHost(flags.advertise, addresses.listen);
+  if (!host.ok()) return host.status();
+  addresses.advertise_host = *std::move(host);
   return addresses;
 }
 
@@ -246,24 +241,41 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
         Quoted("only processes on this machine can connect; to accept workers and commands "
                "from others, restart with --listen ADDRESS and --key FILE"));
   }
-  const int code = loop_.Run(node);
+  WarnWithoutKey(flags_.common, addresses_.listen);
+  OwnController guarded(node, [this] { return CheckControllersOwner(addresses_.controller); });
+  const int code = loop_.Run(flags_.common.is_guess ? guarded : node);
   const bool again = code == kBeginAgain;
   watchdog_ = std::make_unique<ExitWatchdog>(again ? kUnableExitCode : code);
   again ? spdlog::warn("event=begins_again") : spdlog::info("event=left code={}", code);
   return code;
 }
 
-int RunDaemon(CLI::App& app, DaemonFlags& flags, int argc, char** argv,
+std::function<void()> HangupOf(const CommonFlags& flags) {
+  if (flags.log_file.empty()) return {};
+  return [flags] {
+    const absl::Status opened = ReopenLog(flags.log_file);
+    if (!opened.ok()) Complain(flags, opened);
+  };
+}
+
+int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
               const std::function<absl::StatusOr<int>()>& serve) {
   PrepareLastWords(kUnableExitCode);
   IgnoreHangupWithoutTerminal();
+  umask(077);  // a state directory that was copied or opened does not show its files to others
   BlockStopSignals();
-  AddCommonFlags(app, flags.common);
+  AddCommonFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
-  StartLogging(flags.common);
+  if (const absl::Status log = OpenLog(flags.log_file); !log.ok()) {
+    return Complain(flags, log);
+  }
+  StartLogging(flags);
+  const bool is_controller = app.get_option_no_throw("--controller") == nullptr;
+  const absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
+  if (!found.ok()) return Complain(flags, found);
   const absl::StatusOr<int> code = serve();
-  if (code.ok() && *code == kBeginAgain) return BeginAgain(flags.common, argv);
-  return code.ok() ? *code : Complain(flags.common, code.status());
+  if (code.ok() && *code == kBeginAgain) return BeginAgain(flags, argv);
+  return code.ok() ? *code : Complain(flags, code.status());
 }
 
 }  // namespace fanmill

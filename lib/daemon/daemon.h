@@ -94,10 +94,13 @@ class Daemon {
   std::vector<std::pair<Channel, Address>> told_;  // what others are to use
 };
 
+// Returns the handler for a SIGHUP that does not ask to stop, or none without --log.
+std::function<void()> HangupOf(const CommonFlags& flags);
+
 // The rest of a daemon's main, once `app` has all options but the common ones: command line,
 // logging, `serve`, errors, exit code. `serve` starts the daemon, binds its sockets and runs its
 // node.
-int RunDaemon(CLI::App& app, DaemonFlags& flags, int argc, char** argv,
+int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
               const std::function<absl::StatusOr<int>()>& serve);
 
 }  // namespace fanmill

@@ -15,11 +15,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/help.h"
 #include "lib/daemon/man_page.h"
 #include "lib/daemon/option_text.h"
+#include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -82,6 +84,20 @@ CLI::Validator Bytes(uint64_t least, uint64_t most) {
     return std::string();
   };
   return CLI::Validator(read, "");
+}
+
+CLI::Option* AddDuration(CLI::App& app, const std::string& name, Duration& to, Duration least,
+                         const std::string& text) {
+  const auto check = [least](const std::string& typed) {
+    const Duration duration = ParseDuration(typed).value_or(Duration::min());
+    if (duration >= least) return std::string();
+    return absl::StrCat("'", Printable(typed, kTypedBytesShown), "' is not a duration of at least ",
+                        FormatDuration(least), "; write one such as 30s, 10m or 1h");
+  };
+  const auto take = [&to](const std::string& typed) { to = ParseDuration(typed).value_or(to); };
+  return app.add_option_function<std::string>(name, take, text)
+      ->check(check)
+      ->type_name("DURATION");
 }
 
 std::string Explained(const CLI::ParseError& error) {
@@ -173,7 +189,12 @@ void AddCommonFlags(CLI::App& app, CommonFlags& flags) {
       "use addresses that other machines can reach without a key; any of them can then run code "
       "here");
   BeginGroup(app, kGeneralOptions);
-  OneOf(app.add_option("--log-level", flags.log_level, "how much to log to stderr"),
+  app.add_option("--log", flags.log_file,
+                 "append all output to FILE instead of stdout and stderr. On SIGHUP, the process "
+                 "opens the file again, for logrotate")
+      ->check(NamesFile)
+      ->type_name("FILE");
+  OneOf(app.add_option("--log-level", flags.log_level, "how much to log"),
         {"trace", "debug", "info", "warn", "error", "off"})
       ->envname("FANMILL_LOG")
       ->capture_default_str();
@@ -191,13 +212,14 @@ CLI::Option* AddControllerOption(CLI::App& app, std::string& controller) {
       .add_option("--controller", controller,
                   "address of the controller: HOST[:PORT], [IPV6]:PORT or ipc:///PATH")
       ->envname("FANMILL_CONTROLLER")
-      ->capture_default_str()
+      ->default_str(absl::StrCat("of your own cluster, else ", kUsualController))
+      ->check(NotEmpty)
       ->type_name("ADDRESS");
 }
 
 void AddControllerFlag(CLI::App& app, CommonFlags& flags) {
   BeginGroup(app, kClusterOptions);
-  AddControllerOption(app, flags.controller)->check(NotEmpty);
+  AddControllerOption(app, flags.controller);
 }
 
 std::optional<int> ParseCommandLine(CLI::App& app, int argc, char** argv) {
@@ -224,13 +246,10 @@ void StartLogging(const CommonFlags& flags) {
 }
 
 absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags) {
+  ShareOneHeap();
   SocketsOptions options;
   options.insecure_network = flags.insecure_network;
-  if (!flags.key_file.empty()) {
-    absl::StatusOr<KeyPair> key = LoadKeyFile(flags.key_file);
-    if (!key.ok()) return key.status();
-    options.key = *std::move(key);
-  }
+  options.key = flags.key;
   return Sockets::Open(std::move(options));
 }
 

@@ -11,19 +11,22 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "lib/core/instant.h"
 #include "lib/net/sockets.h"
 
 namespace fanmill {
 
 inline constexpr int kUsageExitCode = 2;
 inline constexpr int kUnableExitCode = 5;
-inline constexpr uint16_t kControlPort = 21000;
 
 struct CommonFlags {
-  std::string program;                         // "fanmill-sink"
-  std::string controller = "127.0.0.1:21000";  // all but the controller
+  std::string program;     // "fanmill-sink"
+  std::string controller;  // empty: as FindCluster says
+  bool is_guess = false;   // the user named no cluster: it may not be another user's
+  std::string log_file;    // empty: stdout and stderr stay as they are
   std::string log_level = "info";
   std::string key_file;
+  std::optional<KeyPair> key;  // from key_file, by ReadKey
   bool insecure_network = false;
   bool trace_messages = false;
 };
@@ -59,7 +62,11 @@ bool ReadNumber(std::string& text, uint64_t least, uint64_t most);
 // Reads how many bytes: 100000000, 64M or 2G (steps of 1024), no fewer and no more than these.
 CLI::Validator Bytes(uint64_t least, uint64_t most);
 
-// --log-level, --key, --insecure-network, --trace-messages, --version, --man-page.
+// Adds an option that takes a duration of at least `least`, and writes it to `to`.
+CLI::Option* AddDuration(CLI::App& app, const std::string& name, Duration& to, Duration least,
+                         const std::string& text);
+
+// --log, --log-level, --key, --insecure-network, --trace-messages, --version, --man-page.
 void AddCommonFlags(CLI::App& app, CommonFlags& flags);
 void AddControllerFlag(CLI::App& app, CommonFlags& flags);
 // Adds --controller to the group that `app` is at. Returns the option.
@@ -71,7 +78,7 @@ std::optional<int> ParseCommandLine(CLI::App& app, int argc, char** argv);
 // From now on spdlog writes one key=value line for each event to stderr. Repeated it does nothing.
 void StartLogging(const CommonFlags& flags);
 
-// Loads the key, if one was named.
+// With the key of `flags`, if there is one.
 absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags);
 
 // "fanmill-sink: MESSAGE" on stderr; returns the exit code that belongs to the status.

@@ -19,7 +19,7 @@ namespace fanmill {
 namespace {
 
 constexpr const char* kDaemons[] = {"fanmill-controller", "fanmill-ventilator", "fanmill-sink",
-                                    "fanmill-worker"};
+                                    "fanmill-worker", "fanmill-relay"};
 
 using Words = std::vector<std::string>;
 
@@ -192,7 +192,7 @@ std::string Examples(const CLI::App& app) {
 std::string SeeAlso(const CLI::App& app) {
   const CLI::App* top = app.get_parent() == nullptr ? &app : app.get_parent();
   Words pages = {"fanmill"};
-  for (const CLI::App* command : top->get_subcommands({})) {
+  for (const CLI::App* command : top->get_subcommands(IsListed)) {
     pages.push_back(FullNameOf(*command, "-"));
   }
   pages.insert(pages.end(), std::begin(kDaemons), std::end(kDaemons));

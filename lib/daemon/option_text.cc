@@ -77,7 +77,8 @@ std::string ValueOf(const CLI::Option& option) {
 }
 
 std::vector<std::string> ChoicesOf(const CLI::Option& option) {
-  const std::vector<std::string> words = absl::StrSplit(ValueOf(option), '|');
+  std::vector<std::string> words = absl::StrSplit(ValueOf(option), '|');
+  std::erase(words, "NAME");  // stands for any other word
   return words.size() > 1 ? words : std::vector<std::string>();
 }
 
@@ -158,9 +159,11 @@ std::vector<const CLI::Option*> PositionalsOf(const CLI::App& app) {
   return app.get_options([](const CLI::Option* option) { return option->get_positional(); });
 }
 
+bool IsListed(const CLI::App* subcommand) { return !subcommand->get_group().empty(); }
+
 std::vector<CommandGroup> CommandsOf(const CLI::App& app) {
   std::vector<CommandGroup> groups;
-  for (const CLI::App* command : app.get_subcommands({})) {
+  for (const CLI::App* command : app.get_subcommands(IsListed)) {
     if (groups.empty() || groups.back().heading != command->get_group()) {
       groups.push_back({command->get_group(), {}});
     }

@@ -70,6 +70,10 @@ std::string SimilarOption(const CLI::App& app, const std::string& typed);
 std::string WithoutHyphens(std::string name);
 std::vector<const CLI::Option*> PositionalsOf(const CLI::App& app);
 
+// Whether help, manual pages and completions list the subcommand. Fanmill itself calls the others,
+// which have no group.
+bool IsListed(const CLI::App* subcommand);
+
 // The subcommands under their headings, both in the order of their definitions.
 struct CommandGroup {
   std::string heading;

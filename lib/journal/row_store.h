@@ -64,6 +64,9 @@ class RowStore {
   bool can_shrink() const { return shrinks_ && free_bytes_ > kShrinkBytes; }
   // Gives some of that back to the disk. Not inside a transaction.
   absl::Status Shrink();
+  // Writes the file again without free space. For a run's file, which Shrink cannot make shorter.
+  // Not inside a transaction.
+  absl::Status Compact() { return database_.Run("VACUUM"); }
 
   struct Page {
     std::vector<JournalRow> rows;

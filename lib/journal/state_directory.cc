@@ -17,48 +17,13 @@
 #include "absl/status/status.h"
 #include "lib/core/printable.h"
 #include "lib/journal/disk.h"
+#include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
 
 constexpr size_t kIdentityBytesMax = 128;
-
-absl::Status Unusable(const std::string& path, std::string_view why) {
-  return absl::UnavailableError(fmt::format("could not use the state directory {}: {}", path, why));
-}
-
-const char* WhatToDo(int error) {
-  switch (error) {
-    case EROFS:
-      return "; choose a writable directory with --state DIR";
-    case ENOSPC:
-    case EDQUOT:
-      return "; free some space there, or choose another directory with --state DIR";
-    case EACCES:
-    case EPERM:
-      return "; choose a directory of your own with --state DIR";
-    default:
-      return "; choose another directory with --state DIR";
-  }
-}
-
-absl::Status Unusable(const std::string& path, int error) {
-  return Unusable(path, ErrorText(error) + WhatToDo(error));
-}
-
-absl::Status MakeDirectories(const std::string& path) {
-  std::filesystem::path made;
-  for (const std::filesystem::path& part : std::filesystem::path(path)) {
-    made /= part;
-    if (mkdir(made.c_str(), 0700) != 0 && errno != EEXIST) {
-      // Where we may not look we may still pass: whether it is there shows further down.
-      const int error = errno;
-      if (!std::filesystem::is_directory(made)) return Unusable(path, error);
-    }
-  }
-  return absl::OkStatus();
-}
 
 // Who wrote its number into the lock file last; for the message alone.
 std::string Holder(int lock) {
@@ -84,10 +49,10 @@ bool HolderRuns(int lock) {
 absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
   const std::string name = path + "/lock";
   FileDescriptor lock(open(name.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (lock.get() < 0) return Unusable(path, errno);
+  if (lock.get() < 0) return UnusableState(path, errno);
   if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno != EWOULDBLOCK) return Unusable(path, errno);
-    return Unusable(
+    if (errno != EWOULDBLOCK) return UnusableState(path, errno);
+    return UnusableState(
         path, Holder(lock.get()) +
                   " is using it; stop that process, or choose another directory with --state DIR");
   }
@@ -96,7 +61,7 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
   // closed, and a short run waits for that at its end.
   if (!WriteAll(lock.get(), holder) ||
       ftruncate(lock.get(), static_cast<off_t>(holder.size())) != 0) {
-    return Unusable(path, errno);
+    return UnusableState(path, errno);
   }
   return lock;
 }
@@ -126,10 +91,10 @@ absl::StatusOr<std::optional<Stamp>> ReadStamp(const std::string& path, const st
   if (file.get() < 0 && errno == ENOENT) return std::nullopt;
   char text[kIdentityBytesMax];
   const ssize_t size = file.get() < 0 ? -1 : read(file.get(), text, sizeof text);
-  if (size < 0) return Unusable(path, errno);
+  if (size < 0) return UnusableState(path, errno);
   std::optional<Stamp> stamp = Parse(std::string(text, static_cast<size_t>(size)));
   if (!stamp.has_value()) {
-    return Unusable(
+    return UnusableState(
         path, "its file " + name +
                   " is damaged; restore the directory from a backup, or start with an empty one");
   }
@@ -138,20 +103,12 @@ absl::StatusOr<std::optional<Stamp>> ReadStamp(const std::string& path, const st
 
 }  // namespace
 
-std::string DefaultState() {
-  if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && state[0] == '/') {
-    return std::string(state) + "/fanmill";
-  }
-  const char* home = std::getenv("HOME");
-  return home == nullptr ? "" : std::string(home) + "/.local/state/fanmill";
-}
-
 absl::StatusOr<StateDirectory> StateDirectory::Open(const std::string& path, bool synced) {
-  if (absl::Status made = MakeDirectories(path); !made.ok()) return made;
+  if (absl::Status own = MakeOwnDirectory(path, MadeFor::kFanmill); !own.ok()) return own;
   if (DiskAt(path).kind == DiskKind::kNetwork) {
-    return Unusable(path,
-                    "it is on a network file system, where locks and durable writes are not "
-                    "reliable; choose a local directory with --state DIR");
+    return UnusableState(path,
+                         "it is on a network file system, where locks and durable writes are not "
+                         "reliable; choose a local directory with --state DIR");
   }
   absl::StatusOr<FileDescriptor> lock = Lock(path);
   if (!lock.ok()) return lock.status();
@@ -173,7 +130,8 @@ absl::Status StateDirectory::RaiseEpoch(bool synced) {
   if (!read.ok()) return read.status();
   Stamp stamp = read->value_or(Stamp{RandomId(), 0});
   if (stamp.epoch >= kEpochMax) {
-    return Unusable(path_, "it has reached the maximum number of starts; start with an empty one");
+    return UnusableState(path_,
+                         "it has reached the maximum number of starts; start with an empty one");
   }
   ++stamp.epoch;
   if (absl::Status written = ReplaceFile(name, Format(stamp), synced); !written.ok())

@@ -14,9 +14,9 @@ namespace fanmill {
 
 class StateDirectory {
  public:
-  // Makes the directory (0700) and what is above it where it is missing. Errors are sentences for a
-  // person: held by another process, on a network file system, read-only, full, damaged. Without
-  // `synced` the epoch is raised for a crash of the process alone.
+  // Makes the directory if it is missing, as MakeOwnDirectory does. Errors are sentences for a
+  // person: not the user's own, held by another process, on a network file system, read-only, full,
+  // damaged. Without `synced` the epoch is raised for a crash of the process alone.
   static absl::StatusOr<StateDirectory> Open(const std::string& path, bool synced = true);
   // Whether a process holds it.
   static bool IsHeld(const std::string& path);
@@ -38,9 +38,6 @@ class StateDirectory {
 
 // Chunk ids keep the epoch in 24 bits: that many starts, one a second, take half a year.
 inline constexpr uint64_t kEpochMax = (uint64_t{1} << 24) - 1;
-
-// Where it is for the user of this process when nobody says; empty: the environment does not tell.
-std::string DefaultState();
 
 }  // namespace fanmill
 

@@ -1,10 +1,10 @@
 # Addresses and key files, which need no socket.
 add_library(fanmill_address STATIC address.cc keys.cc)
-target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::ZeroMQ absl::statusor)
+target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq absl::statusor)
 
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.
 add_library(fanmill_net STATIC dealer.cc ear.cc hub.cc lanes.cc line.cc listener.cc
-            lone_line.cc loop.cc send_once.cc sockets.cc trace.cc zap.cc)
+            lone_line.cc loop.cc own_cluster.cc send_once.cc sockets.cc trace.cc zap.cc)
 target_link_libraries(fanmill_net PUBLIC fanmill_address fanmill_spdlog)
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(fanmill_net PRIVATE FANMILL_CHECK_INVARIANTS)

@@ -7,8 +7,10 @@
 #include <zmq.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <string_view>
 
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/check.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -16,7 +18,6 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kKeyChars = 40;
 constexpr size_t kKeyFileBytesMax = 256;
 
 absl::Status Refuse(const std::string& path, std::string_view why, std::string_view what_to_do) {
@@ -40,7 +41,6 @@ absl::Status CheckOwnership(const std::string& path, int fd) {
 
 absl::StatusOr<KeyPair> ParseKey(const std::string& path, std::string_view text) {
   // Editors on Windows add these.
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   if (text.ends_with('\n')) text.remove_suffix(1);
   if (text.ends_with('\r')) text.remove_suffix(1);
@@ -59,6 +59,15 @@ absl::StatusOr<KeyPair> ParseKey(const std::string& path, std::string_view text)
   return key;
 }
 
+absl::Status CouldNotMake(const std::string& path, int error) {
+  const std::string why =
+      fmt::format("could not create the key file {}: {}", path, ErrorText(error));
+  if (error == EEXIST) {
+    return absl::InvalidArgumentError(why + "; choose another name (a key is never overwritten)");
+  }
+  return absl::UnavailableError(why + "; choose a file in a writable directory");
+}
+
 }  // namespace
 
 KeyPair RandomKeyPair() {
@@ -68,29 +77,19 @@ KeyPair RandomKeyPair() {
   return KeyPair{public_key, secret_key};
 }
 
+// Under another name first: a process that reads the file sees a whole key or none.
 absl::Status MakeKeyFile(const std::string& path) {
-  const FileDescriptor file(
-      open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (file.get() < 0) {
-    if (errno == EEXIST) {
-      return absl::InvalidArgumentError(fmt::format(
-          "could not create the key file {}: {}; choose another name (a key is never overwritten)",
-          path, ErrorText(errno)));
-    }
-    return absl::UnavailableError(
-        fmt::format("could not create the key file {}: {}; choose a file in a writable directory",
-                    path, ErrorText(errno)));
-  }
+  std::string fresh = path + ".XXXXXX";
+  const FileDescriptor file(mkostemp(fresh.data(), O_CLOEXEC));  // 0600
+  if (file.get() < 0) return CouldNotMake(path, errno);
   const KeyPair key = RandomKeyPair();
   const std::string line = key.public_key + " " + key.secret_key + "\n";
   // The umask may have taken bits away, never added any.
-  if (fchmod(file.get(), 0600) == 0 && WriteAll(file.get(), line) && fsync(file.get()) == 0) {
-    return absl::OkStatus();
-  }
+  const bool is_made = fchmod(file.get(), 0600) == 0 && WriteAll(file.get(), line) &&
+                       fsync(file.get()) == 0 && link(fresh.c_str(), path.c_str()) == 0;
   const int error = errno;
-  unlink(path.c_str());
-  return absl::UnavailableError(
-      fmt::format("could not write the key file {}: {}", path, ErrorText(error)));
+  unlink(fresh.c_str());
+  return is_made ? absl::OkStatus() : CouldNotMake(path, error);
 }
 
 absl::StatusOr<KeyPair> LoadKeyFile(const std::string& path) {

@@ -3,6 +3,7 @@
 #ifndef FANMILL_LIB_NET_KEYS_H_
 #define FANMILL_LIB_NET_KEYS_H_
 
+#include <cstddef>
 #include <string>
 
 #include "absl/status/status.h"
@@ -10,7 +11,9 @@
 
 namespace fanmill {
 
-// In Z85, 40 characters each.
+// In Z85, kKeyChars each.
+inline constexpr size_t kKeyChars = 40;
+
 struct KeyPair {
   std::string public_key;
   std::string secret_key;
@@ -18,7 +21,7 @@ struct KeyPair {
 
 KeyPair RandomKeyPair();
 
-// Makes the key file, 0600. Never overwrites.
+// Makes the key file, 0600, in one step. Never overwrites.
 absl::Status MakeKeyFile(const std::string& path);
 
 // Refuses symbolic links, files of other users, files that others can read, and what is no key.

@@ -23,7 +23,7 @@ uint32_t PortCount(const LaneOptions& options) {
 }  // namespace
 
 std::optional<uint16_t> PortPool::Take(Instant now) {
-  if (next_ <= last_) return static_cast<uint16_t>(next_++);
+  if (used_ < count_) return static_cast<uint16_t>(first_ + (skip_ + used_++) % count_);
   if (resting_.empty() || resting_.front().until > now) return std::nullopt;
   const uint16_t port = resting_.front().port;
   resting_.pop_front();

@@ -27,8 +27,10 @@ inline constexpr Duration kPortRest = Millis(kReconnectMsMax + 5'000);
 // Numbers from a range; what is given back rests before it is given out again.
 class PortPool {
  public:
-  PortPool(uint16_t first, uint16_t last) : next_(first), last_(last) {}
-  std::optional<uint16_t> Take(Instant now);  // the lowest, while some were never used
+  // Begins `skip` ports above the first one, and wraps around.
+  PortPool(uint16_t first, uint16_t last, uint64_t skip = 0)
+      : first_(first), count_(last - first + 1u), skip_(skip % count_) {}
+  std::optional<uint16_t> Take(Instant now);  // the next one, while some were never used
   void GiveBack(uint16_t port, Instant now);
 
  private:
@@ -36,8 +38,10 @@ class PortPool {
     uint16_t port;
     Instant until;
   };
-  uint32_t next_;
-  uint32_t last_;
+  uint32_t first_;
+  uint32_t count_;
+  uint32_t skip_;
+  uint32_t used_ = 0;
   std::deque<Resting> resting_;  // longest first
 };
 

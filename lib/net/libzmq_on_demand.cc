@@ -63,6 +63,7 @@ FORWARD(int, zmq_msg_recv, (zmq_msg_t * message, void* socket, int flags), (mess
 FORWARD(int, zmq_msg_close, (zmq_msg_t * message), (message))
 FORWARD(void*, zmq_msg_data, (zmq_msg_t * message), (message))
 FORWARD(size_t, zmq_msg_size, (const zmq_msg_t* message), (message))
+FORWARD(int, zmq_msg_get, (const zmq_msg_t* message, int property), (message, property))
 FORWARD(int, zmq_msg_more, (const zmq_msg_t* message), (message))
 
 FORWARD(int, zmq_curve_keypair, (char* public_key, char* secret_key), (public_key, secret_key))

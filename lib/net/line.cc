@@ -17,7 +17,8 @@ namespace {
 constexpr size_t kCopiedBytesMax = 1024;
 
 // A ROUTER's own name for a connection: a zero byte, then 32 bits. Names that a peer chose for
-// itself are not taken.
+// itself are not taken. This also stops commands in the text of an HTTP request, should libzmq ever
+// read one as frames (see ZapHandler): its first frame would be such a name.
 constexpr size_t kAddressBytes = 5;
 // A connection that speaks REQ puts an empty frame in front, and wants one in front of the answer.
 constexpr uint64_t kSpeaksReq = uint64_t{1} << 32;
@@ -50,10 +51,15 @@ zmq::message_t Share(const Frame& frame) {
 
 }  // namespace
 
+int SourceDescriptor(const Received& received) {
+  const auto* message = static_cast<const zmq::message_t*>(received.frame.owner.get());
+  return zmq_msg_get(message->handle(), ZMQ_SRCFD);
+}
+
 Line::Line(Channel channel, bool bound, zmq::socket_t socket)
     : channel_(channel),
       bound_(bound),
-      type_(SocketType(channel, bound)),
+      type_(static_cast<zmq::socket_type>(socket.get(zmq::sockopt::type))),
       receives_(type_ != zmq::socket_type::push && type_ != zmq::socket_type::pub),
       socket_(std::move(socket)) {}
 

@@ -18,6 +18,10 @@ struct Received {
   std::string_view bad;  // why it is no message of ours; empty: it may be one
 };
 
+// Returns the descriptor of the connection on which the message arrived, or -1. The descriptor
+// belongs to libzmq, which may have closed it by now. REQUIRES: Line::Receive returned the message.
+int SourceDescriptor(const Received& received);
+
 enum class Sent { kTaken, kNoRoom, kUnreachable, kTooLarge };
 
 class Line {

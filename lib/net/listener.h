@@ -2,6 +2,10 @@
 #ifndef FANMILL_LIB_NET_LISTENER_H_
 #define FANMILL_LIB_NET_LISTENER_H_
 
+#include <sys/types.h>
+
+#include <optional>
+
 #include "lib/net/address.h"
 
 namespace fanmill {
@@ -9,6 +13,10 @@ namespace fanmill {
 // Of an address inside the process, false. May wait as long as the kernel tries to connect, which
 // on one machine is no time at all.
 bool SomebodyListens(const Address& address);
+
+// Returns the user whose process listens there on this machine, or nullopt if there is none or the
+// kernel does not show it.
+std::optional<uid_t> ListenerOwner(const Address& address);
 
 }  // namespace fanmill
 

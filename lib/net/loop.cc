@@ -123,9 +123,8 @@ void Loop::ReceiveFrom(Line& line) {
     std::optional<Received> received = line.Receive();
     if (!received.has_value()) return;
     heard_control_ = heard_control_ || line.channel() == Channel::kControl;
-    const Message message = received->bad.empty()
-                                ? Decode(line.channel(), received->frame)
-                                : Message(BadFrame{std::string(received->bad), 0});
+    const Message message = received->bad.empty() ? Decode(line.channel(), received->frame)
+                                                  : Message(BadFrame{std::string(received->bad)});
     Give(received->from, message);
     if (const auto* bad = std::get_if<BadFrame>(&message)) {
       OnBadFrame(received->from, received->frame, bad->reason);

@@ -1,5 +1,7 @@
 #include "lib/net/sockets.h"
 
+#include <unistd.h>
+
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -24,22 +26,21 @@ constexpr Duration kDoorkeeperPatience = Seconds(5);
 
 // Every option that any socket has. ZMQ_HEARTBEAT_* is not among them: it cuts healthy connections
 // under load and can abort the process; liveness is the nodes' own business.
-void SetOptions(zmq::socket_t& socket, Channel channel, bool bound) {
+void SetOptions(zmq::socket_t& socket, Channel channel, bool bound,
+                int results_max = kQueuedResultsMax) {
   namespace option = zmq::sockopt;
   // What matters was acknowledged by the application before anybody exits.
   socket.set(option::linger, 0);
   // Windows and room bound what waits; these are tripwires, but for the parts of large outputs.
-  const int most = channel == Channel::kResults ? kQueuedResultsMax : kQueueMessagesMax;
+  const bool large = channel == Channel::kResults || channel == Channel::kFacts;
+  const int most = large ? results_max : kQueueMessagesMax;
   socket.set(option::sndhwm, most);
   // The ventilator's window bounds a lane, and a PULL that is full loses what comes.
   socket.set(option::rcvhwm, channel == Channel::kLane && !bound ? 0 : most);
-  // A dead link closes 10 s after data was sent. Without data, probes start after 5 s, and this
-  // limit closes the link after about 11 s (tcp(7): TCP_USER_TIMEOUT overrides the count of
-  // probes).
-  socket.set(option::tcp_maxrt, 10'000);
+  socket.set(option::tcp_maxrt, kUnacknowledgedMsMax);
   socket.set(option::tcp_keepalive, 1);
-  socket.set(option::tcp_keepalive_idle, 5);
-  socket.set(option::tcp_keepalive_intvl, 2);
+  socket.set(option::tcp_keepalive_idle, kKeepAliveIdleSeconds);
+  socket.set(option::tcp_keepalive_intvl, kKeepAliveEverySeconds);
   // Who connects and says nothing holds a descriptor no longer than this.
   socket.set(option::handshake_ivl, 3'000);
   socket.set(option::connect_timeout, 3'000);
@@ -80,6 +81,15 @@ void SetPassword(zmq::socket_t& socket, bool bound, uint64_t lane) {
   }
 }
 
+uint16_t BoundPort(const zmq::socket_t& socket) {
+  const std::string endpoint = socket.get(zmq::sockopt::last_endpoint);
+  uint32_t port = 0;
+  FANMILL_CHECK(absl::SimpleAtoi(endpoint.substr(endpoint.rfind(':') + 1), &port));
+  return static_cast<uint16_t>(port);
+}
+
+}  // namespace
+
 absl::Status CouldNotListen(const Address& address, int error) {
   const char* what_to_do = "";
   switch (error) {
@@ -100,15 +110,6 @@ absl::Status CouldNotListen(const Address& address, int error) {
   return absl::UnavailableError(
       absl::StrCat("could not listen on ", address.Endpoint(), ": ", ErrorText(error), what_to_do));
 }
-
-uint16_t BoundPort(const zmq::socket_t& socket) {
-  const std::string endpoint = socket.get(zmq::sockopt::last_endpoint);
-  uint32_t port = 0;
-  FANMILL_CHECK(absl::SimpleAtoi(endpoint.substr(endpoint.rfind(':') + 1), &port));
-  return static_cast<uint16_t>(port);
-}
-
-}  // namespace
 
 zmq::socket_type SocketType(Channel channel, bool bound) {
   using enum zmq::socket_type;
@@ -132,6 +133,10 @@ std::string_view SocketTypeName(zmq::socket_type type) {
       return "PUB";
     case sub:
       return "SUB";
+    case xpub:
+      return "XPUB";
+    case xsub:
+      return "XSUB";
     case push:
       return "PUSH";
     case pull:
@@ -146,7 +151,6 @@ std::string_view SocketTypeName(zmq::socket_type type) {
 }
 
 Sockets::Sockets(SocketsOptions options) : options_(std::move(options)) {
-  ShareOneHeap();
   context_.set(zmq::ctxopt::max_sockets, kSocketsMax);
 }
 
@@ -165,9 +169,8 @@ absl::StatusOr<std::unique_ptr<Sockets>> Sockets::Open(SocketsOptions options) {
   }
 }
 
-absl::Status Sockets::PostDoorkeeper(Channel channel) {
-  const bool wanted = options_.key.has_value() || channel == Channel::kLane;
-  if (zap_ != nullptr || !wanted) return absl::OkStatus();
+absl::Status Sockets::PostDoorkeeper() {
+  if (zap_ != nullptr) return absl::OkStatus();
   zap_ = std::make_unique<ZapHandler>(context_, options_.key);
   return options_.key.has_value() ? CheckDoorkeeper() : absl::OkStatus();
 }
@@ -194,6 +197,22 @@ absl::Status Sockets::CheckDoorkeeper() {
       "with an unknown key");
 }
 
+zmq::socket_t Sockets::NewSocket(Channel channel, bool bound, uint64_t lane) {
+  using enum zmq::socket_type;
+  const bool forwards = options_.relays && channel == Channel::kSignal;
+  zmq::socket_t socket(context_, forwards ? (bound ? xpub : xsub) : SocketType(channel, bound));
+  SetOptions(socket, channel, bound, options_.relays ? kRelayedResultsMax : kQueuedResultsMax);
+  // At each new connection, an XSUB sends all subscriptions at once and drops those without room.
+  if (forwards && !bound) socket.set(zmq::sockopt::sndhwm, 0);
+  if (options_.relays && bound) {
+    // Every user of the machine can find an abstract socket, but only the gate may connect.
+    const pid_t own = getpid();
+    FANMILL_CHECK(zmq_setsockopt(socket.handle(), ZMQ_IPC_FILTER_PID, &own, sizeof own) == 0);
+  }
+  Secure(socket, channel, bound, lane);
+  return socket;
+}
+
 void Sockets::SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) const {
   socket.set(zmq::sockopt::curve_publickey, own.public_key);
   socket.set(zmq::sockopt::curve_secretkey, own.secret_key);
@@ -207,7 +226,8 @@ void Sockets::SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) co
 
 void Sockets::Secure(zmq::socket_t& socket, Channel channel, bool bound, uint64_t lane) const {
   if (options_.key.has_value()) return SetCurve(socket, bound, *options_.key);
-  if (channel == Channel::kLane) SetPassword(socket, bound, lane);
+  if (channel == Channel::kLane) return SetPassword(socket, bound, lane);
+  if (bound) SetDomain(socket, kZapDomain);  // see ZapHandler
 }
 
 absl::Status Sockets::Allow(const Address& address) const {
@@ -229,10 +249,8 @@ absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& add
     return CouldNotListen(address, EADDRINUSE);
   }
   try {
-    if (absl::Status posted = PostDoorkeeper(channel); !posted.ok()) return posted;
-    Bound bound{zmq::socket_t(context_, SocketType(channel, true)), address};
-    SetOptions(bound.socket, channel, true);
-    Secure(bound.socket, channel, true, lane);
+    if (absl::Status posted = PostDoorkeeper(); !posted.ok()) return posted;
+    Bound bound{NewSocket(channel, true, lane), address};
     bound.socket.bind(address.Endpoint());
     if (address.tcp() && address.port == 0) bound.address.port = BoundPort(bound.socket);
     return bound;
@@ -246,11 +264,11 @@ absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& a
                                                uint64_t lane) {
   if (absl::Status allowed = Allow(address); !allowed.ok()) return allowed;
   try {
-    zmq::socket_t socket(context_, SocketType(channel, false));
-    SetOptions(socket, channel, false);
-    Secure(socket, channel, false, lane);
+    zmq::socket_t socket = NewSocket(channel, false, lane);
     for (const std::string& prefix : prefixes) socket.set(zmq::sockopt::subscribe, prefix);
-    socket.connect(address.Endpoint());
+    while (zmq_connect(socket.handle(), address.Endpoint().c_str()) != 0) {
+      if (zmq_errno() != EINTR) throw zmq::error_t();
+    }
     return socket;
   } catch (const zmq::error_t& error) {
     return absl::UnavailableError(

@@ -21,19 +21,30 @@ namespace fanmill {
 
 zmq::socket_type SocketType(Channel channel, bool bound);
 std::string_view SocketTypeName(zmq::socket_type type);  // "PUSH"
+// Returns the error for an errno of bind(2), with what to do about it.
+absl::Status CouldNotListen(const Address& address, int error);
 
 // As many sockets as one process may have, lanes included.
 inline constexpr int kSocketsMax = 8192;
 // Messages that wait in a socket, for each of its peers, before it takes no more.
 inline constexpr int kQueueMessagesMax = 1000;
-// Of results: they are large.
+// Limits queued results and replies to readers, which are large. A reader that asks but does not
+// read holds as many in the sink.
 inline constexpr int kQueuedResultsMax = 128;
+// The same limit in a relay, which has no disk to catch up with.
+inline constexpr int kRelayedResultsMax = 8;
+// A dead link closes 10 s after data was sent. Without data, probes start after 5 s, and this limit
+// closes the link after about 11 s (tcp(7): TCP_USER_TIMEOUT overrides the count of probes).
+inline constexpr int kUnacknowledgedMsMax = 10'000;
+inline constexpr int kKeepAliveIdleSeconds = 5;
+inline constexpr int kKeepAliveEverySeconds = 2;
 // After this long a peer that went away has ended its attempts to come back to an address.
 inline constexpr int kReconnectMsMax = 10'000;
 
 struct SocketsOptions {
   std::optional<KeyPair> key = std::nullopt;
   bool insecure_network = false;  // without a key: not this machine alone
+  bool relays = false;            // signals use XPUB and XSUB, and kRelayedResultsMax applies
 };
 
 // Owns the context, and belongs to one thread until everything that listens does. Sockets are made
@@ -47,9 +58,9 @@ class Sockets {
     zmq::socket_t socket;
     Address address;  // with the port that it really has
   };
-  // With a key: not before a doorkeeper stands and was seen to refuse a stranger. `lane`: of a
-  // lane, its token. Without a key that is the password, since a PUSH shares its messages out among
-  // all who come in: a stranger must get none.
+  // Not before a doorkeeper stands; with a key, one that was seen to refuse a stranger. `lane`: of
+  // a lane, its token. Without a key that is the password, since a PUSH shares its messages out
+  // among all who come in: a stranger must get none.
   absl::StatusOr<Bound> Bind(Channel channel, const Address& address, uint64_t lane = 0);
   absl::StatusOr<zmq::socket_t> Connect(Channel channel, const Address& address,
                                         const std::vector<std::string>& prefixes = {},
@@ -61,9 +72,10 @@ class Sockets {
 
  private:
   explicit Sockets(SocketsOptions options);
+  zmq::socket_t NewSocket(Channel channel, bool bound, uint64_t lane);
   void SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) const;
   void Secure(zmq::socket_t& socket, Channel channel, bool bound, uint64_t lane) const;
-  absl::Status PostDoorkeeper(Channel channel);
+  absl::Status PostDoorkeeper();
   absl::Status CheckDoorkeeper();
 
   SocketsOptions options_;

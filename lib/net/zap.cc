@@ -13,7 +13,7 @@ namespace fanmill {
 namespace {
 
 // The frames of RFC 27's request. Behind the mechanism come what it calls credentials: of CURVE a
-// public key, of PLAIN a name and a password.
+// public key, of PLAIN a name and a password, of NULL nothing.
 enum : size_t { kVersion, kRequest, kDomain, kAddress, kIdentity, kMechanism, kCredentials };
 constexpr size_t kCurveFrames = kCredentials + 1;
 constexpr size_t kPlainFrames = kCredentials + 2;
@@ -63,7 +63,8 @@ ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cl
 ZapHandler::~ZapHandler() { thread_.join(); }
 
 bool ZapHandler::Admits(const std::vector<std::string>& frames) const {
-  if (frames.size() <= kCredentials || frames[kVersion] != "1.0") return false;
+  if (frames.size() < kCredentials || frames[kVersion] != "1.0") return false;
+  if (frames[kMechanism] == "NULL") return frames[kDomain] == kZapDomain && admitted_.empty();
   if (frames[kMechanism] == "CURVE") {
     return frames.size() == kCurveFrames && frames[kDomain] == kZapDomain && !admitted_.empty() &&
            frames[kCredentials] == admitted_;

@@ -1,6 +1,10 @@
 // ZapHandler: the doorkeeper of every bound socket in a context that asks for one. Without it
 // libzmq admits anybody who speaks CURVE or PLAIN; this one admits the cluster's key alone, in the
 // cluster's domain alone, and to a lane without a key whoever knows that lane's password.
+//
+// Without a key, the other sockets admit every connection of ZMTP 3. They have a doorkeeper all
+// the same, because libzmq then refuses ZMTP 1.0 and 2.0. ZMTP 1.0 has no greeting: the text of an
+// HTTP request, which any web page can send to this machine, would count as frames.
 #ifndef FANMILL_LIB_NET_ZAP_H_
 #define FANMILL_LIB_NET_ZAP_H_
 

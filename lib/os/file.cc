@@ -21,6 +21,16 @@ absl::Status CouldNotWrite(const std::string& path, int error) {
       fmt::format("could not write {}: {}{}", path, ErrorText(error), what_to_do));
 }
 
+// Makes a file of our own. Where others can write too, an existing one may be theirs, and would
+// stay open to them.
+int MakeFile(const std::string& path) {
+  constexpr int kFlags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
+  const int file = open(path.c_str(), kFlags, 0600);
+  // After a crash one is left.
+  const bool is_left = file < 0 && errno == EEXIST && unlink(path.c_str()) == 0;
+  return is_left ? open(path.c_str(), kFlags, 0600) : file;
+}
+
 }  // namespace
 
 bool WriteAll(int fd, std::string_view bytes) {
@@ -63,8 +73,7 @@ bool ReadAllAt(int fd, std::string& bytes, uint64_t offset) {
 
 absl::Status ReplaceFile(const std::string& path, std::string_view text, bool synced) {
   const std::string fresh = path + ".new";
-  const FileDescriptor file(
-      open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600));
+  const FileDescriptor file(MakeFile(fresh));
   if (file.get() < 0 || !WriteAll(file.get(), text) || (synced && fsync(file.get()) != 0) ||
       rename(fresh.c_str(), path.c_str()) != 0) {
     return CouldNotWrite(path, errno);

@@ -14,8 +14,8 @@ namespace fanmill {
 class Person final : public LocalPeer {
  public:
   // Reads the signals that BlockStopSignals holds back: to be called before any thread exists,
-  // since threads inherit it.
-  Person();
+  // since threads inherit it. With `on_hangup`, SIGHUP calls that and does not ask to stop.
+  explicit Person(std::function<void()> on_hangup = {});
   // Reads them from a descriptor of somebody else's (a guardian's): `take` returns how many came.
   Person(int fd, std::function<int()> take);
 

@@ -26,7 +26,8 @@ constexpr int kHeapKeeps = 32 << 20;
 
 }  // namespace
 
-std::string Version() { return FANMILL_VERSION; }
+// An executable that links fanmill_version has another one, which names the commit.
+[[gnu::weak]] std::string Version() { return FANMILL_VERSION; }
 
 // Messages carry the name as UTF-8. The kernel takes any bytes.
 std::string HostName() {

@@ -48,6 +48,13 @@ inline bool StopSignalWaits() {
   return waits(SIGINT) || waits(SIGTERM) || waits(SIGHUP) || waits(SIGQUIT);
 }
 
+// Returns true if this process blocks the signal and has received it.
+inline bool SignalWaits(int number) {
+  sigset_t waiting;
+  sigpending(&waiting);
+  return sigismember(&waiting, number) == 1;
+}
+
 // Holds them back, for a signalfd, and returns them.
 inline sigset_t BlockStopSignals(std::initializer_list<int> more = {}) {
   const sigset_t set = StopSignals(more);

@@ -53,7 +53,8 @@ void ManifestCheck::Take(const Row& row, Findings& findings) {
   if (const char* why = WhyUnreadable(row, record_)) {
     return TellOfManifest(Rule::kUnreadable, row, why, findings);
   }
-  if (row.batch != 0) Apply(row, findings);  // else the token of one that is forgotten
+  if (row.batch != 0) return Apply(row, findings);
+  ++tokens_;
 }
 
 void ManifestCheck::Apply(const Row& row, Findings& findings) {

@@ -31,14 +31,19 @@ class ManifestCheck {
   void Take(const Row& row, Findings& findings);
   // Null when there is nothing of it.
   const ManifestBatch* Find(uint32_t batch) const;
+  // Whether the file has so many tokens of ended batches that older ones may be deleted. R80
+  bool forgot_tokens() const { return tokens_ >= kTokensKept; }
 
  private:
+  static constexpr uint64_t kTokensKept = 256;
+
   void Apply(const Row& row, Findings& findings);
   void Append(const Row& row, ManifestBatch& batch, Findings& findings) const;
   void Seal(const Row& row, ManifestBatch& batch, Findings& findings) const;
 
   const Wanted& wanted_;
   std::map<uint32_t, ManifestBatch> batches_;
+  uint64_t tokens_ = 0;
   pb::ManifestRecord record_;  // the row that is looked at
 };
 

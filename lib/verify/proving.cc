@@ -37,8 +37,12 @@ void Proving::End(File file, uint64_t last, uint64_t committed) {
 }
 
 bool Proving::Knows(uint32_t batch) const {
-  return batch != 0 && (book_.Find(batch) != nullptr || manifest_rows_.batches().contains(batch) ||
-                        ledger_rows_.batches().contains(batch));
+  if (batch == 0) return false;
+  if (book_.Find(batch) != nullptr || ledger_rows_.batches().contains(batch)) return true;
+  // The values of an old batch are deleted a moment after its results. R135
+  const ManifestBatch* const left = manifest_.Find(batch);
+  if (left != nullptr && left->closed_row != 0 && book_.forgot_batches()) return false;
+  return manifest_rows_.batches().contains(batch);
 }
 
 Evidence Proving::Of(uint32_t batch) const {
@@ -52,12 +56,12 @@ Evidence Proving::Of(uint32_t batch) const {
   return evidence;
 }
 
-// The rows of a batch go after its end, all at once: from the manifest when it has its report
-// (R95), from the ledger to make room (R68), which then says so. The book says so too when it lets
-// go of old members and reports.
+// The rows of a batch go after its end, all at once: from the ledger to make room (R68), which then
+// says so, and then from the manifest (R135). The book says so too when it lets go of old members
+// and reports.
 void Proving::JudgeGaps() {
   bool ledger_forgot = ledger_.forgot() || book_.forgot_batches();
-  bool manifest_forgot = book_.forgot_batches();
+  bool manifest_forgot = book_.forgot_batches() || manifest_.forgot_tokens();
   for (const auto& [batch, told] : book_.batches()) {
     if (told.report_row == 0) continue;
     const bool is_left = ledger_rows_.batches().contains(batch);

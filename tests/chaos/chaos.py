@@ -255,7 +255,7 @@ class Run:
             subprocess.run([f"{self.args.bin}/fanmill", "keygen", os.environ["FANMILL_KEY"]],
                            check=True, stderr=subprocess.DEVNULL)
         self.cluster = parts.Cluster(self.args.bin, self.folder, self.args.workers, self.args.slots,
-                                     proxied=self.args.net)
+                                     proxied=self.args.net, relayed=True)
         try:
             if self.args.net:
                 self.proxy = tcpfault.Proxy(self.cluster.proxy_host, self.cluster.host,

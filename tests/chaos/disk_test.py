@@ -347,7 +347,7 @@ class Bits(DiskTest):
             part.ask_to_leave()
         self.assertTrue(await until(lambda: flips))
         if not flips[0]:
-            return None  # what has ended stands in no manifest any more
+            return None  # the row is not in this file
         whole = [await self.expect_honest(b) for b in (ended, running)]
         self.assertRegex(self.log(role), r"level=error .*event=journal .*" + JOURNALS[role] +
                          r"\.db.* (ignoring (damaged rows|the checkpoint)|rows? (is|are) missing)")

@@ -4,7 +4,7 @@ import random
 
 from parts import LEASE_S
 
-ROLES = ("controller", "ventilator", "sink")
+ROLES = ("controller", "ventilator", "sink", "relay")
 # Which of a worker's three processes: its outer guardian, inner guardian, working child.
 PAIRS = ((0, 1), (1, 2), (0, 2), (2, 1), (2, 0), (1, 0))
 ALL = (0, 1, 2)
@@ -12,7 +12,7 @@ WEIGHTS = {
     "kill_controller": 2, "kill_ventilator": 3, "kill_sink": 3, "kill_worker": 2,
     "kill_inner": 1, "kill_working": 2, "kill_guardians": 1, "kill_several": 2, "kill_all": 1,
     "stop_role": 2, "stop_worker": 2, "stop_guardian": 1, "stop_long": 1,
-    "restart": 2, "join": 1, "leave": 1, "cancel": 1,
+    "restart": 2, "join": 1, "leave": 1, "cancel": 1, "kill_relay": 2,
 }
 WORKERS_MAX = 5
 

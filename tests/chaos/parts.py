@@ -2,10 +2,12 @@
 it dies, until it is not wanted any more. And what is left of a run: processes by their mark."""
 import asyncio
 import contextlib
+import json
 import os
 import random
 import re
 import signal
+import subprocess
 import time
 
 LEASE_S = 5.0
@@ -13,7 +15,7 @@ MARK = "FANMILL_CHAOS_RUN"
 # What no part's stderr may say.
 ABORTS = re.compile(rb": check failed: |Assertion failed|terminate called|"
                     rb"Sanitizer|runtime error:|Segmentation fault|std::bad_alloc")
-CONTROL, VENTILATOR, SINK, LANES = 21000, 21003, 21002, (21100, 21199)
+CONTROL, LANES, RELAY = 21000, (21100, 21199), 22000
 
 
 def children_of(pid):
@@ -119,10 +121,12 @@ class Part:
 
 
 class Cluster:
-    """With `proxied`, the parts tell others an address where a proxy of the caller listens."""
+    """With `proxied`, the parts tell others an address where a proxy of the caller listens. With
+    `relayed`, every second worker is behind a relay."""
 
-    def __init__(self, bin_dir, folder, workers, slots, proxied=False, environs=None):
-        self.bin_dir, self.folder, self.slots = bin_dir, folder, slots
+    def __init__(self, bin_dir, folder, workers, slots, proxied=False, environs=None,
+                 relayed=False):
+        self.bin_dir, self.folder = bin_dir, folder
         self.mark = f"{os.getpid()}-{random.SystemRandom().randrange(10**9)}"
         self.environ = {**os.environ, MARK: self.mark}
         self.environs = environs or {}
@@ -131,27 +135,31 @@ class Cluster:
         net = f"{rng.randrange(256)}.{rng.randrange(1, 255)}"
         first = rng.randrange(64, 128)
         self.host, self.proxy_host = f"127.{first}.{net}", f"127.{first + 64}.{net}"
-        self.proxied = proxied
         self.asked_host = self.proxy_host if proxied else self.host
         self.ends = []  # (part's name, pid, code, why)
         self.parts = {}
         self.next_worker = 1
         os.makedirs(f"{folder}/log", exist_ok=True)
-        for role, port in (("controller", CONTROL), ("ventilator", VENTILATOR), ("sink", SINK)):
-            self._add(role, self.role_argv(role, port))
+        planned = subprocess.run(
+            [f"{bin_dir}/fanmill", "up", "--dry-run", "--json", "--no-key", "--slots", str(slots),
+             "--listen", f"{self.host}:{CONTROL}", "--state", f"{folder}/state"],
+            check=True, stdout=subprocess.PIPE).stdout
+        argv = {part["name"]: part["argv"] for part in json.loads(planned)}
+        for words in argv.values():
+            if "--controller" in words:
+                words[words.index("--controller") + 1] = self.address
+            if proxied and "--listen" in words:
+                words += ["--advertise", self.proxy_host]
+        argv["ventilator"] += ["--lane-ports", f"{LANES[0]}-{LANES[1]}"]
+        self.worker_argv = argv.pop("worker-1") + ["--spill-dir", folder]
+        self.relay = f"{self.host}:{RELAY}" if relayed else None
+        if relayed:
+            argv["relay"] = [f"{bin_dir}/fanmill-relay", "--controller", self.address,
+                             "--listen", self.relay]
+        for role, words in argv.items():
+            self._add(role, words)
         for _ in range(workers):
             self.add_worker()
-
-    def role_argv(self, role, port):
-        argv = [f"{self.bin_dir}/fanmill-{role}", "--listen", f"{self.host}:{port}",
-                "--state", f"{self.folder}/state"]
-        if self.proxied:
-            argv += ["--advertise", self.proxy_host]
-        if role != "controller":
-            argv += ["--controller", self.address]
-        if role == "ventilator":
-            argv += ["--lane-ports", f"{LANES[0]}-{LANES[1]}"]
-        return argv
 
     @property
     def address(self):
@@ -167,10 +175,11 @@ class Cluster:
 
     def add_worker(self):
         name = f"worker-{self.next_worker}"
+        changed = {"worker-1": name}
+        if self.relay and self.next_worker % 2 == 0:
+            changed[self.address] = self.relay
         self.next_worker += 1
-        return self._add(name, [f"{self.bin_dir}/fanmill-worker", "--controller", self.address,
-                                "--slots", str(self.slots), "--name", name, "--spill-dir",
-                                self.folder])
+        return self._add(name, [changed.get(word, word) for word in self.worker_argv])
 
     def workers(self):
         return [p for p in self.parts.values() if p.role == "worker" and p.wanted]
@@ -213,6 +222,8 @@ class Cluster:
             part.why.add("asked")
         code, _, said = await self.fanmill("shutdown", "--timeout", f"{timeout:.0f}s",
                                            timeout=timeout + 10)
+        if self.relay:
+            self.parts["relay"].ask_to_leave()
         await asyncio.wait([p.task for p in self.parts.values()], timeout=LEASE_S)
         return code, said
 

@@ -40,7 +40,8 @@ endif()
 add_executable(run_test bad_input_test.cc other_tools_test.cc run_test.cc shell_test.cc)
 target_link_libraries(run_test PRIVATE local_cluster worker_process GTest::gmock GTest::gtest_main)
 add_dependencies(run_test fanmill)
-add_cluster_test(run_test)
+# That disk fills up if other tests slow down the reader of the outputs.
+add_cluster_test(run_test MEASURES SmallDisk.TakesLargeOutputs*)
 
 # What becomes of a run that did not end well.
 add_executable(kept_run_test kept_run_test.cc)

@@ -156,8 +156,8 @@ TEST(BatchOptions, TakeAProgramWithASpaceInItsNameWhenItIsThere) {
 
 TEST(BatchOptions, RefuseAHandlerThatNobodyKnowsAndACommandForThoseWithoutOne) {
   BatchOptions options = Echo();
-  options.handler = "python";
-  EXPECT_THAT(ErrorOf(options), HasSubstr("--handler 'python' does not exist (expected exec,"));
+  options.handler = "python a.py";
+  EXPECT_THAT(ErrorOf(options), HasSubstr("--handler 'python a.py': a name has 1 to 64 letters"));
   options.handler = "noop";
   EXPECT_THAT(ErrorOf(options), HasSubstr("--handler noop takes no COMMAND: remove 'echo'"));
   options.command.clear();

@@ -296,14 +296,15 @@ TEST_F(Commands, ResultsAsJsonTellEachTask) {
   const std::string batch = Submit({"--shell", "--", "echo {}; echo err >&2; exit {}"}, "0\n7\n");
   const Finished json = Run({"results", batch, "--json"});
   EXPECT_EQ(json.exit_code, 1);
-  EXPECT_THAT(
-      Sorted(json.out),
-      MatchesRegex(
-          "\\{\"task\":1,\"status\":\"ok\",\"code\":0,\"run_s\":0\\.[0-9]+,\"worker\":[12],"
-          "\"host\":\"[^\"]+\",\"attempt\":1,\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
-          "\\{\"task\":2,\"status\":\"failed\",\"code\":7,\"run_s\":0\\.[0-9]+,\"worker\":"
-          "[12],\"host\":\"[^\"]+\",\"attempt\":1,\"stdout\":\"7\\\\n\",\"stderr\":\"err\\\\n\"\\}"
-          "\n"));
+  EXPECT_THAT(Sorted(json.out),
+              MatchesRegex(
+                  "\\{\"task\":1,\"status\":\"ok\",\"code\":0,\"run_s\":0\\.[0-9]+,\"worker\":[12],"
+                  "\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
+                  "\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
+                  "\\{\"task\":2,\"status\":\"failed\",\"code\":7,\"run_s\":0\\.[0-9]+,\"worker\":"
+                  "[12],\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
+                  "\"stdout\":\"7\\\\n\",\"stderr\":\"err\\\\n\"\\}"
+                  "\n"));
 }
 
 TEST_F(Commands, LargeOutputsComeWhole) {

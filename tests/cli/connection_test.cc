@@ -12,11 +12,12 @@
 #include <thread>
 
 #include "cli/base/command.h"
-#include "cli/output/follow.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/cluster.h"
 #include "lib/net/line.h"
 #include "lib/net/sockets.h"
+#include "tests/os/own_port.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::client {
@@ -190,20 +191,21 @@ TEST(Report, IsWaitedForOnlyUntilItIsFinal) {
   });
   auto cluster = Cluster::Connect(controller.ClientOptions());
   ASSERT_TRUE(cluster.ok());
-  const absl::StatusOr<Report> report = cli::AwaitReport(**cluster, 1);
+  const absl::StatusOr<Report> report = AwaitReport(**cluster, 1);
   ASSERT_TRUE(report.ok());
   EXPECT_TRUE(report->final);
   EXPECT_FALSE(report->complete);
   EXPECT_EQ(controller.requests(), 1);
 }
 
-// This counts as a network address, and a connection to it stays on this machine.
-constexpr char kElsewhere[] = "0.0.0.0:1";
-constexpr char kRefusedElsewhere[] = "refusing to use tcp://0.0.0.0:1 without a key";
+std::string RefusalOf(const std::string& elsewhere) {
+  return "refusing to use tcp://" + elsewhere + " without a key";
+}
 
 TEST(Connection, GoesBeyondThisMachineOnlyWithAKeyOrWhenToldTo) {
+  const OwnPort port;
   Options options;
-  options.controller = kElsewhere;
+  options.controller = port.NetworkAddress();
   options.patience = Millis(1);
   const auto start = [&options] {
     auto cluster = Cluster::Connect(options);
@@ -211,8 +213,8 @@ TEST(Connection, GoesBeyondThisMachineOnlyWithAKeyOrWhenToldTo) {
   };
   const absl::Status refused = start();
   EXPECT_EQ(refused.code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_THAT(std::string(refused.message()),
-              AllOf(HasSubstr(kRefusedElsewhere), HasSubstr("or use --insecure-network")));
+  EXPECT_THAT(std::string(refused.message()), AllOf(HasSubstr(RefusalOf(options.controller)),
+                                                    HasSubstr("or use --insecure-network")));
   options.insecure_network = true;
   EXPECT_EQ(start().code(), absl::StatusCode::kUnavailable);
   options.insecure_network = false;
@@ -223,17 +225,19 @@ TEST(Connection, GoesBeyondThisMachineOnlyWithAKeyOrWhenToldTo) {
 }
 
 TEST(Connection, IsNotLedBeyondThisMachineByAController) {
-  FakeController controller([](const v1::Envelope& request) {
+  const OwnPort port;
+  const std::string elsewhere = port.NetworkAddress();
+  FakeController controller([&elsewhere](const v1::Envelope& request) {
     v1::Envelope reply = Reply(request.command().request());
-    reply.mutable_command_reply()->mutable_state()->mutable_ventilator()->set_intake(
-        "tcp://0.0.0.0:1");
+    reply.mutable_command_reply()->mutable_state()->mutable_ventilator()->set_intake("tcp://" +
+                                                                                     elsewhere);
     return std::vector<v1::Envelope>{reply};
   });
   auto cluster = Cluster::Connect(controller.ClientOptions());
   ASSERT_TRUE(cluster.ok());
   const auto writer = BatchWriter::Open(**cluster, {});
   EXPECT_EQ(writer.status().code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_THAT(std::string(writer.status().message()), HasSubstr(kRefusedElsewhere));
+  EXPECT_THAT(std::string(writer.status().message()), HasSubstr(RefusalOf(elsewhere)));
 }
 
 TEST(Connection, SaysThatAnAddressIsNone) {

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/local/kept_run.h"
+#include "cli/local/printed_outputs.h"
 #include "lib/core/range_set.h"
 #include "lib/journal/row_store.h"
 #include "proto/records.pb.h"
@@ -81,6 +83,44 @@ class ContinueOutput : public Continue {
     EXPECT_EQ(Ran().size(), 5u);
   }
 };
+
+TEST_F(ContinueOutput, OfOlderRunsIsDeletedFirstAndTheirTasksRunAgain) {
+  constexpr size_t kBytes = 200'000;
+  const Words values = Numbers(1, 30);
+  Words words = {"--shell",
+                 "head -c " + std::to_string(kBytes) +
+                     " /dev/zero | tr '\\0' a; [ {} != 7 ] || [ -e " + folder_ + "/go ]",
+                 ":::"};
+  words.insert(words.end(), values.begin(), values.end());
+  for (int run = 0; run < 3; ++run) ASSERT_EQ(Of(words).exit_code, 1);
+  const auto stored = [this](const std::string& run) {
+    return cli::KeptRun::BytesOf(folder_ + "/state/run/" + run);
+  };
+  const uint64_t one_run = stored("3");
+  ASSERT_GT(one_run, values.size() * kBytes);
+  cli::TrimPrintedOutputs(folder_ + "/state", 3 * one_run);
+  EXPECT_GT(stored("1"), values.size() * kBytes) << "all of them fit";
+  cli::TrimPrintedOutputs(folder_ + "/state", 2 * one_run + (1 << 20));
+  EXPECT_LT(stored("1"), one_run / 4);
+  EXPECT_GT(stored("2"), values.size() * kBytes);
+  cli::TrimPrintedOutputs(folder_ + "/state", 0);
+  EXPECT_LT(stored("2"), one_run / 4);
+  EXPECT_GT(stored("3"), values.size() * kBytes) << "the newest run keeps its outputs";
+
+  const std::string again = "running again, because the output is no longer stored: tasks 1-30";
+  const Finished newest = GoOn({"3", "--all-output"});
+  EXPECT_EQ(newest.exit_code, 1) << newest.err;
+  EXPECT_EQ(newest.out.size(), values.size() * kBytes);
+  EXPECT_THAT(newest.err, Not(HasSubstr(again)));
+  Open();
+  const Finished failed = GoOn({"2", "--failed"});
+  EXPECT_EQ(failed.exit_code, 0) << failed.err;
+  EXPECT_EQ(failed.out.size(), kBytes);
+  const Finished all = GoOn({"1", "--all-output"});
+  EXPECT_EQ(all.exit_code, 0) << all.err;
+  EXPECT_EQ(all.out.size(), values.size() * kBytes);
+  EXPECT_THAT(all.err, HasSubstr(again));
+}
 
 TEST_F(ContinueOutput, GoesOnInTheFileThatTheRunNames) {
   const Finished run = Interrupted("> 'my out'");

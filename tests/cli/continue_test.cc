@@ -244,9 +244,9 @@ class ContinueFile : public Continue {
   std::string Row(const std::string& value) const {
     return value + "," + std::string(kFillerBytes, '-') + "\n";
   }
-  void Write(int rows, const std::string& third = "3") const {
+  void Write(int rows, const std::string& second = "2") const {
     std::ofstream list(list_);
-    for (const std::string& value : Numbers(1, rows)) list << Row(value == "3" ? third : value);
+    for (const std::string& value : Numbers(1, rows)) list << Row(value == "2" ? second : value);
   }
   std::string Of1() const {
     std::string task = Task("2");
@@ -267,12 +267,12 @@ TEST_F(ContinueFile, RefusesOneWhoseReadPartChangedAndTakesTheRestAsItIs) {
   const Finished other = GoOn();
   EXPECT_EQ(other.exit_code, 2);
   EXPECT_THAT(other.err,
-              AllOf(HasSubstr("line 3 of " + list_ + " is now 'x -"), HasSubstr(" and was '3 -")));
-  Write(2);
+              AllOf(HasSubstr("line 2 of " + list_ + " is now 'x -"), HasSubstr(" and was '2 -")));
+  Write(1);
   const Finished shorter = GoOn();
   EXPECT_EQ(shorter.exit_code, 2);
   EXPECT_THAT(shorter.err, AllOf(HasSubstr(std::to_string(before.st_size) + " bytes then, "),
-                                 HasSubstr("it ends after 2 values, but the run had read ")));
+                                 HasSubstr("it ends after 1 value, but the run had read ")));
   std::filesystem::remove(list_);
   EXPECT_EQ(GoOn().exit_code, 2);
   EXPECT_THAT(Ran(), SizeIs(2)) << "nothing ran meanwhile";

@@ -51,6 +51,7 @@ class Demo : public ::testing::Test {
       client::Options options;
       std::ifstream address(entry.path() / "address");
       if (!std::getline(address, options.controller)) continue;
+      options.key_file = entry.path() / "cluster.key";
       auto cluster = client::Cluster::Connect(options);
       if (!cluster.ok()) continue;
       const auto status = (*cluster)->Status();
@@ -71,7 +72,7 @@ TEST_F(Demo, RunsTheGuidesBatchPrintsItsReportAndLeavesNothing) {
   EXPECT_EQ(demo.exit_code, 0) << demo.err;
   EXPECT_THAT(demo.out, StartsWith("Total expected cost: "));
   EXPECT_THAT(demo.out, HasSubstr("\nTotal elapsed time: "));
-  EXPECT_THAT(demo.err, AllOf(HasSubstr("worker 1 (demo-"), HasSubstr("worker 2 (demo-"),
+  EXPECT_THAT(demo.err, AllOf(HasSubstr("worker 1 (worker-"), HasSubstr("worker 2 (worker-"),
                               HasSubstr("no processes or files are left")));
   ExpectNothingLeft();
 }
@@ -112,7 +113,7 @@ TEST_F(Demo, SaysWhoCouldNotStartAndLeavesNothing) {
   std::filesystem::copy_file("/bin/false", bin + "/fanmill-worker");
   const Finished bad_sink = Start(bin + "/fanmill").Wait();
   EXPECT_EQ(bad_sink.exit_code, 5);
-  EXPECT_THAT(bad_sink.err, HasSubstr("ended with exit code 1. The end of its log:"));
+  EXPECT_THAT(bad_sink.err, HasSubstr("sink exited unexpectedly"));
   ExpectNothingLeft();
 }
 

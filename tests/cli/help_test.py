@@ -9,7 +9,8 @@ import sys
 import unittest
 
 BUILD = sys.argv[1]
-DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker"]
+DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
+           "fanmill-relay"]
 COLUMNS = 80
 GROUPS = ["Input", "Execution", "Output", "Failures", "Time", "Cluster", "General"]
 OPTION = re.compile(r" {2,6}((?:-\S+, )*-\S+)(?: (\S+))?(?: {2,}(.*))?$")  # names, value, text
@@ -79,7 +80,7 @@ def operands(command):
     usage = help_of(command).splitlines()[0]
     if command == ["fanmill"]:
         return ["list"]
-    return ["09"] * len(re.findall(r" (?:BATCH|FILE)\b", usage))
+    return ["09"] * len(re.findall(r" (?:BATCH|FILE|NAME)\b", usage))
 
 
 def together(command):

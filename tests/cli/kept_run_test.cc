@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
@@ -197,6 +199,36 @@ TEST(KeptRun, IsOnePlaceForOneProcessAndGoesWhole) {
   std::filesystem::create_directory(first->File("ledger.db-large"));
   first->Remove();
   EXPECT_THAT(KeptRun::Numbers(directory / ""), ElementsAre(2));
+}
+
+mode_t ModeOf(const std::string& path) {
+  struct stat status = {};
+  return stat(path.c_str(), &status) == 0 ? status.st_mode & 07777 : 0;
+}
+
+// Earlier versions made the directories above a run with the umask: with 002, the group could put
+// a run there, whose command `fanmill continue` would run.
+TEST(KeptRun, OfAnEarlierVersionContinuesAndItsDirectoryIsClosedToOthers) {
+  const TempDir directory;
+  const std::string state = directory / "fanmill";
+  ASSERT_TRUE(KeptRun::Make(state, Durability::kOs).ok());
+  for (const std::string& path : {state, state + "/run"}) ASSERT_EQ(chmod(path.c_str(), 0775), 0);
+  const auto kept = KeptRun::TakeUp(state, 1);
+  EXPECT_TRUE(kept.ok()) << kept.status();
+  EXPECT_EQ(ModeOf(state + "/run"), 0755u);
+  ASSERT_EQ(chmod((state + "/run").c_str(), 0775), 0);
+  EXPECT_TRUE(KeptRun::Make(state, Durability::kOs).ok());
+  EXPECT_EQ(ModeOf(state + "/run"), 0755u);
+  EXPECT_EQ(ModeOf(state), 0775u) << "the user may have made it, for others too";
+}
+
+TEST(KeptRun, OfAnotherUserDoesNotContinue) {
+  if (geteuid() != 0) GTEST_SKIP() << "only root can give directories away";
+  const TempDir directory;
+  ASSERT_TRUE(KeptRun::Make(directory / "", Durability::kOs).ok());
+  ASSERT_EQ(chown((directory / "run/1").c_str(), 12345, 0), 0);
+  EXPECT_THAT(std::string(KeptRun::TakeUp(directory / "", 1).status().message()),
+              HasSubstr("it belongs to user 12345"));
 }
 
 TEST(KeptRun, StaysAsLongAsItIsHeldOrAmongTheNewest) {

@@ -10,7 +10,8 @@ import tempfile
 import unittest
 
 BUILD = sys.argv[1]
-DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker"]
+DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
+           "fanmill-relay"]
 COLUMNS = 80
 INDENT = 7  # of a page's text
 
@@ -94,7 +95,8 @@ class ManPageTest(unittest.TestCase):
                            capture_output=True)
             share = os.path.join(prefix, "share")
             for command in commands():
-                self.assertTrue(os.path.exists(page_of(command, share + "/man/man1")), command)
+                page = page_of(command, share + "/man/man1") + ".gz"
+                self.assertTrue(os.path.exists(page), command)
             self.assertEqual(len(os.listdir(share + "/man/man1")), len(commands()))
             for path in ("bash-completion/completions/fanmill", "zsh/site-functions/_fanmill"):
                 self.assertGreater(os.path.getsize(os.path.join(share, path)), 0, path)

@@ -1,39 +1,36 @@
-#include "cli/output/outage.h"
+#include "lib/client/outage.h"
 
 #include <gtest/gtest.h>
 
-namespace fanmill::cli {
+#include <string>
+#include <utility>
+
+namespace fanmill::client {
 namespace {
 
-TEST(Outage, IsToldOnceWhenItLastsAndOnceWhenItIsOver) {
-  Outage outage("the sink", 3);
+TEST(Outage, IsReportedOnceWhenItLastsAndOnceWhenItIsOver) {
+  std::string text;
+  Outage outage("the sink",
+                [&](const char* server, bool silent) { text += OutageText(server, silent); });
   const Instant begun{Seconds(10)};
-  EXPECT_EQ(outage.OnAnswer(), "");
-  EXPECT_EQ(outage.OnSilence(begun), "");
-  EXPECT_EQ(outage.OnSilence(begun + Outage::kToldAfter - Micros(1)), "");
-  EXPECT_EQ(outage.OnSilence(begun + Outage::kToldAfter),
-            "batch 3: no reply from the sink; retrying until it replies. Ctrl-C stops only this "
-            "command");
-  EXPECT_EQ(outage.OnSilence(begun + Seconds(3600)), "");
-  EXPECT_EQ(outage.OnAnswer(), "batch 3: the sink replies again");
-  EXPECT_EQ(outage.OnAnswer(), "");
-}
-
-TEST(Outage, OfAMomentIsNotToldAtAll) {
-  Outage outage("the sink", 3);
-  EXPECT_EQ(outage.OnSilence(Instant{Seconds(10)}), "");
-  EXPECT_EQ(outage.OnAnswer(), "");
-  EXPECT_EQ(outage.OnSilence(Instant{Seconds(60)}), "") << "another one";
-}
-
-TEST(Outage, IsOfOneThatHasAnsweredBefore) {
-  Outage outage("the sink", 3);
-  EXPECT_FALSE(outage.known());
-  outage.OnSilence(Instant{});
-  EXPECT_FALSE(outage.known());
   outage.OnAnswer();
-  EXPECT_TRUE(outage.known());
+  outage.OnSilence(begun);
+  outage.OnSilence(begun + Outage::kReportAfter - Micros(1));
+  EXPECT_EQ(text, "");
+  outage.OnSilence(begun + Outage::kReportAfter);
+  EXPECT_EQ(std::exchange(text, ""), "no reply from the sink; retrying until it replies");
+  outage.OnSilence(begun + Seconds(3600));
+  outage.OnAnswer();
+  outage.OnAnswer();
+  EXPECT_EQ(text, "the sink replies again");
+}
+
+TEST(Outage, IsNotReportedIfItIsShort) {
+  Outage outage("the sink", [](const char*, bool) { ADD_FAILURE(); });
+  outage.OnSilence(Instant{Seconds(10)});
+  outage.OnAnswer();
+  outage.OnSilence(Instant{Seconds(60)});
 }
 
 }  // namespace
-}  // namespace fanmill::cli
+}  // namespace fanmill::client

@@ -93,7 +93,7 @@ TEST(Key, AdmitsWhoHasItAlone) {
   EXPECT_EQ(again.exit_code, 2);
   EXPECT_THAT(again.err, HasSubstr("a key is never overwritten"));
 
-  LocalCluster cluster({.workers = 1, .flags = {"--key", folder + "/ours"}});
+  LocalCluster cluster({.workers = 1, .key = folder + "/ours"});
   cluster.StartAll();
   EXPECT_EQ(cluster.Fanmill({"submit", "--wait", "--", "echo"}, "in\n").out, "in\n");
   const auto list = [&](const std::string& name, const Words& key) {

@@ -35,7 +35,7 @@ class BadHost : public ::testing::Test {
     std::filesystem::permissions(tools_ + "/mytool", std::filesystem::perms::owner_all);
     cluster_.StartAll();
     const char* const unshare = geteuid() == 0 ? "-mu" : "-rmu";
-    auto worker = cli::ChildProcess::Start(
+    auto worker = fleet::ChildProcess::Start(
         {"/usr/bin/unshare", unshare, "/bin/sh", "-c",
          "hostname bad; mount -t tmpfs none \"$1\"; shift; exec \"$@\"", "sh", tools_,
          Executable("fanmill-worker"), "--controller", cluster_.address(), "--slots", "2"},
@@ -50,7 +50,7 @@ class BadHost : public ::testing::Test {
 
   LocalCluster cluster_;
   const std::string tools_;
-  std::optional<cli::ChildProcess> worker_;
+  std::optional<fleet::ChildProcess> worker_;
 };
 
 TEST_F(BadHost, WithoutTheProgramFailsNoTaskAndIsNamed) {  // R114, R116

@@ -174,7 +174,7 @@ class BadKey : public BadStart {
   }
 
   static LocalClusterOptions Keyed(const std::string& key) {
-    return {.workers = 1, .slots = 2, .flags = {"--key", key}};
+    return {.workers = 1, .slots = 2, .key = key};
   }
   const std::string key_ = NewKey("key");
   LocalCluster keyed_{Keyed(key_)};

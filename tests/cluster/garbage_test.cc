@@ -164,7 +164,7 @@ TEST(Garbage, OnEveryOpenPortHurtsNoTaskWhereThereIsAKey) {
   const std::string key = ::testing::TempDir() + "garbage-test-key-" + std::to_string(getpid());
   ASSERT_TRUE(MakeKeyFile(key).ok());
   {
-    LocalCluster cluster({.workers = 2, .slots = 2, .flags = {"--key", key}});
+    LocalCluster cluster({.workers = 2, .slots = 2, .key = key});
     cluster.StartAll();
     ThrowGarbageAt(cluster);
   }

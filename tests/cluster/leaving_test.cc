@@ -3,8 +3,13 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
 
 #include "tests/cluster/batches.h"
+#include "tests/os/own_loopback.h"
 #include "tests/process/marked.h"
 
 namespace fanmill {
@@ -62,6 +67,149 @@ TEST(Leaving, ASecondSignalKills) {
   EXPECT_EQ(cluster.worker(0).exit_code(), 128 + SIGINT);
   cluster.StartWorker();
   ExpectEachOnce(cluster, batch, 3);
+}
+
+// R131: no task is started twice.
+TEST(Drain, EndsOneWorkerAfterItsRunningTasks) {
+  constexpr int kTasks = 30;
+  LocalCluster cluster({.workers = 1, .slots = 2});
+  cluster.StartAll();
+  cluster.StartWorker();
+  ASSERT_TRUE(cluster.AwaitReadyWorkers(2));
+  const std::string begun = cluster.folder() + "/begun";
+  const std::string ended = cluster.folder() + "/ended";
+  const std::string batch =
+      Submit(cluster, {"--array", "1-" + std::to_string(kTasks), "--shell", "--",
+                       "echo {} >> " + begun + "; sleep 0.1; echo {} >> " + ended});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(ended) >= 6; }));
+  const Finished drain = cluster.Fanmill({"drain", "worker-2"});
+  EXPECT_EQ(drain.exit_code, 0) << drain.err;
+  EXPECT_THAT(drain.err,
+              HasSubstr("worker 2 (worker-2) confirmed that it and its tasks have stopped"));
+  ASSERT_TRUE(cluster.worker(1).WaitUntilEnded(Seconds(20)));
+  EXPECT_EQ(cluster.worker(1).exit_code(), 0) << cluster.worker(1).LastLines(20);
+  EXPECT_LT(LinesOf(ended), kTasks) << "it left after the batch";
+  ExpectEachOnce(cluster, batch, kTasks);
+  EXPECT_EQ(LinesOf(begun), kTasks);
+}
+
+// R131
+TEST(Drain, NowStopsRunningTasksAndTheyRunAgainElsewhere) {
+  LocalCluster cluster({.workers = 1, .slots = 1});
+  cluster.StartAll();
+  const std::string begun = cluster.folder() + "/begun";
+  const std::string batch =
+      Submit(cluster, {"--array", "1-3", "--shell", "--",
+                       ": {}; test -e " + begun + " || { echo {} > " + begun + "; sleep 1000; }"});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 1; }));
+  RunningCommand patient = cluster.StartFanmill({"drain", "1"});
+  ASSERT_TRUE(WaitUntil([&] {
+    return cluster.Fanmill({"status"}).out.find("worker         1  draining") != std::string::npos;
+  })) << cluster.Fanmill({"status"}).out;
+  EXPECT_THAT(cluster.Fanmill({"status", "--json"}).out, HasSubstr("\"draining\":true"));
+  const Finished now = cluster.Fanmill({"drain", "1", "--now"});
+  EXPECT_EQ(now.exit_code, 0) << now.err;
+  const Finished waited = patient.Wait();
+  EXPECT_EQ(waited.exit_code, 0) << waited.err;
+  EXPECT_THAT(waited.err,
+              HasSubstr("batch 1 will wait: no other ready worker has the handler 'exec'"));
+  cluster.StartWorker();
+  ExpectEachOnce(cluster, batch, 3);
+}
+
+TEST(Drain, StrikesTheHostOffTheRecordOfItsOwnClusterAlone) {
+  LocalCluster cluster({.workers = 2});
+  cluster.StartAll();
+  const std::string state = cluster.folder() + "/own";
+  std::filesystem::create_directory(state);
+  std::filesystem::permissions(state, std::filesystem::perms::owner_all);
+  const auto hosts_after_drain = [&](const std::string& recorded, const std::string& worker) {
+    std::ofstream(state + "/address") << recorded << "\n";
+    std::ofstream(state + "/hosts") << "worker-1\nworker-2\nother\n";
+    setenv("FANMILL_STATE", state.c_str(), 1);
+    const Finished drain = cluster.Fanmill({"drain", worker});
+    unsetenv("FANMILL_STATE");
+    EXPECT_EQ(drain.exit_code, 0) << drain.err;
+    std::ifstream hosts(state + "/hosts");
+    return std::string(std::istreambuf_iterator<char>(hosts), {});
+  };
+  EXPECT_EQ(hosts_after_drain(cluster.address(), "worker-1"), "worker-2\nother\n");
+  EXPECT_EQ(hosts_after_drain(OwnLoopback(1) + ":1", "worker-2"), "worker-1\nworker-2\nother\n");
+}
+
+TEST(Drain, NamesAWorkerThatIsNotThereAndDrainsNone) {
+  LocalCluster cluster({.workers = 1});
+  cluster.StartAll();
+  const Finished wrong = cluster.Fanmill({"drain", "1", "nod\x1b[1m"});
+  EXPECT_EQ(wrong.exit_code, 2);
+  EXPECT_THAT(wrong.err,
+              HasSubstr("there is no worker 'nod\\x1b[1m'; to see all workers: fanmill status"));
+  EXPECT_THAT(cluster.Fanmill({"status"}).out, HasSubstr("worker         1  ready"));
+}
+
+// R66: as systemd stops a service by default. Without retries, a failure would be final.
+TEST(Leaving, ASigtermToEachProcessFailsNoTask) {
+  LocalCluster cluster({.workers = 0, .slots = 2});
+  cluster.StartAll();
+  const Mark hit("FANMILL_TEST_HIT");
+  setenv("FANMILL_TEST_HIT", hit.entry().c_str() + hit.entry().find('=') + 1, 1);
+  fleet::ChildProcess& worker = cluster.StartWorker();
+  unsetenv("FANMILL_TEST_HIT");
+  ASSERT_TRUE(cluster.AwaitReadyWorkers(1));
+  const std::string begun = cluster.folder() + "/begun";
+  const std::string batch = Submit(cluster, {"--array", "1-2", "--shell", "--",
+                                             "echo {} >> " + begun + "; test $(wc -l < " + begun +
+                                                 ") -gt 2 || exec sleep 1000"});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 2; }));
+  for (const pid_t pid : hit.Bearers()) kill(pid, SIGTERM);
+  ASSERT_TRUE(worker.WaitUntilEnded(Seconds(20)));
+  EXPECT_EQ(worker.exit_code(), 0) << worker.LastLines(20);
+  cluster.StartWorker();
+  ExpectEachOnce(cluster, batch, 2);
+}
+
+// R130
+TEST(Leaving, AWorkerThatIsIdleLeaves) {
+  LocalCluster cluster({.workers = 0, .slots = 1});
+  cluster.StartAll();
+  fleet::ChildProcess& worker = cluster.StartWorker({"--idle-timeout", "500ms"});
+  ASSERT_TRUE(worker.WaitUntilEnded(Seconds(20)));
+  EXPECT_EQ(worker.exit_code(), 0);
+  EXPECT_THAT(worker.LastLines(20), HasSubstr("no task for 500ms (--idle-timeout)"));
+}
+
+// R130
+TEST(Leaving, AWorkerThatLostItsClusterStopsItsTasksAndLeaves) {
+  LocalCluster cluster({.workers = 0, .slots = 1});
+  cluster.StartAll();
+  fleet::ChildProcess& worker = cluster.StartWorker({"--controller-timeout", "2s"});
+  const std::string begun = cluster.folder() + "/begun";
+  Submit(cluster, {"--array", "1-1", "--shell", "--", "echo {} >> " + begun + "; exec sleep 1000"});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 1; }));
+  LocalCluster::KillHard(cluster.controller());
+  LocalCluster::KillHard(cluster.ventilator());
+  LocalCluster::KillHard(cluster.sink());
+  ASSERT_TRUE(worker.WaitUntilEnded(Seconds(20)));
+  EXPECT_EQ(worker.exit_code(), 5);
+  EXPECT_THAT(worker.LastLines(20), HasSubstr("(--controller-timeout)"));
+  EXPECT_TRUE(cluster.Processes().empty());
+}
+
+// R130, R35
+TEST(Leaving, TasksThatOutliveTheDrainTimeoutRunElsewhere) {
+  LocalCluster cluster({.workers = 0, .slots = 1});
+  cluster.StartAll();
+  fleet::ChildProcess& worker = cluster.StartWorker({"--drain-timeout", "300ms"});
+  const std::string begun = cluster.folder() + "/begun";
+  const std::string batch = Submit(
+      cluster, {"--array", "1-1", "--shell", "--",
+                ": {}; test -e " + begun + " || { echo x > " + begun + "; exec sleep 1000; }"});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 1; }));
+  worker.Signal(SIGTERM);
+  ASSERT_TRUE(worker.WaitUntilEnded(Seconds(20)));
+  EXPECT_EQ(worker.exit_code(), 0);
+  cluster.StartWorker();
+  ExpectEachOnce(cluster, batch, 1);
 }
 
 // R92: also on a worker where nothing of the batch is in a slot any more.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
@@ -29,9 +30,10 @@ std::string TextOf(const std::string& path) {
 }
 
 // The controller's control and signal ports, side by side. It must be able to come back to them, so
-// they lie below those that the system gives to any process.
+// they lie below those that the system gives to any process. Beside a controller on port 21000 the
+// ventilator and the sink would take the usual ports too.
 uint16_t NextPorts() {
-  static uint16_t next = 21'000;
+  static uint16_t next = 21'002;
   return std::exchange(next, next + 2);
 }
 
@@ -45,7 +47,7 @@ RunningCommand StartCommand(const std::vector<std::string>& argv, const std::str
   std::vector<std::string> words = {
       "/bin/sh", "-c", R"(p=$1; shift; exec "$@" <"$p.in" >"$p.out" 2>"$p.err")", "sh", path};
   words.insert(words.end(), argv.begin(), argv.end());
-  absl::StatusOr<cli::ChildProcess> process = cli::ChildProcess::Start(words, path + ".log");
+  absl::StatusOr<fleet::ChildProcess> process = fleet::ChildProcess::Start(words, path + ".log");
   FANMILL_CHECK(process.ok(), process.status().ToString().c_str());
   return RunningCommand(*std::move(process), path);
 }
@@ -66,20 +68,24 @@ LocalCluster::LocalCluster(LocalClusterOptions options) : options_(std::move(opt
   std::string made = ::testing::TempDir() + "fanmill-cluster-XXXXXX";
   FANMILL_CHECK(mkdtemp(made.data()) != nullptr, std::strerror(errno));
   folder_ = made;
-  address_ = absl::StrCat(OwnLoopback(), ":", NextPorts());
+  plan_.programs = FANMILL_BIN_DIR;
+  plan_.state = folder_ + "/state";
+  plan_.listen = absl::StrCat(OwnLoopback(), ":", NextPorts());
+  plan_.key_file = options_.key;
+  plan_.slots = options_.slots;
 }
 
 LocalCluster::~LocalCluster() {
-  std::vector<cli::ChildProcess*> all;
+  std::vector<fleet::ChildProcess*> all;
   for (auto* role : {&controller_, &ventilator_, &sink_}) {
     if (role->has_value()) all.push_back(&**role);
   }
-  for (cli::ChildProcess& worker : workers_) all.push_back(&worker);
-  for (cli::ChildProcess* process : all) KillHard(*process);
+  for (fleet::ChildProcess& worker : workers_) all.push_back(&worker);
+  for (fleet::ChildProcess* process : all) KillHard(*process);
   EXPECT_TRUE(WaitUntil([this] { return Processes().empty(); })) << "a process is left";
   if (::testing::Test::HasFailure()) {
-    for (const cli::ChildProcess* process : all) {
-      std::cerr << "---- " << process->name() << " pid " << process->pid() << "\n"
+    for (const fleet::ChildProcess* process : all) {
+      std::cerr << "---- " << process->log() << " pid " << process->pid() << "\n"
                 << process->LastLines(kLogLinesShown) << "\n";
     }
   }
@@ -95,61 +101,49 @@ void LocalCluster::StartAll() {
   ASSERT_TRUE(AwaitReadyWorkers(options_.workers));
 }
 
-cli::ChildProcess LocalCluster::Start(const std::string& program, const std::string& log,
-                                      const std::vector<std::string>& own,
-                                      const std::vector<std::string>& more) {
+fleet::ChildProcess LocalCluster::Start(fleet::Part part, const std::vector<std::string>& more) {
   const size_t equals = mark_.entry().find('=');
   setenv(mark_.entry().substr(0, equals).c_str(), mark_.entry().c_str() + equals + 1, 1);
-  std::vector<std::string> argv = {Executable(program)};
-  argv.insert(argv.end(), own.begin(), own.end());
-  argv.insert(argv.end(), options_.flags.begin(), options_.flags.end());
-  argv.insert(argv.end(), more.begin(), more.end());
-  absl::StatusOr<cli::ChildProcess> child =
-      cli::ChildProcess::Start(argv, absl::StrCat(folder_, "/", log, ".log"));
+  part.argv.insert(part.argv.end(), options_.flags.begin(), options_.flags.end());
+  for (const std::string& flag : more) {  // replaces the same flag of the plan
+    const auto planned = std::find(part.argv.begin(), part.argv.end(), flag);
+    if (flag.starts_with("--") && planned != part.argv.end()) part.argv.erase(planned, planned + 2);
+  }
+  part.argv.insert(part.argv.end(), more.begin(), more.end());
+  absl::StatusOr<fleet::ChildProcess> child =
+      fleet::ChildProcess::Start(part.argv, absl::StrCat(folder_, "/", part.name, ".log"));
   FANMILL_CHECK(child.ok(), child.status().ToString().c_str());
   return *std::move(child);
 }
 
 void LocalCluster::StartControllerUnwatched(const std::vector<std::string>& flags) {
-  controller_ = Start("fanmill-controller", "controller",
-                      {"--listen", address_, "--state", folder_ + "/state"}, flags);
+  controller_ = Start(fleet::ControllerOf(plan_, folder_ + "/listening"), flags);
 }
 
 void LocalCluster::StartController(const std::vector<std::string>& flags) {
   const std::string listening = folder_ + "/listening";
   std::filesystem::remove(listening);
-  std::vector<std::string> more = {"--address-file", listening};
-  more.insert(more.end(), flags.begin(), flags.end());
-  StartControllerUnwatched(more);
+  StartControllerUnwatched(flags);
   ASSERT_TRUE(
       WaitUntil([&] { return std::filesystem::exists(listening) || !controller_->Running(); }));
   ASSERT_TRUE(controller_->Running()) << controller_->LastLines(kLogLinesShown);
 }
 
 void LocalCluster::StartVentilator(const std::vector<std::string>& flags) {
-  ventilator_ = Start(
-      "fanmill-ventilator", "ventilator",
-      {"--controller", address_, "--listen", OwnLoopback() + ":0", "--state", folder_ + "/state"},
-      flags);
+  ventilator_ = Start(fleet::RolesOf(plan_, address()).front(), flags);
 }
 
 void LocalCluster::StartSink(const std::vector<std::string>& flags) {
-  sink_ = Start(
-      "fanmill-sink", "sink",
-      {"--controller", address_, "--listen", OwnLoopback() + ":0", "--state", folder_ + "/state"},
-      flags);
+  sink_ = Start(fleet::RolesOf(plan_, address()).back(), flags);
 }
 
-cli::ChildProcess& LocalCluster::StartWorker(const std::vector<std::string>& flags) {
-  std::vector<std::string> own = {"--controller", address_};
-  if (std::find(flags.begin(), flags.end(), "--slots") == flags.end()) {
-    own.insert(own.end(), {"--slots", absl::StrCat(options_.slots)});
-  }
-  workers_.push_back(Start("fanmill-worker", absl::StrCat("worker-", workers_.size()), own, flags));
+fleet::ChildProcess& LocalCluster::StartWorker(const std::vector<std::string>& flags) {
+  const auto number = static_cast<uint32_t>(workers_.size() + 1);
+  workers_.push_back(Start(fleet::WorkerOf(plan_, address(), number), flags));
   return workers_.back();
 }
 
-void LocalCluster::KillHard(cli::ChildProcess& process) {
+void LocalCluster::KillHard(fleet::ChildProcess& process) {
   process.Signal(SIGKILL);
   EXPECT_TRUE(process.WaitUntilEnded(kEndPatience));
 }
@@ -168,10 +162,8 @@ bool LocalCluster::AwaitReadyWorkers(int count) {
 
 RunningCommand LocalCluster::StartFanmill(const std::vector<std::string>& words,
                                           const std::string& input) {
-  std::vector<std::string> argv = {Executable("fanmill"), "--controller", address_};
-  for (size_t i = 0; i + 1 < options_.flags.size(); ++i) {
-    if (options_.flags[i] == "--key") argv.insert(argv.end(), {"--key", options_.flags[i + 1]});
-  }
+  std::vector<std::string> argv = {Executable("fanmill"), "--controller", address()};
+  if (!options_.key.empty()) argv.insert(argv.end(), {"--key", options_.key});
   argv.insert(argv.end(), words.begin(), words.end());
   return StartCommand(argv, absl::StrCat(folder_, "/command-", ++commands_), input);
 }

@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/child_process.h"
+#include "lib/fleet/child_process.h"
+#include "lib/fleet/parts.h"
 #include "tests/process/marked.h"
 
 namespace fanmill {
@@ -24,22 +25,23 @@ struct Finished {
 // A program that runs, with its stdin from a file and its output into files.
 class RunningCommand {
  public:
-  RunningCommand(cli::ChildProcess process, std::string path)
+  RunningCommand(fleet::ChildProcess process, std::string path)
       : process_(std::move(process)), path_(std::move(path)) {}
-  cli::ChildProcess& process() { return process_; }
+  fleet::ChildProcess& process() { return process_; }
   std::string Out() const;  // so far
   std::string Err() const;
   Finished Wait();  // fails the test, and kills it, when it does not end
 
  private:
-  cli::ChildProcess process_;
+  fleet::ChildProcess process_;
   std::string path_;  // of its files, without their endings
 };
 
 struct LocalClusterOptions {
   int workers = 2;                      // by StartAll
   uint32_t slots = 2;                   // of each, where no flag says otherwise
-  std::vector<std::string> flags = {};  // for every daemon, such as --key FILE
+  std::string key = {};                 // the key file of all; empty: none
+  std::vector<std::string> flags = {};  // for every daemon
 };
 
 class LocalCluster {
@@ -58,17 +60,17 @@ class LocalCluster {
   void StartControllerUnwatched(const std::vector<std::string>& flags = {});
   void StartVentilator(const std::vector<std::string>& flags = {});
   void StartSink(const std::vector<std::string>& flags = {});
-  cli::ChildProcess& StartWorker(const std::vector<std::string>& flags = {});
+  fleet::ChildProcess& StartWorker(const std::vector<std::string>& flags = {});
 
   // REQUIRES: was started.
-  cli::ChildProcess& controller() { return *controller_; }
-  cli::ChildProcess& ventilator() { return *ventilator_; }
-  cli::ChildProcess& sink() { return *sink_; }
-  cli::ChildProcess& worker(size_t index) { return workers_.at(index); }  // as they were started
+  fleet::ChildProcess& controller() { return *controller_; }
+  fleet::ChildProcess& ventilator() { return *ventilator_; }
+  fleet::ChildProcess& sink() { return *sink_; }
+  fleet::ChildProcess& worker(size_t index) { return workers_.at(index); }  // as they were started
   size_t worker_count() const { return workers_.size(); }
 
   // kill -9, and waits until the process itself is reaped.
-  static void KillHard(cli::ChildProcess& process);
+  static void KillHard(fleet::ChildProcess& process);
   // Waits until so many workers that live are ready.
   [[nodiscard]] bool AwaitReadyWorkers(int count);
 
@@ -78,22 +80,20 @@ class LocalCluster {
 
   // Every process that descends from this cluster, whoever its parent is by now.
   std::vector<pid_t> Processes() const { return mark_.Bearers(); }
-  const std::string& address() const { return address_; }  // of the controller
-  const std::string& folder() const { return folder_; }    // for the test's own files too
+  const std::string& address() const { return plan_.listen; }  // of the controller
+  const std::string& folder() const { return folder_; }        // for the test's own files too
 
  private:
-  cli::ChildProcess Start(const std::string& program, const std::string& log,
-                          const std::vector<std::string>& own,
-                          const std::vector<std::string>& more);
+  fleet::ChildProcess Start(fleet::Part part, const std::vector<std::string>& more);
 
   LocalClusterOptions options_;
   Mark mark_;
   std::string folder_;
-  std::string address_;
-  std::optional<cli::ChildProcess> controller_;
-  std::optional<cli::ChildProcess> ventilator_;
-  std::optional<cli::ChildProcess> sink_;
-  std::deque<cli::ChildProcess> workers_;
+  fleet::Plan plan_;
+  std::optional<fleet::ChildProcess> controller_;
+  std::optional<fleet::ChildProcess> ventilator_;
+  std::optional<fleet::ChildProcess> sink_;
+  std::deque<fleet::ChildProcess> workers_;
   int commands_ = 0;
 };
 

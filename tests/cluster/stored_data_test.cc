@@ -35,10 +35,20 @@ TEST_F(StoredData, OfAClusterHasEveryResultAndLetsItsBatchGoOn) {
   const Finished first = cluster_.Fanmill({"results", "1"});
   EXPECT_EQ(first.exit_code, 1) << first.err;
   EXPECT_EQ(std::count(first.out.begin(), first.out.end(), '\n'), 20);
+  const Finished tagged = cluster_.Fanmill({"results", "1", "--tag"});
+  EXPECT_EQ(tagged.exit_code, 5);
+  EXPECT_THAT(tagged.err, HasSubstr("are not stored: it ended under an older version"));
+  const Finished logged =
+      cluster_.Fanmill({"results", "1", "--joblog", cluster_.folder() + "/log"});
+  EXPECT_EQ(logged.out, first.out);
+  EXPECT_THAT(logged.err, HasSubstr("have no start time"));
+  EXPECT_THAT(logged.err, HasSubstr("Continuing without values"));
   const Finished large = cluster_.Fanmill({"results", "2"});
   EXPECT_EQ(std::count(large.out.begin(), large.out.end(), '1'), 100'000);
   EXPECT_EQ(std::count(large.out.begin(), large.out.end(), '2'), 100'000);
   EXPECT_EQ(cluster_.Fanmill({"wait", "3"}).exit_code, 0);
+  EXPECT_THAT(cluster_.Fanmill({"results", "3", "-k", "--tag"}).out,
+              HasSubstr("1\t1 squared is 1\n2\t2 squared is 4\n"));
   const Finished half = cluster_.Fanmill({"results", "3"});
   for (int i = 1; i <= 30; ++i) {
     const std::string line = std::to_string(i) + " squared is " + std::to_string(i * i) + "\n";

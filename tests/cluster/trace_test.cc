@@ -33,7 +33,7 @@ TEST(TraceMessages, ShowsEachMessageWithItsPairOfSockets) {
                "fanmill-ventilator DEALER->ROUTER intake   <- AppendTasks ",
                "fanmill-ventilator PUSH->PULL     lane     -> TaskChunk ",
                "fanmill-ventilator PUSH->PULL     acks     <- Ack "}},
-             {"worker-0",
+             {"worker-1",
               {"fanmill-worker     PUSH->PULL     lane     <- TaskChunk ",
                "fanmill-worker     PUSH->PULL     results  -> ResultChunk ",
                "fanmill-worker     PUB->SUB       signal   <- Signal text=.*KILL"}},

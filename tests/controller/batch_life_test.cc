@@ -170,7 +170,8 @@ TEST_F(BatchLifeTest, ABatchWhoseHandlerNobodyOffersWaitsSaysSoAndBlocksNone) {
   EXPECT_EQ(PhaseOf(1), "forming");
   EXPECT_EQ(PhaseOf(2), "running");
   const std::string waiting = Ask(pb::Command::STATUS, 1).batches(0).waiting();
-  EXPECT_EQ(waiting, "waiting for workers with handler 'quantum': 0 of 1 ready");
+  EXPECT_EQ(waiting,
+            "waiting for workers with handler 'quantum': 0 of 1 ready; the workers offer noop");
 }
 
 TEST_F(BatchLifeTest, WhatTheVentilatorKnowsMoreIsToldToo) {  // R94

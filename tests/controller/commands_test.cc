@@ -84,6 +84,16 @@ TEST_F(CommandsTest, ABatchThatIsNotHeldNeedsNoStart) {
             "batch 1 has started already: there is nothing to do");
 }
 
+TEST_F(CommandsTest, ABatchIsShownAsHeldUntilItIsReleased) {
+  Assemble(1);
+  pb::BatchProgress held = Progress(1, 5);  // more workers than there are
+  held.set_hold(true);
+  Tell(held);
+  EXPECT_TRUE(Ask(pb::Command::STATUS, 1).batches(0).hold());
+  Ask(pb::Command::START, 1);
+  EXPECT_FALSE(Ask(pb::Command::STATUS, 1).batches(0).hold());
+}
+
 TEST_F(CommandsTest, StartingTwiceIsSaidButARepeatedRequestIsTheSameRequest) {  // R4
   Assemble(1);
   pb::BatchProgress held = Progress(1);

@@ -15,6 +15,8 @@ std::string RowName(const std::string& bytes) {
     case pb::BookRecord::kBatch:
       if (record.batch().generation() != 0) return "kill";
       return record.batch().started() ? "start" : "release";
+    case pb::BookRecord::kWorker:
+      return "worker";
     case pb::BookRecord::kWhole:
       return "wish";
     case pb::BookRecord::kPinned:

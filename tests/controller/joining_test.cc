@@ -129,9 +129,15 @@ TEST_F(JoiningTest, RefusesAnotherProtocolVersionNamingBoth) {
   EXPECT_EQ(Counted("R2"), 1u);
 }
 
+// R2
+TEST_F(JoiningTest, RefusesAForgottenProtocolVersionNamingTheField) {
+  EXPECT_EQ(Give(PeerId{Channel::kControl, 7}, BadFrame{"no version", 0}), (Lines{"7 Refused"}));
+  EXPECT_NE(refused_.reason().find("set Envelope.protocol"), std::string::npos);
+}
+
 // R1
 TEST_F(JoiningTest, GarbageIsCountedAndNeverAnswered) {
-  EXPECT_EQ(Give(PeerId{Channel::kControl, 7}, BadFrame{"garbage", 0}), Lines{});
+  EXPECT_EQ(Give(PeerId{Channel::kControl, 7}, BadFrame{"garbage"}), Lines{});
   EXPECT_EQ(Give(PeerId{Channel::kFacts}, BadFrame{"another version", 9}), Lines{});
   EXPECT_EQ(Counted("R1"), 2u);
 }

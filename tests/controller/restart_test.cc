@@ -327,6 +327,21 @@ TEST_F(RestartTest, WorkersKeepTheirNumbersAndNewOnesGetOthers) {  // R15
   EXPECT_EQ(welcome_.number(), 1u);
 }
 
+TEST_F(RestartTest, NoTwoWorkersGetTheSameNumber) {  // R15
+  Assemble(2);
+  FallSilent({102});
+  Give(103, WorkerHello(103, 2));
+  ASSERT_EQ(welcome_.number(), 2u);
+  Boot();
+  Give(102, WorkerHello(102, 2));
+  EXPECT_EQ(welcome_.number(), 3u) << "worker 103 has its number";
+  Boot();
+  Give(102, WorkerHello(102, 3));
+  EXPECT_EQ(welcome_.number(), 3u);
+  Give(103, WorkerHello(103, 2));
+  EXPECT_EQ(welcome_.number(), 2u);
+}
+
 TEST_F(RestartTest, ARowThatMakesNoSenseIsCountedAndSkipped) {
   RunBatch(1);
   disk_[0].bytes = Frame::Own("\xff\xff");

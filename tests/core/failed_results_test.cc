@@ -56,6 +56,29 @@ TEST(FailedResults, NameEachTaskWithItsAttemptAndTheReason) {  // R117
   EXPECT_EQ(results.bytes(), text + text);
 }
 
+TEST(FailedResults, NameTheTaskOfAnInvalidOutputPart) {  // R117
+  pb::Envelope envelope = NewEnvelope({pb::WORKER, 5, 7});
+  pb::OutputPart& part = *envelope.mutable_output();
+  part.set_chunk(9);
+  part.set_batch(3);
+  part.set_task(11);
+  part.set_attempt(2);
+  part.set_stream(3);
+  part.set_bytes("x");
+  const std::optional<Wire> failed = Failed(envelope);
+  if (!failed.has_value()) FAIL() << "the result that needs the part would be sent without end";
+  ASSERT_TRUE(std::holds_alternative<Wire>(Decode(Channel::kResults, failed->frame)));
+  const pb::ResultChunk& results = failed->envelope->results();
+  EXPECT_EQ(results.chunk(), 9u);
+  EXPECT_FALSE(results.whole()) << "the other tasks of the chunk have their own results";
+  EXPECT_EQ(results.tasks().first(), 11u);
+  EXPECT_EQ(results.attempt(0), 2u);
+  EXPECT_EQ(results.status(0), pb::FAILED);
+  EXPECT_EQ(results.bytes(), "invalid part of its output: too large\n");
+  part.set_attempt(0);
+  EXPECT_FALSE(Failed(envelope).has_value());
+}
+
 // R117
 TEST(FailedResults, AreNoneIfTheTasksOrTheirAttemptsAreNotKnown) {
   pb::Envelope envelope = TooLarge();

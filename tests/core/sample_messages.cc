@@ -141,6 +141,8 @@ void AddLease(Samples& samples) {
 }
 
 void AddIntake(Samples& samples) {
+  samples.Add(Channel::kIntake, v1::CLIENT).mutable_probe_request()->set_doctor(1);
+  samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_probe_reply()->set_doctor(1);
   samples.Add(Channel::kIntake, v1::CLIENT)
       .mutable_open_batch()
       ->mutable_spec()
@@ -152,6 +154,12 @@ void AddIntake(Samples& samples) {
   for (const uint32_t size : {1, 2}) append.add_payload_size(size);
   append.set_payloads("abc");
   for (const uint32_t cost : {10, 20}) append.add_cost_us(cost);
+  v1::ValuesReply values;
+  *values.add_tasks() = append;
+  *samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_values_reply() = values;
+  samples.Add(Channel::kIntake, v1::CLIENT).mutable_values_request()->set_batch(1);
+  samples.Add(Channel::kIntake, v1::CLIENT).mutable_activity_request()->set_request(1);
+  samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_activity_reply()->add_tasks()->set_batch(1);
   samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_appended()->set_batch(1);
   samples.Add(Channel::kIntake, v1::CLIENT).mutable_seal()->set_batch(1);
 }

@@ -188,6 +188,22 @@ TEST(ControlDecoding, NeedsEnumsThatWeKnow) {
   }));
 }
 
+TEST(ControlDecoding, NeedsCommandsForWorkersThatHaveANumber) {  // R131
+  const auto with_workers = [](int count, uint32_t number, v1::Wish wish) {
+    return Takes(v1::Envelope::kCommand, [=](auto& e) {
+      for (int i = 0; i < count; ++i) {
+        v1::WorkerWish& worker = *e.mutable_command()->add_workers();
+        worker.set_number(number);
+        worker.set_wish(wish);
+      }
+    });
+  };
+  EXPECT_TRUE(with_workers(4096, 1, v1::DRAIN));
+  EXPECT_FALSE(with_workers(4097, 1, v1::DRAIN));
+  EXPECT_FALSE(with_workers(1, 0, v1::DRAIN));
+  EXPECT_FALSE(with_workers(1, 1, static_cast<v1::Wish>(3)));
+}
+
 TEST(ControlDecoding, NeedsAWelcomeThatWelcomes) {
   EXPECT_FALSE(Takes(v1::Envelope::kWelcome, [](auto& e) { e.mutable_welcome()->set_cluster(0); }));
   EXPECT_FALSE(
@@ -339,6 +355,54 @@ TEST(IntakeDecoding, TakesWhatASpecSaysOfItsValuesUpToTheLimitsAndNoMore) {
   }
   EXPECT_TRUE(takes([](v1::Spec& spec) { spec.set_timeout_percent(kTimeoutPercentMax); }));
   EXPECT_FALSE(takes([](v1::Spec& spec) { spec.set_timeout_percent(kTimeoutPercentMax + 1); }));
+}
+
+// R133
+TEST(Validate, TakesOnlySpansThatCoverTheTasks) {
+  const auto takes = [](int starts, const std::vector<uint32_t>& slots,
+                        const std::vector<uint32_t>& tasks) {
+    return Takes(v1::Envelope::kResults, [&](auto& e) {
+      v1::ResultChunk& chunk = *e.mutable_results();
+      chunk.Clear();
+      chunk.set_chunk(1);
+      chunk.set_batch(1);
+      chunk.mutable_tasks()->set_count(3);
+      chunk.add_run_us(0);
+      chunk.mutable_start_us()->Resize(starts, 0);
+      chunk.mutable_slot()->Add(slots.begin(), slots.end());
+      chunk.mutable_span_tasks()->Add(tasks.begin(), tasks.end());
+    });
+  };
+  EXPECT_TRUE(takes(0, {}, {}));
+  EXPECT_TRUE(takes(3, {1, 2, kSlotsPerWorkerMax}, {}));
+  EXPECT_TRUE(takes(2, {1, 2}, {2, 1}));
+  EXPECT_FALSE(takes(2, {1, 2}, {}));
+  EXPECT_FALSE(takes(2, {1}, {2, 1}));
+  EXPECT_FALSE(takes(2, {1, 2}, {3}));
+  EXPECT_FALSE(takes(2, {1, 2}, {3, 0}));
+  EXPECT_FALSE(takes(2, {1, 2}, {2, 2}));
+  EXPECT_FALSE(takes(1, {0}, {3}));
+  EXPECT_FALSE(takes(1, {kSlotsPerWorkerMax + 1}, {3}));
+  EXPECT_FALSE(Takes(v1::Envelope::kResults, [](auto& e) {
+    e.mutable_results()->set_host(std::string(kNameBytesMax + 1, 'h'));
+  }));
+}
+
+// R134, R135
+TEST(Validate, ChecksTheAgeOfARunningTask) {
+  EXPECT_FALSE(Takes(v1::Envelope::kLeaseReport, [](auto& e) {
+    e.mutable_lease_report()->mutable_running(0)->set_age_us(UINT64_MAX);
+  }));
+}
+
+TEST(Validate, ChecksStoredValuesAndTheirBatches) {
+  EXPECT_FALSE(Takes(v1::Envelope::kValuesReply, [](auto& e) {
+    e.mutable_values_reply()->mutable_tasks(0)->set_payloads("a");
+  }));
+  EXPECT_FALSE(Takes(v1::Envelope::kFactsRequest,
+                     [](auto& e) { e.mutable_facts_request()->mutable_ended()->add_step(1); }));
+  EXPECT_FALSE(Takes(v1::Envelope::kFactsReply,
+                     [](auto& e) { e.mutable_facts_reply()->mutable_deleted()->add_step(1); }));
 }
 
 }  // namespace

@@ -150,7 +150,16 @@ TEST(Wire, UnderstandsARefusalOfAnyVersion) {
 TEST(Wire, NamesNoVersionForABadFrameOfOurOwn) {
   pb::Envelope envelope = SampleOf(pb::Envelope::kProbe);
   const Message message = Decoded(Channel::kControl, envelope);
-  EXPECT_EQ(std::get<BadFrame>(message).protocol, 0u);
+  EXPECT_EQ(std::get<BadFrame>(message).protocol, std::nullopt);
+}
+
+// R2
+TEST(Wire, NamesVersionZeroOnlyForAFrameWithABody) {
+  pb::Envelope envelope = SampleOf(pb::Envelope::kCommand);
+  envelope.clear_protocol();
+  EXPECT_EQ(std::get<BadFrame>(Decoded(Channel::kControl, envelope)).protocol, 0u);
+  envelope.clear_body();
+  EXPECT_EQ(std::get<BadFrame>(Decoded(Channel::kControl, envelope)).protocol, std::nullopt);
 }
 
 // R3: the cluster id is the machine's to judge; decoding keeps it.

@@ -89,9 +89,6 @@ TEST(Daemon, SaysWhatIsWrongBeforeItTakesAnEpoch) {
   flags.listen = "no..host";
   EXPECT_NE(WhyNot(flags).find("could not resolve the host"), std::string::npos);
   flags = FlagsIn(dir);
-  flags.common.key_file = dir / "none";
-  EXPECT_NE(WhyNot(flags).find("could not read the key file"), std::string::npos);
-  flags = FlagsIn(dir);
   flags.common.controller = "10.0.0.1";
   EXPECT_NE(WhyNot(flags).find("refusing to use tcp://10.0.0.1:21000 without a key"),
             std::string::npos);

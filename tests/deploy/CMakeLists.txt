@@ -5,3 +5,26 @@ set_tests_properties(local_test PROPERTIES TIMEOUT 180 LABELS cluster)
 # Several machines, each a network namespace with an sshd of its own. Skipped where there are none.
 add_test(NAME ssh_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ssh_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(ssh_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 180 LABELS cluster)
+
+# Hosts whose ssh is a script.
+add_test(NAME hosts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hosts_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(hosts_test PROPERTIES TIMEOUT 180 LABELS cluster)
+
+# A Slurm cluster on this machine. Skipped where Slurm is not installed.
+add_test(NAME slurm_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/slurm_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(slurm_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 400 LABELS cluster)
+
+# The systemd units: as systemd reads them, and a cluster that runs from them.
+add_test(NAME units_verify COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_verify.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(units_verify PROPERTIES SKIP_RETURN_CODE 77)
+add_test(NAME units_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_test.py ${PROJECT_BINARY_DIR})
+set_tests_properties(units_test PROPERTIES TIMEOUT 180 LABELS cluster)
+
+# What a program knows of its commit. For the packages there is package_test.sh, which .ci/run starts.
+add_test(NAME version_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh)
+
+# The C++ library and its examples, in the projects of a user.
+if(PROJECT_IS_TOP_LEVEL)
+  add_test(NAME library_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/library_test.sh ${PROJECT_BINARY_DIR})
+  set_tests_properties(library_test PROPERTIES TIMEOUT 300 LABELS cluster)
+endif()

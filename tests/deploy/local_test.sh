@@ -46,7 +46,8 @@ code_of() {
 # A tree of its own, whose executables can be replaced.
 mkdir -p "$work/tree/build/bin"
 cp -r "$root/deploy" "$work/tree/deploy"
-ln -s "$bin"/fanmill* "$work/tree/build/bin/"
+ln -s "$bin"/fanmill-* "$work/tree/build/bin/"
+cp "$bin/fanmill" "$work/tree/build/bin/" # it looks for the others beside itself
 mkdir "$work/disk"
 ln -s disk "$work/link" # as a home directory on another disk
 state=$work/link/state
@@ -60,8 +61,15 @@ stranger=$!
 check "a cluster comes up" code_of 0 "${up[@]}"
 check "it works" test "$("$bin/fanmill" submit --wait --array 1-3 \
   --controller "$(cat "$state/address")" -- echo | sort | tr '\n' ' ')" = "1 2 3 "
-check "a second one over it is refused" code_of 5 "${up[@]}"
-check "and the refusal names who runs" grep -qF "already running from $state (controller, pid " "$work/said"
+cp "$state/pids" "$work/pids"
+check "typed again, it is fine" code_of 0 "${up[@]}"
+check "and starts nothing twice" cmp "$state/pids" "$work/pids"
+awk '$3 == "sink" || $3 == "worker-2" {print $1}' "$state/pids" | xargs kill -9
+check "typed again, it starts what is missing" code_of 0 "${up[@]}"
+check "which is what was missing" test "$(awk '{print $3}' "$state/pids" | sort | tr '\n' ' ')" = \
+  "controller sink ventilator worker-1 worker-2 "
+check "typed without their number, it counts the workers" code_of 0 "$bin/fanmill" up --no-key --state "$state"
+check "which are still two" grep -q 'with 2 workers here' "$work/said"
 echo "$stranger 1 worker-9" >>"$state/pids"
 "$bin/fanmill" submit --hold --array 1-3 --controller "$(cat "$state/address")" -- echo {} >"$work/batch"
 check "it goes down" code_of 0 "${down[@]}"
@@ -69,6 +77,7 @@ check "and names the batch that has tasks left" grep -qF "batch 2 has 3 tasks le
 check "nothing of it is left" none_left
 check "a stranger with a pid on record lives" kill -0 "$stranger"
 
+check "down can be repeated" code_of 0 "$bin/fanmill" down --state "$state"
 echo "$stranger 1 controller" >"$state/pids"
 check "a stranger with a pid on record hinders nobody" code_of 0 "${up[@]}"
 check "and the batch continues" grep -qF "batch 2 continues (tasks left: 3)" "$work/said"
@@ -81,12 +90,20 @@ code_of 0 "${up[@]}"
 "${down[@]}" 2>"$work/said" &
 ending=$!
 until grep -q 'waiting for 1 running task' "$work/said"; do sleep 0.01; done
+check "down names the command that stops the task" grep -qF "to stop it now: fanmill down --state $state --now" "$work/said"
 awk '{print $1}' "$state/pids" | xargs kill -9
 wait "$ending" || :
 check "a shutdown that was cut short is ended by the next start" code_of 0 "${up[@]}"
 check "which is a cluster" code_of 0 "$bin/fanmill" submit --wait \
   --controller "$(cat "$state/address")" -- true ::: 1
 check "that goes down" code_of 0 "${down[@]}" --now
+
+# This machine is restarted.
+code_of 0 "${up[@]}"
+awk '{print $1}' "$state/pids" | xargs kill -9
+sed -i 's/[0-9]*$/1/' "$state/pids" # the boot
+check "a cluster comes up after a restart of the machine" code_of 0 "${up[@]}"
+check "and down does not miss the workers of the time before" code_of 0 "${down[@]}" --now
 
 # Whoever changes their mind does not wait until all of them are there.
 "$local_sh" up -w 200 -n 1 -l 127.0.0.1:0 -d "$state" >"$work/said" 2>&1 &
@@ -98,6 +115,14 @@ wait "$starting" || code=$?
 check "a start that is stopped ends as such" test "$code" = 143
 check "it has not started all of them" test ! -e "$state/log/worker-200.log"
 check "and leaves nothing" none_left
+"$local_sh" up -w 200 -n 1 -l 127.0.0.1:0 -d "$state" >"$work/said" 2>&1 &
+starting=$!
+while kill -0 "$starting" 2>/dev/null && ! grep -qs worker-3 "$state/pids"; do sleep 0.01; done
+kill -9 "$starting"
+wait "$starting" || :
+until flock -n "$state/fleet.lock" true; do sleep 0.01; done # until its children have stopped starting
+check "nor has one that is killed" test ! -e "$state/log/worker-200.log"
+until none_left; do bearers | xargs -r kill -9 2>/dev/null || :; done
 
 # Programs that are installed, and a port of one's own: a second cluster beside one on the usual ports.
 mkdir "$work/elsewhere"
@@ -106,14 +131,27 @@ own=127.$((64 + ($$ >> 16 & 63))).$(($$ >> 8 & 255)).$(($$ & 255)) # no other pr
 check "a cluster comes up from the PATH" code_of 0 env PATH="$bin:$PATH" \
   "$work/elsewhere/deploy/local.sh" up -n 1 -l "$own:21200" -d "$work/own"
 check "and takes none of the usual ports" test "$(grep -l ':2100[0-9]' "$work/own/log/"*.log | wc -l)" = 0
+own_up=("$bin/fanmill" up --no-key --state "$work/own")
+check "a running cluster does not move" code_of 2 "${own_up[@]}" --port 21300
+check "and up says where it is" grep -qF "is running at $own:21200, not at $own:21300" "$work/said"
+check "its own place may be named again" code_of 0 "${own_up[@]}" --address "$own" --port 21200
+"$bin/fanmill" shutdown --controller "$own:21200" 2>"$work/said"
+check "it comes up right after a shutdown" code_of 0 "${own_up[@]}"
+awk '{print $1}' "$work/own/pids" | xargs kill -9
+until none_left; do sleep 0.01; done
+sed -i 's/[0-9]*$/1/' "$work/own/pids" # the boot
+check "a start may fail" code_of 5 "${own_up[@]}" --timeout 1us
+code_of 0 "${own_up[@]}" --dry-run
+check "and the next one plans the same address" grep -qF -- "--listen $own:21200" "$work/said"
+check "it comes up after a crash" code_of 0 "${own_up[@]}"
+check "at the address that it had" test "$(cat "$work/own/address")" = "$own:21200"
 check "it goes down as well" code_of 0 "$local_sh" down -d "$work/own"
 
 rm "$work/tree/build/bin/fanmill-sink"
 printf '#!/bin/sh\necho "there is no disk" >&2\nexit 5\n' >"$work/tree/build/bin/fanmill-sink"
 chmod +x "$work/tree/build/bin/fanmill-sink"
 check "up fails where a part does not stay up" code_of 5 "${up[@]}"
-check "it says why" grep -q 'there is no disk' "$work/said"
-check "and which" grep -q 'sink exited unexpectedly' "$work/said"
+check "it says which, and why" grep -q 'sink exited unexpectedly; .* The last line is: there is no disk$' "$work/said"
 check "what was started before is stopped" none_left
 check "no record of it is left" test ! -e "$state/pids"
 check "there is nothing to go down" code_of 5 "${down[@]}"

@@ -52,7 +52,7 @@ std::vector<std::string> Samples() {
   cli::RunFacts facts;
   facts.words = {"run", "-a", "list", "gzip", "{}"};
   facts.directory = "/home/me";
-  facts.token = client::BatchToken::New();
+  facts.token = {1, 2};
   facts.names = {"file", "size"};
   facts.env = {"A=1"};
   facts.file = cli::FileFacts{10, 20};

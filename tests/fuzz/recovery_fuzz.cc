@@ -47,6 +47,10 @@ std::string Recover(verify::File file, const std::vector<JournalRow>& rows, size
   const std::unique_ptr<Node> machine = MakeMachine(file);
   Outbox outbox;
   machine->Start(kNow, outbox);
+  if (file == verify::File::kManifest && !rows.empty() && rows[0].is_frame) {
+    // A manifest has no frames, so these bytes can serve as its checkpoint.
+    machine->Handle(kNow, {Channel::kJournal}, JournalCheckpoint{0, 0, 1, rows[0].bytes}, outbox);
+  }
   for (size_t at = 0; at <= rows.size(); at += page_rows) {
     const size_t end = std::min(at + page_rows, rows.size());
     const bool last = at + page_rows > rows.size();

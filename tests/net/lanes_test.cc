@@ -42,6 +42,12 @@ TEST(PortPool, TakesFreshPortsBeforeRestedOnes) {
   EXPECT_EQ(pool.Take(kStart + kPortRest), 21100);
 }
 
+TEST(PortPool, BeginsInsideItsRangeAndWrapsAround) {
+  PortPool pool(21100, 21102, 5);
+  for (const int port : {21102, 21100, 21101}) EXPECT_EQ(pool.Take(Instant{}), port);
+  EXPECT_EQ(pool.Take(Instant{}), std::nullopt);
+}
+
 TEST(PortPool, ReachesTheLastPortThereIs) {
   PortPool pool(65535, 65535);
   EXPECT_EQ(pool.Take(kStart), 65535);

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <cerrno>
 #include <functional>
 #include <future>
 #include <map>
@@ -198,6 +199,60 @@ TEST(Strangers, CannotSendMoreThanOneFrame) {
   for (const BadFrame& bad : node.Heard<BadFrame>()) {
     EXPECT_EQ(bad.reason, "more than one frame");
   }
+}
+
+// The text of a request that a web page can send to this machine. ZMTP 1.0 has no greeting, so read
+// as that protocol it is two frames. The first byte is a length, P for 80: that frame names the
+// sender. The body is a command.
+std::string HttpRequest() {
+  std::string request = "POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 99\r\nX: ";
+  request.resize('P' - 3, 'x');
+  request += "\r\n\r\n";
+  const Frame command = FrameOf(CommandOf(7));
+  request += static_cast<char>(command.bytes.size() + 1);
+  return request + '\0' + std::string(command.bytes);
+}
+
+// Whether the other side ends the connection.
+bool IsCutOff(const FileDescriptor& fd) {
+  const timeval patience{kPatience / Seconds(1), 0};
+  EXPECT_EQ(setsockopt(fd.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
+  char bytes[64];
+  ssize_t size = 0;
+  while ((size = recv(fd.get(), bytes, sizeof bytes, 0)) > 0) continue;
+  return size == 0 || errno == ECONNRESET;
+}
+
+TEST(Strangers, CannotSendFramesByAnHttpRequest) {
+  Everything everything(0);
+  const ScriptNode& node = everything.RunAgainst([&] {
+    for (const Channel channel : kBound) {
+      const FileDescriptor page = ConnectTcp(everything.at(channel));
+      SendBytes(page, HttpRequest());
+      EXPECT_TRUE(IsCutOff(page)) << ChannelName(channel);
+    }
+    everything.AskAndEnd();
+  });
+  EXPECT_EQ(node.heard.size(), 3u) << "what AskAndEnd asks";
+}
+
+// A second barrier. This socket has no doorkeeper, so libzmq takes the request for frames.
+TEST(Strangers, CannotSendCommandsByAnHttpRequestEvenWhereLibzmqTakesIt) {
+  zmq::context_t context;
+  zmq::socket_t router(context, zmq::socket_type::router);
+  router.set(zmq::sockopt::linger, 0);
+  router.set(zmq::sockopt::rcvtimeo, static_cast<int>(kPatience.count() / 1000));
+  router.bind("tcp://127.0.0.1:*");
+  const std::string endpoint = router.get(zmq::sockopt::last_endpoint);
+  const FileDescriptor page = ConnectTcp(*ParseEndpoint(endpoint));
+  SendBytes(page, HttpRequest());
+  zmq_pollitem_t news = {router.handle(), 0, ZMQ_POLLIN, 0};
+  ASSERT_EQ(zmq_poll(&news, 1, kPatience.count() / 1000), 1);
+  const std::optional<Received> command =
+      Line(Channel::kControl, true, std::move(router)).Receive();
+  ASSERT_TRUE(command.has_value());
+  EXPECT_EQ(command->frame.bytes, FrameOf(CommandOf(7)).bytes);
+  EXPECT_EQ(command->bad, "sender set its own routing id");
 }
 
 TEST(Strangers, CannotChooseTheirOwnAddress) {

@@ -55,6 +55,20 @@ TEST(Person, LeavesASignalAloneThatIsIgnored) {
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
+TEST(Person, DoesNotCountAHangupThatHasAnotherMeaning) {
+  sigset_t before;
+  pthread_sigmask(SIG_BLOCK, nullptr, &before);
+  BlockStopSignals();
+  int hangups = 0;
+  Person person([&hangups] { ++hangups; });
+  raise(SIGHUP);
+  EXPECT_EQ(Asked(person), 0);
+  EXPECT_EQ(hangups, 1);
+  raise(SIGTERM);
+  EXPECT_EQ(Asked(person), 1);
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
 TEST(StopSignals, LeaveOutAHangupIfThereIsNoTerminal) {
   const pid_t child = fork();
   if (child == 0) {

@@ -275,6 +275,54 @@ TEST(ExecStop, ADrainEndsWhatRunsAndBeginsNothingMore) {  // R100
   EXPECT_EQ(rig.ended.at(first).status, pb::OK);
 }
 
+// Holds back SIGTERM, as the working child does, and forgets it at the end.
+class SigtermHeldBack {
+ public:
+  SigtermHeldBack() {
+    sigemptyset(&set_);
+    sigaddset(&set_, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &set_, &before_);
+  }
+  ~SigtermHeldBack() {
+    const timespec at_once{};
+    sigtimedwait(&set_, nullptr, &at_once);
+    pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+  }
+
+ private:
+  sigset_t set_;
+  sigset_t before_;
+};
+
+TEST(ExecStop, ASigtermToTheWholeWorkerGivesTheTaskBack) {  // R66
+  const SigtermHeldBack held_back;
+  Rig rig;
+  const std::string both = "kill -TERM " + std::to_string(getpid()) + "; kill -TERM $$";
+  const uint32_t index = rig.Run(0, 1, ScriptSpec(both));
+  rig.executor->Deliver(DrainSlots());
+  ASSERT_TRUE(rig.AwaitIdle());
+  EXPECT_EQ(rig.ended.at(index).status, pb::CANCELLED);
+  EXPECT_TRUE(rig.ended.at(index).begun) << "its attempt is used up";
+}
+
+TEST(ExecStop, ASigtermToTheTaskAloneIsAFailure) {
+  const SigtermHeldBack held_back;
+  Rig rig;
+  const uint32_t index = rig.Run(0, 1, ScriptSpec("kill -TERM $$"));
+  rig.executor->Deliver(DrainSlots());
+  ASSERT_TRUE(rig.AwaitIdle());
+  EXPECT_EQ(rig.ended.at(index).status, pb::SIGNALLED);
+  EXPECT_EQ(rig.ended.at(index).code, SIGTERM);
+}
+
+TEST(ExecStop, ASigtermIsAFailureIfTheWorkerGoesOn) {
+  const SigtermHeldBack held_back;
+  Rig rig;
+  raise(SIGTERM);
+  EXPECT_EQ(rig.RunOne(ScriptSpec("kill -TERM $$")).status, pb::SIGNALLED);
+  EXPECT_EQ(rig.RunOne(ScriptSpec("exit 143")).status, pb::FAILED);
+}
+
 TEST(ExecStop, AfterACancelTheSlotWorksOn) {
   Rig rig;
   rig.Run(0, 1, ExecSpec({"sleep", "1000"}));

@@ -41,6 +41,7 @@ struct Seen {
   std::atomic<pid_t> inner;
   std::atomic<pid_t> child;
   std::atomic<int> signals;
+  std::atomic<int> hangups;
   std::atomic<int> deaths;
   std::atomic<int> death_status;
   std::atomic<int> left_at_death;
@@ -314,6 +315,20 @@ TEST_F(GuardianTest, ChildReadsWhichSignalsCameInOrder) {
   ASSERT_TRUE(WaitUntil([&] { return child() > 0; }));
   kill(guardian(), SIGHUP);
   ASSERT_TRUE(WaitUntil([&] { return seen_->signals == 1; }));
+  kill(guardian(), SIGTERM);
+  EXPECT_EQ(GuardianCode(), 0);
+}
+
+TEST_F(GuardianTest, AHangupWithAHookReachesAllThreeAndStopsNone) {
+  hooks_.on_hangup = [&] { ++seen_->hangups; };
+  Start([&](int signals_fd) {
+    pollfd wanted{signals_fd, POLLIN, 0};
+    poll(&wanted, 1, -1);
+    return TakeSignals(signals_fd) == std::vector<int>{SIGTERM} ? 0 : 1;
+  });
+  ASSERT_TRUE(WaitUntil([&] { return child() > 0; }));
+  kill(guardian(), SIGHUP);
+  EXPECT_TRUE(WaitUntil([&] { return seen_->hangups == 3; })) << seen_->hangups;
   kill(guardian(), SIGTERM);
   EXPECT_EQ(GuardianCode(), 0);
 }

@@ -143,6 +143,15 @@ TEST_F(SpawnTest, SetsidIsTheTaskItself) {
   EXPECT_EQ(RunToEnd(Shell("exec env setsid sh -c 'exit 4'")).ending.code, 4);
 }
 
+// The command does not show that its file calls setsid, which therefore has to wait.
+TEST_F(SpawnTest, SetsidInAScriptFileIsTheTaskIfItWaits) {
+  const std::string script =
+      File("script", "#!/bin/sh\nexec setsid --wait sh -c 'sleep 0.1; echo done; exit 3'\n", 0755);
+  const Ran ran = RunToEnd({script, {script}, {"PATH=/usr/bin:/bin"}, ""});
+  EXPECT_EQ(ran.ending.code, 3);
+  EXPECT_EQ(ran.out, "done\n");
+}
+
 TEST_F(SpawnTest, TheGroupOfASetsidIsSignalled) {
   const Mark mark;
   Command command = Shell("exec setsid sh -c 'sleep 1000 & sleep 1000 & wait'");

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/os/own_port.h"
 #include "tests/process/marked.h"
 
 namespace fanmill {
@@ -65,8 +66,8 @@ class Worker {
 TEST(WorkerMain, HelpTeachesAndVersionTells) {
   Worker help({"--help"});
   EXPECT_EQ(help.ExitCode(), 0);
-  for (const char* text : {"--controller", "--slots", "--handler", "--spool-bytes", "Ctrl-C",
-                           "Exit codes", "FANMILL_TASK_ID"}) {
+  for (const char* text : {"--controller", "--slots", "--handler", "--spool-bytes",
+                           "--idle-timeout", "--log", "Ctrl-C", "Exit codes", "FANMILL_TASK_ID"}) {
     EXPECT_NE(help.Output().find(text), std::string::npos) << text;
   }
   Worker version({"--version"});
@@ -75,21 +76,30 @@ TEST(WorkerMain, HelpTeachesAndVersionTells) {
 }
 
 TEST(WorkerMain, WrongUsageIsTwo) {
+  const OwnPort port;
   const std::vector<std::vector<std::string>> wrong = {
       {"--slots", "0"},
       {"--slots", "4097"},
       {"--slots", "many"},
       {"--handler", "no-such"},
+      {"--tool", "python3 a.py"},
+      {"--tool", "a="},
+      {"--tool", "exec=cat"},
       {"--name", std::string(256, 'n')},
       {"--spool-bytes", "-1"},
       {"--spool-bytes", "0"},
       {"--spool-bytes", "1.5"},
       {"--spool-bytes", "99999999999999999999"},
       {"--spill-dir", ""},
+      {"--idle-timeout", "0"},
+      {"--lifetime", "soon"},
+      {"--controller-timeout", "10ms"},
+      {"--drain-timeout", "-1"},
+      {"--log", ""},
       {"--no-such-flag"},
       {"stray"},
       {"--controller", "host:notaport"},
-      {"--controller", "192.0.2.1:21000"},  // beyond this machine, without a key
+      {"--controller", port.NetworkAddress()},  // beyond this machine, without a key
   };
   for (const auto& arguments : wrong) {
     Worker worker(arguments);

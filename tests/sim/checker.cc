@@ -34,6 +34,12 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
   }
 }
 
+void Checker::OnTaskEnds(uint32_t plan_index, uint64_t task, uint32_t machine, uint32_t slot,
+                         Instant began) {
+  seen_[plan_index].attempts.emplace(task, "machine-" + std::to_string(machine), slot + 1,
+                                     began.time_since_epoch().count());
+}
+
 void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task) {
   Seen& seen = seen_[plan_index];
   ++seen.starts[task];
@@ -72,11 +78,14 @@ void Checker::OnDied(uint64_t incarnation) {
 
 void Checker::OnReadToEnd(uint32_t batch) { read_.insert(batch); }
 
-// R68: unread results go only if the operator has set a limit. If journals are lost, clients prune
-// what they could not read.
+// R68: unread results go only if the batch was cancelled or the operator has set a limit. If
+// journals are lost, clients prune what they could not read.
 void Checker::OnDropped(uint32_t batch) {
+  dropped_.insert(batch);
   coverage_.Count("seen.dropped_results");
   if (read_.contains(batch) || plan_.sink_has_limit || plan_.forgetful) return;
+  const auto plan = plan_of_.find(batch);
+  if (plan != plan_of_.end() && seen_[plan->second].cancel_asked) return;
   Fail("the results of batch " + std::to_string(batch) +
        " were dropped before any client had read them");
 }
@@ -141,10 +150,33 @@ void Checker::OnRow(uint32_t plan_index, const v1::TerminalRow& row) {
   seen.large.erase(row.task());  // all of it is told; a sink that lost it may get it once more
 }
 
+// R134, R135
+void Checker::OnValues(uint32_t plan_index, const v1::ValuesReply& reply) {
+  const BatchPlan& plan = plan_.batches[plan_index];
+  Seen& seen = seen_[plan_index];
+  if (!reply.error().empty() && !dropped_.contains(reply.batch())) {
+    Fail(Text(plan_index, "its values were deleted before its results"));
+  }
+  for (const v1::AppendTasks& append : reply.tasks()) {
+    std::string expected;
+    for (uint64_t i = 0; i < append.count() && !plan.range; ++i)
+      expected += plan.Payload(seen.values + i);
+    if (append.first() != seen.values || append.payloads() != expected)
+      Fail(Text(plan_index, "wrong values were read"));
+    seen.values += append.count();
+  }
+  if (reply.last() && seen.values < seen.accepted) Fail(Text(plan_index, "values are missing"));
+}
+
 void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row) {
   const BatchPlan& plan = plan_.batches[plan_index];
   const std::string task = "task " + std::to_string(row.task());
   if (row.task() >= plan.tasks) return Fail(Text(plan_index, task + " does not exist"));
+  if (!plan.plain && row.worker() != 0 &&
+      !seen.attempts.contains(
+          {row.task(), row.host(), row.slot(), static_cast<int64_t>(row.start_unix_us())})) {
+    Fail(Text(plan_index, task + " had no attempt with this host, slot and start"));  // R133
+  }
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   const auto starts = seen.starts.find(row.task());
   if (starts == seen.starts.end()) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,8 @@ class Checker {
 
   // ---- what a worker does ---------------------------------------------------------------------
   void OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_index, uint64_t task);
+  void OnTaskEnds(uint32_t plan_index, uint64_t task, uint32_t machine, uint32_t slot,
+                  Instant began);
   void OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task);  // it lacks something
   void OnMachineWorks(uint32_t machine, uint32_t plan_index);   // and has started a task of it
   void OnRuns(uint64_t incarnation, uint32_t batch, int more);  // so many more tasks run now
@@ -46,6 +49,7 @@ class Checker {
   void OnRowAgain(uint32_t plan_index, size_t number, const v1::TerminalRow& row);
   void OnAllRowsAgain(uint32_t plan_index, size_t rows);
   void OnClosed(uint32_t plan_index, const v1::BatchClosed& closed);
+  void OnValues(uint32_t plan_index, const v1::ValuesReply& reply);
   void OnLost(uint32_t plan_index);  // nobody knows of it any more
   // Its results were deleted. `while_read`: its client had begun to read them.
   void OnForgotten(uint32_t plan_index, bool while_read);
@@ -74,6 +78,9 @@ class Checker {
     std::map<uint64_t, v1::TerminalRow> terminal;
     std::vector<uint64_t> order;         // of their tasks
     std::map<uint64_t, uint64_t> large;  // task -> bytes of stdout so far, from parts
+    // Task, host, slot and start of each attempt that ended.
+    std::set<std::tuple<uint64_t, std::string, uint32_t, int64_t>> attempts;
+    uint64_t values = 0;  // of so many tasks were read
     bool forgotten = false;
     bool forgotten_while_read = false;
     bool lost = false;
@@ -91,6 +98,7 @@ class Checker {
   std::map<uint32_t, Seen> seen_;
   std::map<uint32_t, uint32_t> plan_of_;  // batch -> plan
   std::set<uint32_t> started_;
+  std::set<uint32_t> dropped_;
   std::set<uint32_t> read_;                               // to the end, by any client
   std::set<std::pair<uint64_t, uint32_t>> receipts_;      // incarnation, batch (0: all)
   std::map<std::pair<uint64_t, uint32_t>, int> running_;  // incarnation, batch -> tasks

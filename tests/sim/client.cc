@@ -45,6 +45,7 @@ void Client::Command(pb::Command::Verb verb, Outbox& outbox) {
 
 void Client::Ask(Instant now, Outbox& outbox) {
   next_ = now + kAskEvery;
+  if (reads_values_) return ReadValues(now, outbox);
   if (pruning_) return Prune(now, outbox);
   MindSilence(now, Channel::kControl, controller_, outbox);
   if (intake_.empty() || facts_.empty()) return Command(pb::Command::ENDPOINTS, outbox);
@@ -154,6 +155,22 @@ void Client::Read(Outbox& outbox) {
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
 }
 
+void Client::ReadValues(Instant now, Outbox& outbox) {
+  MindSilence(now, Channel::kIntake, intake_, outbox);
+  pb::Envelope envelope = NewEnvelope(self_);
+  envelope.mutable_values_request()->set_batch(batch_);
+  envelope.mutable_values_request()->set_cursor(values_cursor_);
+  envelope.mutable_values_request()->set_request(values_cursor_);
+  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+}
+
+void Client::OnValues(const pb::ValuesReply& reply) {
+  if (!reads_values_ || reply.request() != values_cursor_) return;
+  checker_.OnValues(plan_.index, reply);
+  values_cursor_ = reply.next();
+  reads_values_ = !reply.last() && reply.error().empty();
+}
+
 void Client::Prune(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kFacts, facts_, outbox);
   pb::Envelope envelope = NewEnvelope(self_);
@@ -175,6 +192,8 @@ void Client::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
       return OnAppended(envelope.appended(), outbox);
     case pb::Envelope::kReadReply:
       return OnRead(now, envelope.read_reply(), outbox);
+    case pb::Envelope::kValuesReply:
+      return OnValues(envelope.values_reply());
     case pb::Envelope::kPruneReply:
       pruning_ = false;
       return;
@@ -230,6 +249,7 @@ void Client::OnReport(Instant now, const pb::BatchReport& report) {
   if (!report.has_summary() || !over) return;
   checker_.OnReport(plan_.index, report);
   reported_ = true;
+  reads_values_ = !plan_.may_be_lost;
   pruning_ = random_.Uniform(4) == 0;
 }
 
@@ -316,6 +336,43 @@ void Operator::Handle(Instant, PeerId, const Message& message, Outbox&) {
   const auto* wire = std::get_if<Wire>(&message);
   if (wire == nullptr || !wire->envelope->has_command_reply()) return;
   ++counters_["operator_told"];
+}
+
+void Drainer::Start(Instant now, Outbox& outbox) {
+  outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kControl, controller_});
+  next_ = now;
+  Tick(now, outbox);
+}
+
+void Drainer::Tick(Instant now, Outbox& outbox) {
+  if (now < next_) return;
+  next_ = now + kAskEvery;
+  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Command& command = *envelope.mutable_command();
+  command.set_verb(number_ == 0 ? pb::Command::STATUS : pb::Command::NONE);
+  command.set_request(number_);
+  if (number_ != 0) {
+    command.add_workers()->set_number(number_);
+    command.mutable_workers(0)->set_wish(kill_ ? pb::KILL : pb::DRAIN);
+  }
+  outbox.Send(PeerId{Channel::kControl}, std::move(envelope));
+}
+
+void Drainer::Handle(Instant now, PeerId, const Message& message, Outbox& outbox) {
+  const auto* wire = std::get_if<Wire>(&message);
+  if (wire == nullptr || !wire->envelope->has_command_reply()) return;
+  const pb::CommandReply& reply = wire->envelope->command_reply();
+  if (reply.request() != number_) return;
+  if (number_ != 0) {
+    done_ = reply.done();
+    return;
+  }
+  for (const pb::Member& member : reply.members()) {
+    if (member.name() == worker_ && !member.gone()) number_ = member.number();
+  }
+  done_ = number_ == 0;  // it has left already
+  next_ = now;
+  if (!done_) Tick(now, outbox);
 }
 
 }  // namespace fanmill::sim

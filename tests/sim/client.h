@@ -1,9 +1,9 @@
 // A simulated submitter: opens its batch, appends, seals, starts or cancels it, reads its results
-// to the end, and once more from the beginning, then its report; repeats whatever is not answered,
-// on new sockets when nothing answers at all. A clumsy one repeats itself without need, and at
-// wrong offsets.
+// to the end, and once more from the beginning, then its report and its values; repeats whatever is
+// not answered, on new sockets when nothing answers at all. A clumsy one repeats itself without
+// need, and at wrong offsets.
 //
-//   opening --> appending --> sealed --> closed --> read again --> reported --> pruned: done
+//   opening --> appending --> sealed --> closed --> read again --> reported --> values --> pruned
 #ifndef FANMILL_TESTS_SIM_CLIENT_H_
 #define FANMILL_TESTS_SIM_CLIENT_H_
 
@@ -34,7 +34,7 @@ class Client final : public Node {
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override;
   void Tick(Instant now, Outbox& outbox) override;
   Instant NextDeadline() const override { return next_; }
-  bool Done() const override { return reported_ && !pruning_; }
+  bool Done() const override { return reported_ && !reads_values_ && !pruning_; }
   void CheckInvariants() const override {}
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
 
@@ -48,6 +48,8 @@ class Client final : public Node {
   void AppendAt(uint64_t first, Outbox& outbox);
   void Command(pb::Command::Verb verb, Outbox& outbox);
   void Read(Outbox& outbox);
+  void ReadValues(Instant now, Outbox& outbox);
+  void OnValues(const pb::ValuesReply& reply);
   void Prune(Instant now, Outbox& outbox);
   void OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& outbox);
   void OnEnded(Instant now);
@@ -79,7 +81,9 @@ class Client final : public Node {
   bool closed_ = false;
   bool read_again_ = false;
   bool reported_ = false;
-  bool pruning_ = false;  // R109
+  bool pruning_ = false;       // R109
+  bool reads_values_ = false;  // R134
+  uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
   uint64_t request_ = 0;
   size_t rows_again_ = 0;
@@ -105,6 +109,34 @@ class Operator final : public Node {
   const std::string controller_;
   const Identity self_;
   Instant next_{};
+  std::map<std::string, uint64_t> counters_;
+};
+
+// A person who takes one worker out of the cluster, and asks until it has left. R131
+class Drainer final : public Node {
+ public:
+  Drainer(std::string worker, bool kill, uint64_t epoch, std::string controller)
+      : worker_(std::move(worker)),
+        kill_(kill),
+        controller_(std::move(controller)),
+        self_{pb::CLIENT, epoch, 0} {}
+
+  void Start(Instant now, Outbox& outbox) override;
+  void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override;
+  void Tick(Instant now, Outbox& outbox) override;
+  Instant NextDeadline() const override { return next_; }
+  bool Done() const override { return done_; }
+  void CheckInvariants() const override {}
+  const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
+
+ private:
+  const std::string worker_;  // its name
+  const bool kill_;
+  const std::string controller_;
+  const Identity self_;
+  uint32_t number_ = 0;  // 0: not known yet
+  Instant next_{};
+  bool done_ = false;
   std::map<std::string, uint64_t> counters_;
 };
 

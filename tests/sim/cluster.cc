@@ -86,18 +86,27 @@ class Cluster {
     Process* worker = Add(WorkerSetup(run_.plan, index, run_.faults));
     workers_.push_back(worker);
     StartAfter(plan.arrives, worker);
-    if (!plan.leaves.has_value() || !run_.faults.leavers) return;
+    if (!run_.faults.leavers) return;
+    if (plan.limits.has_value()) Replace(worker);
+    if (!plan.leaves.has_value()) return;
     const Instant when = Instant{} + *plan.leaves;
     if (when >= run_.faults.until) return;
-    scheduler_.At(when, [this, worker] { AskToLeave(worker, 1); });
+    scheduler_.At(when, [this, index] { AskToLeave(index, 1); });
     if (!plan.impatient) return;
-    scheduler_.At(when + DrawDelay(500'000), [this, worker] { AskToLeave(worker, 2); });
+    scheduler_.At(when + DrawDelay(500'000), [this, index] { AskToLeave(index, 2); });
   }
 
-  void AskToLeave(Process* worker, int times) {
+  // Every other worker gets a signal on its host; the others are drained by command.
+  void AskToLeave(uint32_t index, int times) {
+    Process* worker = workers_[index];
     if (!worker->running()) return;
-    coverage_.Count(times == 1 ? "fault.worker_asked_to_leave" : "fault.worker_told_to_leave");
-    worker->Ask(StopAsked{times});
+    if (index % 2 == 0) {
+      coverage_.Count(times == 1 ? "fault.worker_asked_to_leave" : "fault.worker_told_to_leave");
+      worker->Ask(StopAsked{times});
+    } else {
+      coverage_.Count(times == 1 ? "fault.worker_drained" : "fault.worker_drained_now");
+      Add(DrainerSetup(index, times))->Start();
+    }
     scheduler_.In(Millis(500) + DrawDelay(3'000'000), [this, worker] { Replace(worker); });
   }
 
@@ -202,6 +211,9 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.seed = seed;
   run.plan = ClusterPlan::Draw(random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
+  if (!run.faults.leavers) {
+    for (WorkerPlan& worker : run.plan.workers) worker.limits.reset();
+  }
   if (!run.faults.any()) {
     for (BatchPlan& plan : run.plan.batches) plan.poison = 0;
     run.plan.sink_memory = 0;  // a sink without room drops results

@@ -14,7 +14,7 @@ TasksRan RanIn(uint32_t slot, Instant began, Instant ended) {
   TasksRan ran;
   ran.slot = slot;
   ran.idle = false;
-  ran.began = began;
+  ran.began = ran.ok_began = began;
   ran.ended = ended;
   return ran;
 }
@@ -159,6 +159,8 @@ void Executor::End(uint32_t slot_number) {
   checker_.OnRuns(incarnation_, slot.work.batch, -1);
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.outcomes.push_back(OutcomeOf(plan, task));
+  ran.outcomes.back().began = slot.began;
+  checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
   ran.idle = ++slot.next == slot.work.tasks.size();
   slot.busy = !ran.idle;
   if (!ran.idle) Begin(slot_number);

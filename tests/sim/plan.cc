@@ -43,6 +43,19 @@ WorkerPlan DrawWorker(uint32_t index, Random& random) {
   return worker;
 }
 
+// Short, so that they end before the batches.
+void DrawTimeLimits(uint64_t seed, std::vector<WorkerPlan>& workers) {
+  Random random(seed ^ 2);
+  if (!OneIn(random, 3)) return;
+  for (WorkerPlan& worker : workers) {
+    worker::DepartureOptions limits;
+    Duration* const all[] = {&limits.lifetime, &limits.idle_timeout, &limits.controller_timeout};
+    *all[random.Uniform(std::size(all))] = Millis(1'000) + DrawMillis(random, 5'000);
+    limits.drain_timeout = DrawMillis(random, 200);
+    worker.limits = limits;
+  }
+}
+
 }  // namespace
 
 std::string BatchPlan::Payload(uint64_t task) const {
@@ -117,6 +130,7 @@ ClusterPlan ClusterPlan::Draw(Random& random) {
   for (uint32_t i = 0; i < batches; ++i) plan.batches.push_back(BatchPlan::Draw(i, random));
   const bool pairs = plan.batches[0].seed % 2 == 0;  // of workers on one machine
   for (uint32_t i = 0; i < workers; ++i) plan.workers[i].machine = pairs ? (i + 1) / 2 : i;
+  DrawTimeLimits(plan.batches[0].seed, plan.workers);
   constexpr Ending kEndings[] = {Ending::kNone,      Ending::kNone,        Ending::kDrainAfter,
                                  Ending::kKillAfter, Ending::kDrainMidway, Ending::kKillMidway};
   plan.ending = kEndings[random.Uniform(std::size(kEndings))];

@@ -10,6 +10,7 @@
 
 #include "lib/core/instant.h"
 #include "lib/core/random.h"
+#include "worker/departure.h"
 
 namespace fanmill::sim {
 
@@ -60,6 +61,7 @@ struct WorkerPlan {
   Duration arrives{0};
   std::optional<Duration> leaves;  // a person asks it to stop then; a new one comes later
   bool impatient = false;          // ... and asks once more soon after
+  std::optional<worker::DepartureOptions> limits;  // of its first process; a new one follows
 };
 
 // How the cluster is told to end.

@@ -15,6 +15,7 @@ constexpr uint64_t kImpostorDirectories = 900;
 constexpr uint32_t kLanesMax = 64;
 constexpr uint64_t kCheckpointPieceBytes = 128;
 
+std::string WorkerNameOf(uint32_t index) { return "worker-" + std::to_string(index); }
 std::string ControllerEndpoint() { return Process::Endpoint(kControllerHost, Channel::kControl); }
 
 // What all roles but the controller have in common.
@@ -39,6 +40,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.epoch = epoch;
     options.directory = directory;
     options.lanes_max = kLanesMax;
+    if (seed % 2 == 0) options.checkpoint_bytes = 1;
     if (intake_bytes > 0) {
       options.intake_bytes_max = intake_bytes;
       options.intake_batch_bytes_min = intake_bytes / 2;
@@ -116,13 +118,15 @@ Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults) {
 
 Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults& faults) {
   const WorkerPlan& worker = plan.workers[index];
-  const std::string name = "worker-" + std::to_string(index);
+  const std::string name = WorkerNameOf(index);
   Process::Setup setup{kFirstWorkerHost + index, name, pb::WORKER};
   setup.may_crash = faults.crash_workers;
   setup.comes_back = index == 0 || !faults.deaths_for_good;
   setup.machine = worker.machine;
-  setup.make = [=, spool_bytes = plan.spool_bytes](uint64_t epoch, uint64_t seed) {
+  setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](uint64_t epoch,
+                                                                           uint64_t seed) mutable {
     auto options = OptionsOf<SessionOptions>(name, seed);
+    options.departure = std::exchange(limits, std::nullopt).value_or(options.departure);
     options.incarnation = epoch;
     options.host = "machine-" + std::to_string(worker.machine);
     options.slots = worker.slots;
@@ -148,6 +152,15 @@ Process::Setup OperatorSetup(bool kill) {
   Process::Setup setup{kOperatorHost, "operator", pb::CLIENT};
   setup.make = [kill](uint64_t epoch, uint64_t) {
     return std::make_unique<Operator>(kill, epoch, ControllerEndpoint());
+  };
+  return setup;
+}
+
+Process::Setup DrainerSetup(uint32_t worker, int times) {
+  const HostId host = kFirstDrainerHost + 2 * worker + static_cast<HostId>(times - 1);
+  Process::Setup setup{host, "drainer-" + std::to_string(host), pb::CLIENT};
+  setup.make = [worker, times](uint64_t epoch, uint64_t) {
+    return std::make_unique<Drainer>(WorkerNameOf(worker), times > 1, epoch, ControllerEndpoint());
   };
   return setup;
 }

@@ -14,6 +14,7 @@ inline constexpr HostId kImpostorSinkHost = 4;
 inline constexpr HostId kFirstWorkerHost = 10;
 inline constexpr HostId kFirstClientHost = 1000;
 inline constexpr HostId kOperatorHost = 2000;
+inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 
 Process::Setup ControllerSetup(const Faults& faults);
 Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults);
@@ -21,6 +22,8 @@ Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults& faults);
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup OperatorSetup(bool kill);
+// `times`: 1, or 2 for a person who does not wait for the running tasks any more.
+Process::Setup DrainerSetup(uint32_t worker, int times);
 // Others that claim to be the cluster's ventilator or sink, from state directories of their own.
 Process::Setup ImpostorVentilatorSetup();
 Process::Setup ImpostorSinkSetup();

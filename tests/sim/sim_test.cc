@@ -66,6 +66,16 @@ TEST(Cluster, LosesNoTaskWhenWorkersDie) {
   EXPECT_GT(Holds(run).coverage.Of("fault.crash.worker"), 3u);
 }
 
+TEST(Cluster, LosesNoTaskWhenWorkersLeaveByThemselves) {  // R130
+  Scenario run = Faulty(300, 10);
+  run.faults.leavers = true;
+  run.plan.workers[0].limits = worker::DepartureOptions{.lifetime = Millis(500)};
+  run.plan.workers[1].limits = worker::DepartureOptions{.idle_timeout = Millis(100)};
+  const Outcome outcome = Holds(run);
+  EXPECT_EQ(outcome.coverage.Of("node.R130"), 2u);
+  EXPECT_EQ(outcome.coverage.Of("seen.done"), 1u);
+}
+
 TEST(Cluster, LosesNothingWhenTheVentilatorDies) {
   Scenario run = Faulty(300, 10);
   run.faults.crash_ventilator = true;
@@ -183,7 +193,7 @@ TEST(Cluster, ForgetsEndedBatchesWhenTheLedgerIsFullAndNoneThatLives) {  // R68
   for (uint32_t i = 0; i < 3; ++i) run.plan.batches[i].index = i;
   run.plan.batches[1].opens = Seconds(4);
   run.plan.batches[2].opens = Seconds(8);
-  run.plan.sink_disk = 12 << 10;
+  run.plan.sink_disk = 18 << 10;  // enough for one batch, but not for all
   EXPECT_GT(Holds(run).coverage.Of("node.forgotten_batches"), 0u);
   run.plan.sink_has_limit = true;
   EXPECT_GT(Holds(run).coverage.Of("node.forgotten_batches"), 0u);

@@ -135,6 +135,25 @@ TEST(Dropping, NeverTakesUnreadResultsUnlessTheOperatorSetALimit) {  // R68
   EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1")) << "now a client has read it";
 }
 
+TEST(Dropping, TakesUnreadResultsOfACancelledBatchUnlessAClientReadsThem) {  // R68
+  constexpr uint64_t kReader = 21;
+  Rig rig;
+  rig.Join();
+  GiveRoom(rig, kAll);
+  RunBatch(rig, 1, 4000);
+  SayOks(rig, 2, 2, 4000);
+  pb::BatchFacts cancelled = About(2);
+  cancelled.set_cancelled(true);
+  rig.Say(Channel::kFacts, Facts(cancelled), 1);
+  rig.Sync();
+  BeginToRead(rig, 2, kReader);
+  GiveRoom(rig, 0);
+  EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
+  rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, kReader}, true});  // it has gone
+  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 2"));
+  EXPECT_THAT(ReadBatch(rig, 1).at(0).error(), IsEmpty()) << "it ended by itself";
+}
+
 TEST(Dropping, TakesTheOldestUnreadResultsLastIfThereIsALimit) {  // R68
   Rig rig(WithLimit());
   RunThree(rig);
@@ -337,6 +356,20 @@ TEST(Prune, SparesAfterARestartWhatAClientMayBeReading) {  // R109
   EXPECT_THAT(TakeDropped(rig), IsEmpty());
   rig.Tick(Seconds(1));
   EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 1"));
+}
+
+TEST(Prune, IsReportedToReadersAndToTheVentilator) {  // R79, R135
+  Rig rig;
+  RunThree(rig);
+  Prune(rig, 2);
+  EXPECT_EQ(ReadBatch(rig, 2).at(0).error_kind(), pb::DELETED);
+  EXPECT_EQ(ReadBatch(rig, 4).at(0).error_kind(), pb::UNKNOWN_BATCH);
+  rig.Sent();
+  pb::Envelope ask = FromVentilator();
+  for (const uint64_t step : {1, 5}) ask.mutable_facts_request()->mutable_ended()->add_step(step);
+  rig.Say(Channel::kFacts, ask, 1);
+  EXPECT_THAT(rig.Sent().at(0), HasSubstr("deleted { step: 2 step: 1 step: 1 step: 2 }"))
+      << "2, 4 and 5";
 }
 
 }  // namespace

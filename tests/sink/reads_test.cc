@@ -404,6 +404,7 @@ TEST(Reads, GoOnFromNoPlaceThatALostLedgerHad) {  // R110
   rig.Say(Channel::kFacts, read, 20);
   const std::vector<pb::ReadReply> replies = rig.Replies();
   ASSERT_THAT(replies, SizeIs(1));
+  EXPECT_EQ(replies[0].error_kind(), pb::CURSOR_LOST);
   EXPECT_THAT(replies[0].error(), HasSubstr("read the results from the start"));
 }
 
@@ -427,6 +428,30 @@ TEST(Reads, GoOnWhereTheJournalLostARow) {
   rig.rows()[0].bytes = Frame::Own("damaged");
   EXPECT_THAT(Jot(ReadNow(rig, 0)), ElementsAre("task 1 ok"));
   EXPECT_EQ(rig.Count("bad_row"), 1u);
+}
+
+TEST(Reads, GiveEachSpanARowWithItsStartSlotAndHost) {  // R133
+  Rig rig;
+  rig.Join();
+  rig.Say(Channel::kResults, Oks(0, 1, ChunkId(1, 1)));  // from an older worker
+  pb::Envelope timed = Oks(0, 7, ChunkId(1, 2));
+  pb::ResultChunk& chunk = *timed.mutable_results();
+  chunk.set_host("h");
+  chunk.set_origin_unix_us(5000);
+  for (const int64_t start : {30, 400, -420}) chunk.add_start_us(start);
+  for (const uint32_t slot : {1, 1, 2}) chunk.add_slot(slot);
+  for (const uint32_t tasks : {3, 2, 2}) chunk.add_span_tasks(tasks);
+  rig.Say(Channel::kResults, timed);
+  rig.Sync();
+  rig.Restart();
+  const pb::ReadReply reply = ReadNow(rig, 0);
+  std::vector<std::string> rows;
+  for (const pb::TerminalRow& row : reply.rows()) {
+    rows.push_back(std::to_string(row.task()) + "+" + std::to_string(row.more()) + " " +
+                   row.host() + "/" + std::to_string(row.slot()) + " " +
+                   std::to_string(row.start_unix_us()));
+  }
+  EXPECT_THAT(rows, ElementsAre("0+0 /0 0", "1+1 h/1 5130", "3+1 h/1 5430", "5+1 h/2 5010"));
 }
 
 }  // namespace

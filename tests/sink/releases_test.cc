@@ -148,6 +148,7 @@ TEST(Releases, AreToldToWhoeverElseReads) {
   rig.Sync();
   const Answered first = Ask(rig, Releasing(Read(0)));
   rig.Say(Channel::kFacts, Releasing(Read(first.reply.next())), 20);
+  EXPECT_EQ(Ask(rig, Read(0), 21).reply.error_kind(), pb::RELEASED);
   EXPECT_THAT(Ask(rig, Read(0), 21).reply.error(),
               HasSubstr("were deleted after their first reader"));
   EXPECT_THAT(Ask(rig, Read(first.reply.next()), 21).reply.error(), IsEmpty());

@@ -51,7 +51,7 @@ TEST(Room, IsNoneWhileALiveBatchFillsTheJournalAndTheNoticeNamesIt) {  // R65
   EXPECT_EQ(rig.Count("R68"), 0u);
   const std::string full =
       "no space left for results in /data/sink (available: 700 bytes). Batch 7 uses 2 MiB. To free "
-      "space: delete other files, or fanmill cancel 7 && fanmill prune 7. Nothing is lost: tasks "
+      "space: delete other files, or fanmill cancel 7. Nothing is lost: tasks "
       "continue within seconds when there is space";
   EXPECT_THAT(rig.ledger().TakeNotices(),
               ElementsAre(HasSubstr("results use 2 MiB in /data/sink"),
@@ -177,7 +177,7 @@ TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  /
 }
 
 TEST(Room, ComesBackWhenThatBatchIsCancelled) {  // R65 R68
-  Rig rig(Limited());
+  Rig rig;                                       // without a limit
   rig.Join();
   GiveRoom(rig, kAll);
   SayOks(rig, 7, 2, 10'000);

@@ -50,6 +50,17 @@ TEST(BatchLife, TellsThroughWhichTaskAllHaveEnded) {
   EXPECT_EQ(rig.Progress(batch).ended_through(), 2u);
 }
 
+TEST(BatchLife, ReportsTheMeanRunTimeOfItsTasks) {
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1);
+  const uint32_t batch = rig.Batch(10);
+  const auto chunks = rig.Chunks();
+  EXPECT_EQ(rig.Progress(batch).cost_us(), 0u) << "no task has ended";
+  rig.Finish(1, chunks.at(0), 40'000);
+  EXPECT_EQ(rig.Progress(batch).cost_us(), 40'000u);
+}
+
 TEST(BatchLife, TellsWorkersToDropChunksOfADeadBatch) {  // R93, R36
   Rig rig;
   rig.Tell();
@@ -146,23 +157,23 @@ std::vector<uint32_t> Forgotten(Rig& rig) {
   return batches;
 }
 
-TEST(BatchLife, LetsTheJournalForgetABatchOnceTheControllerHasItsReport) {  // R95
+TEST(BatchLife, SettlesABatchOnceTheControllerHasItsReport) {  // R95
   Rig rig;
   rig.Tell();
   const uint32_t ended = rig.Batch(0);
   const uint32_t live = rig.Batch(5);
   rig.Close(ended, false, 0);
-  EXPECT_TRUE(Forgotten(rig).empty());  // the state still has it
+  EXPECT_EQ(rig.Counted("settled"), 0u);  // the state still has it
   rig.state.clear_batches();
   rig.Tell();
-  EXPECT_EQ(Forgotten(rig), std::vector<uint32_t>{ended});
+  EXPECT_EQ(rig.Counted("settled"), 1u);
   rig.Tell();
-  EXPECT_EQ(Forgotten(rig), std::vector<uint32_t>{ended});  // once
+  EXPECT_EQ(rig.Counted("settled"), 1u);  // once
   EXPECT_TRUE(rig.Progress(ended).closed());
   EXPECT_FALSE(rig.Progress(live).closed());
 }
 
-TEST(BatchLife, LetsTheJournalForgetWhatItForgotItself) {
+TEST(BatchLife, SettlesABatchThatItNoLongerReports) {
   DispatcherOptions options = RigOptions();
   options.closed_kept_max = 1;
   Rig rig(options);
@@ -170,7 +181,7 @@ TEST(BatchLife, LetsTheJournalForgetWhatItForgotItself) {
   const uint32_t first = rig.Batch(0);
   rig.Close(first, false, 0);
   rig.Close(rig.Batch(0), false, 0);
-  EXPECT_EQ(Forgotten(rig), std::vector<uint32_t>{first});
+  EXPECT_EQ(rig.Counted("settled"), 1u);
 }
 
 TEST(BatchLife, KeepsTheRowsOfAnEndedBatchWhenToldTo) {  // R95
@@ -216,7 +227,7 @@ TEST(BatchLife, KnowsTheTokenOfAnEndedBatchAfterARestart) {  // R80
     };
     if (std::ranges::any_of(first.sent, forgets)) {
       row.bytes = {};
-    } else {
+    } else if (row.batch == 0) {
       ++left;
     }
   }

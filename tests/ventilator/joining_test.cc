@@ -127,7 +127,7 @@ TEST(Dispatcher, CountsGarbageAndBodiesOfOtherChannels) {  // R1
   Rig rig;
   rig.Tell();
   rig.sent.clear();
-  rig.Handle(PeerId{Channel::kLease, 3}, BadFrame{"no envelope", 0});
+  rig.Handle(PeerId{Channel::kLease, 3}, BadFrame{"no envelope"});
   rig.Say(PeerId{Channel::kIntake, 3}, pb::SINK, 1, [](pb::Envelope& e) { e.mutable_ack(); });
   rig.Say(PeerId{Channel::kLease, 3}, pb::CLIENT, 1, [](pb::Envelope& e) { e.mutable_seal(); });
   EXPECT_EQ(rig.Counted("bad_frame"), 1u);

@@ -1,4 +1,6 @@
 // Opening lanes, readiness, the window.
+#include <deque>
+
 #include "tests/ventilator/rig.h"
 
 namespace fanmill {
@@ -11,6 +13,20 @@ TEST(Lanes, GrantsALaneOnceTheNetHasOpenedIt) {  // R20
   EXPECT_NE(grant.lane(), 0u);
   EXPECT_EQ(grant.endpoint(), "tcp://127.0.0.1:21100");
   EXPECT_EQ(grant.lease_us(), 5'000'000u);
+}
+
+// Without a key the token is the lane's password.
+TEST(Lanes, TakesItsTokensFromWhereItIsTold) {
+  DispatcherOptions options = RigOptions();
+  options.draw_token = [tokens = std::deque<uint64_t>{0, 7, 7, 9}]() mutable {
+    const uint64_t token = tokens.front();
+    tokens.pop_front();
+    return token;
+  };
+  Rig rig(options);
+  rig.Tell();
+  EXPECT_EQ(rig.Hello(1).lane(), 7u) << "0 is no token";
+  EXPECT_EQ(rig.Hello(2).lane(), 9u) << "no two lanes share one";
 }
 
 TEST(Lanes, GrantsTheSameLaneAgainWhileNothingWasSentOnIt) {  // R21

@@ -31,12 +31,18 @@ inline DispatcherOptions RigOptions() {
 class Rig {
  public:
   explicit Rig(DispatcherOptions options = RigOptions(), std::vector<JournalRow> rows = {},
-               bool lost_end = false)
+               bool lost_end = false, const JournalCheckpoint* checkpoint = nullptr)
       : dispatcher(std::make_unique<Dispatcher>(options)), journal(std::move(rows)) {
     Outbox outbox;
     dispatcher->Start(now, outbox);
     Keep(outbox);
-    Handle(PeerId{Channel::kJournal}, JournalRecovered{journal, true, 0, lost_end});
+    JournalRecovered page{journal, true, 0, lost_end};
+    if (checkpoint != nullptr) {
+      Handle(PeerId{Channel::kJournal}, *checkpoint);
+      std::erase_if(page.rows,
+                    [&](const auto& row) { return row.sequence <= checkpoint->through; });
+    }
+    Handle(PeerId{Channel::kJournal}, page);
   }
 
   // ---- steps ----------------------------------------------------------------------------------

@@ -64,7 +64,7 @@ class KilledCluster : public ::testing::Test {
     cluster_ = new LocalCluster;
     cluster_->StartAll();
     Live();
-    for (cli::ChildProcess* process :
+    for (fleet::ChildProcess* process :
          {&cluster_->sink(), &cluster_->ventilator(), &cluster_->controller()}) {
       LocalCluster::KillHard(*process);
     }
@@ -250,10 +250,7 @@ TEST(VerifyBesideTheCluster, SaysWhatWasForgotten) {
       HasSubstr("batch 1: ended, but can no longer be proven because its results were deleted "
                 "(disk space, or fanmill prune); book.db reports 200 ok, 0 failed, 0 cancelled"));
   EXPECT_THAT(told.out, HasSubstr("batch 2: proven: 200 tasks"));
-  ASSERT_TRUE(WaitUntil([&] {
-    return Verify(cluster, state, {"2"}).out.find("checked without manifest.db") !=
-           std::string::npos;
-  }));
+  EXPECT_THAT(told.out, Not(HasSubstr("checked without manifest.db")));  // R135
   const Finished second = SecondOpinion(cluster, state, {"all"});
   EXPECT_THAT(second.exit_code, AnyOf(0, kSkipped)) << second.out << second.err;
   EXPECT_THAT(second.out, Not(HasSubstr("WRONG")));

@@ -84,6 +84,8 @@ class Facts:
         self.present = {"book.db": set(), "manifest.db": set(), "ledger.db": set()}
         self.reported = set()
         self.missing = {}
+        self.tokens = 0
+        self.forgot_reports = False
         self.forgot = {"book.db": False, "manifest.db": False, "ledger.db": False}
         self.faults = []  # (batch or 0, sentence)
 
@@ -138,6 +140,7 @@ class Facts:
         elif fact == "bygone":
             self.forgot["book.db"] = True
             if record.bygone.ended.step:
+                self.forgot_reports = True
                 self.forgot["manifest.db"] = self.forgot["ledger.db"] = True
         elif fact == "report":
             batch = self.batch(record.report.batch)
@@ -152,6 +155,8 @@ class Facts:
         record = self.records.ManifestRecord.FromString(row.bytes)
         fact = record.WhichOneof("fact")
         if fact == "forgotten" and row.batch == 0:
+            self.tokens += 1
+            self.forgot["manifest.db"] |= self.tokens >= 256  # R80: older ones are deleted
             return
         if fact is None or row.is_frame or record.batch != row.batch:
             self.fault("manifest.db", row.sequence, row.batch, None, "is no fact of its batch")

@@ -66,6 +66,26 @@ TEST_F(ProvingTest, OnlyTheFirstGapsAreNamed) {
             "rows are missing (5, 7, 9, 11, 13, ...), and no deleted batch");
 }
 
+TEST_F(ProvingTest, DeletedTokensExplainAGapInTheManifest) {  // R80
+  ++journals_.last[File::kManifest];
+  pb::ManifestRecord token;
+  token.mutable_forgotten();
+  for (int i = 0; i < 255; ++i) journals_.Write(File::kManifest, 0, token.SerializeAsString());
+  EXPECT_FALSE(journals_.Prove().findings.empty());
+  journals_.Write(File::kManifest, 0, token.SerializeAsString());
+  EXPECT_TRUE(journals_.Prove().findings.empty());
+}
+
+TEST_F(ProvingTest, TheValuesOfAnOldBatchMayOutlastItsResults) {  // R135
+  journals_.Open(9);
+  journals_.CloseInManifest(Journals::Closed(9, 0, 0));
+  EXPECT_FALSE(journals_.Prove().findings.empty());
+  pb::BookRecord record;
+  for (const uint64_t step : {9, 1}) record.mutable_bygone()->mutable_ended()->add_step(step);
+  journals_.Write(File::kBook, 0, record.SerializeAsString());
+  EXPECT_TRUE(journals_.Prove().findings.empty());
+}
+
 TEST_F(ProvingTest, ALostEndOfTheFileIsNamed) {
   journals_.last[File::kBook] += 3;
   ExpectOne(Rule::kGap, File::kBook, 5, "rows are missing (5..7)");

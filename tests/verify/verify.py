@@ -83,6 +83,9 @@ class Verdict:
             end = end_in(batch.report[1].summary)
             return "ended, no longer provable: its results were dropped; reported %d ok, %d failed, " \
                    "%d cancelled" % end[1:]
+        only_values = batch.closed_there and not batch.report and not batch.in_ledger
+        if only_values and self.facts.forgot_reports:
+            return "ended long ago: only its values are left"  # for a moment. R135
         if batch.closed is None and (batch.report or batch.closed_there):
             complain("ledger.db", 0, "is over, but not CLOSED")
         if not batch.in_manifest:

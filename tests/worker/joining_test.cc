@@ -145,7 +145,7 @@ TEST(SessionJoining, DropsWhatIsOfAnotherCluster) {  // R3
 TEST(SessionJoining, CountsBadFramesAndGoesOn) {  // R1
   Stage stage;
   stage.Join();
-  EXPECT_EQ(stage.Hear(Channel::kLane, BadFrame{"garbage", 0}), Lines{});
+  EXPECT_EQ(stage.Hear(Channel::kLane, BadFrame{"garbage"}), Lines{});
   EXPECT_EQ(stage.Counted("bad_frame"), 1u);
 }
 
@@ -211,6 +211,16 @@ TEST(SessionJoining, AsksForANewLaneWhenToldThatItHasNone) {  // R20
   EXPECT_EQ(stage.HearReply([](pb::LeaseReply& reply) { reply.set_unknown(true); }), Lines{});
   EXPECT_EQ(stage.Tick(), Lines{"LeaseHello number=4 slots=2 held=0"});
   EXPECT_EQ(stage.HearGrant(51), Lines{"Connect channel=lane to=\"tcp://v:21151\""});
+}
+
+TEST(SessionJoining, FollowsItsLaneToAnotherPortOfARelay) {  // R132
+  Stage stage;
+  stage.Join();
+  pb::Envelope envelope = stage.From(pb::VENTILATOR, kEpoch);
+  envelope.mutable_lease_grant()->set_lane(kLaneToken);
+  envelope.mutable_lease_grant()->set_endpoint("tcp://v:21777");
+  EXPECT_EQ(stage.Hear(Channel::kLease, envelope),
+            Lines{"Connect channel=lane to=\"tcp://v:21777\""});
 }
 
 TEST(SessionJoining, AsksForANewLaneOfANewVentilator) {  // R20

@@ -29,7 +29,7 @@ class SessionResults : public ::testing::Test {
   Stage stage_;
 };
 
-TEST_F(SessionResults, AnswersAPlainChunkWithOneMeanAndNoOtherColumn) {  // R67
+TEST_F(SessionResults, AnswersAPlainChunkWithTimesAndSlotsAlone) {  // R67, R133
   stage_.HearRan(1, 1, 1, 1, Millis(20));
   stage_.HearRan(0, 1, 0, 1, Millis(10));
   EXPECT_EQ(stage_.HearRan(1, 1, 2, 1, Millis(60)),
@@ -40,7 +40,13 @@ TEST_F(SessionResults, AnswersAPlainChunkWithOneMeanAndNoOtherColumn) {  // R67
   expected.set_worker(4);
   expected.set_whole(true);
   *expected.mutable_tasks() = PackRange(0, 3);
-  expected.add_run_us(30000);
+  for (const uint64_t run : {10000, 20000, 60000}) expected.add_run_us(run);
+  for (const int64_t start : {0, 7, 7}) expected.add_start_us(start);
+  for (const uint32_t slot : {1, 2, 2}) expected.add_slot(slot);
+  expected.mutable_span_tasks()->Resize(3, 1);
+  expected.set_origin_unix_us(
+      static_cast<uint64_t>((stage_.now + Seconds(900)).time_since_epoch().count()));
+  expected.set_host(StageOptions().host);
   EXPECT_EQ(TextOf(Said()), TextOf(expected));
 }
 
@@ -108,10 +114,11 @@ TEST(ResultPacker, CutsWhereAChunkOfResultsIsFull) {
   *chunk.mutable_tasks() = PackRange(0, 40);
   worker::PendingResults pending;
   for (uint32_t i = 40; i > 0; --i) {
-    pending.others.push_back(Outcome(1, i - 1, pb::OK, std::string(kInlineOutputBytesMax, 'x')));
+    pending.others.push_back(
+        {Outcome(1, i - 1, pb::OK, std::string(kInlineOutputBytesMax, 'x')), 0});
   }
-  const std::vector<worker::ResultPacket> packets =
-      worker::PackResults({pb::WORKER, 1, 1}, 1, chunk, ChunkTasks(chunk), pending, true);
+  const std::vector<worker::ResultPacket> packets = worker::PackResults(
+      {{pb::WORKER, 1, 1}, 1, "host", {}, {}}, chunk, ChunkTasks(chunk), pending, true);
   ASSERT_EQ(packets.size(), 2u);
   EXPECT_EQ(packets[0].envelope->results().bytes().size(), kResultChunkBytesMax);
   EXPECT_EQ(packets[0].envelope->results().tasks().count(), 32u);

@@ -269,5 +269,14 @@ TEST(SlotAccount, AddsUpToTheMicrosecondInAnyOrder) {
   }
 }
 
+TEST(SlotAccountOrigin, IsTheStartOfTheBatchAlsoForALateWorker) {  // R133
+  const Instant arrival(Seconds(100));
+  worker::SlotAccounts accounts(1, arrival);
+  accounts.TasksCame(arrival + Seconds(1), 1);
+  EXPECT_EQ(accounts.Origin(1), arrival + Seconds(1));
+  accounts.BatchStarted(arrival + Seconds(2), 1, arrival - Seconds(30));
+  EXPECT_EQ(accounts.Origin(1), arrival - Seconds(30));
+}
+
 }  // namespace
 }  // namespace fanmill::worker

@@ -150,6 +150,8 @@ Lines Stage::HearRan(uint32_t slot, uint64_t n, uint32_t first, uint32_t count, 
   ran.ok_first = first;
   ran.ok_count = count;
   ran.ok_run = run;
+  ran.ok_began = now + Micros(first * 7);
+  ran.unix_offset = Seconds(900);
   ran.began = ran.ended = now;
   return Hear(Channel::kExecutor, ran);
 }

@@ -1,5 +1,5 @@
 // exec: a task is a process. One thread starts them all, takes in what they write, and sees each
-// of them end; the processes end with it, and stand still with it.
+// of them end; the processes end with it, and stand still with it. The same thread runs the tools.
 #ifndef FANMILL_WORKER_EXEC_EXEC_H_
 #define FANMILL_WORKER_EXEC_EXEC_H_
 

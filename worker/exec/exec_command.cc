@@ -92,6 +92,8 @@ std::string TaskEntry(const TaskToRun& task) {
   return "FANMILL_TASK_ID=" + std::to_string(task.task + 1);
 }
 
+std::string SlotVariable(uint32_t slot) { return "FANMILL_SLOT=" + std::to_string(slot + 1); }
+
 std::string AttemptEntry(const TaskToRun& task) {
   return "FANMILL_ATTEMPT=" + std::to_string(task.attempt);
 }
@@ -139,10 +141,11 @@ void CommandMaker::MakeEnvironment(uint32_t batch,
   for (const std::string& entry : spec_->env()) {
     entries.insert_or_assign(std::string(NameOf(entry)), entry);
   }
-  for (const char* ours : {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT"}) {
+  for (const char* ours : {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT", "FANMILL_BATCH_ID",
+                           "FANMILL_TOOL", "FANMILL_TOOL_PROCESS"}) {
     entries.erase(ours);
   }
-  entries.insert_or_assign("FANMILL_BATCH_ID", BatchMark(batch));
+  if (batch != 0) entries.emplace("FANMILL_BATCH_ID", BatchMark(batch));
   for (auto& [name, entry] : entries) {
     if (name == "PATH") search_path_ = entry.substr(sizeof("PATH=") - 1);
     command_.env.push_back(std::move(entry));
@@ -160,8 +163,22 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   command_.argv = std::move(expanded.argv);
   command_.env[task_variables_] = TaskEntry(task);
   command_.env[task_variables_ + 1] = AttemptEntry(task);
-  command_.env[task_variables_ + 2] = "FANMILL_SLOT=" + std::to_string(slot + 1);
+  command_.env[task_variables_ + 2] = SlotVariable(slot);
   return {};
+}
+
+SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
+  if (!spec_error_.empty()) return {EINVAL, spec_error_};
+  command_.argv.assign(spec_->argv().begin(), spec_->argv().end());
+  const auto has_nul = [](const std::string& word) { return word.find('\0') != word.npos; };
+  if (command_.argv.empty() || std::ranges::any_of(command_.argv, has_nul)) {
+    return {EINVAL, "the command is empty, or contains a NUL byte"};
+  }
+  if (spec_->shell()) command_.argv.insert(command_.argv.begin(), {"/bin/sh", "-c"});
+  command_.env[task_variables_] = "FANMILL_TOOL=1";
+  command_.env[task_variables_ + 1] = mark;
+  command_.env[task_variables_ + 2] = SlotVariable(slot);
+  return FindProgram(command_.argv[0]);
 }
 
 // People count from 1.

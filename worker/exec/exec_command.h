@@ -22,7 +22,7 @@ std::vector<std::string> AttemptMarks(uint32_t batch, const TaskToRun& task);
 class CommandMaker {
  public:
   // `worker_environment` is what tasks inherit, where the spec sets nothing else. `is_remote`: the
-  // messages are for people on other hosts.
+  // messages are for people on other hosts. `batch` is 0 for a tool of the worker.
   CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
                const std::vector<std::string>& worker_environment, bool is_remote);
 
@@ -30,6 +30,8 @@ class CommandMaker {
 
   // Makes command() the one of this task in this slot.
   SpawnFailure Make(const TaskToRun& task, uint32_t slot);
+  // Makes command() the one of a tool, which has no placeholders. `mark`: one more variable.
+  SpawnFailure MakeTool(uint32_t slot, const std::string& mark);
   const Command& command() const { return command_; }
   // Whether the task failed because a shell, or a program such as nice, did not find the program
   // that it had to start first. Then nothing of the task has run.

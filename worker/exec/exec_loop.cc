@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/os/clock.h"
@@ -53,6 +54,8 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
       orders_(orders),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
       slots_(tools.table.slots()),
+      tool_slots_(tools, [this](uint32_t slot, int fd,
+                                uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()) {
   FANMILL_CHECK(epoll_fd_ >= 0);
@@ -76,6 +79,7 @@ void ExecLoop::Run() {
     const Instant now = Now();
     while (const auto slot = timers_.TakeDue(now)) OnTimer(*slot);
     while (const auto slot = watch_output_.TakeDue(now)) WatchOutput(*slot);
+    tool_slots_.AdvanceDue(now);
     GoOnWithStops();
     if (tell_at_ <= now) TellEnds();
     if (reap_at_ <= now) ReapAdoptedSometimes();
@@ -83,8 +87,8 @@ void ExecLoop::Run() {
 }
 
 int ExecLoop::WaitMillis() const {
-  const Instant next =
-      std::min({timers_.Next(), watch_output_.Next(), reap_at_, sweep_at_, tell_at_});
+  const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
+                                 reap_at_, sweep_at_, tell_at_});
   if (next == kNever) return -1;
   const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
   return static_cast<int>((wait.count() + 999) / 1000);
@@ -99,6 +103,8 @@ void ExecLoop::OnEvent(const epoll_event& event) {
       return OnOutput(slot_number);
     case kRoomForLines:
       return OnRoomForLines();
+    case kTool:
+      return tool_slots_.Advance(slot_number);
     default:
       return OnProcess(slot_number);
   }
@@ -125,6 +131,7 @@ void ExecLoop::OnOrder(Order& order) {
 }
 
 void ExecLoop::OnRun(RunTasks& work) {
+  if (IsTool(work.spec->handler())) return tool_slots_.Run(std::move(work));
   const uint32_t slot_number = work.slot;
   Slot& slot = slots_[slot_number];
   FANMILL_CHECK(slot.phase == Phase::kIdle, "a busy slot was given tasks");
@@ -138,6 +145,7 @@ void ExecLoop::OnRun(RunTasks& work) {
 
 void ExecLoop::OnDrain() {
   closed_ = true;
+  tool_slots_.Drain();
   for (uint32_t i = 0; i < slots_.size(); ++i) {
     Slot& slot = slots_[i];
     if (slot.phase == Phase::kWaiting) {
@@ -220,7 +228,6 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   Watch(slot_number, slot.child.pidfd, kProcess);
   if (slot.capture) WatchOutputInTime(slot_number);
   timers_.Set(slot_number, DeadlineOf(slot));
-  if (reap_at_ == kNever) reap_at_ = After(slot.began, reap_wait_ = kReapAdoptedEvery);
   return Start::kRuns;
 }
 
@@ -243,10 +250,7 @@ Spawned ExecLoop::SpawnTask(Slot& slot) {
 // By the timeout of its batch, or by the share of what is usual: whatever comes first.
 Instant ExecLoop::DeadlineOf(const Slot& slot) const {
   const pb::Spec& spec = *slot.work.spec;
-  Duration limit = Duration::max();
-  if (spec.timeout_us() > 0) {
-    limit = Micros(static_cast<int64_t>(std::min<uint64_t>(spec.timeout_us(), limit.count())));
-  }
+  Duration limit = TimeoutOf(spec);
   if (spec.timeout_percent() > 0) {
     const auto share = usual_times_.Share(slot.work.batch, spec.timeout_percent());
     limit = std::min(limit, share.value_or(limit));
@@ -257,7 +261,10 @@ Instant ExecLoop::DeadlineOf(const Slot& slot) const {
 // What is usual holds for those too that began when nobody knew it.
 void ExecLoop::LearnFrom(const Slot& ended, const TaskOutcome& outcome) {
   const uint32_t batch = ended.work.batch;
-  if (ended.work.spec->timeout_percent() == 0 || outcome.status == pb::TIMED_OUT) return;
+  if (ended.work.spec->timeout_percent() == 0 || outcome.status == pb::TIMED_OUT ||
+      outcome.status == pb::CANCELLED) {
+    return;
+  }
   const bool trailed = ended.phase == Phase::kTrailing;
   usual_times_.Add(batch, trailed ? ended.rest.since - ended.began : outcome.run);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
@@ -268,11 +275,13 @@ void ExecLoop::LearnFrom(const Slot& ended, const TaskOutcome& outcome) {
 }
 
 // Mostly not to be taken out again: the descriptors leave the set when they are closed.
-void ExecLoop::Watch(uint32_t slot_number, int fd, uint32_t what) {
+void ExecLoop::Watch(uint32_t slot_number, int fd, uint32_t what, uint32_t events) {
   epoll_event event{};
-  event.events = EPOLLIN;
+  event.events = events;
   event.data.u64 = (uint64_t{slot_number} << kWhatBits) | what;
   FANMILL_CHECK(epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, fd, &event) == 0);
+  const bool is_of_child = what == kProcess || what == kTool;
+  if (is_of_child && reap_at_ == kNever) reap_at_ = After(Now(), reap_wait_ = kReapAdoptedEvery);
 }
 
 void ExecLoop::OnTimer(uint32_t slot_number) {
@@ -320,7 +329,7 @@ TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended)
   outcome.index = task.index;
   outcome.code = ending.code;
   outcome.run = ended - slot.began;
-  if (slot.phase == Phase::kStopping) {
+  if (slot.phase == Phase::kStopping || slot.rest.stopped_with_worker) {
     outcome.status = pb::CANCELLED;
   } else if (slot.phase == Phase::kTimedOut) {
     outcome.status = pb::TIMED_OUT;
@@ -339,7 +348,9 @@ TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended)
 
 void ExecLoop::NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended) {
   Slot& slot = slots_[slot_number];
-  if (tools_.is_last) closed_ = tools_.is_last(outcome.status == pb::OK) || closed_;
+  if (tools_.is_last && outcome.status != pb::CANCELLED) {
+    closed_ = tools_.is_last(outcome.status == pb::OK) || closed_;
+  }
   if (IsPlain(outcome)) {
     slot.tally->AddOk(slot.work.tasks[slot.next], outcome.run, ended);
   } else {
@@ -385,7 +396,8 @@ void ExecLoop::BecomeIdle(uint32_t slot_number) {
 // Processes that tasks left behind and that died since, adopted by us as their subreaper.
 void ExecLoop::ReapAdoptedSometimes() {
   const bool some = ReapAdopted([this](pid_t pid) {
-    return std::any_of(slots_.begin(), slots_.end(),
+    return tool_slots_.IsParentOf(pid) ||
+           std::any_of(slots_.begin(), slots_.end(),
                        [pid](const Slot& slot) { return slot.child.pid == pid; });
   });
   reap_wait_ = some ? kReapAdoptedEvery : std::min(reap_wait_ * 2, kReapAdoptedEveryMax);

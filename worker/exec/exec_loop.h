@@ -9,7 +9,8 @@
 //                          +------------StopTasks------------> kStopped
 //
 // When a task's first process ends and others of its group do not, it is kTrailing for a while
-// (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped.
+// (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped. So is a task
+// that SIGTERM ended, until it is clear whether the whole worker received the signal.
 //
 // After DrainSlots none starts: kWaiting becomes kIdle, and so does a slot whose task ends.
 //
@@ -39,7 +40,9 @@
 #include "worker/exec/exec_command.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/slot_timers.h"
+#include "worker/exec/spec_times.h"
 #include "worker/exec/tally.h"
+#include "worker/exec/tool_slots.h"
 #include "worker/exec/usual_times.h"
 #include "worker/process/capture.h"
 #include "worker/process/descendants.h"
@@ -67,13 +70,15 @@ class ExecLoop {
   static constexpr uint32_t kProcess = 1;
   static constexpr uint32_t kOutput = 2;
   static constexpr uint32_t kRoomForLines = 3;
-  static constexpr int kWhatBits = 2;
+  static constexpr uint32_t kTool = 4;
+  static constexpr int kWhatBits = 3;
   enum class Phase { kIdle, kWaiting, kRunning, kTrailing, kTimedOut, kStopping, kStopped };
   // kTrailing: what the first process left running in its group.
   struct Rest {
-    Ending first{};    // how the first process ended,
-    Instant since;     // and when
-    std::string text;  // for a person, if it had to be killed
+    Ending first{};                    // how the first process ended,
+    Instant since;                     // and when
+    std::string text;                  // for a person, if it had to be killed
+    bool stopped_with_worker = false;  // by a SIGTERM to all processes of the worker
   };
   struct Slot {
     Phase phase = Phase::kIdle;
@@ -116,7 +121,7 @@ class ExecLoop {
   Spawned SpawnTask(Slot& slot);
   Instant DeadlineOf(const Slot& slot) const;
   void LearnFrom(const Slot& ended, const TaskOutcome& outcome);
-  void Watch(uint32_t slot_number, int fd, uint32_t what);
+  void Watch(uint32_t slot_number, int fd, uint32_t what, uint32_t events = EPOLLIN);
   void WatchOutputInTime(uint32_t slot_number);
   void WatchOutput(uint32_t slot_number);
   void OnOutput(uint32_t slot_number);
@@ -125,6 +130,7 @@ class ExecLoop {
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);
   static void KillRest(const Slot& slot);
+  bool AwaitsStop(Slot& slot, Duration waited) const;
   TaskOutcome OutcomeOf(Slot& slot, const Ending& ending, Instant ended);
   void TakeOutput(Slot& slot, TaskOutcome& outcome);
   void NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended);
@@ -135,7 +141,6 @@ class ExecLoop {
 
   void OnStop(const StopTasks& stop);
   void StopChild(uint32_t slot_number, bool now);
-  static Duration GraceOf(const Slot& slot);
   void Hold(uint32_t slot_number, TaskOutcome outcome);
   bool NothingRuns(uint32_t batch) const;
   void SweepAfterTimeout(Slot& slot);
@@ -157,6 +162,7 @@ class ExecLoop {
   const int epoll_fd_;
   const uint64_t changed_signals_ = ChangedSignals();
   std::vector<Slot> slots_;
+  ToolSlots tool_slots_;
   SlotTimers timers_;
   SlotTimers watch_output_;         // when to begin, if the task still runs
   std::map<uint32_t, Stop> stops_;  // batches that are being stopped; 0: all

@@ -39,6 +39,7 @@ void ExecLoop::CountNot(Duration pause) {
     slot.rest.since += pause;
   }
   timers_.Postpone(pause);
+  tool_slots_.Postpone(pause);
   for (auto& [batch, stop] : stops_) stop.sweep.Excuse(pause);
   for (Sweep& sweep : timed_out_) sweep.Excuse(pause);
 }

@@ -11,6 +11,7 @@
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 #include "worker/exec/leftover_text.h"
+#include "worker/exec/shared_term.h"
 
 namespace fanmill {
 namespace {
@@ -31,10 +32,12 @@ std::string NoteOf(const std::vector<Leftover>& killed) {
 void ExecLoop::OnProcess(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   if (slot.child.pid < 0) return;  // an event older than the child's end
-  const bool spares_rest = slot.phase == Phase::kRunning && slot.work.spec->grace_us() > 0;
+  const bool runs = slot.phase == Phase::kRunning;
+  const bool spares_rest = runs && slot.work.spec->grace_us() > 0;
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
   if (!ending.has_value()) return;
-  if (!spares_rest || !IsLeftOf(ending->group)) return OnEnded(slot_number, *ending);
+  const bool trails = spares_rest && IsLeftOf(ending->group);
+  if (!trails && !(runs && IsEndByTerm(*ending))) return OnEnded(slot_number, *ending);
   slot.phase = Phase::kTrailing;
   slot.rest = {*ending, Now(), ""};
   watch_output_.Set(slot_number, kNever);
@@ -48,18 +51,27 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   const bool can_write = tools_.lines == nullptr || tools_.lines->HasRoom();
   const Duration trailed = now - slot.rest.since;
   if (!can_write) slot.rest.since = now;  // and is not late
-  const Instant end = After(slot.rest.since, GraceOf(slot));
+  const Instant end = After(slot.rest.since, GraceOf(*slot.work.spec));
   const pid_t group = slot.rest.first.group;
+  const Duration wait =
+      can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
   if (now < end && IsLeftOf(group)) {
-    const Duration wait =
-        can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
     return timers_.Set(slot_number, std::min(After(now, wait), end));
   }
-  if (IsLeftOf(group)) {
+  if (AwaitsStop(slot, trailed)) return timers_.Set(slot_number, After(now, wait));
+  if (GraceOf(*slot.work.spec) > Duration{0} && IsLeftOf(group)) {
     slot.rest.text = NoteOf(FindLeftovers(group));
     KillRest(slot);
   }
   OnEnded(slot_number, slot.rest.first);
+}
+
+// After an end by SIGTERM: notes whether that stops the worker too. Returns true if it is too early
+// to know.
+bool ExecLoop::AwaitsStop(Slot& slot, Duration waited) const {  // R66
+  const EndsWithWorker verdict = JudgeEnding(slot.rest.first, closed_, waited);
+  slot.rest.stopped_with_worker = verdict == EndsWithWorker::kYes;
+  return verdict == EndsWithWorker::kNotKnownYet;
 }
 
 void ExecLoop::KillRest(const Slot& slot) {

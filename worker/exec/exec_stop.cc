@@ -12,8 +12,6 @@
 namespace fanmill {
 namespace {
 
-constexpr uint64_t kGraceMicrosMax = uint64_t{24} * 3600 * 1000 * 1000;
-
 constexpr Duration kSweepEvery = Millis(1);
 
 void WarnOfLeftBehind(uint32_t batch, int left) {
@@ -30,6 +28,7 @@ void ExecLoop::OnStop(const StopTasks& stop) {
   std::vector<std::string> marks;
   if (stop.batch != 0) marks.push_back(BatchMark(stop.batch));
   ++stops_.try_emplace(stop.batch, std::move(marks)).first->second.asked;
+  tool_slots_.Stop(stop);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
     Slot& slot = slots_[i];
     if (!Concerns(stop, slot.work.batch)) continue;
@@ -69,7 +68,7 @@ void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
   // While their parents live and tell of them. Where all is stopped, every descendant is ended.
   if (!stops_.contains(0)) slot.kin.AddDescendants(slot.child.pid);
-  const Duration grace = GraceOf(slot);
+  const Duration grace = GraceOf(*slot.work.spec);
   if (now || grace == Duration{0}) {
     timers_.Set(slot_number, kNever);
     SignalGroup(slot.child, SIGKILL);
@@ -78,10 +77,6 @@ void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   SignalGroup(slot.child, SIGTERM);
   SignalGroup(slot.child, SIGCONT);
   timers_.Set(slot_number, After(Now(), grace));
-}
-
-Duration ExecLoop::GraceOf(const Slot& slot) {
-  return Micros(static_cast<int64_t>(std::min(slot.work.spec->grace_us(), kGraceMicrosMax)));
 }
 
 void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
@@ -105,6 +100,7 @@ void ExecLoop::SweepAfterTimeout(Slot& slot) {
 // For all batches, every child must have ended first: killing all descendants takes in the
 // statuses of those it finds.
 bool ExecLoop::NothingRuns(uint32_t batch) const {
+  if (tool_slots_.Has(batch)) return false;
   return std::none_of(slots_.begin(), slots_.end(), [batch](const Slot& slot) {
     if (batch == 0) return slot.child.pid > 0;
     return slot.phase == Phase::kStopping && slot.work.batch == batch;
@@ -161,7 +157,7 @@ void ExecLoop::TellStopped(uint32_t batch, const Stop& stop) {
     BecomeIdle(i);
     tools_.answers.Put(std::move(answer));
   }
-  const auto left = static_cast<uint32_t>(stop.sweep.left());
+  const auto left = static_cast<uint32_t>(stop.sweep.left() + tool_slots_.TakeUnkillable());
   for (int i = 0; i < stop.asked; ++i) tools_.answers.Put(TasksStopped{batch, left});
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_join.h"
 #include "lib/core/check.h"
+#include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec.h"
@@ -21,7 +22,10 @@ namespace {
 
 constexpr size_t kNameBytesShown = 60;
 
-// A further handler is a class, and a line here and in HandlerNames.
+// Returns the name of the Handler that runs the tasks.
+std::string RunnerOf(const std::string& handler) { return IsTool(handler) ? "exec" : handler; }
+
+// A further handler is a class, and a line here and in kOwnHandlers.
 std::unique_ptr<Handler> MakeHandler(const std::string& name, const HandlerTools& tools) {
   if (name == "exec") return std::make_unique<ExecHandler>(tools);
   if (name == "sleep") return std::make_unique<SleepHandler>(tools);
@@ -38,7 +42,7 @@ std::unique_ptr<LinePrinter> MakeLinePrinter(const TaskOutput& output) {
 
 const std::vector<std::string>& HandlerNames() {
   static const std::vector<std::string>& names =
-      *new std::vector<std::string>{"exec", "noop", "sleep"};
+      *new std::vector<std::string>(kOwnHandlers.begin(), kOwnHandlers.end());
   return names;
 }
 
@@ -49,7 +53,7 @@ std::vector<std::string> OwnEnvironment() {
 }
 
 uint32_t FilesOfOneTask(const ExecutorOptions& options) {
-  if (std::ranges::find(options.handlers, "exec") == options.handlers.end()) return 0;
+  if (std::ranges::find(options.handlers, "exec", RunnerOf) == options.handlers.end()) return 0;
   return options.output.mode == TaskOutput::Mode::kInherited ? 1 : 5;
 }
 
@@ -66,11 +70,15 @@ Executor::Executor(const ExecutorOptions& options, SlotTable& table)
              lines_.get(),
              options.is_last,
              options.host,
-             options.on_leftovers} {
+             options.on_leftovers,
+             options.tool},
+      offered_(options.handlers.begin(), options.handlers.end()) {
   FANMILL_CHECK(!options.handlers.empty(), "an executor without a handler");
   for (const std::string& name : options.handlers) {
-    handlers_[name] = MakeHandler(name, tools_);
-    FANMILL_CHECK(handlers_[name] != nullptr, "there is no such handler");
+    FANMILL_CHECK(!IsWorkersTool(name) || options.tool.commands.contains(name),
+                  "there is no such handler");
+    std::unique_ptr<Handler>& handler = handlers_[RunnerOf(name)];
+    if (handler == nullptr) handler = MakeHandler(RunnerOf(name), tools_);
   }
 }
 
@@ -103,8 +111,8 @@ bool Executor::Deliver(Message message) {
 bool Executor::OnRun(RunTasks work) {
   FANMILL_CHECK(!work.tasks.empty(), "a slot was given no task");
   FANMILL_CHECK(work.slot < tools_.table.slots(), "a slot that does not exist was given tasks");
-  const auto handler = handlers_.find(work.spec->handler());
-  if (handler != handlers_.end()) return handler->second->Run(std::move(work));
+  const std::string& name = work.spec->handler();
+  if (offered_.contains(name)) return handlers_.at(RunnerOf(name))->Run(std::move(work));
   Refuse(work);
   return false;
 }
@@ -126,12 +134,9 @@ bool Executor::AllStopped(TasksStopped& stopped) {
 }
 
 void Executor::Refuse(const RunTasks& work) {
-  const std::string reason =
-      "this worker has no handler \"" + Printable(work.spec->handler(), kNameBytesShown) +
-      "\"; it offers " +
-      absl::StrJoin(handlers_, ", ",
-                    [](std::string* out, const auto& entry) { out->append(entry.first); }) +
-      "; see --handler of fanmill-worker";
+  const std::string reason = "this worker has no handler \"" +
+                             Printable(work.spec->handler(), kNameBytesShown) + "\"; it offers " +
+                             absl::StrJoin(offered_, ", ") + "; see --handler of fanmill-worker";
   const Instant now = Now();
   Tally tally(answers_, work.slot, now);
   for (const TaskToRun& task : work.tasks) tally.Add(NotStarted(task, reason), now);

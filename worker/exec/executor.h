@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@
 
 namespace fanmill {
 
-// The names of all handlers there are.
+// The names of the handlers that Fanmill itself has.
 const std::vector<std::string>& HandlerNames();
 
 // "NAME=value" of this process.
@@ -41,6 +42,7 @@ struct ExecutorOptions {
   // Called by the executor's thread when everything is stopped: it kills these processes, which
   // tasks that ended had left running.
   std::function<void(const std::vector<Leftover>&)> on_leftovers = {};
+  ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
 };
 
 // That one task may need open at a time: its process, two pipes and what spills from them.
@@ -74,7 +76,8 @@ class Executor final : public LocalPeer {
   Spills spills_;
   std::unique_ptr<LinePrinter> lines_;  // of TaskOutput::kLines
   HandlerTools tools_;
-  std::map<std::string, std::unique_ptr<Handler>> handlers_;
+  const std::set<std::string> offered_;
+  std::map<std::string, std::unique_ptr<Handler>> handlers_;  // exec also runs the tools
   struct Stopping {
     size_t answers = 0;  // of handlers, that are to come
     uint32_t left = 0;

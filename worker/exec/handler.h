@@ -17,6 +17,7 @@
 #include "worker/process/leftovers.h"
 #include "worker/process/line_printer.h"
 #include "worker/process/slot_table.h"
+#include "worker/tool/tool_options.h"
 
 namespace fanmill {
 
@@ -33,6 +34,7 @@ struct HandlerTools {
   std::function<bool(bool ok)> is_last;  // ExecutorOptions
   std::string host;                      // likewise
   std::function<void(const std::vector<Leftover>&)> on_leftovers;  // likewise
+  ToolOptions tool;                                                // likewise
 };
 
 class Handler {

@@ -3,8 +3,15 @@
 #include <utility>
 
 #include "lib/core/outcome_code.h"
+#include "lib/os/clock.h"
 
 namespace fanmill {
+namespace {
+
+// The tasks of a span have only a mean run time, so a start is wrong by at most this much. R133
+constexpr Duration kSpanRunMax = Millis(20);
+
+}  // namespace
 
 Tally::Tally(Mailbox<Message>& answers, uint32_t slot, Instant began)
     : answers_(answers),
@@ -12,10 +19,11 @@ Tally::Tally(Mailbox<Message>& answers, uint32_t slot, Instant began)
 
 void Tally::AddOk(const TaskToRun& task, Duration run, Instant ended) {
   const bool follows = ran_.chunk == task.chunk && ran_.ok_first + ran_.ok_count == task.index;
-  if (ran_.ok_count > 0 && !follows) Tell(false);
+  if (ran_.ok_count > 0 && (!follows || ran_.ok_run + run > kSpanRunMax)) Tell(false);
   if (ran_.ok_count == 0) {
     ran_.chunk = task.chunk;
     ran_.ok_first = task.index;
+    ran_.ok_began = ended - run;
   }
   ++ran_.ok_count;
   ran_.ok_run += run;
@@ -23,6 +31,7 @@ void Tally::AddOk(const TaskToRun& task, Duration run, Instant ended) {
 }
 
 void Tally::Add(TaskOutcome outcome, Instant ended) {
+  outcome.began = ended - outcome.run;
   ran_.outcomes.push_back(std::move(outcome));
   ran_.ended = ended;
 }
@@ -51,6 +60,7 @@ void Tally::GiveBackAfter(size_t running, RunTasks& work, Instant began) {
 
 TasksRan Tally::Take(bool idle) {
   ran_.idle = idle;
+  ran_.unix_offset = UnixOffset();
   TasksRan told = std::move(ran_);
   ran_ = TasksRan{
       .slot = told.slot, .idle = false, .outcomes = {}, .began = told.ended, .ended = told.ended};

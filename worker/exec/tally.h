@@ -1,5 +1,5 @@
 // Tally: gathers how a slot's tasks ended into as few messages as will hold it. Plain successes in
-// a row are one entry, however many they are.
+// a row are one entry if they are short. The start of a task is its end minus its run time.
 #ifndef FANMILL_WORKER_EXEC_TALLY_H_
 #define FANMILL_WORKER_EXEC_TALLY_H_
 

@@ -19,6 +19,7 @@
 
 #include "lib/core/check.h"
 #include "lib/os/pause_hook.h"
+#include "lib/os/process_stat.h"
 #include "lib/os/stop_signals.h"
 #include "worker/process/descendants.h"
 #include "worker/process/pause_relay.h"
@@ -55,8 +56,9 @@ bool WaitReadable(int fd) {
 // What all of the guarded know.
 struct Guarded {
   const GuardianHooks& hooks;
-  std::atomic<bool>& reported;        // the working child has told of a guardian's death
-  std::atomic<pid_t>& working_child;  // 0: there is none yet
+  std::atomic<bool>& reported;         // the working child has told of a guardian's death
+  std::atomic<pid_t>& working_child;   // 0: there is none yet
+  std::atomic<uint64_t>& child_began;  // its ProcessStat::began, set first
 };
 
 // It tells of that itself: a guardian that is left may be killed before it comes to it.
@@ -80,12 +82,14 @@ struct Above {
   int still;  // where to say that all stands still
 };
 
-void OnWord(uint8_t signal, const Above& guardian, int signals_out) {
+void OnWord(uint8_t signal, const Guarded& guarded, const Above& guardian, int signals_out) {
   if (signal == SIGTSTP) {
     PauseHook::PauseAll();
     SendByte(guardian.still, signal);
   } else if (signal == SIGCONT) {
     PauseHook::ResumeAll();
+  } else if (signal == SIGHUP && guarded.hooks.on_hangup) {
+    guarded.hooks.on_hangup();
   } else {
     SendByte(signals_out, signal);
   }
@@ -97,7 +101,7 @@ void WatchGuardian(const Guarded& guarded, Above guardian, int signals_out) {
     uint8_t words[64];
     const ssize_t n = read(guardian.words, words, sizeof words);
     if (n == 0) EndWithoutGuardian(guarded);
-    for (ssize_t i = 0; i < n; ++i) OnWord(words[i], guardian, signals_out);
+    for (ssize_t i = 0; i < n; ++i) OnWord(words[i], guarded, guardian, signals_out);
     if (n < 0) WaitReadable(guardian.words);
   }
 }
@@ -130,6 +134,7 @@ void LetTheTerminalStopUs() {
 
 int BeWorkingChild(const std::function<int(int)>& child_main, const Guarded& guarded,
                    Above guardian) {
+  guarded.child_began.store(StatOf(getpid()).began);
   guarded.working_child.store(getpid());
   BecomeSubreaper();
   const Pipe signals = MakePipe();
@@ -157,11 +162,14 @@ enum class Died { kChild, kGuardianAbove };
 int stop_signal = 0;  // the first that came to this process
 
 // Passes on what has come. False when the guardian above is dead.
-bool PassSignalsOn(const SignalSource& from, const Below& child, PauseRelay& pauses) {
+bool PassSignalsOn(const SignalSource& from, const Below& child, const GuardianHooks& hooks,
+                   PauseRelay& pauses) {
   const auto pass_on = [&](uint8_t signal) {  // true: it asks to stop
     if (pauses.Take(signal)) return false;
     SendByte(child.words, signal);
-    return true;
+    if (signal != SIGHUP || !hooks.on_hangup) return true;
+    hooks.on_hangup();
+    return false;
   };
   if (from.is_kernel) {
     signalfd_siginfo got;
@@ -190,7 +198,7 @@ bool HearStill(int still, PauseRelay& pauses) {
 
 // Returns at the first death. The child stays unreaped.
 Died AwaitDeath(int child_pidfd, const SignalSource& signals, const Below& child,
-                PauseRelay& pauses) {
+                const GuardianHooks& hooks, PauseRelay& pauses) {
   int still = child.still;  // -1: ended, since the child is ending; poll passes over it
   while (true) {
     pollfd wanted[] = {{child_pidfd, POLLIN, 0}, {signals.fd, POLLIN, 0}, {still, POLLIN, 0}};
@@ -199,7 +207,7 @@ Died AwaitDeath(int child_pidfd, const SignalSource& signals, const Below& child
       continue;
     }
     if (wanted[0].revents != 0) return Died::kChild;
-    if (wanted[1].revents != 0 && !PassSignalsOn(signals, child, pauses)) {
+    if (wanted[1].revents != 0 && !PassSignalsOn(signals, child, hooks, pauses)) {
       return Died::kGuardianAbove;
     }
     if (wanted[2].revents != 0 && !HearStill(still, pauses)) still = -1;
@@ -228,8 +236,8 @@ constexpr int kOwnEndMillisMax = 4000;
 
 // It does so itself, and goes on when the guardians are killed meanwhile; were it killed first, and
 // the killer next, nobody would be left to go on.
-void AwaitOwnEnd(pid_t working_child) {
-  const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, working_child, 0));
+void AwaitOwnEnd(const Guarded& guarded) {
+  const int pidfd = OpenProcess(guarded.working_child.load(), guarded.child_began.load());
   if (pidfd < 0) return;                                       // it is gone
   syscall(SYS_pidfd_send_signal, pidfd, SIGCONT, nullptr, 0);  // it may be stopped
   pollfd wanted{pidfd, POLLIN, 0};
@@ -241,10 +249,10 @@ int BeGuardian(const Below& child, const Guarded& guarded, const SignalSource& s
                PauseRelay pauses, const std::atomic<bool>& returned) {
   const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, child.pid, 0));
   FANMILL_CHECK(pidfd >= 0);
-  const Died died = AwaitDeath(pidfd, signals, child, pauses);
+  const Died died = AwaitDeath(pidfd, signals, child, guarded.hooks, pauses);
   close(child.words);  // whoever is below sees it
   const bool orderly = died == Died::kChild && returned.load();
-  if (!orderly) AwaitOwnEnd(guarded.working_child.load());
+  if (!orderly) AwaitOwnEnd(guarded);
   const Death death = ReapAll(child.pid, [&] {
     if (!orderly || !guarded.hooks.on_leftovers) return;
     const std::vector<Leftover> leftovers = FindLeftovers();
@@ -308,7 +316,7 @@ int RunGuarded(const std::function<int(int)>& child_main, const GuardianHooks& h
   const sigset_t stop = BlockStopSignals({SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
   const int signal_fd = signalfd(-1, &stop, SFD_CLOEXEC | SFD_NONBLOCK);
   FANMILL_CHECK(signal_fd >= 0);
-  const Guarded guarded{hooks, MakeShared<bool>(), MakeShared<pid_t>()};
+  const Guarded guarded{hooks, MakeShared<bool>(), MakeShared<pid_t>(), MakeShared<uint64_t>()};
   const auto work = [&](Above guardian) { return BeWorkingChild(child_main, guarded, guardian); };
   const auto guard_work = [&](Above guardian) {
     return Guard(work, guarded, {guardian.words, false}, guardian.still);

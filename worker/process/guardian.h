@@ -46,6 +46,9 @@ struct GuardianHooks {
   std::function<void(const Death& death)> on_child_death;
   // After a return from child_main, in a guardian: it is about to kill these.
   std::function<void(const std::vector<Leftover>& leftovers)> on_leftovers = {};
+  // Without it, SIGHUP asks to stop. With it, SIGHUP calls it in each of the three processes, and
+  // does nothing else. The working child calls it in a thread beside its own.
+  std::function<void()> on_hangup = {};
 };
 
 // To be called first thing in main, before any thread or socket exists and before anything that

@@ -79,40 +79,7 @@ std::map<pid_t, std::vector<pid_t>> ScanChildren() {
 // Of one walk, where parents go on dying.
 constexpr int kRoundsMax = 64;
 
-// The fields of /proc/PID/stat behind the name, counted as proc(5) does.
-constexpr int kStateField = 3;
-constexpr int kParentField = 4;
-constexpr int kFlagsField = 9;
-constexpr int kBeganField = 22;
-constexpr int kPendingSignalsField = 31;
-
-// PF_EXITING and PF_SIGNALED of the kernel's sched.h.
-constexpr uint64_t kEndingFlags = 0x4 | 0x400;
-
 }  // namespace
-
-// The name, which may hold anything, ends at the last parenthesis.
-Stat StatOf(pid_t pid) {
-  const auto text = ReadFile("/proc/" + std::to_string(pid) + "/stat");
-  if (!text) return {};
-  const size_t name_end = text->rfind(')');
-  if (name_end == std::string::npos || name_end + 4 >= text->size()) return {};
-  Stat stat;
-  stat.state = (*text)[name_end + 2];
-  const char* const end = text->data() + text->size();
-  const char* at = text->data() + name_end + 2;
-  uint64_t flags = 0;
-  uint64_t signals = 0;
-  for (int field = kStateField; at < end && field <= kPendingSignalsField; ++field) {
-    if (field == kParentField) std::from_chars(at, end, stat.parent);
-    if (field == kFlagsField) std::from_chars(at, end, flags);
-    if (field == kBeganField) std::from_chars(at, end, stat.began);
-    if (field == kPendingSignalsField) std::from_chars(at, end, signals);
-    at = std::find(at, end, ' ') + 1;
-  }
-  stat.is_ending = (signals & (1 << (SIGKILL - 1))) != 0 || (flags & kEndingFlags) != 0;
-  return stat;
-}
 
 std::optional<std::string> EnvironmentOf(pid_t pid) {
   return ReadFile("/proc/" + std::to_string(pid) + "/environ");

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/os/file.h"
+#include "lib/os/process_stat.h"
 
 namespace fanmill {
 
@@ -18,18 +19,6 @@ struct Kin {
   pid_t pid;
   pid_t parent;
 };
-
-struct Stat {
-  char state = 'X';  // as in ps; X: gone
-  pid_t parent = 0;
-  uint64_t began = 0;      // with the pid, this names a process for good
-  bool is_ending = false;  // it exits, or has received a SIGKILL, and is still there for a moment
-
-  bool IsDead() const { return state == 'Z' || state == 'X'; }
-  bool IsStopped() const { return state == 'T' || state == 't'; }
-};
-
-Stat StatOf(pid_t pid);
 
 // Its entries, each ended by a NUL. nullopt when it is gone, or not ours to read.
 std::optional<std::string> EnvironmentOf(pid_t pid);

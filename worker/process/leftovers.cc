@@ -30,7 +30,7 @@ std::vector<Leftover> FindLeftovers(pid_t group) {
     if (kin.parent != getpid() || (group != 0 && getpgid(kin.pid) != group)) return;
     Leftover leftover{TaskOf(kin.pid), ArgumentsOf(kin.pid)};
     // Last, because a process that ends meanwhile may have shown only a part of this.
-    const Stat stat = StatOf(kin.pid);
+    const ProcessStat stat = StatOf(kin.pid);
     if (leftover.argv.empty() || stat.is_ending || stat.IsDead()) return;
     leftovers.push_back(std::move(leftover));
   });

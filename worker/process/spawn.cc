@@ -43,6 +43,7 @@ struct Plan {
   char* const* argv;
   char* const* env;
   const char* cwd;
+  int stdin_fd;  // -1: /dev/null
   int stdout_fd;
   int stderr_fd;
   pid_t parent;
@@ -99,9 +100,10 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
   if (syscall(SYS_getppid) != plan->parent) syscall(SYS_exit_group, 127);  // it died meanwhile
   syscall(SYS_setpgid, 0, plan->group);
-  const long null_fd = syscall(SYS_openat, AT_FDCWD, "/dev/null", O_RDONLY, 0);
-  if (null_fd < 0) Fail(plan, Step::kStdin);
-  if (null_fd != 0 && syscall(SYS_dup3, null_fd, 0, 0) < 0) Fail(plan, Step::kStdin);
+  long stdin_fd = plan->stdin_fd;
+  if (stdin_fd < 0) stdin_fd = syscall(SYS_openat, AT_FDCWD, "/dev/null", O_RDONLY, 0);
+  if (stdin_fd < 0) Fail(plan, Step::kStdin);
+  if (stdin_fd != 0 && syscall(SYS_dup3, stdin_fd, 0, 0) < 0) Fail(plan, Step::kStdin);
   if (syscall(SYS_dup3, plan->stdout_fd, 1, 0) < 0) Fail(plan, Step::kOutput);
   if (syscall(SYS_dup3, plan->stderr_fd, 2, 0) < 0) Fail(plan, Step::kOutput);
   syscall(SYS_close_range, 3u, ~0u, 0u);  // a kernel without it: all were made close-on-exec
@@ -400,6 +402,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .argv = argv.data(),
             .env = env.data(),
             .cwd = command.cwd.c_str(),
+            .stdin_fd = command.stdin_fd,
             .stdout_fd = stdout_fd,
             .stderr_fd = stderr_fd,
             .parent = getpid(),

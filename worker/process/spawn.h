@@ -22,6 +22,7 @@ struct Command {
   std::string cwd;                // empty: the worker's own
   // Of open files; nullopt: the worker's own.
   std::optional<rlimit> file_limit = std::nullopt;
+  int stdin_fd = -1;  // above 2, and still the caller's; -1: /dev/null
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;
@@ -68,7 +69,7 @@ uint64_t ChangedSignals();
 
 // Starts the command in a process group of its own, which it does not lead if it may call
 // setsid(1): that program forks if it leads a group, and its first process then ends at once. stdin
-// is /dev/null, stdout and stderr go to the descriptors (both above 2, and still the caller's),
+// is the command's, stdout and stderr go to the descriptors (both above 2, and still the caller's),
 // signals are as at login, no other descriptor is open. Returns when the program runs, or with the
 // reason why it does not. To look at all signals takes as long as a tenth of a short task: who
 // starts many keeps `changed`.

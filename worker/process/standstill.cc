@@ -14,7 +14,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 // One that sleeps in the kernel (D) stops before it runs again.
-bool StandsStill(const Stat& stat) {
+bool StandsStill(const ProcessStat& stat) {
   return stat.IsStopped() || stat.IsDead() || stat.state == 'D';
 }
 
@@ -36,7 +36,7 @@ void Standstill::Begin() {
 bool Standstill::Pass() {
   bool all_stand = true;
   WalkKin(getpid(), [&](const Kin& kin) {
-    const Stat stat = StatOf(kin.pid);
+    const ProcessStat stat = StatOf(kin.pid);
     const Named name{kin.pid, stat.began};
     if (stat.IsDead() || stood_.contains(name)) return;
     if (stopped_.contains(name)) {

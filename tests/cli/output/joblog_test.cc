@@ -49,7 +49,7 @@ TEST(Joblog, HasALineForEachTaskAsGnuParallelWritesIt) {
 TEST(Joblog, NamesTheWorkersHost) {
   TempDir directory;
   TaskWords words;
-  words.host = [](uint32_t worker) { return absl::StrCat("host", worker); };
+  words.host = [](const client::Result& result) { return absl::StrCat("host", result.worker); };
   auto log = Joblog::Open(directory / "log", words, At1000Seconds);
   ASSERT_TRUE(log.ok());
   EXPECT_TRUE((*log)->Take(Ended(0), nullptr).ok());

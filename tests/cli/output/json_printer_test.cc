@@ -45,7 +45,7 @@ TEST(JsonPrinter, TellsEverythingOfATaskOnOneLine) {
 
 TEST(JsonPrinter, NamesTheHostIfItIsKnown) {
   TaskWords words;
-  words.host = [](uint32_t worker) { return worker == 7 ? "h3" : ""; };
+  words.host = [](const client::Result& result) { return result.worker == 7 ? "h3" : ""; };
   EXPECT_EQ(nlohmann::json::parse(Lines(words, {Failed()}))["host"], "h3");
   EXPECT_FALSE(nlohmann::json::parse(Lines(words, {Ended(0)})).contains("host"));
 }

@@ -111,11 +111,11 @@ TEST(Output, KnowsTheCommandOfATaskUntilItsEndIsTaken) {
   };
   auto output = Output::Open({}, words);
   ASSERT_TRUE(output.ok());
-  EXPECT_EQ((*output)->CommandOf(0), "do v 0 1");
-  EXPECT_EQ((*output)->CommandOf(1), "");
+  EXPECT_EQ((*output)->CommandOf(Ended(0)), "do v 0 1");
+  EXPECT_EQ((*output)->CommandOf(Ended(1)), "");
   EXPECT_TRUE((*output)->Take(Ended(0)).ok());
-  EXPECT_EQ((*output)->CommandOf(0), "");
-  EXPECT_EQ(Output().CommandOf(0), "");
+  EXPECT_EQ((*output)->CommandOf(Ended(0)), "");
+  EXPECT_EQ(Output().CommandOf(Ended(0)), "");
 }
 
 TEST(Output, IsFullOnlyWhileNothingThatWaitsCanPass) {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/command/values.h"
+#include "tests/cli/output/results.h"
 
 namespace fanmill::cli {
 namespace {
@@ -18,8 +19,8 @@ TEST(TaskWords, OfOneValueAreThatAndTheCommandOfIt) {
   EXPECT_EQ(words.payloads, &payloads);
   EXPECT_THAT(words.ValuesOf("a b"), ElementsAre("a b"));
   const std::string payload = "a b";
-  EXPECT_EQ(words.CommandOf(6, &payload), "echo 'a b' 7 1");
-  EXPECT_EQ(words.CommandOf(6, nullptr), "");
+  EXPECT_EQ(words.CommandOf(Ended(6), &payload), "echo 'a b' 7 1");
+  EXPECT_EQ(words.CommandOf(Ended(6), nullptr), "");
 }
 
 TEST(TaskWords, OfSeveralValuesAreAllOfThem) {
@@ -34,13 +35,13 @@ TEST(TaskWords, OfSeveralValuesAreAllOfThem) {
   PackValue("7", payload);
   EXPECT_THAT(words.ValuesOf(payload), ElementsAre("a b", "7"));
   EXPECT_THAT(words.names, ElementsAre("name", "size"));
-  EXPECT_EQ(words.CommandOf(0, &payload), "echo '7-a b'");
+  EXPECT_EQ(words.CommandOf(Ended(0), &payload), "echo '7-a b'");
 }
 
 TEST(TaskWords, OfAHandlerWithoutACommandAreTheValuesAlone) {
   TaskValues payloads;
   const std::string payload = "50";
-  EXPECT_EQ(WordsOf(Recipe(), payloads).CommandOf(0, &payload), "");
+  EXPECT_EQ(WordsOf(Recipe(), payloads).CommandOf(Ended(0), &payload), "");
 }
 
 }  // namespace

@@ -110,7 +110,8 @@ class StdoutTo {
 };
 
 TEST(TextPrinter, SaysThatTheDiskIsFullOrThatNobodyReads) {
-  TextPrinter printer({}, false);
+  const TaskWords no_words;
+  TextPrinter printer(no_words, false);
   const std::string text(1 << 20, 'x');
   {
     StdoutTo full(open("/dev/full", O_WRONLY));

@@ -1,0 +1,35 @@
+"""The functions that functions.py measures. Started as a program, this file is a tool."""
+import os
+import resource
+import sys
+import time
+
+
+def same(item: int) -> int:
+    return item
+
+
+def same_for_all(items: list[int]) -> list[int]:
+    return [same(item) for item in items]
+
+
+def nap(crashes: bool) -> None:
+    time.sleep(0.01)
+    if crashes:
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        os.abort()
+
+
+def spin(folder: str) -> None:
+    os.mkdir(f"{folder}/{os.getpid()}")
+    while True:
+        pass
+
+
+if __name__ == "__main__":
+    i, o = sys.stdin.buffer, sys.stdout.fileno()
+    os.write(o, b"ready 1\n")
+    for line in i:
+        _, task, size = line.split()
+        value = i.read(int(size))
+        os.write(o, b"ok %s %d\n%s" % (task, len(value), value))

@@ -1,0 +1,164 @@
+// fanmill down: stops the cluster that `fanmill up` started, here and on its hosts.
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/fleet_hosts.h"
+#include "cli/fleet_slurm.h"
+#include "cli/receipts.h"
+#include "lib/daemon/flags.h"
+#include "lib/daemon/option_text.h"
+#include "lib/fleet/host_workers.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr Duration kPartsEndPatience = Seconds(10);
+// For workers that did not hear of the shutdown. The results of their tasks have nowhere to go.
+constexpr Duration kHostPatience = Seconds(20);
+constexpr Duration kHostPatienceNow = Seconds(3);
+
+struct DownOptions {
+  std::string state;
+  std::string ssh;
+  bool now = false;
+};
+
+struct Ends {
+  bool is_complete = false;                  // the controller has ended the cluster in order
+  std::vector<client::MemberStatus> silent;  // did not confirm to the controller that they stopped
+  std::vector<std::string> known;            // names of workers that have ended nevertheless
+};
+
+int StopHere(const fleet::ClusterRecord& record, bool now, Ends& ends) {
+  const std::vector<fleet::RecordedProcess> running = record.Running();
+  const bool has_controller =
+      std::ranges::find(running, "controller", &fleet::RecordedProcess::name) != running.end();
+  int code = kExitOk;
+  if (has_controller && !record.address().empty()) {
+    ClusterOptions cluster;
+    cluster.controller = record.address();
+    std::error_code error;
+    if (std::filesystem::exists(record.KeyFile(), error)) cluster.key = record.KeyFile();
+    code = ShutDown(cluster, now, "", &ends.silent, "fanmill down" + StateWords(record.state()));
+    if (code > kExitSignalBase) return code;  // the shutdown goes on
+    ends.is_complete = code == kExitOk;
+  } else {  // no message reaches the other parts
+    for (const fleet::RecordedProcess& process : running) process.Signal(SIGTERM);
+  }
+  for (const fleet::RecordedProcess& killed : fleet::AwaitEnds(running, kPartsEndPatience)) {
+    Say(absl::StrCat(killed.name, " (pid ", killed.pid, ") did not stop in time and was killed"));
+    code = kExitNoReceipt;
+  }
+  if (ends.is_complete) return code;
+  for (const fleet::RecordedProcess& process : running) ends.known.push_back(process.name);
+  return code;
+}
+
+// Ends what still runs on the hosts, and deletes the cluster's key there. `ended` receives the
+// names of the hosts that are done; the others stay on record, for the next `fanmill down`.
+absl::Status StopThere(fleet::ClusterRecord& record, const fleet::SshOptions& ssh, bool now,
+                       std::vector<std::string>& ended) {
+  absl::Status recorded;
+  while (!record.hosts().empty() && recorded.ok()) {
+    recorded = record.DropHost(std::string(record.hosts().back().name));
+  }
+  if (!recorded.ok()) return recorded;
+  const std::vector<fleet::Host> hosts = record.reached_hosts();
+  if (hosts.empty()) return absl::OkStatus();
+  if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
+  const absl::StatusOr<std::string> id = record.Id();
+  if (!id.ok()) return id.status();
+  absl::Status stopped = fleet::StopHosts(ssh, *id, hosts, now ? kHostPatienceNow : kHostPatience,
+                                          HooksOfCommand(), [&](const fleet::Host& host) {
+                                            ended.push_back(host.name);
+                                            recorded.Update(record.DropReachedHost(host.name));
+                                          });
+  stopped.Update(recorded);
+  return stopped;
+}
+
+// Names those that did not confirm and are not known to have ended. Returns the exit code.
+int ShowSilent(Ends& ends) {
+  std::erase_if(ends.silent, [&ends](const client::MemberStatus& member) {
+    return member.role == "worker" &&
+           std::ranges::find(ends.known, member.name) != ends.known.end();
+  });
+  return Receipts().ShowMissing(ends.silent, "it");
+}
+
+void SayLeft(const fleet::ClusterRecord& record) {
+  const std::string names = absl::StrJoin(
+      record.reached_hosts(), ", ",
+      [](std::string* text, const fleet::Host& host) { absl::StrAppend(text, host.name); });
+  Say(absl::StrCat(
+      "workers may still be running on: ", names,
+      ". To stop them when ssh reaches these hosts: fanmill down", StateWords(record.state()),
+      ". If a host no longer exists, delete its line from ", record.ReachedHostFile()));
+}
+
+int Down(const DownOptions& options) {
+  WatchSignals();
+  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(options.state);
+  if (!record.ok()) return Complain(record.status());
+  StopSlurmRequests(*record);
+  int code = kExitOk;
+  Ends ends;
+  ends.known = record->EndedWorkers();
+  if (!record->Running().empty()) {
+    code = StopHere(*record, options.now, ends);
+    if (code > kExitSignalBase) return code;
+  } else if (record->reached_hosts().empty()) {
+    Say(absl::StrCat("no cluster is running from ", options.state));
+  }
+  record->Clear();
+  const absl::Status jobs = EndSlurmJobs(*record);
+  if (!jobs.ok()) Complain(jobs);
+  HostOptions hosts;
+  hosts.ssh = options.ssh;
+  absl::Status stopped = StopThere(*record, hosts.Ssh(*record), options.now, ends.known);
+  code = std::max(code, ShowSilent(ends));
+  if (ends.is_complete) ends.known.clear();  // the next controller begins afresh
+  stopped.Update(record->SetEndedWorkers(ends.known));
+  if (!stopped.ok()) return Complain(stopped);
+  if (!record->reached_hosts().empty()) {
+    SayLeft(*record);
+    return kExitNoReceipt;
+  }
+  return jobs.ok() ? code : kExitNoReceipt;
+}
+
+}  // namespace
+
+void AddDown(CLI::App& app, CommandLine& line) {
+  auto options = std::make_shared<DownOptions>();
+  CLI::App* down = app.add_subcommand(
+      "down",
+      "Stop the cluster that fanmill up started.\n\n"
+      "Running tasks finish first. Batches that have tasks left continue at the next fanmill up; "
+      "the command lists them. Workers on other hosts that do not hear of it are stopped over ssh. "
+      "If a host cannot be reached, run the command again later.");
+  BeginGroup(*down, kExecutionOptions);
+  down->add_flag("--now", options->now, "also stop the running tasks");
+  down->add_option("--ssh", options->ssh, "ssh command")
+      ->check(NotEmpty)
+      ->default_str("that of fanmill up")
+      ->type_name("COMMAND");
+  BeginGroup(*down, kGeneralOptions);
+  AddStateOption(*down, options->state);
+  down->footer(
+      "  fanmill down\n"
+      "  fanmill down --now\n\n"
+      "Exit codes: 0 all processes stopped, 2 wrong usage, 5 Fanmill itself failed, 6 a process "
+      "did not confirm or a host was not reached, 128+N ended by signal N.");
+  down->callback([&line, options] { line.chosen = [options] { return Down(*options); }; });
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,182 @@
+// fanmill drain: single workers leave, and the cluster goes on without them.
+#include <algorithm>
+#include <filesystem>
+#include <functional>
+#include <iterator>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/receipts.h"
+#include "lib/client/ever_longer.h"
+#include "lib/command/shell_quote.h"
+#include "lib/core/printable.h"
+#include "lib/daemon/flags.h"
+#include "lib/daemon/option_text.h"
+#include "lib/fleet/cluster_record.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kHandlerBytesShown = 60;
+constexpr size_t kReasonBytesShown = 400;
+
+using Members = std::vector<client::MemberStatus>;
+
+// The workers that the user means by `name`: a number comes before a name, a name before a host,
+// and workers that are there before those that have gone.
+Members WorkersCalled(const Members& members, const std::string& name) {
+  using Member = client::MemberStatus;
+  const std::vector<std::function<bool(const Member&)>> readings = {
+      [&](const Member& worker) { return absl::StrCat(worker.number) == name; },
+      [&](const Member& worker) { return worker.name == name; },
+      [&](const Member& worker) { return worker.host == name; },
+  };
+  for (const bool gone : {false, true}) {
+    for (const auto& is_called : readings) {
+      Members found;
+      std::ranges::copy_if(members, std::back_inserter(found), [&](const Member& member) {
+        return member.role == "worker" && member.gone == gone && is_called(member);
+      });
+      if (!found.empty()) return found;
+    }
+  }
+  return {};
+}
+
+absl::StatusOr<Members> AllWorkersCalled(const Members& members,
+                                         const std::vector<std::string>& names) {
+  Members all;
+  for (const std::string& name : names) {
+    const Members workers = WorkersCalled(members, name);
+    if (workers.empty()) {
+      return absl::NotFoundError(absl::StrCat("there is no worker '",
+                                              Printable(name, kTypedBytesShown),
+                                              "'; to see all workers: fanmill status"));
+    }
+    all.insert(all.end(), workers.begin(), workers.end());
+  }
+  return all;
+}
+
+std::vector<uint32_t> NumbersOf(const Members& workers) {
+  std::vector<uint32_t> numbers;
+  numbers.reserve(workers.size());
+  for (const client::MemberStatus& worker : workers) numbers.push_back(worker.number);
+  return numbers;
+}
+
+void ShowStranded(const std::vector<client::BatchStatus>& batches) {
+  if (batches.empty()) return;
+  const client::BatchStatus& first = batches.front();
+  const size_t more = batches.size() - 1;
+  Say(absl::StrCat("batch ", first.batch, more == 0 ? "" : absl::StrCat(" and ", more, " more"),
+                   " will wait: no other ready worker has the handler '",
+                   Printable(first.handler, kHandlerBytesShown), "'. Start one to continue"));
+}
+
+// SIGTERM has the same effect on a worker as this command. R103
+int ExplainOldController(const Members& workers) {
+  std::vector<std::string> commands;
+  commands.reserve(workers.size());
+  for (const client::MemberStatus& worker : workers) {
+    commands.push_back(absl::StrCat("kill ", worker.pid, " on ", worker.host));
+  }
+  return Complain(absl::FailedPreconditionError(absl::StrCat(
+      "the controller is older than this command and cannot drain single workers. Restart it with "
+      "this version of Fanmill, or stop each worker on its host; it finishes its running tasks "
+      "first: ",
+      absl::StrJoin(commands, ", "))));
+}
+
+// Otherwise, `fanmill up` would start workers there again.
+absl::Status StrikeOffHosts(const std::string& controller, const Members& workers) {
+  const std::string state = OwnState();
+  std::error_code error;
+  if (!std::filesystem::exists(absl::StrCat(state, "/", kAddressFile), error)) {
+    return absl::OkStatus();
+  }
+  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state);
+  if (!record.ok()) return record.status();
+  const bool is_own = controller.empty() || controller == record->address();
+  for (const client::MemberStatus& worker : workers) {
+    const bool is_host = std::ranges::count(record->hosts(), worker.name, &fleet::Host::name) > 0;
+    if (!is_own || !is_host) continue;
+    if (absl::Status dropped = record->DropHost(worker.name); !dropped.ok()) return dropped;
+  }
+  return absl::OkStatus();
+}
+
+int Drain(const ClusterOptions& options, const std::vector<std::string>& names, bool now) {
+  WatchSignals();
+  auto cluster = Connect(options);
+  if (!cluster.ok()) return Complain(cluster.status());
+  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
+  if (!status.ok()) return Complain(status.status());
+  const absl::StatusOr<Members> called = AllWorkersCalled(status->members, names);
+  if (!called.ok()) return Complain(called.status());
+  const std::vector<uint32_t> numbers = NumbersOf(*called);
+  Receipts receipts(now ? "" : "fanmill drain --now " + ShellQuote(names));
+  bool is_first = true;
+  client::EverLonger pause;
+  while (SignalSeen() == 0) {
+    Members workers;
+    std::vector<client::BatchStatus> stranded;
+    const absl::StatusOr<bool> left = (*cluster)->Drain(numbers, now, &workers, &stranded);
+    if (absl::IsCancelled(left.status())) break;
+    if (absl::IsFailedPrecondition(left.status())) return ExplainOldController(*called);
+    if (!left.ok()) return Complain(left.status());
+    if (std::exchange(is_first, false)) {
+      ShowStranded(stranded);
+      const absl::Status struck_off = StrikeOffHosts(options.controller, *called);
+      if (!struck_off.ok()) {
+        Say(absl::StrCat("the next fanmill up will start workers on these hosts again: ",
+                         Printable(std::string(struck_off.message()), kReasonBytesShown)));
+      }
+    }
+    receipts.Show(workers, "");
+    if (*left) return receipts.ShowMissing(workers, "it", "; if it returns, it leaves");
+    WaitFor(pause.Next());
+  }
+  if (!is_first) Say("the workers still leave, without this command");
+  return kExitSignalBase + SignalSeen();
+}
+
+}  // namespace
+
+void AddDrain(CLI::App& app, CommandLine& line) {
+  struct Options {
+    std::vector<std::string> names;
+    bool now = false;
+  };
+  auto options = std::make_shared<Options>();
+  CLI::App* drain = app.add_subcommand(
+      "drain",
+      "Take workers out of the cluster.\n\n"
+      "The workers take no more tasks, finish their running tasks, and exit. The command returns "
+      "when they have confirmed that they have stopped.");
+  drain
+      ->add_option("NAME", options->names,
+                   "workers: the number, name or host of each, as status shows them; a host stands "
+                   "for all its workers")
+      ->check(NotEmpty)
+      ->required()
+      ->type_name("");
+  BeginGroup(*drain, kExecutionOptions);
+  drain->add_flag("--now", options->now,
+                  "also stop the running tasks; they run again on other workers");
+  drain->footer(
+      "  fanmill drain node3\n"
+      "  fanmill drain 4 5 --now\n\n"
+      "Exit codes: 0 the workers have stopped, 2 wrong usage or no such worker, 5 Fanmill itself "
+      "failed, 6 a worker did not confirm, 128+N ended by signal N.");
+  drain->callback([&line, options] {
+    line.chosen = [&line, options] { return Drain(line.cluster, options->names, options->now); };
+  });
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,50 @@
+// The hosts of `fanmill up` and `fanmill add`, and how ssh reaches them.
+#ifndef FANMILL_CLI_FLEET_HOSTS_H_
+#define FANMILL_CLI_FLEET_HOSTS_H_
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "lib/client/cluster.h"
+#include "lib/core/instant.h"
+#include "lib/fleet/cluster_record.h"
+#include "lib/fleet/host.h"
+#include "lib/fleet/launch.h"
+#include "lib/fleet/remote.h"
+
+namespace fanmill::cli {
+
+struct HostOptions {
+  std::vector<std::string> words;  // HOST...
+  std::string file;                // "-": stdin
+  uint32_t slots = 0;              // for hosts that name none; 0: one per CPU
+  std::string ssh;                 // empty: the recorded command, or ssh
+  uint32_t fanout = fleet::SshOptions().fanout;
+
+  // HOST..., --hosts, --ssh and --fanout, in the group that `app` is at.
+  void AddTo(CLI::App& app);
+  // An error names the line at fault.
+  absl::StatusOr<std::vector<fleet::Host>> Read() const;
+  fleet::SshOptions Ssh(const fleet::ClusterRecord& record) const;
+};
+
+// --state. A cluster is a directory.
+void AddStateOption(CLI::App& app, std::string& state);
+
+// " --state DIR", if the other commands would not find the cluster without it.
+std::string StateWords(const std::string& state);
+
+// The signals of this command, and its messages.
+fleet::LaunchHooks HooksOfCommand();
+
+// Starts workers on the hosts and puts these on record. Returns kExitOk if all workers are ready,
+// or kExitNoReceipt if hosts are missing.
+int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
+               const std::vector<fleet::Host>& hosts, client::Cluster& cluster, Duration patience);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_FLEET_HOSTS_H_

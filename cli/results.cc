@@ -1,0 +1,164 @@
+#include "cli/results.h"
+
+#include <csignal>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/batch_options.h"
+#include "cli/output/follow.h"
+#include "cli/output/worker_hosts.h"
+#include "lib/client/outage.h"
+#include "lib/client/value_reader.h"
+#include "lib/core/handlers.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr char kAboutResults[] =
+    "Print the outputs of a batch.\n\n"
+    "Without -k, the outputs appear in the order in which the tasks ended. If tasks are still "
+    "running, the command waits for them.";
+
+constexpr char kResultsExamples[] =
+    "  fanmill results 3 > all.txt\n"
+    "  fanmill results 3 -k --tag\n"
+    "  fanmill results 3 --results out --joblog jobs.tsv\n"
+    "  fanmill results 3 --output jsonl | jq 'select(.status != \"ok\") | .values'";
+
+struct ResultsOptions {
+  uint32_t batch = 0;
+  bool json = false;
+  OutputOptions output;
+};
+
+// Reads the payload of each result, and waits through outages of the ventilator.
+class StoredPayloads {
+ public:
+  // `for_tags`: a missing payload is an error, because the output would have wrong tags.
+  StoredPayloads(client::Cluster& cluster, uint32_t batch, bool for_tags)
+      : cluster_(cluster),
+        reader_(cluster, batch),
+        outage_("the ventilator", std::bind_front(SayOutage, batch)),
+        for_tags_(for_tags) {}
+
+  // Missing values are reported at the first result: the batch itself may be missing too.
+  absl::StatusOr<TaskWords> Words() {
+    const absl::StatusOr<Recipe> recipe = reader_.ReadRecipe();
+    if (absl::IsUnavailable(recipe.status())) {
+      return absl::UnavailableError(
+          absl::StrCat("cannot read the input values, which --tag, --joblog, --results and "
+                       "--output jsonl need: ",
+                       recipe.status().message(),
+                       " A ventilator of an older version does not answer this request."));
+    }
+    if (!recipe.ok() && !IsMissing(recipe.status())) return recipe.status();
+    all_missing_ = recipe.status();
+    TaskWords words = WordsOf(recipe.value_or(Recipe()));
+    words.read_payload = [this](uint64_t task) { return Read(task); };
+    return words;
+  }
+
+ private:
+  static bool IsMissing(const absl::Status& status) {
+    return absl::IsNotFound(status) || absl::IsDataLoss(status);
+  }
+
+  absl::StatusOr<std::optional<std::string>> Read(uint64_t task) {
+    if (last_.has_value() && *last_ != task) reader_.Forget(*last_);
+    last_ = task;
+    absl::StatusOr<std::string> payload = all_missing_.ok() ? Await(task) : all_missing_;
+    if (payload.ok()) return std::optional(*std::move(payload));
+    const absl::Status& why = payload.status();
+    if (!IsMissing(why)) return why;
+    if (absl::IsNotFound(why)) all_missing_ = why;
+    if (for_tags_)
+      return absl::FailedPreconditionError(
+          absl::StrCat(why.message(), ". To print the outputs, drop --tag"));
+    if (!std::exchange(reported_, true))
+      Say(absl::StrCat(why.message(), ". Continuing without values and commands"));
+    return std::optional<std::string>();
+  }
+
+  absl::StatusOr<std::string> Await(uint64_t task) {
+    while (true) {
+      absl::StatusOr<std::string> payload = reader_.Of(task);
+      if (absl::IsCancelled(payload.status())) return payload;
+      const bool is_silent = absl::IsUnavailable(payload.status());
+      is_silent ? outage_.OnSilence(Now()) : outage_.OnAnswer();
+      if (!is_silent || cluster_.ShutdownHeard()) return payload;
+    }
+  }
+
+  client::Cluster& cluster_;
+  client::ValueReader reader_;
+  client::Outage outage_;
+  const bool for_tags_;
+  absl::Status all_missing_;
+  bool reported_ = false;
+  std::optional<uint64_t> last_;  // the task that was read last
+};
+
+// Returns false if the controller no longer knows the batch.
+bool IsOfTool(client::Cluster& cluster, uint32_t batch) {
+  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
+  if (!status.ok() || status->batches.empty()) return false;
+  const std::string& handler = status->batches.front().handler;
+  return !handler.empty() && IsTool(handler);
+}
+
+int Results(const ClusterOptions& options, ResultsOptions wanted) {
+  const bool reads_values = wanted.output.shows_values();
+  if (wanted.json) wanted.output.format = "jsonl";
+  wanted.output.is_live = false;
+  if (absl::Status fits = wanted.output.Check(); !fits.ok()) return Complain(fits);
+  WatchSignals();
+  auto cluster = Connect(options);
+  if (!cluster.ok()) return Complain(cluster.status());
+  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  StoredPayloads payloads(**cluster, wanted.batch, wanted.output.tag);
+  absl::StatusOr<TaskWords> words = reads_values ? payloads.Words() : TaskWords();
+  if (!words.ok()) return Complain(words.status());
+  if (!reads_values) words->is_tool = IsOfTool(**cluster, wanted.batch);
+  WorkerHosts hosts;
+  hosts.Use(**cluster, wanted.batch);
+  words->host = [&hosts](const client::Result& result) { return hosts.Of(result); };
+  auto output = Output::Open(wanted.output, *std::move(words));
+  if (!output.ok()) return Complain(output.status());
+  bool warns = !wanted.output.joblog.empty();
+  const auto check_start = [&warns](const client::Result& result) {
+    if (!warns || result.slot != 0 || result.worker == 0) return;
+    warns = false;
+    Say("tasks that ran under an older version of Fanmill have no start time; the joblog shows 0");
+  };
+  auto followed = Follow(**cluster, wanted.batch, **output,
+                         {.stop = [] { return SignalSeen() != 0; }, .on_result = check_start});
+  if (!followed.ok()) return Complain(followed.status());
+  if (followed->ended) return Conclude(wanted.batch, *followed);
+  return kExitSignalBase + (followed->reader_gone ? SIGPIPE : SignalSeen());
+}
+
+}  // namespace
+
+void AddResults(CLI::App& app, CommandLine& line) {
+  auto options = std::make_shared<ResultsOptions>();
+  CLI::App* results = app.add_subcommand("results", kAboutResults);
+  results->footer(kResultsExamples);
+  AddBatchNumber(*results, options->batch)->required();
+  options->output.AddTo(*results);
+  results
+      ->add_flag("--json", options->json,
+                 "print a JSON object for each task; --output jsonl adds its input values. Bytes "
+                 "that are not UTF-8 become U+FFFD, and "
+                 "\"stdout_is_exact\" is then false")
+      ->excludes("--output", "--tag");
+  results->callback([&line, options] {
+    line.chosen = [&line, options] { return Results(line.cluster, *options); };
+  });
+}
+
+}  // namespace fanmill::cli

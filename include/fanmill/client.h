@@ -1,0 +1,234 @@
+// The C++ client of Fanmill: submits batches of tasks to a cluster and reads their results.
+//
+//   fanmill::Cluster cluster;
+//   fanmill::Batch batch = cluster.Submit({.handler = "resize"}, {"a.png", "b.png"});
+//   for (const fanmill::Result& result : batch.Results()) std::cout << result.value;
+//
+// A task that fails is a Result. Every other failure throws fanmill::Error.
+//
+// Cluster and Batch are handles: copies share one state. A Cluster and its batches serve one thread
+// at a time, and only in the process that created them. Create a new Cluster after a fork.
+#ifndef FANMILL_CLIENT_H_
+#define FANMILL_CLIENT_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace fanmill {
+namespace client {
+class BatchSession;
+class Session;
+}  // namespace client
+
+// The installed library exports only the names in this namespace.
+inline namespace api {
+
+class Error : public std::runtime_error {
+ public:
+  enum class Kind {
+    kInvalid,      // a wrong argument or option, or a call that is not allowed now
+    kUnreachable,  // a server did not reply within ClusterOptions::patience, or has left
+    kRefused,      // the cluster rejected the request, or was shut down
+    kNotFound,     // there is no such batch
+    kCancelled,    // another client cancelled the batch
+    kDataLost,     // results or tasks were deleted or damaged
+  };
+
+  Error(Kind kind, const std::string& message) : std::runtime_error(message), kind_(kind) {}
+  Kind kind() const { return kind_; }
+
+ private:
+  Kind kind_;
+};
+
+// Prints "fanmill: batch 7: REASON" to stderr.
+void PrintWaiting(uint32_t batch, const std::string& reason);
+
+struct ClusterOptions {
+  // HOST[:PORT] or ipc:///PATH. Default: FANMILL_CONTROLLER, then the cluster of `fanmill up`.
+  std::string controller = {};
+  // Default: FANMILL_KEY, then the key of `fanmill up` if the controller is that cluster's.
+  std::string key_file = {};
+  // Allows a connection to another machine without a key.
+  bool insecure_network = false;
+  // How long a request waits for its reply. Sending tasks and reading results have no limit: they
+  // continue when the ventilator or the sink has restarted.
+  std::chrono::milliseconds patience = std::chrono::seconds(5);
+  // Receives each new reason why a call waits, such as a handler that no worker offers. It may be
+  // null. It may throw to end the call, but must not use the Cluster or its batches.
+  std::function<void(uint32_t batch, const std::string& reason)> on_waiting = PrintWaiting;
+};
+
+// The work that a batch does for each value. Set exactly one of handler, tool and command.
+struct Job {
+  std::string handler = {};            // a name that workers offer: fanmill-worker --tool NAME=...
+  std::vector<std::string> tool = {};  // a program that stays running (tool.h), and its arguments
+  std::vector<std::string> command = {};  // runs once per value, which replaces {} or is appended
+  std::string cwd = {};                   // of the tool or command. Default: the current directory
+  std::vector<std::string> env = {};      // NAME=VALUE, for the tool or command
+  uint32_t retries = 0;                   // further attempts after a failure; at most 1,000
+  std::chrono::milliseconds timeout{0};   // of one attempt; 0: none
+  std::chrono::milliseconds grace = std::chrono::seconds(5);  // from SIGTERM to SIGKILL
+  std::string name = {};                                      // in lists and reports
+};
+
+// The end of one task.
+struct Result {
+  enum class Status { kOk, kFailed, kSignalled, kTimedOut, kNotStarted, kLost };
+
+  uint64_t task = 0;  // the position of its value in the batch, from 0
+  Status status = Status::kOk;
+  int code = 0;             // kFailed: the exit code. kSignalled: the signal
+  std::string value;        // the reply of the tool, or the stdout of the command
+  std::string error;        // why the task failed, with the end of stderr_text; empty if it is ok
+  std::string stderr_text;  // the stderr of the command, or the tool's text for the failure
+  uint64_t dropped_bytes = 0;  // output beyond the limit, which the worker did not keep: kLost
+  uint32_t attempt = 0;        // from 1
+  std::chrono::microseconds run_time{0};
+  // The next three are 0 or empty if the task was lost, or ran under an older version of Fanmill.
+  std::chrono::system_clock::time_point start;  // by the worker's clock
+  std::string host;
+  uint32_t slot = 0;  // from 1
+  // The task's value, after Batch::IncludeInputs. Tabs separate the values of a command's task if
+  // `fanmill submit` gave it several.
+  std::string input;
+
+  bool ok() const { return status == Status::kOk; }
+};
+
+// The controller's view of a batch. It may lag behind the results by a moment.
+struct BatchProgress {
+  uint64_t tasks = 0;  // accepted so far
+  uint64_t ok = 0;
+  uint64_t failed = 0;
+  uint64_t cancelled = 0;
+  bool ended = false;
+  std::string waiting;  // why the batch makes no progress; empty if it does
+};
+
+// The timing report, as `fanmill report` prints it.
+struct BatchReport {
+  bool complete = false;  // false: the batch still runs, or the times of a worker are missing
+  std::string text;
+  std::string json;
+};
+
+class ResultRange;
+
+// A closed batch continues when its last handle is destroyed. An open batch is cancelled then,
+// because it could never end.
+class Batch {
+ public:
+  // Moving copies, so that no handle is ever empty.
+  Batch(const Batch&) = default;
+  Batch& operator=(const Batch&) = default;
+
+  // The number for Cluster::Attach and for commands such as `fanmill status`.
+  uint32_t id() const;
+
+  // Adds a task of at most 1 MiB to an open batch, and returns its Result::task. Blocks while the
+  // cluster has no room. The task may stay in a buffer until Flush or Close, or until the program
+  // waits for a result of any batch of this Cluster.
+  uint64_t Add(std::string_view value);
+  // Returns when all tasks so far are durable. Call it before the program waits for other things.
+  void Flush();
+  // Like Flush, and ends the list of tasks. Both do nothing if the batch is closed.
+  void Close();
+
+  // Waits for the next result, in the order in which the tasks end. Returns nothing if every task
+  // so far has had its result, or at the end of the results after Cancel.
+  std::optional<Result> Next();
+  // Returns true as soon as Next would not block, or false after the timeout. A silent server can
+  // delay the return by a few seconds.
+  bool Wait(std::chrono::milliseconds timeout);
+  // Calls Next for a range-based for loop. The loop may call Add.
+  ResultRange Results();
+  // Fills Result::input from now on, with the values that the cluster has stored.
+  void IncludeInputs();
+
+  BatchProgress Progress();
+  BatchReport Report();
+  // Stops the tasks and waits for the workers. Returns true if no task runs any more, or false if a
+  // worker did not confirm that. Does nothing to a batch that has ended.
+  bool Cancel();
+
+ private:
+  friend class Cluster;
+  explicit Batch(std::shared_ptr<client::BatchSession> state) : state_(std::move(state)) {}
+
+  std::shared_ptr<client::BatchSession> state_;
+};
+
+class Cluster {
+ public:
+  // Connects to the controller.
+  explicit Cluster(const ClusterOptions& options = {});
+  Cluster(const Cluster&) = default;
+  Cluster& operator=(const Cluster&) = default;
+
+  // Starts a closed batch with one task for each value. Returns when all tasks are durable.
+  Batch Submit(const Job& job, const std::vector<std::string>& values);
+  // Starts an open batch without tasks, for Batch::Add and Batch::Close.
+  Batch Open(const Job& job);
+  // Returns a handle that reads an existing batch from its first result.
+  Batch Attach(uint32_t id);
+
+ private:
+  std::shared_ptr<client::Session> session_;
+};
+
+// A single-pass range over the results of a batch.
+class ResultRange {
+ public:
+  class Iterator {
+   public:
+    using iterator_category = std::input_iterator_tag;
+    using value_type = Result;
+    using difference_type = std::ptrdiff_t;
+    using pointer = Result*;
+    using reference = Result&;
+
+    Iterator() = default;
+    explicit Iterator(ResultRange& range) : range_(&range) { ++*this; }
+
+    Result& operator*() const { return range_->current_; }
+    Result* operator->() const { return &range_->current_; }
+    Iterator& operator++() {
+      if (std::optional<Result> next = range_->batch_.Next()) {
+        range_->current_ = *std::move(next);
+      } else {
+        range_ = nullptr;
+      }
+      return *this;
+    }
+    void operator++(int) { ++*this; }
+    bool operator==(const Iterator& other) const { return range_ == other.range_; }
+    bool operator!=(const Iterator& other) const { return range_ != other.range_; }
+
+   private:
+    ResultRange* range_ = nullptr;  // null at the end
+  };
+
+  explicit ResultRange(const Batch& batch) : batch_(batch) {}
+  Iterator begin() { return Iterator(*this); }
+  Iterator end() { return {}; }
+
+ private:
+  Batch batch_;
+  Result current_;
+};
+
+}  // namespace api
+}  // namespace fanmill
+
+#endif  // FANMILL_CLIENT_H_

@@ -1,0 +1,118 @@
+#include "lib/api/arguments.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <string>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "lib/api/errors.h"
+#include "lib/command/template.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+#include "lib/net/own_cluster.h"
+
+namespace fanmill::client {
+namespace {
+
+std::string OrVariable(const std::string& given, const char* variable) {
+  const char* const value = std::getenv(variable);
+  return given.empty() && value != nullptr ? value : given;
+}
+
+Duration CheckedDuration(const char* field, std::chrono::milliseconds duration, int least_ms = 0) {
+  if (duration.count() >= least_ms && duration <= kLongestDuration) return duration;
+  ThrowInvalid(absl::StrCat(field, " must be between ", least_ms, " ms and 10 years"));
+}
+
+std::string CheckedName(const char* field, const std::string& name) {
+  if (name.size() <= kNameBytesMax && IsUtf8(name)) return name;
+  ThrowInvalid(absl::StrCat(field, " must be UTF-8 text of at most ", kNameBytesMax, " bytes"));
+}
+
+void RefuseNul(const std::string& text) {
+  if (text.find('\0') == std::string::npos) return;
+  ThrowInvalid(absl::StrCat("'", Printable(text, kTypedBytesShown),
+                            "' in the Job contains a NUL byte, which a program cannot receive"));
+}
+
+void SetHandler(const Job& job, BatchSpec& spec) {
+  if (job.handler == "exec" || job.handler == "tool") {
+    ThrowInvalid(absl::StrCat("the handler '", job.handler,
+                              "' needs a program; set Job::command or Job::tool instead"));
+  }
+  if (!job.cwd.empty() || !job.env.empty()) {
+    ThrowInvalid("Job::cwd and Job::env need a tool or a command; a handler uses the worker's");
+  }
+  spec.handler = CheckedName("Job::handler", job.handler);
+}
+
+void SetProgram(const Job& job, BatchSpec& spec) {
+  spec.handler = job.tool.empty() ? "exec" : "tool";
+  spec.argv = job.tool.empty() ? job.command : job.tool;
+  for (const std::string& word : spec.argv) RefuseNul(word);
+  if (spec.argv[0].empty()) ThrowInvalid("the name of the Job's program is empty");
+  if (spec.name.empty()) spec.name = Printable(spec.argv[0], kTypedBytesShown);
+  if (job.command.empty()) return;
+  Recipe recipe;
+  recipe.words = job.command;
+  const Template command(recipe);
+  if (!command.error().empty()) ThrowInvalid("Job::command: " + command.error());
+}
+
+void SetEnvironment(const Job& job, BatchSpec& spec) {
+  for (const std::string& pair : job.env) {
+    RefuseNul(pair);
+    if (pair.starts_with('=') || pair.find('=') == std::string::npos) {
+      ThrowInvalid(absl::StrCat("invalid entry '", Printable(pair, kTypedBytesShown),
+                                "' in Job::env (expected NAME=VALUE)"));
+    }
+  }
+  spec.env = job.env;
+  RefuseNul(job.cwd);
+  std::error_code error;
+  spec.cwd = std::filesystem::absolute(job.cwd.empty() ? "." : job.cwd, error).lexically_normal();
+  if (error)
+    ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
+}
+
+}  // namespace
+
+Options OptionsOf(const ClusterOptions& given) {
+  Options options;
+  options.controller = OrVariable(given.controller, "FANMILL_CONTROLLER");
+  options.key_file = OrVariable(given.key_file, "FANMILL_KEY");
+  options.insecure_network = given.insecure_network;
+  options.patience = CheckedDuration("ClusterOptions::patience", given.patience, 1);
+  OrThrow(FindCluster(options.controller, options.key_file));
+  return options;
+}
+
+BatchSpec SpecOf(const Job& job) {
+  if (!job.handler.empty() + !job.tool.empty() + !job.command.empty() != 1) {
+    ThrowInvalid("a Job needs exactly one of handler, tool and command");
+  }
+  if (job.retries > kRetriesMax)
+    ThrowInvalid(absl::StrCat("Job::retries must be at most ", kRetriesMax));
+  BatchSpec spec;
+  spec.name = CheckedName("Job::name", job.name);
+  spec.retries = job.retries;
+  spec.timeout = CheckedDuration("Job::timeout", job.timeout);
+  spec.grace = CheckedDuration("Job::grace", job.grace);
+  if (job.handler.empty()) {
+    SetProgram(job, spec);
+    SetEnvironment(job, spec);
+  } else {
+    SetHandler(job, spec);
+  }
+  return spec;
+}
+
+void CheckValue(uint64_t task, std::string_view value) {
+  if (value.size() <= kTaskPayloadBytesMax) return;
+  ThrowInvalid(absl::StrCat("the value at index ", task, " has ", value.size(),
+                            " bytes; the limit is ", kTaskPayloadBytesMax,
+                            ". Put it into a file and pass the file's name"));
+}
+
+}  // namespace fanmill::client

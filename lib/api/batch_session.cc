@@ -1,0 +1,218 @@
+#include "lib/api/batch_session.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "lib/api/arguments.h"
+#include "lib/api/errors.h"
+#include "lib/client/await.h"
+#include "lib/client/ever_longer.h"
+#include "lib/command/values.h"
+#include "lib/core/count_text.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+
+namespace fanmill::client {
+namespace {
+
+constexpr Duration kReadSlice = Millis(200);
+constexpr Duration kReceiptsWait = Seconds(20);
+
+std::string JoinedByTabs(const std::string& packed) {
+  const std::optional<std::vector<std::string_view>> values = UnpackValues(packed);
+  return values.has_value() ? fmt::format("{}", fmt::join(*values, "\t")) : packed;
+}
+
+}  // namespace
+
+BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
+    : session_(std::move(session)), id_(id) {}
+
+BatchSession::BatchSession(std::shared_ptr<Session> session, const BatchSpec& spec)
+    : session_(std::move(session)),
+      writer_(OrThrow(BatchWriter::Open(session_->cluster(), spec))),
+      id_(writer_->batch()) {
+  writer_->OnFull([this](const std::string& why) { OnFull(why); });
+  writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
+  session_->writers().insert(writer_.get());
+}
+
+// If the cancel fails, `fanmill status` shows that the batch has lost its submitter. R112
+BatchSession::~BatchSession() {
+  if (writer_ == nullptr) return;
+  DropWriter();
+  Cluster& cluster = session_->cluster();
+  std::vector<MemberStatus> workers;
+  if (AwaitKnown(cluster, id_).ok()) cluster.Cancel(id_, &workers).IgnoreError();
+}
+
+uint64_t BatchSession::Add(std::string_view value) {
+  if (writer_ == nullptr) {
+    ThrowInvalid(absl::StrCat(
+        "batch ", id_, " is not open; Add works only between Cluster::Open and Close or Cancel"));
+  }
+  const uint64_t task = writer_->added();
+  CheckValue(task, value);
+  CheckSent(writer_->Add(value));
+  return task;
+}
+
+void BatchSession::Flush() {
+  if (writer_ != nullptr) CheckSent(writer_->AwaitDurable());
+}
+
+void BatchSession::Close() {
+  if (writer_ != nullptr) CheckSent(writer_->Seal());
+  DropWriter();
+}
+
+// The ventilator refuses requests for a batch that has ended. Without a cancel, the batch has had
+// its seal, and only the reply was lost.
+void BatchSession::CheckSent(const absl::Status& sent) {
+  if (!absl::IsFailedPrecondition(sent)) return OrThrow(sent);
+  const absl::StatusOr<ClusterStatus> status = session_->cluster().Status(id_);
+  if (!status.ok() || status->batches.empty()) return OrThrow(sent);
+  const BatchStatus& batch = status->batches.front();
+  if (batch.phase == "cancelled" || batch.phase == "draining") {
+    throw Error(Error::Kind::kCancelled, absl::StrCat("batch ", id_, " was cancelled"));
+  }
+  if (!batch.ended || batch.tasks != writer_->added()) OrThrow(sent);
+}
+
+bool BatchSession::WaitUntil(Instant deadline) {
+  while (!IsReady()) {
+    const bool has_advanced = Read(std::clamp(deadline - Now(), Duration{0}, kReadSlice));
+    if (!has_advanced && Now() >= deadline) break;
+  }
+  return IsReady();
+}
+
+std::optional<api::Result> BatchSession::Next() {
+  while (!IsReady()) Read(kReadSlice);
+  if (end_.has_value()) ThrowIfIncomplete(*end_);
+  return std::exchange(next_, std::nullopt);
+}
+
+api::BatchProgress BatchSession::Progress() {
+  const ClusterStatus status = OrThrow(Controller().Status(id_));
+  if (status.batches.empty()) {
+    throw Error(Error::Kind::kNotFound,
+                absl::StrCat("the controller has no status of batch ", id_));
+  }
+  const BatchStatus& batch = status.batches.front();
+  return {batch.tasks, batch.ok, batch.failed, batch.cancelled, batch.ended, batch.waiting};
+}
+
+api::BatchReport BatchSession::Report() {
+  client::Report report = OrThrow(AwaitReport(Controller(), id_, end_.has_value()));
+  return {report.complete, std::move(report.text), std::move(report.json)};
+}
+
+bool BatchSession::Cancel() {
+  const Instant begun = Now();
+  for (EverLonger pause; Now() - begun < kReceiptsWait; WaitFor(pause.Next())) {
+    std::vector<MemberStatus> unconfirmed;
+    std::string waiting;
+    const absl::StatusOr<bool> done = Controller().Cancel(id_, &unconfirmed, &waiting);
+    if (absl::IsFailedPrecondition(done.status()) && Progress().ended) return true;
+    OrThrow(done.status());
+    cancelled_here_ = true;
+    DropWriter();
+    if (*done) return unconfirmed.empty();
+    if (Now() - begun > kStillAfter) OnWaiting(waiting);
+  }
+  return false;
+}
+
+bool BatchSession::IsReady() const {
+  if (next_.has_value()) return next_has_input_ || !includes_inputs_;
+  return end_.has_value() || (writer_ != nullptr && results_ == writer_->added());
+}
+
+// Takes one step towards the next result. Returns false if nothing arrived.
+bool BatchSession::Read(Duration timeout) {
+  if (next_.has_value()) return next_has_input_ = ReadInput(*next_);
+  if (!follower_.reader().buffered()) SendBufferedTasks();
+  std::optional<Result> row = OrThrow(follower_.Next(timeout));
+  if (!row.has_value()) {
+    end_ = OrThrow(follower_.CheckEnd());
+    return false;
+  }
+  next_ = joiner_.Take(*std::move(row));
+  next_has_input_ = false;
+  if (next_.has_value()) ++results_;
+  return true;
+}
+
+bool BatchSession::ReadInput(api::Result& result) {
+  session_->cluster().SetPatience(kRetryPatience);
+  absl::StatusOr<std::string> input = inputs_.Of(result.task);
+  if (absl::IsUnavailable(input.status())) {
+    if (session_->cluster().ShutdownHeard()) OrThrow(ShutDownMeanwhile(id_, {}, "results"));
+    ventilator_outage_.OnSilence(Now());
+    SendBufferedTasks();  // a restarted ventilator may need this task again. R113
+    return false;
+  }
+  ventilator_outage_.OnAnswer();
+  if (absl::IsNotFound(input.status())) OrThrow(absl::DataLossError(input.status().message()));
+  result.input = OrThrow(std::move(input));
+  inputs_.Forget(result.task);
+  if (!is_packed_.has_value()) is_packed_ = OrThrow(inputs_.ReadRecipe()).packed;
+  if (*is_packed_) result.input = JoinedByTabs(result.input);
+  return true;
+}
+
+// Another batch gets its error again at its own next call. If the ventilator refuses tasks, the
+// batch has ended, and its results come first.
+void BatchSession::SendBufferedTasks() {
+  for (BatchWriter* writer : session_->writers()) {
+    const absl::Status sent = writer->Poll();
+    if (writer == writer_.get() && !absl::IsFailedPrecondition(sent)) OrThrow(sent);
+  }
+}
+
+void BatchSession::ThrowIfIncomplete(const BatchEnd& end) const {
+  if (end.cancelled && !cancelled_here_) {
+    throw Error(Error::Kind::kCancelled,
+                absl::StrCat("batch ", id_, " was cancelled: ", CountText(end.ok, "task"),
+                             " done, ", end.cancelled_tasks, " not done"));
+  }
+  const uint64_t expected = end.ok + end.failed + (end.cancelled ? 0 : end.cancelled_tasks);
+  if (results_ >= expected) return;
+  throw Error(Error::Kind::kDataLost, absl::StrCat("batch ", id_, " has ended, but the results of ",
+                                                   CountText(expected - results_, "task"),
+                                                   " are lost; see the sink's log"));
+}
+
+// Returns the connection when the controller knows this batch.
+Cluster& BatchSession::Controller() {
+  if (is_new_) OrThrow(AwaitKnown(session_->cluster(), id_));
+  is_new_ = false;
+  return session_->cluster();
+}
+
+void BatchSession::DropWriter() {
+  session_->writers().erase(writer_.get());
+  writer_.reset();
+}
+
+WaitObserver BatchSession::Observer() {
+  return {[this](const BatchStatus& batch) { OnWaiting(batch.waiting); },
+          [this](const char* server, bool silent) { OnWaiting(OutageText(server, silent)); }};
+}
+
+void BatchSession::OnFull(const std::string& why) {
+  if (!why.empty()) return OnWaiting("cannot send more tasks yet: " + why);
+  const absl::StatusOr<ClusterStatus> status = session_->cluster().Status(id_);
+  if (status.ok() && !status->batches.empty()) OnWaiting(status->batches.front().waiting);
+}
+
+void BatchSession::OnWaiting(const std::string& reason) {
+  if (reasons_.IsNew(reason)) session_->ReportWaiting(id_, reason);
+}
+
+}  // namespace fanmill::client

@@ -1,0 +1,76 @@
+// BatchSession: the state behind a public Batch. It sends tasks and reads results on the thread of
+// the caller. include/fanmill/client.h has the contracts; all methods throw Error.
+#ifndef FANMILL_LIB_API_BATCH_SESSION_H_
+#define FANMILL_LIB_API_BATCH_SESSION_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "fanmill/client.h"
+#include "lib/api/result_joiner.h"
+#include "lib/api/session.h"
+#include "lib/client/batch_follower.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/value_reader.h"
+#include "lib/client/waiting_reasons.h"
+
+namespace fanmill::client {
+
+class BatchSession {
+ public:
+  // Reads an existing batch.
+  BatchSession(std::shared_ptr<Session> session, uint32_t id);
+  // Opens a batch.
+  BatchSession(std::shared_ptr<Session> session, const BatchSpec& spec);
+  ~BatchSession();
+
+  Session& session() { return *session_; }
+  uint32_t id() const { return id_; }
+
+  uint64_t Add(std::string_view value);
+  void Flush();
+  void Close();
+  bool WaitUntil(Instant deadline);
+  std::optional<api::Result> Next();
+  void IncludeInputs() { includes_inputs_ = true; }
+  api::BatchProgress Progress();
+  api::BatchReport Report();
+  bool Cancel();
+
+ private:
+  void CheckSent(const absl::Status& sent);
+  bool IsReady() const;
+  bool Read(Duration timeout);
+  bool ReadInput(api::Result& result);
+  void SendBufferedTasks();
+  void ThrowIfIncomplete(const BatchEnd& end) const;
+  Cluster& Controller();
+  void DropWriter();
+  WaitObserver Observer();
+  void OnFull(const std::string& why);
+  void OnWaiting(const std::string& reason);
+
+  const std::shared_ptr<Session> session_;
+  std::unique_ptr<BatchWriter> writer_;  // null: the batch is closed
+  const uint32_t id_;
+  bool is_new_ = writer_ != nullptr;  // the controller may not know the batch yet
+  BatchFollower follower_{session_->cluster(), id_, Observer(), {.is_new = is_new_}};
+  ResultJoiner joiner_;
+  ValueReader inputs_{session_->cluster(), id_};
+  Outage ventilator_outage_{"the ventilator", Observer().on_outage};
+  bool includes_inputs_ = false;
+  std::optional<bool> is_packed_;  // an input holds several values
+  WaitingReasons reasons_;
+  std::optional<api::Result> next_;
+  bool next_has_input_ = false;
+  uint64_t results_ = 0;  // read so far
+  std::optional<BatchEnd> end_;
+  bool cancelled_here_ = false;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_API_BATCH_SESSION_H_

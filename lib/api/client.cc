@@ -1,0 +1,110 @@
+// The entry points of the public library. Each one checks the process and the thread first.
+#include "fanmill/client.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "lib/api/arguments.h"
+#include "lib/api/batch_session.h"
+#include "lib/api/errors.h"
+#include "lib/api/session.h"
+#include "lib/os/clock.h"
+
+namespace fanmill {
+namespace {
+
+using client::BatchSession;
+using client::Session;
+
+// Like make_shared, but a forked child never destroys the object. It would wait forever for the
+// threads of ZeroMQ, or cancel the batch of its parent.
+template <class State, class... Arguments>
+std::shared_ptr<State> MakeForThisProcess(Arguments&&... arguments) {
+  return {new State(std::forward<Arguments>(arguments)...), [process = getpid()](State* state) {
+            if (getpid() == process) delete state;
+          }};
+}
+
+}  // namespace
+
+inline namespace api {
+
+void PrintWaiting(uint32_t batch, const std::string& reason) {
+  std::fprintf(stderr, "fanmill: batch %u: %s\n", batch, reason.c_str());
+}
+
+Cluster::Cluster(const ClusterOptions& options) : session_(MakeForThisProcess<Session>(options)) {}
+
+Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values) {
+  const Session::Call call(*session_);
+  for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task]);
+  auto batch = MakeForThisProcess<BatchSession>(session_, client::SpecOf(job));
+  for (const std::string& value : values) batch->Add(value);
+  batch->Close();
+  return Batch(std::move(batch));
+}
+
+Batch Cluster::Open(const Job& job) {
+  const Session::Call call(*session_);
+  return Batch(MakeForThisProcess<BatchSession>(session_, client::SpecOf(job)));
+}
+
+Batch Cluster::Attach(uint32_t id) {
+  const Session::Call call(*session_);
+  if (id == 0) client::ThrowInvalid("there is no batch 0; the numbers of batches start at 1");
+  return Batch(MakeForThisProcess<BatchSession>(session_, id));
+}
+
+uint32_t Batch::id() const { return state_->id(); }
+
+uint64_t Batch::Add(std::string_view value) {
+  const Session::Call call(state_->session());
+  return state_->Add(value);
+}
+
+void Batch::Flush() {
+  const Session::Call call(state_->session());
+  state_->Flush();
+}
+
+void Batch::Close() {
+  const Session::Call call(state_->session());
+  state_->Close();
+}
+
+std::optional<Result> Batch::Next() {
+  const Session::Call call(state_->session());
+  return state_->Next();
+}
+
+bool Batch::Wait(std::chrono::milliseconds timeout) {
+  const Session::Call call(state_->session());
+  return state_->WaitUntil(Now() + std::clamp(timeout, {}, client::kLongestDuration));
+}
+
+ResultRange Batch::Results() { return ResultRange(*this); }
+
+void Batch::IncludeInputs() {
+  const Session::Call call(state_->session());
+  state_->IncludeInputs();
+}
+
+BatchProgress Batch::Progress() {
+  const Session::Call call(state_->session());
+  return state_->Progress();
+}
+
+BatchReport Batch::Report() {
+  const Session::Call call(state_->session());
+  return state_->Report();
+}
+
+bool Batch::Cancel() {
+  const Session::Call call(state_->session());
+  return state_->Cancel();
+}
+
+}  // namespace api
+}  // namespace fanmill

@@ -1,0 +1,51 @@
+// Session: the state behind a public Cluster, which its batches share.
+#ifndef FANMILL_LIB_API_SESSION_H_
+#define FANMILL_LIB_API_SESSION_H_
+
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "fanmill/client.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/cluster.h"
+
+namespace fanmill::client {
+
+class Session {
+ public:
+  // Lasts for one public call. Throws Error after a fork, or during another call.
+  class Call {
+   public:
+    explicit Call(Session& session);
+    Call(const Call&) = delete;
+    ~Call() { session_.busy_.clear(std::memory_order_release); }
+
+   private:
+    Session& session_;
+  };
+
+  explicit Session(const ClusterOptions& options);
+
+  Cluster& cluster() { return *cluster_; }
+  void ReportWaiting(uint32_t batch, const std::string& reason) const;
+  // The writers of all open batches. A wait for results keeps their tasks moving.
+  std::set<BatchWriter*>& writers() { return writers_; }
+
+ private:
+  const pid_t process_ = getpid();
+  const Options options_;
+  const std::function<void(uint32_t, const std::string&)> on_waiting_;
+  const std::unique_ptr<Cluster> cluster_;
+  std::set<BatchWriter*> writers_;
+  std::atomic_flag busy_;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_API_SESSION_H_

@@ -1,0 +1,62 @@
+#include "lib/client/await.h"
+
+#include <optional>
+
+#include "lib/client/ever_longer.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+
+namespace fanmill::client {
+namespace {
+
+constexpr Duration kAccountsWait = Seconds(3);
+
+}  // namespace
+
+absl::Status AwaitKnown(Cluster& cluster, uint32_t batch) {
+  const Instant deadline = Now() + kNewBatchDelayMax;
+  for (EverLonger pause;; WaitFor(pause.Next())) {
+    absl::Status known = cluster.Status(batch).status();
+    if (!absl::IsNotFound(known) || Now() >= deadline) return known;
+  }
+}
+
+absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const WaitObserver& observer,
+                                     const std::function<bool()>& stop) {
+  absl::Status listens = cluster.Listen();
+  if (absl::IsCancelled(listens)) return BatchStatus();
+  if (!listens.ok()) return listens;
+  const Instant begun = Now();
+  std::optional<BatchStatus> last;
+  EverLonger pause;
+  Outage outage("the controller", observer.on_outage);
+  cluster.SetPatience(kRetryPatience);
+  do {  // at least once, so that an ended batch never counts as timed out
+    absl::StatusOr<ClusterStatus> status = cluster.Status(batch);
+    if (absl::IsCancelled(status.status())) break;
+    if (absl::IsUnavailable(status.status())) {
+      if (cluster.ShutdownHeard()) return ShutDownMeanwhile(batch, last, "wait");
+      outage.OnSilence(Now());
+      continue;
+    }
+    if (!status.ok()) return status.status();
+    outage.OnAnswer();
+    if (!status->batches.empty()) last = status->batches.front();
+    const bool ended = last.has_value() && last->ended;
+    if (last.has_value() && (ended || Now() - begun > kStillAfter)) observer.on_still(*last);
+    if (ended) break;
+    WaitFor(pause.Next());
+  } while (!stop());
+  return last.value_or(BatchStatus());
+}
+
+absl::StatusOr<Report> AwaitReport(Cluster& cluster, uint32_t batch, bool ended) {
+  const Instant deadline = Now() + kAccountsWait;
+  for (EverLonger pause;; WaitFor(pause.Next())) {
+    absl::StatusOr<Report> report = cluster.ReportOf(batch);
+    if (!report.ok() || report->final || Now() >= deadline) return report;
+    if (!report->ended && !ended) return report;
+  }
+}
+
+}  // namespace fanmill::client

@@ -1,0 +1,39 @@
+// Waits for news of a batch by polling the controller. Reads no results.
+#ifndef FANMILL_LIB_CLIENT_AWAIT_H_
+#define FANMILL_LIB_CLIENT_AWAIT_H_
+
+#include <cstdint>
+#include <functional>
+
+#include "absl/status/statusor.h"
+#include "lib/client/cluster.h"
+#include "lib/client/outage.h"
+
+namespace fanmill::client {
+
+// A wait that is shorter than this needs no explanation.
+inline constexpr Duration kStillAfter = Seconds(1);
+// How long the controller may take to learn of a batch that the ventilator has opened.
+inline constexpr Duration kNewBatchDelayMax = Seconds(5);
+
+// Receives the explanations of a long wait. Both functions are required.
+struct WaitObserver {
+  std::function<void(const BatchStatus&)> on_still;  // BatchStatus::waiting has the reason
+  Outage::Callback on_outage;
+};
+
+// Waits until the controller knows a batch that was just opened.
+absl::Status AwaitKnown(Cluster& cluster, uint32_t batch);
+
+// Returns the status of the batch when it has ended, or the last known one when `stop` returns
+// true. Waits through outages of the controller. kFailedPrecondition: the cluster was shut down.
+absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const WaitObserver& observer,
+                                     const std::function<bool()>& stop);
+
+// Returns the report. If the batch has just ended, waits for the last accounts of the workers.
+// `ended`: the caller knows of the end, which may reach the controller a little later.
+absl::StatusOr<Report> AwaitReport(Cluster& cluster, uint32_t batch, bool ended = false);
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_CLIENT_AWAIT_H_

@@ -1,0 +1,127 @@
+#include "lib/client/batch_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::client {
+namespace {
+
+constexpr Duration kStillAfterMax = Seconds(30);
+
+// Returns an error if the controller knows of another end than a cancel.
+absl::Status LostBySink(const absl::StatusOr<ClusterStatus>& status, absl::string_view why) {
+  if (!status.ok() || status->batches.empty()) return absl::OkStatus();
+  const BatchStatus& batch = status->batches.front();
+  if (!batch.ended || batch.phase == "cancelled") return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("batch ", batch.batch, " has ended (", batch.phase, "), but ", why));
+}
+
+}  // namespace
+
+BatchFollower::BatchFollower(Cluster& cluster, uint32_t batch, WaitObserver observer,
+                             FollowOptions options)
+    : cluster_(cluster),
+      batch_(batch),
+      observer_(std::move(observer)),
+      options_(options),
+      reader_(cluster, batch, options.from),
+      outage_("the sink", observer_.on_outage),
+      expects_sink_(options.is_new),
+      moved_(Now()) {
+  if (options.only_failed) reader_.OnlyFailed();
+}
+
+absl::StatusOr<std::optional<Result>> BatchFollower::Next(Duration timeout) {
+  if (expects_sink_) cluster_.SetPatience(kRetryPatience);
+  absl::StatusOr<std::optional<Result>> next = reader_.Next(timeout);
+  reply_ = next.status();
+  if (absl::IsUnavailable(reply_)) {
+    if (absl::Status waits = OnSilence(); !waits.ok()) return waits;
+    return std::nullopt;
+  }
+  if (!reply_.ok() && !absl::IsNotFound(reply_)) return reply_;
+  expects_sink_ = true;
+  outage_.OnAnswer();
+  if (!next.ok()) return std::nullopt;
+  if (const std::optional<Result>& result = *next; result.has_value()) OnResult(*result);
+  return next;
+}
+
+absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
+  if (end_.has_value() || !caught_up()) return end_;
+  if (absl::IsNotFound(reply_)) {
+    absl::Status exists = OnUnknownToSink();
+    // The batch may have started and ended since the read. The sink then knows it by now.
+    if (absl::IsDataLoss(exists) && !std::exchange(seemed_lost_, true)) return std::nullopt;
+    if (!exists.ok()) return exists;
+  }
+  const std::optional<BatchEnd> end = reader_.end().has_value() ? reader_.end() : OnStill();
+  if (end.has_value() && end->cancelled) {  // a sink that lost a batch reports it as cancelled
+    absl::Status lost =
+        LostBySink(cluster_.Status(batch_), "the sink has lost its results; see the sink's log");
+    if (!lost.ok()) return lost;
+  }
+  return end_ = end;
+}
+
+uint64_t BatchFollower::missing() const {
+  const BatchEnd end = reader_.end().value_or(BatchEnd());
+  const uint64_t ended = options_.only_failed ? end.failed : end.ok + end.failed;
+  return ended - std::min(ended, intact_);
+}
+
+absl::Status BatchFollower::OnSilence() {
+  if (cluster_.ShutdownHeard()) {
+    if (!last_.has_value()) AskController();
+    return ShutDownMeanwhile(batch_, last_, "results");
+  }
+  if (!expects_sink_) return reply_;
+  outage_.OnSilence(Now());
+  return absl::OkStatus();
+}
+
+void BatchFollower::OnResult(const Result& result) {
+  moved_ = Now();
+  ask_after_ = kStillAfter;
+  reported_end_.reset();
+  if (result.part && result.status == "lost") torn_ = result.task;
+  if (!result.part && torn_ != result.task) ++intact_;
+}
+
+// The sink does not know a batch that has not started, or whose results it has deleted or lost.
+// The controller knows which case it is.
+absl::Status BatchFollower::OnUnknownToSink() {
+  const absl::StatusOr<ClusterStatus> status = cluster_.Status(batch_);
+  if (status.ok()) return LostBySink(status, reply_.message());
+  const bool is_too_new =
+      absl::IsNotFound(status.status()) && options_.is_new && Now() - moved_ < kNewBatchDelayMax;
+  return is_too_new || absl::IsUnavailable(status.status()) ? absl::OkStatus() : status.status();
+}
+
+// Asks the controller why no results arrive: at growing intervals, but at once during a shutdown.
+// Returns the end of a batch that only the controller has closed, because a server has lost it.
+std::optional<BatchEnd> BatchFollower::OnStill() {
+  if (reported_end_.has_value()) return reported_end_;
+  if (Now() - moved_ >= ask_after_ || cluster_.ShutdownHeard()) {
+    ask_after_ = std::min(ask_after_ * 2, kStillAfterMax);
+    AskController();
+  }
+  return std::nullopt;
+}
+
+void BatchFollower::AskController() {
+  const absl::StatusOr<ClusterStatus> status = cluster_.Status(batch_);
+  if (!status.ok() || status->batches.empty()) return;  // results arrive without the controller
+  const BatchStatus& batch = last_.emplace(status->batches.front());
+  if (batch.ended) {
+    reported_end_ = BatchEnd{batch.phase == "cancelled", batch.ok, batch.failed, batch.cancelled};
+  }
+  const bool submitter_pauses = batch.passing && batch.ok + batch.failed >= batch.tasks;
+  if (!submitter_pauses) observer_.on_still(batch);
+}
+
+}  // namespace fanmill::client

@@ -1,0 +1,52 @@
+// ValueReader: the input values of a batch's tasks, from the ventilator's manifest. It reads them
+// in the order of the tasks, as far as it has to. A caller that forgets each task after its result
+// needs about as much memory as the ventilator did for the batch. R134
+#ifndef FANMILL_LIB_CLIENT_VALUE_READER_H_
+#define FANMILL_LIB_CLIENT_VALUE_READER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "lib/client/cluster.h"
+#include "lib/command/placeholders.h"
+
+namespace fanmill::client {
+
+// Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged;
+// kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.
+class ValueReader {
+ public:
+  // The cluster outlives the reader.
+  ValueReader(Cluster& cluster, uint32_t batch);
+  ~ValueReader();
+
+  // Returns how the batch makes a command from a payload.
+  absl::StatusOr<Recipe> ReadRecipe();
+  // Returns the payload with which the task was submitted. REQUIRES: the task is not forgotten.
+  absl::StatusOr<std::string> Of(uint64_t task);
+  // Frees memory. Call it at most once for each task, after Of.
+  void Forget(uint64_t task);
+
+ private:
+  struct Block;                                               // the tasks of one append
+  using Blocks = std::map<uint64_t, std::unique_ptr<Block>>;  // by the task after its last one
+
+  absl::Status Fetch();
+  Blocks::iterator Find(uint64_t task);
+
+  Cluster& cluster_;
+  uint32_t batch_;
+  std::optional<Recipe> recipe_;
+  uint64_t cursor_ = 0;
+  uint64_t asked_ = 0;  // the request that has no reply yet; 0: none
+  uint64_t read_ = 0;   // all tasks below it were read
+  Blocks blocks_;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_CLIENT_VALUE_READER_H_

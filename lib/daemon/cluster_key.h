@@ -1,0 +1,27 @@
+// The key of a process: read once, at its start. Later the file may be gone or hold the key of a
+// new cluster, and the process would fall out of its own.
+#ifndef FANMILL_LIB_DAEMON_CLUSTER_KEY_H_
+#define FANMILL_LIB_DAEMON_CLUSTER_KEY_H_
+
+#include "absl/status/status.h"
+#include "lib/daemon/flags.h"
+#include "lib/net/address.h"
+
+namespace fanmill {
+
+// Reads the file that `flags` name, if they name one, into flags.key. A process that begins again
+// by itself gets the key that it had.
+absl::Status ReadKey(CommonFlags& flags);
+
+// Fills in the address and the key file (see lib/net/own_cluster.h), then reads the key.
+absl::Status FindCluster(CommonFlags& flags);
+
+// For a process that is about to begin again with execv: the next ReadKey returns its key.
+void KeepKey(const CommonFlags& flags);
+
+// Without a key, logs the user that others can run commands as. `reached_at`: of the cluster.
+void WarnWithoutKey(const CommonFlags& flags, const Address& reached_at);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_DAEMON_CLUSTER_KEY_H_

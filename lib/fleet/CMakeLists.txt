@@ -1,0 +1,12 @@
+# Starts and ends the processes of a cluster. Uses the client library; knows no role from inside.
+add_library(fanmill_fleet STATIC allocation.cc child_process.cc cluster_record.cc host.cc host_workers.cc
+  launch.cc parts.cc ports.cc program_folder.cc recorded_process.cc remote.cc slurm.cc slurm_plan.cc
+  ssh_error.cc start_free.cc start_program.cc)
+target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
+
+# host.sh becomes a part of the executable. Its comments are not for the hosts.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS host.sh)
+file(READ host.sh FANMILL_HOST_SCRIPT)
+string(REGEX REPLACE "(^|\n) *#[^\n]*" "" FANMILL_HOST_SCRIPT "${FANMILL_HOST_SCRIPT}")
+configure_file(host_script.h.in ${PROJECT_BINARY_DIR}/lib/fleet/host_script.h @ONLY)
+target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})

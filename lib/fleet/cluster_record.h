@@ -1,0 +1,89 @@
+// ClusterRecord: what `fanmill up` has started from a state directory. Its files are text, which
+// scripts may read:
+//   pids           a line for each process: PID START NAME BOOT
+//   address        of the controller
+//   cluster.key    if the cluster has one
+//   log/NAME.log   what each process writes
+//   hosts          the other hosts of the cluster, a line for each: HOST [slots=N]
+//   reached_hosts  likewise, where a worker or the key may still be
+//   ssh            the command that reaches the hosts
+//   ended_workers  a name on each line: they ended without a controller, which may still list them
+//   id             names the cluster on its hosts
+#ifndef FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
+#define FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/fleet/host.h"
+#include "lib/fleet/recorded_process.h"
+#include "lib/os/file.h"
+
+namespace fanmill::fleet {
+
+class ClusterRecord {
+ public:
+  // Makes the directory if it is missing. Refuses one that others can write to: they could
+  // run programs as its owner. Only one process has a record open.
+  static absl::StatusOr<ClusterRecord> Open(const std::string& state);
+
+  // All that were started, also those that have ended.
+  const std::vector<RecordedProcess>& processes() const { return processes_; }
+  std::vector<RecordedProcess> Running() const;
+
+  absl::Status Add(RecordedProcess process);
+  // Forgets the processes that have ended.
+  absl::Status DropEnded();
+  // The cluster has ended here: the logs, the state of its parts and the hosts stay.
+  void Clear();
+
+  // The hosts on which `fanmill up` starts workers, whether they can be reached or not.
+  const std::vector<Host>& hosts() const { return hosts_; }
+  absl::Status PutHost(const Host& host);  // replaces the host of the same name
+  absl::Status DropHost(const std::string& name);
+  // The hosts that `fanmill down` visits. A host that was dropped stays here until nothing of the
+  // cluster is left on it.
+  const std::vector<Host>& reached_hosts() const { return reached_hosts_; }
+  absl::Status PutReachedHost(const Host& host);
+  absl::Status DropReachedHost(const std::string& name);
+  // Workers that ended, with their tasks, while no controller ran. The next controller finds them
+  // in its book, and they never confirm anything to it.
+  std::vector<std::string> EndedWorkers() const;
+  absl::Status SetEndedWorkers(const std::vector<std::string>& names);
+  // The ssh command of the last `up`; empty: none is recorded.
+  std::string ssh() const;
+  absl::Status SetSsh(const std::string& command);
+  // Stays the same as long as the directory exists.
+  absl::StatusOr<std::string> Id() const;
+
+  std::string address() const;  // empty: no controller has told one
+  std::string AddressFile() const { return state_ + "/address"; }
+  std::string ReachedHostFile() const { return state_ + "/reached_hosts"; }
+  std::string KeyFile() const { return state_ + "/cluster.key"; }
+  std::string LogFolder() const { return state_ + "/log"; }
+  std::string LogOf(const std::string& name) const { return LogFolder() + "/" + name + ".log"; }
+  const std::string& state() const { return state_; }
+
+ private:
+  ClusterRecord(std::string state, FileDescriptor lock)
+      : state_(std::move(state)), lock_(std::move(lock)) {}
+  std::string HostFile() const { return state_ + "/hosts"; }
+  std::string EndedWorkerFile() const { return state_ + "/ended_workers"; }
+  std::string ProcessFile() const;
+  absl::Status Write() const;
+
+  std::string state_;
+  FileDescriptor lock_;
+  std::vector<RecordedProcess> processes_;
+  std::vector<Host> hosts_;
+  std::vector<Host> reached_hosts_;
+};
+
+// The processes on record, also while another process has the record open.
+std::vector<RecordedProcess> RecordedProcesses(const std::string& state);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_LIB_FLEET_CLUSTER_RECORD_H_

@@ -1,0 +1,207 @@
+#include "lib/fleet/launch.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/count_text.h"
+#include "lib/fleet/child_process.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+
+namespace fanmill::fleet {
+namespace {
+
+constexpr Duration kLookEvery = Millis(10);
+constexpr Duration kStopPatience = Seconds(5);
+
+}  // namespace
+
+std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& processes,
+                                       Duration patience) {
+  const Instant deadline = After(Now(), patience);
+  std::vector<RecordedProcess> killed;
+  for (const RecordedProcess& process : processes) {
+    while (process.Runs() && Now() < deadline) WaitFor(kLookEvery);
+    if (!process.Runs()) continue;
+    process.Signal(SIGKILL);
+    killed.push_back(process);
+  }
+  for (const RecordedProcess& process : killed) {
+    while (process.Runs()) WaitFor(kLookEvery);
+  }
+  return killed;
+}
+
+absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
+                           Duration patience) {
+  const Instant deadline = After(Now(), patience);
+  const std::vector<RecordedProcess> running = record.Running();
+  const auto controller = std::ranges::find(running, "controller", &RecordedProcess::name);
+  if (controller == running.end() || record.address().empty()) return absl::OkStatus();
+  client::Options options;
+  options.controller = record.address();
+  if (access(record.KeyFile().c_str(), F_OK) == 0) options.key_file = record.KeyFile();
+  options.interrupted = [&] { return hooks.interrupted() || !controller->Runs(); };
+  const auto cluster = client::Cluster::Connect(options);
+  // Launch reports the errors, and restarts a controller that has ended.
+  if (!cluster.ok() || !(*cluster)->Listen().ok() || !(*cluster)->ShutdownHeard())
+    return absl::OkStatus();
+  hooks.say("waiting until the cluster has shut down");
+  while (controller->Runs()) {
+    if (hooks.interrupted()) return absl::CancelledError("interrupted");
+    if (Now() >= deadline) {
+      return absl::UnavailableError(
+          "the shutdown still waits for running tasks; try again later, or stop them with fanmill "
+          "down --now");
+    }
+    WaitFor(kLookEvery);
+  }
+  AwaitEnds(running, kStopPatience);
+  return absl::OkStatus();
+}
+
+Launch::~Launch() {
+  if (is_ready_ || started_.empty()) return;
+  hooks_.say("stopping the processes that were started");
+  // Stops the workers first, so that the sink still receives their results.
+  for (auto process = started_.rbegin(); process != started_.rend(); ++process) {
+    process->Signal(SIGTERM);
+  }
+  AwaitEnds(started_, kStopPatience);
+  if (record_.Running().empty()) {
+    record_.Clear();
+  } else {
+    (void)record_.DropEnded();
+  }
+  if (!last_address_.empty()) (void)ReplaceFile(record_.AddressFile(), last_address_ + "\n", false);
+}
+
+absl::Status Launch::Run(Duration patience) {
+  deadline_ = After(Now(), patience);
+  if (absl::Status dropped = record_.DropEnded(); !dropped.ok()) return dropped;
+  absl::Status status = Runs("controller") ? Connect() : StartController();
+  if (status.ok()) status = EndLastShutdown();
+  std::vector<Part> missing;
+  if (status.ok()) {
+    std::vector<Part> wanted = RolesOf(plan_, controller_);
+    for (uint32_t number = 1; number <= plan_.workers; ++number) {
+      wanted.push_back(WorkerOf(plan_, controller_, number));
+    }
+    if (plan_.allocates) wanted.push_back(AllocateOf(plan_, controller_));
+    std::ranges::copy_if(wanted, std::back_inserter(missing),
+                         [this](const Part& part) { return !Runs(part.name); });
+    status = Start(missing);
+  }
+  if (status.ok()) status = AwaitWorkers();
+  is_ready_ = status.ok();
+  return status;
+}
+
+bool Launch::Runs(const std::string& name) const {
+  return std::ranges::any_of(record_.processes(), [&name](const RecordedProcess& process) {
+    return process.name == name && process.Runs();
+  });
+}
+
+absl::Status Launch::Start(const std::vector<Part>& parts) {
+  if (parts.empty()) return absl::OkStatus();
+  StartHooks hooks;
+  hooks.log = [this](const std::string& name) { return record_.LogOf(name); };
+  hooks.interrupted = hooks_.interrupted;
+  hooks.on_started = [this](RecordedProcess process) {
+    started_.push_back(process);
+    return record_.Add(std::move(process));
+  };
+  return hooks_.start(parts, hooks);
+}
+
+// One that comes back serves at its old address, where the other parts look for it.
+absl::Status Launch::StartController() {
+  Plan plan = plan_;
+  if (!record_.processes().empty() && !record_.address().empty()) plan.listen = record_.address();
+  unlink(record_.AddressFile().c_str());
+  absl::Status started = Start({ControllerOf(plan, record_.AddressFile())});
+  if (!started.ok()) return started;
+  while (record_.address().empty()) {
+    started = StillWaiting("the controller does not listen");
+    if (!started.ok()) return started;
+  }
+  return Connect();
+}
+
+absl::Status Launch::Connect() {
+  controller_ = record_.address();
+  client::Options options;
+  options.controller = controller_;
+  options.key_file = plan_.key_file;
+  options.interrupted = hooks_.interrupted;
+  absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = client::Cluster::Connect(options);
+  if (!cluster.ok()) return cluster.status();
+  cluster_ = *std::move(cluster);
+  return absl::OkStatus();
+}
+
+// A controller continues a shutdown that was interrupted, and would stop each part that joins it.
+absl::Status Launch::EndLastShutdown() {
+  // It answers once it knows what was.
+  if (const auto status = cluster_->Status(); !status.ok()) return status.status();
+  if (absl::Status heard = cluster_->Listen(); !heard.ok()) return heard;
+  if (!cluster_->ShutdownHeard()) return absl::OkStatus();
+  hooks_.say("finishing the last shutdown first, because it was interrupted");
+  std::vector<client::MemberStatus> members;
+  while (true) {
+    const absl::StatusOr<bool> done = cluster_->Shutdown(true, &members);
+    if (!done.ok() || *done) break;
+    if (absl::Status waits = StillWaiting("the last shutdown does not end"); !waits.ok()) {
+      return waits;
+    }
+  }
+  AwaitEnds(record_.Running(), kStopPatience);
+  started_.clear();
+  if (absl::Status dropped = record_.DropEnded(); !dropped.ok()) return dropped;
+  return StartController();
+}
+
+absl::Status Launch::AwaitWorkers() {
+  while (true) {
+    const absl::StatusOr<client::ClusterStatus> status = cluster_->Status();
+    if (!status.ok()) return status.status();
+    const auto ready = static_cast<uint64_t>(
+        std::ranges::count_if(status->members, [](const client::MemberStatus& member) {
+          return member.role == "worker" && member.ready && !member.gone;
+        }));
+    if (ready >= plan_.workers) return absl::OkStatus();
+    absl::Status waits = StillWaiting(
+        absl::StrCat("only ", ready, " of ", CountText(plan_.workers, "worker"), " are ready"));
+    if (!waits.ok()) return waits;
+  }
+}
+
+absl::Status Launch::Check() const {
+  if (hooks_.interrupted()) return absl::CancelledError("interrupted");
+  for (const RecordedProcess& process : record_.processes()) {
+    if (process.Runs()) continue;
+    const std::string log = record_.LogOf(process.name);
+    const std::string last = LastLines(log, 1);
+    return absl::UnavailableError(absl::StrCat(process.name, " exited unexpectedly; its log is ",
+                                               log,
+                                               last.empty() ? "" : ". The last line is: " + last));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Launch::StillWaiting(const std::string& for_what) const {
+  if (absl::Status status = Check(); !status.ok()) return status;
+  if (Now() >= deadline_) {
+    return absl::UnavailableError(
+        absl::StrCat(for_what, " in time; the logs are in ", record_.LogFolder()));
+  }
+  WaitFor(kLookEvery);
+  return absl::OkStatus();
+}
+
+}  // namespace fanmill::fleet

@@ -1,0 +1,106 @@
+#include "lib/fleet/parts.h"
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "lib/fleet/ports.h"
+#include "lib/net/own_cluster.h"
+
+namespace fanmill::fleet {
+namespace {
+
+// From the port of the controller.
+constexpr uint32_t kSinkOffset = 2;
+constexpr uint32_t kVentilatorOffset = 3;
+constexpr uint32_t kLanesOffset = 100;
+
+// A worker on another host ends by itself if `fanmill down` could not reach it.
+constexpr char kLostAfter[] = "1h";
+
+Part Make(const Plan& plan, const std::string& role, const std::string& name,
+          std::vector<std::string> flags) {
+  Part part{name, {absl::StrCat(plan.programs, "/fanmill-", role)}};
+  part.argv.insert(part.argv.end(), flags.begin(), flags.end());
+  if (!plan.log_folder.empty()) {
+    part.argv.insert(part.argv.end(), {"--log", absl::StrCat(plan.log_folder, "/", name, ".log")});
+  }
+  if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", plan.key_file});
+  return part;
+}
+
+// The flags with which a role listens. Beside a controller at port N, a multiple of 1000, all ports
+// of the cluster are from N to N+999: one line in a firewall. Beside another port they take free
+// ones.
+std::vector<std::string> ListenOf(const std::string& role, const std::string& listen) {
+  if (absl::StartsWith(listen, "ipc://")) return {"--listen", "127.0.0.1:0"};
+  const size_t colon = listen.rfind(':');
+  const bool has_port = colon != std::string::npos && listen.find(']', colon) == std::string::npos;
+  const std::string host = has_port ? listen.substr(0, colon) : listen;
+  uint32_t port = 0;
+  if (!has_port || (absl::SimpleAtoi(listen.substr(colon + 1), &port) && port == kControlPort)) {
+    return {"--listen", host};  // the usual ports
+  }
+  if (port == 0 || port % kPortsOfCluster != 0) return {"--listen", host + ":0"};
+  if (role == "sink") return {"--listen", absl::StrCat(host, ":", port + kSinkOffset)};
+  return {"--listen", absl::StrCat(host, ":", port + kVentilatorOffset), "--lane-ports",
+          absl::StrCat(port + kLanesOffset, "-", port + kPortsOfCluster - 1)};
+}
+
+}  // namespace
+
+std::string OwnFolder() {
+  std::error_code error;
+  return std::filesystem::read_symlink("/proc/self/exe", error).parent_path().string();
+}
+
+Part ControllerOf(const Plan& plan, const std::string& address_file) {
+  return Make(plan, "controller", "controller",
+              {"--listen", plan.listen, "--state", plan.state, "--durability", plan.durability,
+               "--address-file", address_file});
+}
+
+std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
+  std::vector<Part> roles;
+  for (const char* role : {"ventilator", "sink"}) {
+    std::vector<std::string> flags = ListenOf(role, plan.listen);
+    flags.insert(flags.end(), {"--controller", controller, "--state", plan.state, "--durability",
+                               plan.durability});
+    roles.push_back(Make(plan, role, role, std::move(flags)));
+  }
+  return roles;
+}
+
+Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) {
+  const std::string name = absl::StrCat("worker-", number);
+  Part worker = Make(plan, "worker", name, {"--controller", controller, "--name", name});
+  if (plan.slots > 0) {
+    worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
+  }
+  return worker;
+}
+
+Part AllocateOf(const Plan& plan, const std::string& controller) {
+  return {kAllocate,
+          {plan.programs + "/fanmill", kAllocate, "--slurm", "--state", plan.state, "--controller",
+           controller, "--key", plan.key_file}};
+}
+
+Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,
+              const std::string& controller) {
+  const std::string cache = ".cache/fanmill/";
+  const std::string own = absl::StrCat(cache, folder);
+  Part worker{
+      host.name,
+      {absl::StrCat(cache, program, "/start"), "--controller", controller, "--key", own + "/key",
+       "--name", host.name, "--log", own + "/log", "--controller-timeout", kLostAfter}};
+  if (host.slots > 0) {
+    worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(host.slots)});
+  }
+  return worker;
+}
+
+}  // namespace fanmill::fleet

@@ -1,0 +1,53 @@
+// The parts of a cluster on this machine as command lines: the one place that knows their flags.
+#ifndef FANMILL_LIB_FLEET_PARTS_H_
+#define FANMILL_LIB_FLEET_PARTS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "lib/fleet/host.h"
+
+namespace fanmill::fleet {
+
+std::string OwnFolder();  // of this executable, beside which the others stand
+
+// The cluster that `fanmill up` starts.
+struct Plan {
+  std::string programs = OwnFolder();      // the folder of the executables
+  std::string state;                       // the directory of the cluster
+  std::string listen = "127.0.0.1:21000";  // of the controller; port 0: any free one
+  std::string log_folder;                  // empty: the parts log to stdout
+  std::string key_file;                    // empty: no key
+  std::string durability = "full";
+  uint32_t workers = 1;
+  uint32_t slots = 0;      // of each worker; 0: one per usable CPU
+  bool allocates = false;  // workers run as Slurm jobs too
+};
+
+struct Part {
+  std::string name;
+  std::vector<std::string> argv;
+};
+
+// Writes its address to `address_file` once it listens.
+Part ControllerOf(const Plan& plan, const std::string& address_file);
+
+// The ventilator and the sink. `controller`: its address.
+std::vector<Part> RolesOf(const Plan& plan, const std::string& controller);
+
+// `number`: from 1.
+Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number);
+
+// Requests Slurm jobs with workers.
+inline constexpr char kAllocate[] = "allocate";
+Part AllocateOf(const Plan& plan, const std::string& controller);
+
+// The worker on another host, to be run in the home there. `program` and `folder` lie below
+// ~/.cache/fanmill.
+Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,
+              const std::string& controller);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_LIB_FLEET_PARTS_H_

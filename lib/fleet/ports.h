@@ -1,0 +1,27 @@
+// Where a new cluster can listen on this machine.
+#ifndef FANMILL_LIB_FLEET_PORTS_H_
+#define FANMILL_LIB_FLEET_PORTS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace fanmill::fleet {
+
+// A cluster at port N, a multiple of this number, uses ports N to N+999 alone: one rule for a
+// firewall, and room for another cluster beside it.
+inline constexpr uint16_t kPortsOfCluster = 1000;
+
+// Returns true if the port is free at this numeric address of this machine.
+bool CanListen(const std::string& host, uint16_t port);
+
+// Whether the numeric address belongs to this machine.
+bool IsOwnHost(const std::string& host);
+
+// Returns the first free port of a cluster at this numeric address: 21000, 22000 and so on.
+absl::StatusOr<uint16_t> FreePort(const std::string& host);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_LIB_FLEET_PORTS_H_

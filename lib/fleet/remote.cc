@@ -1,0 +1,199 @@
+#include "lib/fleet/remote.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "lib/core/check.h"
+#include "lib/fleet/ssh_error.h"
+#include "lib/os/process.h"
+
+namespace fanmill::fleet {
+namespace {
+
+constexpr char kMark[] = "@fanmill ";
+constexpr size_t kOutputBytesMax = 1 << 20;  // a greeting may be long
+
+// A file without a name, in memory.
+absl::StatusOr<FileDescriptor> NamelessFile() {
+  FileDescriptor file(memfd_create("fanmill-ssh", MFD_CLOEXEC));
+  if (file.get() >= 0) return file;
+  return absl::UnavailableError(absl::StrCat("cannot buffer data for ssh: ", ErrorText(errno)));
+}
+
+absl::Status AppendFile(const std::string& path, int to) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  ssize_t sent = file.get() < 0 ? -1 : 1;
+  while (sent > 0) sent = sendfile(to, file.get(), nullptr, size_t{1} << 30);
+  if (sent == 0) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno)));
+}
+
+absl::StatusOr<FileDescriptor> InputOf(const RemoteCall& call) {
+  absl::StatusOr<FileDescriptor> file = NamelessFile();
+  if (!file.ok()) return file;
+  if (!WriteAll(file->get(), call.script) || !WriteAll(file->get(), call.input)) {
+    return absl::UnavailableError(absl::StrCat("cannot buffer data for ssh: ", ErrorText(errno)));
+  }
+  if (!call.archive.empty()) {
+    if (absl::Status added = AppendFile(call.archive, file->get()); !added.ok()) return added;
+  }
+  if (lseek(file->get(), 0, SEEK_SET) != 0) return absl::UnavailableError(ErrorText(errno));
+  return file;
+}
+
+std::string TextOf(const FileDescriptor& file) {
+  struct stat status = {};
+  if (fstat(file.get(), &status) != 0) return "";
+  std::string text(std::min(static_cast<size_t>(status.st_size), kOutputBytesMax), '\0');
+  return ReadAllAt(file.get(), text, 0) ? text : "";
+}
+
+// Every login shell reads this line alike, also tcsh and fish. The script comes through stdin: dd
+// takes exactly its bytes, and leaves the rest to the script.
+std::string RemoteCommand(const std::string& script) {
+  return absl::StrCat("sh -c 'eval \"$(dd bs=1 count=", script.size(), " 2>/dev/null)\"'");
+}
+
+// The user's command is for a shell to read; the host and what runs there are words of their own.
+std::vector<std::string> LocalCommand(const SshOptions& options, const RemoteCall& call) {
+  return {"/bin/sh",
+          "-c",
+          absl::StrCat("exec ", options.command, " \"$@\""),
+          "ssh",
+          "-T",
+          "-o",
+          "BatchMode=yes",
+          "-o",
+          "ConnectTimeout=10",
+          "-o",
+          "ServerAliveInterval=5",
+          "--",
+          call.host,
+          RemoteCommand(call.script)};
+}
+
+// Returns the errno of a failure.
+int Spawn(const std::vector<std::string>& words, int input, int output, int errors, pid_t& pid) {
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
+  argv.push_back(nullptr);
+  posix_spawn_file_actions_t files;
+  posix_spawnattr_t attributes;
+  FANMILL_CHECK(posix_spawn_file_actions_init(&files) == 0 &&
+                posix_spawnattr_init(&attributes) == 0);
+  posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+  posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+  posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
+  sigset_t usual;
+  sigemptyset(&usual);
+  sigaddset(&usual, SIGPIPE);  // the command ignores it
+  posix_spawnattr_setsigdefault(&attributes, &usual);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
+  const int error = posix_spawn(&pid, argv[0], &files, &attributes, argv.data(), environ);
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  return error;
+}
+
+// Returns the exit code, as a shell has it.
+int AwaitExit(pid_t pid) {
+  int status = 0;
+  while (waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+}  // namespace
+
+absl::Status CheckSsh(const SshOptions& options) {
+  const FileDescriptor nothing(open("/dev/null", O_RDWR | O_CLOEXEC));
+  const std::string look =
+      absl::StrCat("set -- ", options.command, "\ncommand -v \"$1\" || exit 1");
+  pid_t pid = 0;
+  const int error =
+      Spawn({"/bin/sh", "-c", look}, nothing.get(), nothing.get(), nothing.get(), pid);
+  if (error == 0 && AwaitExit(pid) == 0) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat("cannot run '", options.command,
+                   "' on this machine; install ssh (Debian: openssh-client), or name another "
+                   "command with --ssh"));
+}
+
+RemoteCalls::~RemoteCalls() {
+  for (const Attempt& attempt : running_) kill(attempt.pid, SIGTERM);
+  for (const Attempt& attempt : running_) AwaitExit(attempt.pid);
+}
+
+std::optional<RemoteAnswer> RemoteCalls::Next(Duration timeout) {
+  while (!waiting_.empty() && running_.size() < options_.fanout) {
+    Attempt attempt = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (const absl::Status started = Start(attempt); !started.ok()) {
+      return RemoteAnswer{attempt.call.host, {}, std::string(started.message()), false};
+    }
+    running_.push_back(std::move(attempt));
+  }
+  std::vector<pollfd> ends;
+  ends.reserve(running_.size());
+  for (const Attempt& attempt : running_) ends.push_back({attempt.ended.get(), POLLIN, 0});
+  if (poll(ends.data(), ends.size(), static_cast<int>(timeout / Millis(1))) <= 0) {
+    return std::nullopt;
+  }
+  const auto ended = std::ranges::find_if(ends, [](const pollfd& end) { return end.revents != 0; });
+  const auto found = running_.begin() + (ended - ends.begin());
+  Attempt attempt = std::move(*found);
+  running_.erase(found);
+  return Finish(std::move(attempt));
+}
+
+absl::Status RemoteCalls::Start(Attempt& attempt) const {
+  const absl::StatusOr<FileDescriptor> input = InputOf(attempt.call);
+  if (!input.ok()) return input.status();
+  absl::StatusOr<FileDescriptor> output = NamelessFile();
+  if (!output.ok()) return output.status();
+  absl::StatusOr<FileDescriptor> errors = NamelessFile();
+  if (!errors.ok()) return errors.status();
+  const int error = Spawn(LocalCommand(options_, attempt.call), input->get(), output->get(),
+                          errors->get(), attempt.pid);
+  if (error != 0) return absl::UnavailableError("cannot start ssh: " + ErrorText(error));
+  attempt.output = *std::move(output);
+  attempt.errors = *std::move(errors);
+  attempt.ended = FileDescriptor(static_cast<int>(syscall(SYS_pidfd_open, attempt.pid, 0)));
+  FANMILL_CHECK(attempt.ended.get() >= 0, "the kernel has no pidfd_open");
+  return absl::OkStatus();
+}
+
+// Returns nothing if the call is repeated.
+std::optional<RemoteAnswer> RemoteCalls::Finish(Attempt attempt) {
+  const int code = AwaitExit(attempt.pid);
+  RemoteAnswer answer{attempt.call.host};
+  for (const absl::string_view line : absl::StrSplit(TextOf(attempt.output), '\n')) {
+    const std::string text(line);
+    if (text.starts_with(kMark)) answer.lines.push_back(text.substr(sizeof kMark - 1));
+  }
+  if (!answer.lines.empty()) return answer;
+  const std::string errors = TextOf(attempt.errors);
+  if (IsCutOff(errors) && !attempt.is_last) {
+    waiting_.push_back({std::move(attempt.call), true});
+    return std::nullopt;
+  }
+  answer.error = ExplainSshError(answer.host, code, errors);
+  answer.is_reached = !IsLoginFailure(errors);
+  return answer;
+}
+
+}  // namespace fanmill::fleet

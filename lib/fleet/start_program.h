@@ -1,0 +1,27 @@
+// StartProgram: fork and exec with a log for the output. Also for a process that was itself forked
+// from one with several threads, and therefore must not allocate.
+#ifndef FANMILL_LIB_FLEET_START_PROGRAM_H_
+#define FANMILL_LIB_FLEET_START_PROGRAM_H_
+
+#include <sys/types.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace fanmill::fleet {
+
+struct Started {
+  pid_t pid = 0;
+  int error = 0;  // the errno that kept the program from starting
+};
+
+// Returns when the program runs or has failed to start. `prepare` is called in its process.
+Started StartProgram(char* const* argv, const char* log, const std::function<void()>& prepare);
+
+// The words as exec takes them. Valid as long as `words`.
+std::vector<char*> Pointers(const std::vector<std::string>& words);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_LIB_FLEET_START_PROGRAM_H_

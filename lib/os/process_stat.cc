@@ -1,0 +1,68 @@
+#include "lib/os/process_stat.h"
+
+#include <fcntl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <csignal>
+#include <string>
+#include <string_view>
+
+#include "lib/os/file.h"
+
+namespace fanmill {
+namespace {
+
+// Its fields are numbers, but for a name of 16 bytes.
+constexpr size_t kStatBytesMax = 2048;
+
+// The fields of /proc/PID/stat behind the name, counted as proc(5) does.
+constexpr int kStateField = 3;
+constexpr int kParentField = 4;
+constexpr int kFlagsField = 9;
+constexpr int kBeganField = 22;
+constexpr int kPendingSignalsField = 31;
+
+// PF_EXITING and PF_SIGNALED of the kernel's sched.h.
+constexpr uint64_t kEndingFlags = 0x4 | 0x400;
+
+}  // namespace
+
+// The name, which may hold anything, ends at the last parenthesis.
+ProcessStat StatOf(pid_t pid) {
+  const std::string path = "/proc/" + std::to_string(pid) + "/stat";
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  char bytes[kStatBytesMax];
+  const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
+  if (size <= 0) return {};
+  const std::string_view text(bytes, static_cast<size_t>(size));
+  const size_t name_end = text.rfind(')');
+  if (name_end == std::string_view::npos || name_end + 4 >= text.size()) return {};
+  ProcessStat stat;
+  stat.state = text[name_end + 2];
+  const char* const end = text.data() + text.size();
+  const char* at = text.data() + name_end + 2;
+  uint64_t flags = 0;
+  uint64_t signals = 0;
+  for (int field = kStateField; at < end && field <= kPendingSignalsField; ++field) {
+    if (field == kParentField) std::from_chars(at, end, stat.parent);
+    if (field == kFlagsField) std::from_chars(at, end, flags);
+    if (field == kBeganField) std::from_chars(at, end, stat.began);
+    if (field == kPendingSignalsField) std::from_chars(at, end, signals);
+    at = std::find(at, end, ' ') + 1;
+  }
+  stat.is_ending = (signals & (1 << (SIGKILL - 1))) != 0 || (flags & kEndingFlags) != 0;
+  return stat;
+}
+
+// In this order: the descriptor holds on to its process, whatever becomes of the pid.
+int OpenProcess(pid_t pid, uint64_t began) {
+  const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
+  if (pidfd < 0 || StatOf(pid).began == began) return pidfd;
+  close(pidfd);
+  return -1;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,24 @@
+# The Python package. The build puts it together in python/ of the build folder, with the generated
+# messages, so that it works with PYTHONPATH=build/python.
+set(package ${CMAKE_CURRENT_BINARY_DIR}/fanmill)
+set(schema ${PROJECT_SOURCE_DIR}/proto)
+file(MAKE_DIRECTORY ${package})
+
+set(files ${package}/fanmill_pb2.py ${package}/fanmill_pb2.pyi)
+add_custom_command(OUTPUT ${files}
+  COMMAND protobuf::protoc --python_out=${package} --pyi_out=${package} -I${schema} fanmill.proto
+  DEPENDS ${schema}/fanmill.proto)
+
+foreach(name py.typed __init__.py __main__.py _batch.py _chunks.py _cluster.py _codec.py
+        _connection.py _discovery.py _errors.py _function.py _inputs.py _keeper.py _local.py
+        _reader.py _result.py _spec.py _tool.py _watch.py _writer.py)
+  add_custom_command(OUTPUT ${package}/${name}
+    COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name} ${package}
+    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name})
+  list(APPEND files ${package}/${name})
+endforeach()
+
+add_custom_target(python_package ALL DEPENDS ${files})
+add_dependencies(fanmill python_package)  # ./run builds only the programs
+
+install(FILES ${files} DESTINATION lib/python3/dist-packages/fanmill COMPONENT python3-fanmill)

@@ -1,0 +1,73 @@
+"""Runs functions and commands in parallel on a Fanmill cluster. docs/API.md is the manual.
+
+    import fanmill
+
+    def square(x):
+        return x * x
+
+    if __name__ == "__main__":
+        with fanmill.local() as cluster:
+            print(list(cluster.map(square, range(10))))
+"""
+# Every start of a tool imports this file, so the client and even `typing` load only on demand.
+from __future__ import annotations
+
+import sys
+
+from ._errors import Cancelled, Error, Failed, TaskFailed, Timeout, Unavailable
+from ._function import refuse_while_loading
+from ._tool import serve
+
+__all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Report", "Result", "Tool",
+           "Cancelled", "Error", "Failed", "TaskFailed", "Timeout", "Unavailable"]
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from os import PathLike
+
+    from ._batch import Batch, Report
+    from ._cluster import Cluster
+    from ._result import Result
+    from ._spec import Command, Tool
+else:
+    def __getattr__(name):
+        if name not in __all__:
+            raise AttributeError(f"module 'fanmill' has no attribute {name!r}")
+        from . import _batch, _cluster, _result, _spec
+        return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec))[name]
+
+
+def connect(controller: str | None = None, key: str | PathLike[str] | None = None, *,
+            insecure_network: bool = False, patience: float = 5.0) -> Cluster:
+    """Connects to a running cluster.
+
+    The address `controller` and the key file `key` default to FANMILL_CONTROLLER and FANMILL_KEY,
+    then to the cluster of `fanmill up`. A request fails after `patience` seconds without a reply.
+    """
+    _check_client("connect")
+    from ._cluster import Cluster
+    from ._connection import Connection
+    from ._discovery import find_cluster
+    return Cluster(Connection(find_cluster(controller, key, insecure_network), patience))
+
+
+def local(slots: int | None = None) -> Cluster:
+    """Starts a private cluster that runs `slots` tasks at once (default: one per CPU).
+
+    The cluster ends when it is closed, or when this process ends.
+    """
+    _check_client("local")
+    from ._local import start
+    return start(slots)
+
+
+def _check_client(call: str) -> None:
+    refuse_while_loading(call)
+    try:
+        __import__("zmq")
+        __import__("google.protobuf")
+    except ModuleNotFoundError as missing:
+        raise ModuleNotFoundError(
+            f"fanmill.{call}() needs pyzmq and protobuf, and {sys.executable} lacks "
+            f"{missing.name}. Use /usr/bin/python3 with Debian's python3-zmq and python3-protobuf, "
+            f"or run: {sys.executable} -m pip install pyzmq protobuf", name=missing.name) from None

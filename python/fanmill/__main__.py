@@ -1,0 +1,25 @@
+"""The tool that runs a function for map(), stream() and submit()."""
+import sys
+
+from ._codec import CHUNKS
+from ._function import load
+from ._tool import answer_tasks, take_pipes
+
+
+def main() -> None:
+    if len(sys.argv) < 4:
+        sys.exit("usage: python3 -m fanmill /FILE|MODULE FUNCTION CODEC [ARGUMENT...]")
+    _, source, name, codec, *arguments = sys.argv
+    sys.argv = [source, *arguments]
+    if not getattr(sys.flags, "safe_path", False):
+        del sys.path[0]  # -m adds the working directory, which the client may not search
+    pipes = take_pipes()
+    function = load(source, name)
+    if codec == CHUNKS:
+        answer_tasks(lambda items: [function(item) for item in items], codec, *pipes)
+    else:
+        answer_tasks(function, codec, *pipes)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,111 @@
+"""A batch in the cluster: its results, its report, and its cancellation."""
+from __future__ import annotations
+
+import dataclasses
+from typing import Iterator
+
+from . import fanmill_pb2 as pb
+from ._codec import codec_named
+from ._connection import Connection, pauses
+from ._errors import Error, Timeout, printable
+from ._inputs import Inputs
+from ._reader import read_pages
+from ._result import Result, ResultDecoder
+from ._watch import ENDS, Watch
+
+_ACCOUNTS_WAIT_S = 3.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Report:
+    """The counts and times of a batch. Times are in seconds."""
+
+    phase: str  # forming, ready, running, draining, done, failed or cancelled
+    ok: int
+    failed: int
+    cancelled: int
+    elapsed: float
+    run_time: float  # the sum over all tasks
+    efficiency: float | None  # run_time / the time of all slots; None until all workers report
+    workers: dict[str, int]  # the number of tasks that each worker finished
+
+
+class Batch:
+    """A batch that runs independently of this program. `id` is its number in `fanmill list`."""
+
+    def __init__(self, connection: Connection, number: int, codec: str, owner: object) -> None:
+        self.id = number
+        self._connection = connection
+        _, self._decode = codec_named(codec)
+        self._owner = owner  # keeps the cluster open
+
+    def __repr__(self) -> str:
+        return f"<fanmill.Batch {self.id}>"
+
+    def results(self, *, inputs: bool = False, timeout: float | None = None) -> Iterator[Result]:
+        """Yields all results in the order in which the tasks ended, and waits for the rest.
+
+        With `inputs`, each result contains its item.
+        """
+        decoder = ResultDecoder(self._decode)
+        watch = Watch(self._connection, self.id, timeout)
+        items = Inputs(self._connection, watch, self._decode)
+        for page in read_pages(self._connection, watch):
+            for result in decoder.results(page):
+                if inputs:
+                    result.input = items.take(result.task)
+                yield result
+
+    def report(self) -> Report:
+        """Returns the current report, without waiting for the batch to end."""
+        self._connection.claim()
+        for waited in pauses():
+            reply = ask_about(self._connection, pb.Command.REPORT, self.id)
+            if reply.error:
+                raise Error(printable(reply.error))
+            report, summary = reply.report, reply.report.summary
+            if report.final or not summary.closed or waited > _ACCOUNTS_WAIT_S:  # R95
+                break
+        capacity = sum(each.account.slots * each.account.window_us for each in report.workers)
+        workers: dict[str, int] = {}
+        for each in report.workers:
+            workers[each.name] = workers.get(each.name, 0) + each.tasks
+        return Report(pb.BatchPhase.Name(report.phase).removeprefix("BATCH_").lower(), summary.ok,
+                      summary.failed, summary.cancelled_tasks, summary.elapsed_us / 1e6,
+                      summary.run_us / 1e6,
+                      summary.run_us / capacity if report.complete and capacity else None, workers)
+
+    def cancel(self, *, timeout: float | None = None) -> bool:
+        """Stops the batch, and waits until the workers confirm that none of its tasks runs.
+
+        Returns False if the batch had finished before. Raises Error if a worker was lost without
+        a confirmation.
+        """
+        self._connection.claim()
+        return cancel(self._connection, self.id, timeout)
+
+
+def cancel(connection: Connection, batch: int, timeout: float | None) -> bool:  # R92
+    for waited in pauses():
+        reply = ask_about(connection, pb.Command.CANCEL, batch)
+        if reply.done or any(state.phase in ENDS for state in reply.states):
+            break
+        if reply.error:
+            raise Error(printable(reply.error))
+        if timeout is not None and waited > timeout:
+            raise Timeout(f"the cancellation of batch {batch} is unconfirmed after {timeout:g} s: "
+                          + printable("".join(each.waiting for each in reply.batches)))
+    silent = ", ".join(repr(member.name) for member in reply.members if not member.confirmed)
+    if reply.done and silent:
+        raise Error(f"batch {batch} is cancelled, but its tasks may still run on workers that did "
+                    f"not confirm it: {silent}")
+    return reply.done
+
+
+def ask_about(connection: Connection, verb: pb.Command.Verb, batch: int) -> pb.CommandReply:
+    """Sends a command for a batch that exists. The controller learns of a new one a bit later."""
+    for waited in pauses():
+        reply = connection.command(verb, batch)
+        if not reply.no_such_batch or waited > connection.patience:
+            break
+    return reply

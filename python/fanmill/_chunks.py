@@ -1,0 +1,37 @@
+"""Puts several items into one task, for map(chunksize=N)."""
+from __future__ import annotations
+
+import collections
+import contextlib
+import itertools
+from typing import Any, Generator, Iterable, Iterator
+
+from ._errors import TaskFailed
+from ._writer import iterate
+
+
+class Chunks:
+    """Iterates over lists of items, and turns the lists of their values into single values."""
+
+    def __init__(self, items: Iterable[Any], size: int) -> None:
+        self._items = iterate(items)
+        self._size = size
+        self._lengths: collections.deque[int] = collections.deque()
+
+    def __iter__(self) -> Iterator[list[Any]]:
+        while chunk := list(itertools.islice(self._items, self._size)):
+            self._lengths.append(len(chunk))
+            yield chunk
+
+    def flatten(self, lists: Generator[Any, None, None],
+                return_exceptions: bool) -> Generator[Any, None, None]:
+        with contextlib.closing(lists):
+            for values in lists:
+                length = self._lengths.popleft()
+                if isinstance(values, TaskFailed):
+                    first = values.result.task * self._size
+                    values.items = range(first, first + length)
+                    if not return_exceptions:
+                        raise values
+                    values = [values] * length
+                yield from values

@@ -1,0 +1,247 @@
+"""The client's entry points: map(), stream() and submit()."""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import sys
+import weakref
+from typing import Any, Callable, Generator, Iterable, Iterator
+
+from . import fanmill_pb2 as pb
+from ._batch import Batch, ask_about, cancel
+from ._chunks import Chunks
+from ._codec import CHUNKS, codec_named
+from ._connection import REPEAT_S, Connection, await_message
+from ._errors import Cancelled, Error, TaskFailed, printable
+from ._reader import read_pages
+from ._result import Result, ResultDecoder
+from ._spec import Work, batch_spec, codec_for
+from ._watch import Watch, log
+from ._writer import Source, Writer, check_size
+
+_AHEAD = 100_000
+_REOPEN_S = 4 * REPEAT_S  # the ventilator ignores a repeat while it stores the first request
+
+
+class Cluster:
+    """The connection of one thread to a cluster, from fanmill.connect() or fanmill.local().
+
+    `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
+    default for a function) or "bytes". The `options` are name, retries, task_timeout, grace,
+    min_workers, cwd, env and python.
+    """
+
+    def __init__(self, connection: Connection, on_close: Callable[[], None] = lambda: None) -> None:
+        self.address = connection.access.endpoint
+        self._connection = connection
+        self._unfinished: set[_Submission] = set()
+        self._close = weakref.finalize(self, _close, connection, self._unfinished, on_close)
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def map(self, work: Work, items: Iterable[Any], *, ahead: int = _AHEAD,
+            codec: str | None = None, timeout: float | None = None, chunksize: int = 1,
+            return_exceptions: bool = False, **options: Any) -> Generator[Any, None, None]:
+        """Yields the value of each item, in the order of the items.
+
+        The work starts when the first value is requested, and stays at most `ahead` items ahead of
+        the caller. A failed task raises TaskFailed at its position, or yields it with
+        `return_exceptions`. If the iteration ends early, the remaining tasks are cancelled.
+
+        A task holds `chunksize` items, which succeed or fail together.
+        """
+        if chunksize != 1:
+            if chunksize < 1 or not callable(work) or codec_for(work, codec) != "json":
+                raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
+            chunks = Chunks(items, chunksize)
+            lists = self.map(work, chunks, ahead=-(-ahead // chunksize), codec=CHUNKS,
+                             timeout=timeout, return_exceptions=True, **options)
+            return chunks.flatten(lists, return_exceptions)
+        submission = self._prepare(work, items, ahead, codec, options)
+
+        def values() -> Generator[Any, None, None]:
+            decoder = ResultDecoder(codec_named(submission.codec)[1])
+            early: dict[int, Any] = {}
+            turn = 0
+            with self._writing(submission) as writer:
+                watch = Watch(self._connection, writer.batch, timeout)
+                for page in read_pages(self._connection, watch, writer):
+                    early.update(decoder.values(page))
+                    while turn in early:
+                        value = early.pop(turn)
+                        if type(value) is TaskFailed and not return_exceptions:
+                            raise value
+                        yield value
+                        turn += 1
+                    writer.consumed = turn
+        return values()
+
+    def stream(self, work: Work, items: Iterable[Any], *, ahead: int = _AHEAD,
+               codec: str | None = None, timeout: float | None = None, inputs: bool = False,
+               **options: Any) -> Generator[Result, None, None]:
+        """Works like map(), but yields a Result as soon as its task succeeds or fails.
+
+        With `inputs`, each result contains its item.
+        """
+        submission = self._prepare(work, items, ahead, codec, options)
+
+        def results() -> Generator[Result, None, None]:
+            _, decode = codec_named(submission.codec)
+            decoder = ResultDecoder(decode)
+            submission.source.kept = {} if inputs else None
+            kept = submission.source.kept
+            with self._writing(submission) as writer:
+                watch = Watch(self._connection, writer.batch, timeout)
+                for page in read_pages(self._connection, watch, writer):
+                    for result in decoder.results(page):
+                        if kept is not None:
+                            result.input = decode(kept.pop(result.task))
+                        yield result
+                        writer.consumed += 1
+        return results()
+
+    @contextlib.contextmanager
+    def caller(self, work: Work, **options: Any) -> Iterator[Callable[[Any], Any]]:
+        """Gives a function that runs one item, and returns its value or raises TaskFailed.
+
+        All calls share one batch, so only the first ones wait for the batch and its tools to start.
+        """
+        pending: list[Any] = []
+        encode, _ = codec_named(codec_for(work, options.get("codec")))
+
+        def items() -> Iterator[Any]:
+            while pending:
+                yield pending.pop()
+
+        def call(item: Any) -> Any:
+            self._connection.claim()
+            check_size("the item", encode(item))  # the same error inside map() would end the batch
+            pending.append(item)
+            for value in values:
+                if isinstance(value, TaskFailed):
+                    raise value
+                return value
+            raise Error("the batch of this caller has ended; make a new one with caller()")
+
+        values = self.map(work, items(), ahead=1, chunksize=1, return_exceptions=True, **options)
+        with contextlib.closing(values):
+            yield call
+            next(values, None)  # seals the batch
+
+    def submit(self, work: Work, items: Iterable[Any], *, codec: str | None = None,
+               timeout: float | None = None, **options: Any) -> Batch:
+        """Returns when all items are durable. The batch then runs without this program."""
+        submission = self._prepare(work, items, sys.maxsize, codec, options)
+        with self._writing(submission) as writer:
+            watch = Watch(self._connection, writer.batch, timeout)
+            durable = 0
+            while (is_busy := writer.step()) or not (writer.is_sealed or writer.refusal):
+                if writer.durable > durable:
+                    durable = writer.durable
+                    watch.on_progress()
+                watch.check()
+                if not is_busy:
+                    await_message(writer.link)
+            if not writer.is_sealed:  # a restarted ventilator may have finished the batch
+                status = ask_about(self._connection, pb.Command.STATUS, writer.batch)
+                if not any(state.phase in (pb.DONE, pb.BATCH_FAILED) for state in status.states):
+                    raise Cancelled(writer.refusal)
+        return Batch(self._connection, writer.batch, submission.codec, self)
+
+    def batch(self, number: int, *, codec: str = "bytes") -> Batch:
+        """Returns a batch that any client has submitted."""
+        self._connection.claim()
+        if not 0 < number < 1 << 32:
+            raise ValueError(f"invalid batch number {number} (batches are numbered from 1)")
+        if error := self._connection.command(pb.Command.STATUS, number).error:
+            raise Error(printable(error))
+        return Batch(self._connection, number, codec, self)
+
+    def clone(self) -> Cluster:
+        """Returns another connection to this cluster, which belongs to the calling thread."""
+        return Cluster(self._connection.clone())
+
+    def close(self) -> None:
+        """Cancels unfinished maps and streams, and ends a cluster of fanmill.local()."""
+        self._close()
+
+    def _prepare(self, work: Work, items: Iterable[Any], ahead: int, codec: str | None,
+                 options: dict[str, Any]) -> _Submission:
+        self._connection.claim()
+        if ahead < 1:
+            raise ValueError(f"ahead must be at least 1, not {ahead}")
+        codec = codec_for(work, codec)
+        request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
+        return _Submission(request, Source(items, codec_named(codec)[0]), codec, ahead)
+
+    @contextlib.contextmanager
+    def _writing(self, submission: _Submission) -> Iterator[Writer]:
+        """Opens the batch, and cancels it if the block ends with an exception."""
+        connection = self._connection
+        connection.claim()
+        try:
+            self._unfinished.add(submission)
+            opened = submission.open(connection, connection.patience)
+            with connection.link("ventilator") as link:
+                yield Writer(link, opened, submission.source, submission.ahead)
+        except BaseException:
+            submission.abandon(connection)
+            raise
+        finally:
+            self._unfinished.discard(submission)
+
+
+@dataclasses.dataclass(eq=False)
+class _Submission:
+    """A batch that cannot finish without this process."""
+
+    request: pb.OpenBatch
+    source: Source
+    codec: str
+    ahead: int
+    batch: int = 0
+    pid: int = 0  # the process that has to cancel the batch
+
+    def open(self, connection: Connection, patience: float) -> pb.BatchOpened:  # R80
+        request = self.request
+        with connection.link("ventilator") as link:
+            if not request.token_low:
+                request.token_high, request.token_low = memoryview(os.urandom(16)).cast("Q")
+                self.pid = os.getpid()
+            opened = link.ask(pb.Envelope(open_batch=request),
+                              lambda reply: reply.batch_opened.token_low == request.token_low,
+                              patience).batch_opened
+        if not opened.batch:
+            self.pid = 0
+            raise Error(printable(opened.error))
+        self.batch = opened.batch
+        return opened
+
+    def abandon(self, connection: Connection) -> None:
+        if self.pid != os.getpid():
+            return
+        self.pid = 0
+        try:
+            if connection.is_ending():  # most likely the controller is gone
+                connection.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
+            if not self.batch:  # Ctrl-C came before the reply
+                self.open(connection, _REOPEN_S)
+            cancel(connection, self.batch, self.request.spec.grace_us / 1e6 + connection.patience)
+        except Error as error:
+            if self.batch:
+                log.warning("fanmill: while cancelling batch %d: %s", self.batch, error)
+
+
+def _close(connection: Connection, unfinished: set[_Submission],
+           on_close: Callable[[], None]) -> None:
+    try:
+        for submission in list(unfinished):
+            submission.abandon(connection)
+    finally:
+        connection.close()
+        on_close()

@@ -1,0 +1,215 @@
+"""The sockets to a cluster, and requests that are repeated until they have a reply.
+
+Each conversation borrows a link of its own. Two iterators, or a finalizer that interrupts a
+request, therefore never receive each other's replies.
+"""
+from __future__ import annotations
+
+import contextlib
+import itertools
+import os
+import threading
+import time
+from typing import Any, Callable, Iterator
+
+import zmq
+from google.protobuf.message import DecodeError
+
+from . import fanmill_pb2 as pb
+from ._discovery import Access
+from ._errors import Error, Unavailable, printable
+
+REPEAT_S = 0.5
+_NEW_SOCKET_AFTER_S = 2.0
+_WAIT_MS = 100
+_PROTOCOL = 1
+
+
+def pauses(longest: float = 0.05) -> Iterator[float]:
+    """Drives a polling loop. Yields the elapsed seconds, and sleeps a fifth of them in between."""
+    begun = time.monotonic()
+    while True:
+        yield time.monotonic() - begun
+        time.sleep(min(longest, 0.001 + (time.monotonic() - begun) / 5))
+
+
+def await_message(*links: Link) -> None:
+    """Returns if a link has a message, or after a short time."""
+    zmq.zmq_poll([(link.socket, zmq.POLLIN) for link in links], _WAIT_MS)
+
+
+class Link:
+    """A socket to the controller, the ventilator or the sink. It follows a restarted peer."""
+
+    socket: Any
+
+    def __init__(self, connection: Connection, peer: str) -> None:
+        self._connection = connection
+        self._peer = peer
+        self._silent_since: float | None = None
+        self._open()
+
+    def send(self, message: pb.Envelope) -> None:
+        """Never blocks. The message may get lost."""
+        now = time.monotonic()
+        if self._silent_since is None:
+            self._silent_since = now
+        elif now - self._silent_since > _NEW_SOCKET_AFTER_S and not self.socket.poll(0):
+            if self._peer != "controller":
+                with contextlib.suppress(Unavailable):
+                    self._connection.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
+            self.socket.close()
+            self._open()
+            self._silent_since = time.monotonic()
+        message.protocol = _PROTOCOL
+        message.role = pb.CLIENT
+        message.cluster = self._connection.cluster  # R3: a later cluster has other batches
+        with contextlib.suppress(zmq.Again):
+            self.socket.send(message.SerializeToString(), zmq.NOBLOCK)
+
+    def receive(self) -> Iterator[pb.Envelope]:
+        """Yields the messages that have arrived."""
+        while zmq.zmq_poll([(self.socket, zmq.POLLIN)], 0):
+            try:
+                message = pb.Envelope.FromString(self.socket.recv())
+            except DecodeError:  # R1
+                continue
+            if message.HasField("refused"):  # R2
+                raise Error(printable(message.refused.reason))
+            self._silent_since = None
+            yield message
+
+    def ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool],
+            patience: float) -> pb.Envelope:
+        # Counts repeats instead of time, so that a suspended client does not blame its peer.
+        for _ in itertools.takewhile(lambda n: n * REPEAT_S < patience, itertools.count()):
+            self.send(request)
+            repeat = time.monotonic() + REPEAT_S
+            while time.monotonic() < repeat:
+                await_message(self)
+                for reply in filter(is_reply, self.receive()):
+                    return reply
+        advice = f"Check that fanmill-{self._peer} is still running"
+        if not self._connection.cluster:
+            advice = ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster "
+                      "is running, check the address and the key")
+        raise Unavailable(f"no {self._peer} replied at {printable(self._endpoint)} within "
+                          f"{patience:g} s. {advice}")
+
+    def _open(self) -> None:
+        self._endpoint = self._connection.endpoint_of(self._peer)
+        self.socket = _connect(zmq.DEALER, self._endpoint, self._connection.access)
+
+
+class Connection:
+    """The links of one thread to one cluster."""
+
+    def __init__(self, access: Access, patience: float,
+                 has_ended: Callable[[], bool] = lambda: False) -> None:
+        """`has_ended` serves a caller that can see the processes of the cluster."""
+        if not patience > 0:
+            raise ValueError(f"patience must be above 0, not {patience}")
+        self.access = access
+        self.patience = patience
+        self.cluster = 0
+        self.requests = itertools.count(1)
+        self._has_ended = has_ended
+        self._endpoints = {"controller": access.endpoint}
+        self._wish = pb.RUN
+        self._is_closed = False
+        self._join()
+
+    def clone(self) -> Connection:
+        return Connection(self.access, self.patience, self._has_ended)
+
+    def claim(self) -> None:
+        """Checks that this thread may use the connection. Connects again after a fork."""
+        if self._is_closed:
+            raise Error("the connection to the cluster is closed; read all results inside the "
+                        "`with` block")
+        if self._pid != os.getpid():
+            self._join()
+        if self._thread is not threading.current_thread():
+            raise Error(f"this connection belongs to the thread {self._thread.name!r}; call "
+                        "cluster.clone() or fanmill.connect() in each thread")
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._signals.close()  # pyzmq leaves the sockets of a parent process alone
+        while self._idle:
+            self._idle.popitem()[1].socket.close()
+
+    @contextlib.contextmanager
+    def link(self, peer: str) -> Iterator[Link]:
+        """Lends a link. After an exception the link is closed, which ends a read (R68)."""
+        link = self._idle.pop(peer, None) or Link(self, peer)
+        is_kept = False
+        try:
+            yield link
+            is_kept = not self._is_closed and self._idle.setdefault(peer, link) is link
+        finally:
+            if not is_kept:
+                link.socket.close()
+
+    def command(self, verb: pb.Command.Verb, batch: int = 0,
+                patience: float | None = None) -> pb.CommandReply:
+        """Returns the controller's reply, which may contain an error."""
+        request = next(self.requests)
+        answer = self._ask(pb.Envelope(command=pb.Command(verb=verb, batch=batch, request=request)),
+                           lambda reply: reply.command_reply.request == request, patience)
+        self._learn(answer.command_reply.state, answer.command_reply.wish)
+        return answer.command_reply
+
+    def endpoint_of(self, peer: str) -> str:
+        waits = pauses()
+        while peer not in self._endpoints:
+            if next(waits) > self.patience:
+                raise Unavailable(f"the cluster at {self.access.endpoint} has no {peer}; start one "
+                                  f"with fanmill-{peer}")
+            self.command(pb.Command.ENDPOINTS)
+        return self._endpoints[peer]
+
+    def is_ending(self) -> bool:
+        """Returns True if the cluster is shutting down, or has shut down."""
+        return bool(self._wish != pb.RUN or self._signals.poll(0) or self._has_ended())
+
+    def _join(self) -> None:
+        self._idle: dict[str, Link] = {}
+        welcome = self._ask(pb.Envelope(hello=pb.Hello()),
+                            lambda reply: bool(reply.HasField("welcome"))).welcome
+        self.cluster = welcome.cluster
+        self._signals = _connect(zmq.SUB, welcome.signal, self.access)
+        self._signals.subscribe("all DRAIN ")
+        self._signals.subscribe("all KILL ")
+        self._learn(welcome.state, welcome.state.wish)
+        self._pid = os.getpid()
+        self._thread = threading.current_thread()
+
+    def _ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool],
+             patience: float | None = None) -> pb.Envelope:
+        if self._has_ended():
+            raise Unavailable("the cluster of fanmill.local() has ended")
+        with self.link("controller") as link:
+            return link.ask(request, is_reply, patience or self.patience)
+
+    def _learn(self, state: pb.ClusterState, wish: pb.Wish) -> None:
+        for peer, endpoint in ("ventilator", state.ventilator.intake), ("sink", state.sink.facts):
+            if endpoint:
+                self._endpoints[peer] = endpoint
+        self._wish = wish
+
+
+def _connect(kind: int, endpoint: str, access: Access) -> Any:
+    access.check(endpoint)
+    socket = zmq.Context.instance().socket(kind)  # a forked process gets a new context
+    socket.linger = 0
+    socket.ipv6 = True
+    if access.key is not None:
+        socket.curve_publickey, socket.curve_secretkey = access.key
+        socket.curve_serverkey = access.key[0]
+    try:
+        socket.connect(endpoint)
+    except zmq.ZMQError as error:
+        socket.close()
+        raise Unavailable(f"could not connect to {endpoint!r}: {error}") from None
+    return socket

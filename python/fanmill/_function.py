@@ -1,0 +1,75 @@
+"""Names a function in the client, and loads it by that name in a tool."""
+from __future__ import annotations
+
+import os
+import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+_loading = ""  # the source that load() is running
+
+
+def locate(function: Any) -> tuple[str, str]:
+    """Returns source and name. The source is a file, or the name of a module in a package."""
+    name = getattr(function, "__qualname__", "")
+    module = sys.modules.get(getattr(function, "__module__", ""))
+    if module is None or _find(module, name) != function:
+        what = "a lambda" if name.endswith("<lambda>") else repr(name or function)
+        raise TypeError(f"cannot send {what} to the workers, because they import a function by its "
+                        "name: define it with def at the top level of a file")
+    file = getattr(module, "__file__", None) or ""
+    spec = module.__spec__
+    is_source = os.path.isfile(file) and (spec is None or file.endswith(".py"))
+    if is_source and not module.__package__:
+        return os.path.abspath(file), name
+    if spec is not None:
+        return spec.name, name
+    raise TypeError(f"cannot send {name!r} to the workers, because it is not defined in a file: "
+                    "move it to a module and import it from there")
+
+
+def load(source: str, name: str) -> Any:
+    """Returns the function that locate() has named, or exits with the reason."""
+    global _loading
+    _loading = source
+    if os.path.isabs(source):
+        module = _run_file(source)
+    else:
+        __import__(source)
+        module = sys.modules[source]
+    _loading = ""
+    function = _find(module, name)
+    if function is None:
+        sys.exit(f"importing {source} does not define {name}: define the function outside of "
+                 'if __name__ == "__main__":')
+    return function
+
+
+def refuse_while_loading(call: str) -> None:
+    """Keeps a script without a guard from starting more work in each of its tools."""
+    if _loading:
+        sys.exit(f"{_loading} calls fanmill.{call}() when a worker imports it: put that call under "
+                 'if __name__ == "__main__":')
+
+
+def _run_file(path: str) -> object:
+    name, suffix = os.path.splitext(os.path.basename(path))
+    if suffix != ".py" or name in sys.modules:
+        name = "__fanmill_main__"
+    try:
+        with open(path, "rb") as file:
+            text = file.read()
+    except OSError as error:
+        sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
+    module = sys.modules[name] = type(sys)(name)
+    module.__file__ = path
+    exec(compile(text, path, "exec", dont_inherit=True), vars(module))
+    return module
+
+
+def _find(owner: object, name: str) -> object:
+    for word in name.split("."):
+        owner = getattr(owner, word, None)
+    return owner

@@ -1,0 +1,92 @@
+"""Reads the input values of a batch from the ventilator (R134)."""
+from __future__ import annotations
+
+import bisect
+import itertools
+from typing import Any, Callable
+
+from . import fanmill_pb2 as pb
+from ._connection import REPEAT_S, Connection, pauses
+from ._errors import Error, Unavailable, printable
+from ._watch import Watch
+
+
+class _Block:
+    """The values of one append."""
+
+    def __init__(self, append: pb.AppendTasks) -> None:
+        self.tasks = range(append.first, append.first + append.count)
+        self.left = append.count
+        self._range = append.range if append.HasField("range") else None
+        self._payloads = append.payloads
+        self._offsets = [0, *itertools.accumulate(append.payload_size)]
+
+    def value(self, task: int) -> bytes:
+        if self._range is not None:
+            return b"%d" % (self._range.start + task * self._range.step)
+        index = task - self.tasks.start
+        return self._payloads and self._payloads[self._offsets[index]:self._offsets[index + 1]]
+
+
+class Inputs:
+    """Reads as far as needed, and keeps a block until all its values are taken."""
+
+    def __init__(self, connection: Connection, watch: Watch,
+                 decode: Callable[[bytes], Any]) -> None:
+        self._connection = connection
+        self._watch = watch
+        self._decode = decode
+        self._request = pb.ValuesRequest(batch=watch.batch, request=next(connection.requests))
+        self._blocks: list[_Block] = []
+        self._read = 0
+        self._is_all_read = False
+
+    def take(self, task: int) -> Any:
+        """REQUIRES: one call at most for each task."""
+        while task >= self._read and not self._is_all_read:
+            for _ in pauses():
+                if self._fetch():
+                    break
+                self._watch.check()
+        at = bisect.bisect(self._blocks, task, key=lambda block: block.tasks.start) - 1
+        if at < 0 or task not in (block := self._blocks[at]).tasks:
+            raise Error(f"the ventilator has lost item {task} of batch {self._watch.batch}")
+        block.left -= 1
+        if not block.left:
+            del self._blocks[at]
+        return self._decode(block.value(task))
+
+    def _fetch(self) -> bool:
+        """Returns False if the ventilator is silent, or has not stored more yet (R113)."""
+        request = self._request
+        with self._connection.link("ventilator") as link:
+            try:
+                reply = link.ask(pb.Envelope(values_request=request),
+                                 lambda reply: reply.values_reply.request == request.request,
+                                 REPEAT_S).values_reply
+            except Unavailable:
+                return False
+        if reply.error:
+            raise Error(printable(reply.error))
+        if reply.spec.packed:
+            self._decode = _unpack
+        for append in reply.tasks:
+            self._blocks.append(_Block(append))
+            self._read = append.first + append.count
+        has_moved = reply.last or reply.next != request.cursor
+        self._is_all_read = reply.last
+        request.cursor, request.request = reply.next, next(self._connection.requests)
+        return has_moved
+
+
+def _unpack(payload: bytes) -> list[bytes]:
+    """Splits the payload of a command with several values: a varint length before each."""
+    values = []
+    at = size = shift = 0
+    while at < len(payload) and shift < 32:
+        byte = payload[at]
+        at, size, shift = at + 1, size | (byte & 0x7F) << shift, shift + 7
+        if byte < 0x80:
+            values.append(payload[at:at + size])
+            at, size, shift = at + size, 0, 0
+    return values

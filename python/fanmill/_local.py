@@ -1,0 +1,67 @@
+"""The client's side of fanmill.local(). A keeper process owns the cluster (_keeper.py)."""
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import shutil
+import socket
+import subprocess
+import sys
+
+from ._cluster import Cluster
+from ._connection import Connection
+from ._discovery import Access
+from ._errors import Unavailable
+
+_PACKAGE = os.path.dirname(os.path.abspath(__file__))
+_SLOTS_MAX = 4096
+_PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy machine
+
+
+def start(slots: int | None) -> Cluster:
+    if slots is not None and slots not in range(1, _SLOTS_MAX + 1):
+        raise ValueError(f"slots must be from 1 to {_SLOTS_MAX}, not {slots!r}")
+    command = [sys.executable, "-I", "-S", f"{_PACKAGE}/_keeper.py", _find_programs()]
+    if slots is not None:
+        command += ["--slots", str(slots)]
+    ours, theirs = socket.socketpair()
+    ours.setblocking(True)
+    with theirs:  # in its own session, because the cluster has to outlive a Ctrl-C
+        keeper = subprocess.Popen(command, stdin=theirs.fileno(), start_new_session=True)
+    pid = os.getpid()
+
+    def has_ended() -> bool:
+        if ours.fileno() < 0:
+            return True
+        events = select.poll()
+        events.register(ours, select.POLLIN)
+        return bool(events.poll(0))
+
+    def stop() -> None:
+        with ours:
+            if os.getpid() == pid:
+                with contextlib.suppress(OSError):
+                    ours.shutdown(socket.SHUT_RDWR)  # also for the copies in forked processes
+                keeper.wait()
+
+    try:
+        endpoint = ours.recv(4096).decode()
+        if not endpoint:
+            raise Unavailable("the local cluster did not start; the reason is on stderr")
+        return Cluster(Connection(Access(endpoint), _PATIENCE_S, has_ended), stop)
+    except BaseException:
+        stop()
+        raise
+
+
+def _find_programs() -> str:
+    """Returns the folder of the programs: of the same build or installation, or from PATH."""
+    folders = [_PACKAGE.removesuffix(place) + "/bin"
+               for place in ("/python/fanmill", "/lib/python3/dist-packages/fanmill")
+               if _PACKAGE.endswith(place)]
+    worker = shutil.which("fanmill-worker", path=":".join(folders + os.get_exec_path()))
+    if worker is None:
+        raise Unavailable("fanmill.local() needs the program fanmill-worker: install the package "
+                          "fanmill, or add the folder of its programs to PATH")
+    return os.path.dirname(os.path.realpath(worker))

@@ -1,0 +1,87 @@
+"""Reads the results of a batch from the sink, through restarts of any part (R79)."""
+from __future__ import annotations
+
+import os
+import time
+from typing import Iterator
+
+from . import fanmill_pb2 as pb
+from ._connection import REPEAT_S, Connection, Link, await_message
+from ._errors import Cancelled, Error, printable
+from ._watch import Watch
+from ._writer import Writer
+
+_PAGE_BYTES = 256 << 10
+_WAIT_US = 400_000
+
+
+def read_pages(connection: Connection, watch: Watch,
+               writer: Writer | None = None) -> Iterator[pb.ReadReply]:
+    """Yields replies until the batch ends, and runs the writer of the batch meanwhile."""
+    connection.claim()
+    pid = os.getpid()
+    batch = watch.batch
+    with connection.link("sink") as link:
+        cursor = _Cursor(link, batch, connection.requests)
+        links = [link, writer.link] if writer else [link]
+        while True:
+            page = cursor.step()
+            if page is None:
+                pass
+            elif page.error:
+                _on_error(page, watch)
+            elif page.rows or page.HasField("closed"):
+                yield page
+                if os.getpid() != pid:
+                    raise Error("a forked process cannot continue an iterator of its parent")
+                if page.closed.cancelled:
+                    raise Cancelled(f"batch {batch} was cancelled")
+                if page.HasField("closed"):
+                    return
+                connection.claim()
+                watch.on_progress()
+            watch.check()
+            if not (writer and writer.step()):
+                await_message(*links)
+
+
+def _on_error(page: pb.ReadReply, watch: Watch) -> None:
+    """Returns if the sink may still learn of the batch."""
+    if page.error_kind not in (pb.UNKNOWN_BATCH, pb.NO_READ_ERROR) or page.lost:
+        raise Error(printable(page.error))
+    if page.request > watch.ended_at:
+        if watch.is_cancelled:
+            raise Cancelled(f"batch {page.batch} was cancelled")
+        raise Error(printable(page.error))
+    watch.look()
+
+
+class _Cursor:
+    """Keeps one read request on its way, so that the sink works while the caller does."""
+
+    def __init__(self, link: Link, batch: int, requests: Iterator[int]) -> None:
+        self._link = link
+        self._requests = requests
+        self._message = pb.Envelope(read_request=pb.ReadRequest(
+            batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests)))
+        self._send()
+
+    def step(self) -> pb.ReadReply | None:
+        """Returns the next reply if it has arrived."""
+        request = self._message.read_request
+        for message in self._link.receive():
+            page = message.read_reply
+            if page.request != request.request:
+                continue
+            request.request = next(self._requests)
+            if not page.error and not page.HasField("closed"):
+                request.cursor, request.epoch = page.next, message.epoch
+                self._send()
+            return page
+        if time.monotonic() > self._repeat_at:
+            self._send()
+        return None
+
+    def _send(self) -> None:
+        self._link.send(self._message)
+        self._repeat_at = time.monotonic() + REPEAT_S

@@ -1,0 +1,100 @@
+"""The result of a task, and how it is made of the sink's rows."""
+from __future__ import annotations
+
+import dataclasses
+import signal
+from typing import Any, Callable, Iterable, Iterator
+
+from . import fanmill_pb2 as pb
+from ._errors import Error, TaskFailed, printable
+
+_STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
+_SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
+_ERROR_BYTES_MAX = 64 << 10
+
+
+@dataclasses.dataclass(slots=True)
+class Result:
+    """The end of one task."""
+
+    task: int  # the position of its item, from 0
+    value: Any  # None if the task failed
+    status: str  # ok, failed, signalled, timed_out, not_started or lost
+    code: int  # the exit code, or the number of the signal
+    stdout: bytes
+    stderr: bytes
+    attempt: int  # from 1
+    run_time: float  # seconds
+    worker: int
+    host: str
+    slot: int  # from 1; 0 for a lost task, like `start`
+    start: float  # seconds since 1970, by the worker's clock
+    input: Any = None  # the item, if the caller passes inputs=True
+
+    @property
+    def ok(self) -> bool:
+        return self.status == "ok"
+
+    @property
+    def error(self) -> str:
+        """Returns how and why the task failed, or "" if it succeeded."""
+        if self.ok:
+            return ""
+        how = {"failed": f"failed with code {self.code}",
+               "signalled": f"killed by signal {self.code}{_SIGNAL_NAMES.get(self.code, '')}"
+               }.get(self.status, self.status.replace("_", " "))
+        why = printable(self.stderr[-_ERROR_BYTES_MAX:].decode(errors="backslashreplace").rstrip())
+        return f"{how}: {why}" if why else how
+
+
+class ResultDecoder:
+    """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
+
+    def __init__(self, decode: Callable[[bytes], Any]) -> None:
+        self._decode = decode
+        self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
+        self._count = 0
+
+    def results(self, page: pb.ReadReply) -> Iterator[Result]:
+        return self._results(page, page.rows)
+
+    def values(self, page: pb.ReadReply) -> dict[int, Any]:
+        """Returns a value or a TaskFailed for each task. This is much faster than results()."""
+        decode = self._decode
+        values = {}
+        others = []
+        for row in page.rows:
+            if value := row.value:  # only a task that succeeded has one
+                values[row.task] = decode(value)
+            else:
+                others.append(row)
+        self._count += len(values)
+        for result in self._results(page, others):
+            values[result.task] = result.value if result.ok else TaskFailed(result)
+        return values
+
+    def _results(self, page: pb.ReadReply, rows: Iterable[pb.TerminalRow]) -> Iterator[Result]:
+        for row in rows:
+            first, status = row.task, _STATUS_NAMES.get(row.status, "failed")
+            if row.part:
+                if status != "ok":
+                    raise Error(f"the sink has lost output of item {first} of batch {page.batch}")
+                self._parts.setdefault((first, row.stream), []).append(row.bytes)
+                continue
+            out, err = row.stdout_bytes, row.stderr_bytes
+            if self._parts:
+                out = b"".join([*self._parts.pop((first, 1), ()), out])
+                err = b"".join([*self._parts.pop((first, 2), ()), err])
+            if row.dropped and status == "ok":  # the value may be cut
+                status = "lost"
+                err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
+            value = self._decode(row.value or out) if status == "ok" else None
+            start, run = row.start_unix_us / 1e6, row.run_us / 1e6
+            shared = (value, status, row.code, out, err, row.attempt, run, row.worker, row.host,
+                      row.slot)
+            for n in range(row.more + 1):
+                self._count += 1
+                yield Result(first + n, *shared, start and start + n * run)
+        missing = page.closed.ok + page.closed.failed - self._count
+        if missing > 0:
+            raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")

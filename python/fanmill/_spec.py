@@ -1,0 +1,83 @@
+"""Turns the arguments of map(), stream() and submit() into the spec of a batch."""
+from __future__ import annotations
+
+import os
+import site
+import sys
+from typing import Any, Callable, Mapping, Union
+
+from . import fanmill_pb2 as pb
+from ._function import locate
+
+_SPEC_BYTES_MAX = 1 << 20
+_SECONDS_MAX = 10 * 365 * 86400
+# Without -P, a file such as types.py in the tasks' directory would replace the standard module.
+_SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
+
+
+class _Program:
+    def __init__(self, program: str | os.PathLike[str], *arguments: str | os.PathLike[str]) -> None:
+        self.argv = [os.fsencode(word) for word in (program, *arguments)]
+
+
+class Tool(_Program):
+    """A program that stays running and answers tasks, as with `fanmill submit --tool`."""
+
+
+class Command(_Program):
+    """A program that starts once for each item. {} is the item, and the value is its stdout."""
+
+
+Work = Union[str, Tool, Command, Callable[[Any], Any]]
+
+
+def codec_for(work: Work, codec: str | None) -> str:
+    return codec or ("json" if callable(work) else "bytes")
+
+
+def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
+               task_timeout: float | None = None, grace: float = 5.0, min_workers: int = 1,
+               cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
+               python: str = sys.executable) -> pb.Spec:
+    spec = pb.Spec(name=name, retries=retries, min_workers=min_workers,
+                   grace_us=_micros("grace", grace, 0), retry_delay_us=100_000,
+                   retry_delay_max_us=10_000_000)
+    if task_timeout is not None:
+        spec.timeout_us = _micros("task_timeout", task_timeout, 0.001)
+    if isinstance(work, str):
+        if env or cwd != ".":
+            raise ValueError(f"cwd and env do not apply to {work!r}, a handler of the workers")
+        spec.handler = work
+        return spec
+    if callable(work):
+        source, function = locate(work)
+        # The top level of a script may read its arguments.
+        arguments = sys.argv[1:] if work.__module__ == "__main__" else []
+        work = Tool(python, *_SAFE_PATH, "-m", "fanmill", source, function, codec, *arguments)
+        spec.name = name or function[:60]
+        env = {"PYTHONPATH": _module_path(), **(env or {})}
+    if not isinstance(work, _Program):
+        raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
+                        f"fanmill.Command, not {type(work).__name__}")
+    spec.handler = "tool" if isinstance(work, Tool) else "exec"
+    spec.argv.extend(work.argv)
+    spec.cwd = os.fsencode(os.path.abspath(cwd))
+    spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())
+    if spec.ByteSize() > _SPEC_BYTES_MAX:
+        raise ValueError(f"the command line and the environment have {spec.ByteSize()} bytes; the "
+                         f"limit is {_SPEC_BYTES_MAX}. Put large data into a file")
+    return spec
+
+
+def _micros(option: str, seconds: float, least: float) -> int:
+    if not least <= seconds <= _SECONDS_MAX:
+        raise ValueError(f"{option} must be from {least} to {_SECONDS_MAX} seconds, not {seconds}")
+    return round(seconds * 1e6)
+
+
+def _module_path() -> str:
+    """Returns the folders of sys.path that do not belong to the interpreter."""
+    own = (os.path.join(sys.base_prefix, sys.platlibdir, "python"), site.getusersitepackages(),
+           *site.getsitepackages())
+    paths = [os.path.abspath(path) for path in sys.path]
+    return ":".join(path for path in paths if not path.startswith(own))

@@ -1,0 +1,95 @@
+"""The tool's side of the contract in docs/TOOLS.md.
+
+Each answer is written at once. A thread could not send gathered answers in time, because a task
+may hold the interpreter's lock for as long as it runs, for example in a regular expression.
+"""
+from __future__ import annotations
+
+import io
+import os
+import sys
+
+from ._codec import VALUE_BYTES_MAX, codec_named
+from ._errors import Failed
+from ._function import refuse_while_loading
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Callable
+
+_READ_BYTES = 64 << 10
+_REASON_BYTES_MAX = 60 << 10
+
+
+def serve(function: Callable[[Any], Any], *, codec: str = "bytes") -> None:
+    """Makes this program a tool: calls `function` for each task, and returns after the last one.
+
+    With the codec "bytes" the function receives bytes, and returns bytes, str or None. With "json"
+    it receives and returns any JSON value. An exception fails the task. From this call on, stdout
+    goes to the log and stdin is empty.
+    """
+    refuse_while_loading("serve")
+    answer_tasks(function, codec, *take_pipes())
+
+
+def take_pipes() -> tuple[int, int]:
+    """Moves the worker's pipes out of the reach of print() and of child processes."""
+    if os.isatty(0):
+        _explain()
+    pipes = os.dup(0), os.dup(1)
+    with open(os.devnull, "rb") as nothing:
+        os.dup2(nothing.fileno(), 0)
+    os.dup2(2, 1)
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
+    return pipes
+
+
+def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int) -> None:
+    encode, decode = codec_named(codec)
+    write = os.write
+    write(target, b"\nready 1\n")  # the program may have begun a line
+    with open(source, "rb", _READ_BYTES) as tasks:
+        for line in tasks:
+            words = line.split()
+            if len(words) < 3 or words[0] != b"task" or not words[2].isdigit():
+                _explain()
+            size = int(words[2])
+            value = tasks.read(size)
+            if len(value) < size:
+                return  # the worker has died
+            try:
+                value = encode(function(decode(value)))
+                size = len(value)
+                if size > VALUE_BYTES_MAX:
+                    raise Failed(f"the result has {size} bytes; the limit is {VALUE_BYTES_MAX}. "
+                                 "Put it into a file and return the file's name")
+                answer = b"ok %b %d\n%b" % (words[1], size, value)
+            except Exception as error:
+                answer = _failure(words[1], error)
+            while (written := write(target, answer)) < len(answer):
+                answer = answer[written:]
+
+
+def _failure(task: bytes, error: Exception) -> bytes:
+    if isinstance(error, Failed):
+        code, text = error.code, str(error)
+    else:
+        import traceback
+        frames = error.__traceback__.tb_next if error.__traceback__ else None
+        code, text = 1, "".join(traceback.format_exception(type(error), error, frames))
+    reason = text.encode("utf-8", "backslashreplace")
+    if len(reason) > _REASON_BYTES_MAX:
+        half = _REASON_BYTES_MAX // 2
+        reason = reason[:half] + b" [...] " + reason[-half:]
+    return b"fail %b %d %d\n%b" % (task, code, len(reason), reason)
+
+
+def _explain() -> None:
+    import shlex
+    command = shlex.join(sys.orig_argv)
+    print("This program is a Fanmill tool: it expects tasks from a worker on stdin.\n"
+          f"To try it:                fanmill run --tool {command} ::: VALUE...\n"
+          f"To offer it to a cluster: fanmill-worker --tool NAME={shlex.quote(command)}",
+          file=sys.stderr)
+    sys.exit(2)

@@ -1,0 +1,67 @@
+"""Watches a batch that the caller waits for: logs why it waits, and enforces the timeout."""
+from __future__ import annotations
+
+import logging
+import math
+import re
+import time
+
+from . import fanmill_pb2 as pb
+from ._connection import Connection
+from ._errors import Timeout, Unavailable, printable
+
+log = logging.getLogger("fanmill")
+
+ENDS = (pb.DONE, pb.BATCH_FAILED, pb.BATCH_CANCELLED)
+_STILL_S = 2.0
+_PATIENCE_S = 1.0
+
+
+class Watch:
+    def __init__(self, connection: Connection, batch: int, timeout: float | None) -> None:
+        self.ended_at = math.inf  # the number of the first request that found the batch ended
+        self.is_cancelled = False
+        self._connection = connection
+        self.batch = batch
+        self._timeout = timeout
+        self._deadline = math.inf if timeout is None else time.monotonic() + timeout
+        self.on_progress()
+
+    def on_progress(self) -> None:
+        self._look_at = time.monotonic() + _STILL_S
+        self._logged = ""
+
+    def check(self) -> None:
+        now = time.monotonic()
+        if now < min(self._look_at, self._deadline):
+            return
+        level, reason = self.look()
+        if now >= self._look_at:
+            self._look_at = time.monotonic() + _STILL_S
+            gist = re.sub(r"\d", "", reason)  # a reason may contain its own age
+            if gist != self._logged:
+                self._logged = gist
+                log.log(level, "fanmill: batch %d is waiting: %s", self.batch, reason)
+        if now >= self._deadline:
+            raise Timeout(f"batch {self.batch} did not finish within {self._timeout:g} s: {reason}")
+
+    def look(self) -> tuple[int, str]:
+        """Returns a log level, and why the batch waits. Raises if the cluster has ended."""
+        try:
+            status = self._connection.command(pb.Command.STATUS, self.batch, _PATIENCE_S)
+        except Unavailable as silence:
+            if self._connection.is_ending():
+                raise Unavailable("the cluster was shut down while this program waited for batch "
+                                  f"{self.batch}") from None
+            return logging.WARNING, str(silence)
+        if not status.batches or not status.states:
+            return logging.WARNING, printable(status.error)
+        progress, state = status.batches[0], status.states[0]
+        if state.phase in ENDS:
+            self.ended_at = min(self.ended_at, status.request)
+            self.is_cancelled = state.phase == pb.BATCH_CANCELLED
+            return logging.WARNING, "it has ended, but its results have not all arrived"
+        if not progress.waiting:
+            return logging.INFO, f"workers hold {progress.outstanding} of its tasks"
+        is_harmless = progress.passing and state.started
+        return logging.INFO if is_harmless else logging.WARNING, printable(progress.waiting)

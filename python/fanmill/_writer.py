@@ -1,0 +1,145 @@
+"""Sends the items of an iterable to the ventilator, and seals the batch (R80 to R83, R112)."""
+from __future__ import annotations
+
+import collections
+import itertools
+import time
+from typing import Any, Callable, Iterable, Iterator, Sized
+
+from . import fanmill_pb2 as pb
+from ._codec import VALUE_BYTES_MAX
+from ._connection import REPEAT_S, Link
+from ._errors import Error, printable
+
+_APPEND_TASKS_MAX = 8192
+_APPEND_BYTES_AIM = 256 << 10
+_UNSAVED_BYTES_MAX = 2 << 20
+_UNSAVED_APPENDS_MAX = 64
+_GATHER_S = 0.01
+_IDLE_S = 6.0  # R112
+
+
+def iterate(items: Iterable[Any]) -> Iterator[Any]:
+    if isinstance(items, (str, bytes)):
+        raise TypeError("expected an iterable of items, not a single str or bytes")
+    return iter(items)
+
+
+def check_size(what: str, value: bytes) -> None:
+    if len(value) > VALUE_BYTES_MAX:
+        raise ValueError(f"{what} has {len(value)} bytes; the limit is {VALUE_BYTES_MAX}. Pass "
+                         "large data in files, or lower the chunksize")
+
+
+class Source:
+    """Takes items from the caller's iterable, and encodes them."""
+
+    def __init__(self, items: Iterable[Any], encode: Callable[[Any], bytes]) -> None:
+        self.taken = 0
+        self.is_over = False
+        self.kept: dict[int, bytes] | None = None  # if set, receives the value of each task
+        self._items = iterate(items)
+        self._may_block = not isinstance(items, Sized)
+        self._encode = encode
+
+    def take(self, most: int, under_way: int) -> list[bytes]:
+        """Returns the values for one append. `under_way` tasks keep the cluster busy meanwhile."""
+        if self._may_block:  # the items that are gathered here would have to wait for it
+            most = min(most, 1 + under_way // 32)
+        values: list[bytes] = []
+        size = 0
+        encode, now = self._encode, time.monotonic
+        until = now() + _GATHER_S
+        for item in itertools.islice(self._items, most):
+            value = encode(item)
+            values.append(value)
+            size += len(value)
+            if size > _APPEND_BYTES_AIM or now() > until:
+                break
+        else:
+            self.is_over = len(values) < most
+        if self.kept is not None:
+            self.kept.update(enumerate(values, self.taken))
+        self.taken += len(values)
+        if values:
+            check_size(f"task {self.taken - 1}", values[-1])
+        return values
+
+
+class Writer:
+    """Keeps each append until it is durable. Only the caller's iterable can block a step."""
+
+    def __init__(self, link: Link, opened: pb.BatchOpened, source: Source, ahead: int) -> None:
+        self.link = link
+        self.batch = opened.batch
+        self.consumed = 0  # results that the caller has used; the writer stays `ahead` of them
+        self.durable = 0
+        self.is_sealed = False
+        self.refusal = ""  # why the ventilator accepts nothing more
+        self._source = source
+        self._ahead = ahead
+        self._room = opened.room_bytes
+        self._unsaved: collections.deque[pb.Envelope] = collections.deque()
+        self._unsaved_bytes = 0
+        self._must_resend = False
+        self._is_sealing = False
+        self._contact = time.monotonic()
+
+    def step(self) -> bool:
+        """Returns True if the next step can follow without waiting for a message."""
+        for message in self.link.receive():
+            if message.appended.batch == self.batch:
+                self._on_appended(message.appended)
+        if self.is_sealed or self.refusal:
+            return False
+        quiet = time.monotonic() - self._contact
+        if self._source.is_over and not self._unsaved:
+            if not self._is_sealing or quiet > REPEAT_S:
+                self._is_sealing = True
+                self._send(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=self.durable)))
+        elif quiet > (REPEAT_S if self._unsaved or not self._room else _IDLE_S):
+            self._must_resend = True  # from the durable count, which an empty append requests
+            self._send(self._append(self.durable, []))
+        return self._add()
+
+    def _on_appended(self, reply: pb.Appended) -> None:
+        if reply.error:
+            self.refusal = printable(reply.error)
+            return
+        if reply.tasks < self.durable:
+            raise Error(f"the ventilator has lost saved tasks of batch {self.batch}: it had "
+                        f"{self.durable} and now has {reply.tasks}. Check its disk for errors")
+        if reply.tasks > self.durable:
+            self._contact = time.monotonic()
+        self.durable, self._room, self.is_sealed = reply.tasks, reply.room_bytes, reply.sealed
+        while self._unsaved and self._unsaved[0].append.first < self.durable:
+            self._unsaved_bytes -= self._unsaved.popleft().append.ByteSize()
+        if self._room and self._must_resend:
+            for message in self._unsaved:
+                self._send(message)
+        self._must_resend = not self._room  # R82: a full ventilator drops appends
+
+    def _add(self) -> bool:
+        first = self._source.taken
+        under_way = first - self.consumed
+        if (self._source.is_over or under_way >= self._ahead
+                or len(self._unsaved) >= _UNSAVED_APPENDS_MAX
+                or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
+            return False
+        if values := self._source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way):
+            if not self._unsaved:
+                self._contact = time.monotonic()
+            message = self._append(first, values)
+            self._unsaved.append(message)
+            self._unsaved_bytes += message.append.ByteSize()
+            self.link.send(message)
+        return True
+
+    def _append(self, first: int, values: list[bytes]) -> pb.Envelope:
+        return pb.Envelope(append=pb.AppendTasks(
+            batch=self.batch, first=first, count=len(values), payload_size=list(map(len, values)),
+            payloads=b"".join(values)))
+
+    def _send(self, message: pb.Envelope) -> None:
+        self.link.send(message)
+        self._contact = time.monotonic()

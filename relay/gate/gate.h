@@ -1,0 +1,72 @@
+// Gate: accepts the relay's TCP connections and passes their bytes to its ZeroMQ sockets. libzmq
+// checks the key, but it neither limits connections without one nor names a peer with a wrong one.
+// The gate does both.
+#ifndef FANMILL_RELAY_GATE_GATE_H_
+#define FANMILL_RELAY_GATE_GATE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "absl/status/statusor.h"
+#include "lib/net/line.h"
+#include "lib/net/sockets.h"
+#include "lib/os/poller.h"
+#include "relay/gate/strangers.h"
+#include "relay/gate/tunnel.h"
+#include "relay/warnings.h"
+
+namespace fanmill::relay {
+
+// Limits the connections that have not shown a key yet. libzmq ends each of them after 3 s.
+inline constexpr size_t kStrangersMax = 256;
+
+// A TCP port of the gate. Its connections end with the socket behind it.
+struct Port {
+  Address address;
+  FileDescriptor listener;
+  std::unique_ptr<Watch> watch;
+  Instant paused_from = kNever;  // then new connections wait in the kernel
+};
+
+struct Entrance {
+  Line line;
+  std::unique_ptr<Port> port;
+};
+
+class Gate {
+ public:
+  Gate(Sockets& sockets, Poller& poller, bool needs_key, size_t connections_max);
+
+  // Like Sockets::Bind. The gate outlives the port.
+  absl::StatusOr<Entrance> Open(Channel channel, Address address, uint64_t lane = 0);
+
+ private:
+  struct Connection {
+    std::string host;
+    std::unique_ptr<Tunnel> tunnel;
+  };
+
+  void Accept(Port& port, const std::string& socket_name);
+  void Add(const std::string& host, FileDescriptor peer, FileDescriptor own);
+  void OnEvent(uint64_t id, Tunnel::Event event);
+  // `refusal`: the reason for the log, if the connection was not admitted.
+  void Close(uint64_t id, std::string_view refusal);
+  void LogRefusal(const std::string& host, std::string_view why);
+
+  Sockets& sockets_;
+  Poller& poller_;
+  const bool needs_key_;
+  const size_t connections_max_;
+  Strangers strangers_;
+  Warnings warnings_;
+  uint64_t last_id_ = 0;
+  std::unordered_map<uint64_t, Connection> connections_;
+};
+
+}  // namespace fanmill::relay
+
+#endif  // FANMILL_RELAY_GATE_GATE_H_

@@ -1,0 +1,165 @@
+// fanmill-relay: connects the workers and clients of another network to a cluster.
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/daemon/cluster_key.h"
+#include "lib/daemon/daemon.h"
+#include "lib/daemon/listening.h"
+#include "lib/net/own_cluster.h"
+#include "relay/relay.h"
+
+namespace fanmill::relay {
+namespace {
+
+constexpr char kAbout[] =
+    "A relay for a Fanmill cluster. It runs on a gateway, and connects the workers and clients of "
+    "another network to the cluster. They use its address as their --controller.\n\n"
+    "The relay stores nothing. If it dies, start it again with the same --listen; no result is "
+    "lost. "
+    "It uses the cluster's key on both sides, so the gateway's administrators can run commands on "
+    "the whole cluster.";
+
+constexpr char kExamples[] =
+    "It uses these ports: the one of --listen (21000), up to six above it, and one for each worker "
+    "(--lane-ports).\n\n"
+    "  fanmill-relay --controller head --listen 10.1.0.1 --key cluster.key\n"
+    "  fanmill-worker --controller 10.1.0.1 --key cluster.key    # behind it\n\n"
+    "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use).";
+
+// A worker takes four ZeroMQ sockets and 24 descriptors. The rest is for clients, and for
+// connections that are being replaced: libzmq aborts if it runs out of descriptors.
+constexpr uint64_t kWorkersMax = 2000;
+constexpr uint64_t kFilesForEachWorker = 40;
+constexpr uint64_t kConnectionsForEachWorker = 6;
+constexpr uint64_t kFilesMin = 256;
+constexpr uint64_t kOwnFiles = 64;
+
+struct RelayFlags {
+  CommonFlags common;
+  std::string name = HostName();
+  std::string listen;
+  std::string advertise;
+  std::string address_file;
+  std::string lane_ports;
+};
+
+absl::StatusOr<LaneOptions> WhereToListen(const RelayFlags& flags) {
+  const absl::StatusOr<Address> listen = ParseAddress(flags.listen, kControlPort);
+  if (!listen.ok()) return listen.status();
+  constexpr int kFirstPortMax = 65535 - (kLanePortLast - kControlPort);
+  if (!listen->tcp() || listen->port > kFirstPortMax) {
+    return absl::InvalidArgumentError(
+        fmt::format("--listen {}: a relay needs a TCP address with a port up to {}",
+                    listen->ForPeople(), kFirstPortMax));
+  }
+  const absl::StatusOr<std::string> host = AdvertisedHost(flags.advertise, *listen);
+  if (!host.ok()) return host.status();
+  LaneOptions lanes{*listen, *host};
+  lanes.first_port = listen->port == 0 ? 0 : listen->port + (kLanePortFirst - kControlPort);
+  lanes.last_port = listen->port + (kLanePortLast - kControlPort);
+  if (!flags.lane_ports.empty()) ReadLanePorts(flags.lane_ports, lanes);
+  return lanes;
+}
+
+absl::StatusOr<RelayOptions> OptionsOf(const RelayFlags& flags, const Sockets& sockets) {
+  const absl::StatusOr<Address> controller = ParseAddress(flags.common.controller, kControlPort);
+  if (!controller.ok()) return controller.status();
+  if (absl::Status allowed = sockets.Allow(*controller); !allowed.ok()) return allowed;
+  const absl::StatusOr<LaneOptions> lanes = WhereToListen(flags);
+  if (!lanes.ok()) return lanes.status();
+  if (controller->tcp() && controller->port == lanes->listen.port) {
+    const bool is_here =
+        IsLocal(*controller) || OwnHostTowards(*controller).value_or("") == controller->host;
+    if (controller->host == lanes->listen.host || (is_here && IsWildcard(lanes->listen))) {
+      return absl::InvalidArgumentError(
+          fmt::format("--listen includes the controller's address {}; choose another host or port",
+                      controller->ForPeople()));
+    }
+  }
+  const uint64_t files = RaiseFileLimit();
+  if (files < kFilesMin) {
+    return absl::ResourceExhaustedError(
+        fmt::format("the limit of open files is {}, and a relay needs at least {}; raise ulimit -n",
+                    files, kFilesMin));
+  }
+  return RelayOptions{flags.name, controller->Endpoint(), *lanes,
+                      std::min(kWorkersMax, (files - kOwnFiles) / kFilesForEachWorker)};
+}
+
+absl::Status Announce(const RelayFlags& flags, const RelayOptions& options,
+                      const OwnEndpoints& own) {
+  const LaneOptions& lanes = options.lanes;
+  const size_t ports = lanes.first_port == 0 ? kWorkersMax : lanes.last_port - lanes.first_port + 1;
+  spdlog::info("event=started version={} workers_max={}", Version(),
+               std::min(options.workers_max, ports));
+  for (const auto& [channel, endpoint] : own) {
+    spdlog::info("event=listening channel={} endpoint={}", ChannelName(channel), endpoint);
+  }
+  const absl::StatusOr<Address> address = ParseEndpoint(own.at(Channel::kControl));
+  if (!address.ok()) return address.status();
+  WarnWithoutKey(flags.common, options.lanes.listen);
+  if (flags.address_file.empty()) return absl::OkStatus();
+  return ReplaceFile(flags.address_file, address->ForPeople() + "\n");
+}
+
+void RunUntilStopped(Poller& poller, Person& person) {
+  std::vector<Message> stops;
+  const Watch signals(poller, person.event_fd(), [&](uint32_t) { person.Collect(stops); });
+  while (stops.empty()) poller.Turn();
+}
+
+absl::StatusOr<int> Serve(const RelayFlags& flags) {
+  Person person(HangupOf(flags.common));
+  std::optional<ExitWatchdog> watchdog;  // outlives the sockets
+  ShareOneHeap();
+  // Both sides use these sockets, so one side cannot have a key without the other.
+  const absl::StatusOr<std::unique_ptr<Sockets>> sockets = Sockets::Open(
+      {.key = flags.common.key, .insecure_network = flags.common.insecure_network, .relays = true});
+  if (!sockets.ok()) return sockets.status();
+  const absl::StatusOr<RelayOptions> options = OptionsOf(flags, **sockets);
+  if (!options.ok()) return options.status();
+  const size_t connections_max = options->workers_max * kConnectionsForEachWorker;
+
+  Poller poller;
+  Site site{**sockets, poller, flags.common.trace_messages, connections_max};
+  Gate gate(**sockets, poller, flags.common.key.has_value(), connections_max);
+  const absl::StatusOr<std::unique_ptr<Relay>> relay = Relay::Open(site, gate, *options);
+  if (!relay.ok()) return relay.status();
+  if (absl::Status told = Announce(flags, *options, (*relay)->endpoints()); !told.ok()) return told;
+  RunUntilStopped(poller, person);
+  watchdog.emplace(0);
+  spdlog::info("event=left code=0");
+  return 0;
+}
+
+int Main(int argc, char** argv) {
+  RelayFlags flags;
+  flags.common.program = "fanmill-relay";
+  CLI::App app(kAbout, flags.common.program);
+  app.footer(kExamples);
+  AddControllerFlag(app, flags.common);
+  app.add_option("--listen", flags.listen,
+                 "address for the workers and clients behind the relay: HOST[:PORT] or [IPV6]:PORT")
+      ->required()
+      ->check(NotEmpty)
+      ->type_name("ADDRESS");
+  AddAdvertiseFlags(app, flags.advertise, flags.address_file);
+  AddLanePortsFlag(app, flags.lane_ports)->default_str("100 to 999 above the port of --listen");
+  app.add_option("--name", flags.name, "name of this relay in fanmill status")
+      ->check(NotEmpty)
+      ->check(FitsName)
+      ->type_name("NAME")
+      ->default_str("the host name");
+  return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags); });
+}
+
+}  // namespace
+}  // namespace fanmill::relay
+
+int main(int argc, char** argv) { return fanmill::relay::Main(argc, argv); }

@@ -1,0 +1,36 @@
+# A user's project that fetches Fanmill from the git repository at URL. library_test.sh builds it.
+cmake_minimum_required(VERSION 3.25)
+project(first CXX)
+include(FetchContent)
+find_package(Threads REQUIRED)
+find_package(SQLite3 REQUIRED)
+
+# Writes the settings of this project to a file. The test compares them.
+function(write_settings file)
+  get_cmake_property(names VARIABLES)
+  list(FILTER names INCLUDE REGEX "^(CMAKE|CPACK|BUILD|PROJECT)_")
+  foreach(name IN LISTS names)
+    string(APPEND text "${name}=${${name}}\n")
+  endforeach()
+  foreach(name COMPILE_OPTIONS COMPILE_DEFINITIONS INCLUDE_DIRECTORIES LINK_OPTIONS)
+    get_directory_property(value ${name})
+    string(APPEND text "${name}=${value}\n")
+  endforeach()
+  get_target_property(sqlite SQLite::SQLite3 IMPORTED_LOCATION)
+  file(WRITE ${PROJECT_BINARY_DIR}/${file} "${text}${sqlite}\n")
+endfunction()
+
+write_settings(before)
+FetchContent_Declare(Fanmill GIT_REPOSITORY ${URL} GIT_TAG main)
+FetchContent_MakeAvailable(Fanmill)
+write_settings(after)
+
+find_package(Protobuf REQUIRED)
+if(Protobuf_LIBRARY MATCHES "\\.a$")
+  message(FATAL_ERROR "Fanmill has chosen the static protobuf for its parent project")
+endif()
+
+add_executable(first_tool ../../../examples/first_tool.cc)
+target_link_libraries(first_tool PRIVATE fanmill::tool)
+add_executable(first_client ../../../examples/first_client.cc)
+target_link_libraries(first_client PRIVATE fanmill::client)

@@ -1,0 +1,131 @@
+#!/bin/bash
+# fanmill up --slurm with a real Slurm: a controller and three nodes on this machine, in namespaces of their
+# own. Nothing outside them is touched, and all of their processes end with the test. Exits with 77 (skipped)
+# where Slurm is not installed, or namespaces are not allowed.
+#   slurm_test.sh BUILD_DIR
+# shellcheck disable=SC2317  # "check" and "within" call the functions
+set -euo pipefail
+
+skip() {
+  echo "skipped: $*"
+  exit 77
+}
+
+if [ -z "${FANMILL_SLURM_TEST:-}" ]; then
+  [ "$(id -u)" = 0 ] || skip "only root can make namespaces"
+  for program in slurmctld slurmd sbatch unshare ip; do
+    command -v "$program" >/dev/null || skip "there is no $program"
+  done
+  unshare -nmpf --mount-proc true 2>/dev/null || skip "namespaces cannot be made here"
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  FANMILL_SLURM_TEST=$work unshare -nmpf --mount-proc --kill-child "$0" "$@" </dev/null
+  exit
+fi
+
+bin=$(cd "$1/bin" && pwd)
+work=$FANMILL_SLURM_TEST
+export HOME=$work/home FANMILL_STATE=$work/cluster SLURM_CONF=$work/slurm.conf PATH=$bin:$PATH
+unset FANMILL_CONTROLLER FANMILL_KEY
+mkdir -p "$HOME" "$work/slurm" "$work/spool"
+# Slurm resolves numeric addresses only on a machine that has one besides 127.0.0.1.
+address=10.99.15.1
+ip link set lo up
+ip addr add $address/32 dev lo
+host=$(hostname -s)
+cat >"$SLURM_CONF" <<CONFIG
+ClusterName=test
+SlurmctldHost=$host($address)
+SlurmctldPort=16817
+SlurmUser=root
+AuthType=auth/none
+CredType=cred/none
+StateSaveLocation=$work/slurm
+SlurmdSpoolDir=$work/spool/%n
+SlurmctldPidFile=$work/slurmctld.pid
+SlurmdPidFile=$work/%n.pid
+SlurmctldLogFile=$work/slurmctld.log
+SlurmdLogFile=$work/%n.log
+ProctrackType=proctrack/linuxproc
+SelectType=select/cons_tres
+SelectTypeParameters=CR_CPU
+SlurmctldParameters=config_overrides
+MpiDefault=none
+NodeName=n[1-3] NodeHostname=$host NodeAddr=$address Port=[17001-17003] CPUs=2
+PartitionName=main Nodes=ALL Default=YES State=UP
+CONFIG
+
+failed=0
+check() { # check WHAT CONDITION...
+  local what=$1
+  shift
+  if "$@"; then echo "ok: $what"; else echo "FAILED: $what"; failed=1; fi
+}
+within() { # within SECONDS CONDITION...: waits until it holds
+  local end=$((SECONDS + $1))
+  shift
+  until "$@"; do
+    [ $SECONDS -lt $end ] || return 1
+    sleep 0.1
+  done
+}
+jobs_are() { [ "$(squeue --noheader --array --format=%i | wc -l)" = "$1" ]; }
+has_line() { [ -s "$1" ]; }
+status_has() { fanmill status | grep -q -- "$1"; }
+nodes_are_idle() { [ "$(sinfo --noheader --format=%T | sort -u)" = idle ]; }
+
+slurmctld -D 2>/dev/null &
+for node in n1 n2 n3; do slurmd -D -N $node 2>/dev/null & done
+within 30 nodes_are_idle 2>/dev/null || { tail "$work"/*.log; echo "FAILED: Slurm does not start"; exit 1; }
+
+up=(fanmill up --slurm --time 5m --max-workers 3 --idle-timeout 3s --slots 2)
+check "a cluster without workers starts" "${up[@]}" -- --partition=main
+check "another Slurm cluster is refused" grep -q "login node of that cluster" <("${up[@]}" -- -M other 2>&1)
+check "it listens where the nodes reach it" grep -q "^$address:" "$FANMILL_STATE/address"
+check "it requests no job without tasks" within 10 status_has "no tasks are waiting"
+
+# Each task declares a minute, so that it needs a slot of its own, and ends once tasks run on two nodes.
+cat >"$work/task" <<TASK
+echo "\$SLURMD_NODENAME" >>"$work/nodes"
+until [ "\$(sort -u "$work/nodes" | wc -l)" -ge 2 ]; do sleep 0.1; done
+TASK
+check "jobs come with the tasks, on several nodes" timeout 60 fanmill submit --wait --expect 1m -- sh "$work/task" \
+  ::: 1 2 3 4 5 6
+check "they end when they are idle" within 30 jobs_are 0
+
+# The first attempt waits for ever, and its job is cancelled.
+cat >"$work/task" <<TASK
+echo "\$SLURM_JOB_ID" >>"$work/attempts"
+[ "\$(wc -l <"$work/attempts")" -gt 1 ] || exec sleep 1000
+TASK
+batch=$(fanmill submit -- sh "$work/task" ::: 1)
+check "a task starts" within 30 has_line "$work/attempts"
+scancel "$(head -n 1 "$work/attempts")"
+check "a task whose job was cancelled does not fail" fanmill wait "$batch" --timeout 90s
+check "it ran again in another job" test "$(sort -u "$work/attempts" | wc -l)" = 2
+
+key=$(tail -n 1 "$FANMILL_STATE/cluster.key")
+check "Slurm has not stored the key" test "$(grep -rlF -- "$key" "$work/slurm" "$work/spool" | wc -l)" = 0
+
+"${up[@]}" -- --partition=nope 2>"$work/refused"
+check "a wrong partition is reported at once" grep -q "nope" "$work/refused"
+within 30 jobs_are 0
+batch=$(fanmill submit -- true ::: 1)
+check "and as the reason why there are no workers" within 20 status_has "nope.*next attempt in 1 min"
+check "it leaves no jobs" jobs_are 0
+
+"${up[@]}" -- --partition=main 2>/dev/null
+check "with the right partition the batch goes on" fanmill wait "$batch" --timeout 60s
+
+# Jobs that wait, and nothing that watches them.
+within 30 jobs_are 0
+for node in n1 n2 n3; do scontrol update nodename=$node state=drain reason=test; done
+fanmill submit -- true ::: 1 >/dev/null
+check "a job waits for the nodes" within 30 jobs_are 1
+pid=$(awk '$3 == "allocate" {pid = $1} END {print pid}' "$FANMILL_STATE/pids")
+kill -9 "$pid"
+check "the end of fanmill allocate is reported" within 5 status_has "fanmill allocate has ended"
+check "the cluster goes down" fanmill down
+check "without a job that is left" jobs_are 0
+check "and without the key" test "$(find "$HOME" -name key | wc -l)" = 0
+exit $failed

@@ -1,0 +1,9 @@
+# targets of this folder
+add_executable(fleet_test allocation_test.cc cluster_record_test.cc host_test.cc parts_test.cc
+  program_folder_test.cc remote_test.cc slurm_plan_test.cc start_free_test.cc)
+target_link_libraries(fleet_test PRIVATE fanmill_fleet GTest::gmock GTest::gtest_main)
+add_dependencies(fleet_test fanmill-worker)
+target_compile_definitions(fleet_test PRIVATE FANMILL_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+add_test(NAME fleet_test COMMAND fleet_test)
+
+add_test(NAME host_script_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/host_script_test.sh ${PROJECT_SOURCE_DIR})

@@ -1,0 +1,124 @@
+// What is on record about a cluster's processes, and that a stranger is never taken for one of
+// them.
+#include "lib/fleet/cluster_record.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <csignal>
+
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::fleet {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+ClusterRecord OpenRecord(const std::string& state) {
+  absl::StatusOr<ClusterRecord> record = ClusterRecord::Open(state);
+  FANMILL_CHECK(record.ok(), record.status().ToString().c_str());
+  return *std::move(record);
+}
+
+std::string WhyNot(const std::string& state) {
+  return std::string(ClusterRecord::Open(state).status().message());
+}
+
+TEST(ClusterRecord, KnowsItsProcessesAfterItWasClosed) {
+  const TempDir dir;
+  const RecordedProcess self = RecordedProcess::Of(getpid(), "sink");
+  EXPECT_TRUE(self.Runs());
+  { ASSERT_TRUE(OpenRecord(dir / "s").Add(self).ok()); }
+  ClusterRecord record = OpenRecord(dir / "s");
+  ASSERT_THAT(record.Running(), SizeIs(1));
+  EXPECT_EQ(record.Running()[0].Line(), self.Line());
+  record.Clear();
+  EXPECT_THAT(record.processes(), IsEmpty());
+  EXPECT_FALSE(std::filesystem::exists(dir / "s/pids"));
+}
+
+TEST(ClusterRecord, TakesNoStrangerForOneOfItsProcesses) {
+  const TempDir dir;
+  const RecordedProcess self = RecordedProcess::Of(getpid(), "sink");
+  RecordedProcess earlier = self;
+  --earlier.start;
+  EXPECT_FALSE(earlier.Runs()) << "the pid was used again";
+  earlier.Signal(SIGKILL);  // else this test would end here
+  RecordedProcess before_reboot = self;
+  ++before_reboot.boot;
+  EXPECT_FALSE(before_reboot.Runs());
+  std::filesystem::create_directories(dir / "s");
+  // Lines of earlier versions name no boot.
+  WriteFile(dir / "s/pids", "1 1 worker-9\nrubbish\n" + std::to_string(getpid()) + " " +
+                                std::to_string(self.start) + " worker-1\n");
+  ClusterRecord record = OpenRecord(dir / "s");
+  EXPECT_THAT(record.processes(), SizeIs(2));
+  EXPECT_THAT(record.Running(), SizeIs(1));
+  ASSERT_TRUE(record.DropEnded().ok());
+  EXPECT_THAT(record.processes(), SizeIs(1));
+}
+
+TEST(ClusterRecord, KnowsWorkersThatEndedWithARestartOfTheMachine) {
+  const TempDir dir;
+  std::filesystem::create_directories(dir / "s");
+  WriteFile(dir / "s/pids", "1 1 worker-1 1\n1 1 worker-2\n");  // the second may have tasks left
+  ASSERT_TRUE(OpenRecord(dir / "s").DropEnded().ok());
+  ClusterRecord record = OpenRecord(dir / "s");
+  EXPECT_THAT(record.EndedWorkers(), ElementsAre("worker-1"));
+  ASSERT_TRUE(record.SetEndedWorkers({}).ok());
+  EXPECT_THAT(record.EndedWorkers(), IsEmpty());
+}
+
+TEST(ClusterRecord, KeepsItsHosts) {
+  const TempDir dir;
+  std::filesystem::create_directories(dir / "s");
+  WriteFile(dir / "s/hosts", "4711 1234 n0\n");  // as earlier versions of deploy/ssh.sh wrote it
+  std::string id;
+  {
+    ClusterRecord record = OpenRecord(dir / "s");
+    EXPECT_THAT(record.hosts(), IsEmpty());
+    for (const Host& host : {Host{"n1"}, Host{"n2"}, Host{"n1", 8}}) {
+      ASSERT_TRUE(record.PutHost(host).ok());
+      ASSERT_TRUE(record.PutReachedHost(host).ok());
+    }
+    ASSERT_TRUE(record.DropHost("n2").ok());
+    ASSERT_TRUE(record.SetSsh("ssh -F x").ok());
+    id = record.Id().value();
+    record.Clear();
+  }
+  EXPECT_EQ(ReadFile(dir / "s/hosts"), "n1 slots=8\n");
+  EXPECT_EQ(ReadFile(dir / "s/reached_hosts"), "n1 slots=8\nn2\n");
+  ClusterRecord record = OpenRecord(dir / "s");
+  EXPECT_EQ(record.ssh(), "ssh -F x");
+  EXPECT_EQ(record.Id().value(), id);
+  ASSERT_THAT(record.hosts(), SizeIs(1));
+  EXPECT_THAT(record.reached_hosts(), SizeIs(2));
+  ASSERT_TRUE(record.DropHost("n1").ok());
+  EXPECT_FALSE(std::filesystem::exists(dir / "s/hosts"));
+}
+
+TEST(ClusterRecord, IsOpenInOneProcessAtATime) {
+  const TempDir dir;
+  const ClusterRecord record = OpenRecord(dir / "s");
+  EXPECT_THAT(WhyNot(dir / "s"), HasSubstr("another fanmill up or down is at work"));
+}
+
+TEST(ClusterRecord, RefusesADirectoryThatOthersCanWriteTo) {
+  const TempDir dir;
+  std::filesystem::create_directories(dir / "s");
+  chmod((dir / "s").c_str(), 0775);
+  EXPECT_THAT(WhyNot(dir / "s"), HasSubstr("chmod go-w"));
+  chmod((dir / "s").c_str(), 0755);
+  EXPECT_EQ(WhyNot(dir / "s"), "");
+  struct stat status = {};
+  ASSERT_EQ(stat((dir / "s").c_str(), &status), 0);
+  EXPECT_EQ(status.st_mode & 0777, 0755u) << "the mode of a directory that existed stays";
+}
+
+}  // namespace
+}  // namespace fanmill::fleet

@@ -1,0 +1,109 @@
+// Scripts on other machines. A shell script stands in for ssh.
+#include "lib/fleet/remote.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "lib/fleet/ports.h"
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::fleet {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class RemoteTest : public ::testing::Test {
+ protected:
+  // `body` follows: $host, $command.
+  SshOptions Ssh(const std::string& body) {
+    WriteFile(dir_ / "ssh", "while [ \"$1\" != -- ]; do shift; done\nhost=$2 command=$3\ncd '" +
+                                dir_ / "" + "'\n" + body);
+    SshOptions options;
+    options.command = "sh '" + dir_ / "ssh" + "' 'two words'";
+    return options;
+  }
+  static std::vector<RemoteAnswer> AnswersOf(RemoteCalls& calls) {
+    std::vector<RemoteAnswer> answers;
+    while (!calls.Done()) {
+      if (auto answer = calls.Next(Seconds(1))) answers.push_back(*std::move(answer));
+    }
+    return answers;
+  }
+
+  TempDir dir_;
+};
+
+TEST_F(RemoteTest, ReadsTheScriptThenItsInputThenAnArchive) {
+  WriteFile(dir_ / "archive", "the archive");
+  RemoteCalls calls(Ssh("echo Welcome; sh -c \"$command\""));
+  RemoteCall call{"n1", "echo noise; IFS= read -r line; echo \"@fanmill got $line\"\n", "a key\n"};
+  call.script += "echo \"@fanmill and $(cat)\"";
+  call.archive = dir_ / "archive";
+  calls.Add(std::move(call));
+  const std::vector<RemoteAnswer> answers = AnswersOf(calls);
+  ASSERT_EQ(answers.size(), 1u);
+  EXPECT_EQ(answers[0].error, "");
+  EXPECT_THAT(answers[0].lines, ElementsAre("got a key", "and the archive"));
+}
+
+TEST_F(RemoteTest, LogsInToAsManyHostsAtOnceAsItMay) {
+  // The first three wait for each other, and the fourth for the end of one of them.
+  SshOptions options =
+      Ssh(": >\"begun-$host\"\n"
+          "[ \"$host\" = n4 ] || while [ \"$(ls | grep -c begun)\" -lt 3 ]; do sleep 0.01; done\n"
+          "echo \"@fanmill $(ls | grep -c begun)\"\n");
+  options.fanout = 3;
+  RemoteCalls calls(options);
+  for (const char* const host : {"n1", "n2", "n3", "n4"}) calls.Add({host, "true"});
+  std::vector<std::string> counts;
+  for (const RemoteAnswer& answer : AnswersOf(calls)) counts.push_back(answer.lines.at(0));
+  EXPECT_THAT(counts, ::testing::Contains("3").Times(::testing::Ge(1)));
+  EXPECT_EQ(counts.size(), 4u);
+}
+
+TEST_F(RemoteTest, TriesALoginThatWasCutOffOnceMore) {
+  RemoteCalls calls(
+      Ssh("echo x >>\"tries-$host\"\n"
+          "[ \"$host\" = n2 ] && [ \"$(wc -l <tries-n2)\" = 2 ] && exec echo @fanmill yes\n"
+          "echo 'kex_exchange_identification: Connection closed by remote host' >&2; exit 255\n"));
+  for (const char* const host : {"n1", "n2"}) calls.Add({host, "true"});
+  for (const RemoteAnswer& answer : AnswersOf(calls)) {
+    EXPECT_EQ(answer.lines.empty(), answer.host == "n1");
+    EXPECT_EQ(answer.error.empty(), answer.host == "n2");
+  }
+  EXPECT_EQ(ReadFile(dir_ / "tries-n1"), "x\nx\n");
+}
+
+TEST_F(RemoteTest, EndsCallsThatNobodyWaitsFor) {
+  {
+    RemoteCalls calls(Ssh(": >begun; exec sleep 1000"));
+    calls.Add({"n1", "true"});
+    while (!std::filesystem::exists(dir_ / "begun")) {
+      EXPECT_FALSE(calls.Next(Millis(10)).has_value());
+    }
+  }
+  SUCCEED() << "its end was awaited";
+}
+
+TEST_F(RemoteTest, NeedsAnSshOnThisMachine) {
+  EXPECT_TRUE(CheckSsh(Ssh("")).ok());
+  SshOptions options;
+  options.command = "no-such-ssh -F x";
+  EXPECT_THAT(std::string(CheckSsh(options).message()),
+              HasSubstr("cannot run 'no-such-ssh -F x' on this machine; install ssh"));
+}
+
+TEST(Ports, AreAFreeThousandAtAnAddressOfThisMachine) {
+  EXPECT_TRUE(IsOwnHost("127.0.11.1"));
+  EXPECT_FALSE(IsOwnHost("192.0.2.1")) << "reserved for documentation";
+  EXPECT_FALSE(FreePort("192.0.2.1").ok());
+  const absl::StatusOr<uint16_t> port = FreePort("127.0.11.1");
+  ASSERT_TRUE(port.ok());
+  EXPECT_EQ(*port % kPortsOfCluster, 0);
+}
+
+}  // namespace
+}  // namespace fanmill::fleet

@@ -1,0 +1,92 @@
+// The request for Slurm jobs as a file, and as what sbatch gets.
+#include "lib/fleet/slurm_plan.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <filesystem>
+
+#include "lib/command/shell_quote.h"
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::fleet {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+SlurmPlan MakePlan(const std::string& shared) {
+  SlurmPlan plan;
+  plan.cluster = "00c0ffee";
+  plan.shared = shared;
+  plan.job_time = Seconds(14'400);
+  plan.idle_time = Seconds(90);
+  plan.workers_max = 20;
+  plan.slots = 8;
+  plan.options = {"--partition=p1", "--comment=a  b"};
+  return plan;
+}
+
+TEST(SlurmPlan, IsTheSameAfterItWasRead) {
+  const SlurmPlan plan = MakePlan("/home/my user");
+  const SlurmPlan read = SlurmPlan::Parse(plan.Text());
+  EXPECT_EQ(read.Text(), plan.Text());
+  EXPECT_EQ(read.shared, "/home/my user");
+  EXPECT_EQ(read.job_time, plan.job_time);
+  EXPECT_EQ(read.options, plan.options);
+}
+
+TEST(SlurmPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
+  SlurmPlan plan = MakePlan("/100%");
+  plan.job_time = Seconds(301);
+  const SlurmJobs jobs = JobsOf(plan, "10.0.0.1:21000", "/p/start");
+  EXPECT_THAT(jobs.options, ElementsAre("--cpus-per-task=8", "--partition=p1", "--comment=a  b",
+                                        "--time=6", "--output=/100%%/slurm-00c0ffee/%A_%a.log"));
+}
+
+// Slurm runs it with the variables that are set here.
+TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
+  const TempDir dir;
+  std::filesystem::create_directories(dir / "it's");
+  const std::string program = dir / "it's/start";
+  WriteFile(program, "#!/bin/sh\nfor word; do echo \"$word\"; done >\"$OUT\"\n");
+  std::filesystem::permissions(program, std::filesystem::perms::owner_all);
+  const SlurmJobs jobs = JobsOf(MakePlan(dir / "it's"), "10.0.0.1:21000", program);
+  WriteFile(dir / "script", jobs.script);
+  const std::string command =
+      "SLURM_ARRAY_JOB_ID=7 SLURM_ARRAY_TASK_ID=2 SLURM_CPUS_ON_NODE=16 OUT=" +
+      ShellQuote(dir / "out") + " sh " + ShellQuote(dir / "script");
+  ASSERT_EQ(std::system(command.c_str()), 0);
+  EXPECT_EQ(ReadFile(dir / "out"),
+            "--controller\n10.0.0.1:21000\n--idle-timeout\n90s\n--controller-timeout\n10m\n"
+            "--drain-timeout\n10s\n--lifetime\n238m\n--key\n" +
+                (dir / "it's/slurm-00c0ffee/key") + "\n--slots\n8\n--name\nslurm-7_2\n");
+}
+
+TEST(SlurmPlan, AWorkerHasTheSlotsOfTheUserOrOneForEachProcessorOfItsJob) {
+  SlurmPlan plan = MakePlan("/shared");
+  EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", "/p/start").script, HasSubstr(" --slots 8 "));
+  plan.slots = 0;
+  EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", "/p/start").script,
+              HasSubstr(" --slots \"$SLURM_CPUS_ON_NODE\" "));
+}
+
+TEST(SlurmPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
+  const TempDir dir;
+  WriteFile(dir / "cluster.key", "secret\n");
+  const SlurmPlan plan = MakePlan(dir / "shared");
+  const std::string worker = std::string(FANMILL_BIN_DIR) + "/fanmill-worker";
+  const absl::StatusOr<std::string> program = PrepareNodes(plan, dir / "cluster.key", worker);
+  ASSERT_TRUE(program.ok()) << program.status();
+  EXPECT_EQ(std::system((ShellQuote(*program) + " --version >/dev/null").c_str()), 0);
+  EXPECT_EQ(ReadFile(plan.KeyFile()), "secret\n");
+  EXPECT_EQ(std::filesystem::status(plan.KeyFile()).permissions(),
+            std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+  EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", *program).script, Not(HasSubstr("secret")));
+  EXPECT_EQ(PrepareNodes(plan, dir / "cluster.key", worker).value(), *program);
+}
+
+}  // namespace
+}  // namespace fanmill::fleet

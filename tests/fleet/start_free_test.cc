@@ -1,0 +1,73 @@
+// Programs that outlive the one that started them, in sessions of their own.
+#include "lib/fleet/start_free.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <csignal>
+
+#include "lib/fleet/launch.h"
+#include "lib/os/process.h"
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::fleet {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::SizeIs;
+
+class StartFreeTest : public ::testing::Test {
+ protected:
+  ~StartFreeTest() override {
+    for (const RecordedProcess& process : started_) process.Signal(SIGKILL);
+    AwaitEnds(started_, Seconds(10));
+  }
+  absl::Status Start(const std::vector<Part>& parts) {
+    StartHooks hooks;
+    hooks.log = [this](const std::string& name) { return dir_ / name; };
+    hooks.on_started = [this](RecordedProcess process) {
+      started_.push_back(std::move(process));
+      return absl::OkStatus();
+    };
+    hooks.interrupted = [this] { return started_.size() >= stop_after_; };
+    return StartFree(parts, hooks);
+  }
+
+  TempDir dir_;
+  std::vector<RecordedProcess> started_;
+  size_t stop_after_ = SIZE_MAX;
+};
+
+TEST_F(StartFreeTest, EachRunsInASessionOfItsOwnAndWritesToItsLog) {
+  ASSERT_TRUE(Start({{"a", {"/bin/sh", "-c", "echo hello; exec sleep 1000"}},
+                     {"b", {"/bin/sleep", "1000"}}})
+                  .ok());
+  ASSERT_THAT(started_, SizeIs(2));
+  for (const RecordedProcess& process : started_) {
+    EXPECT_TRUE(process.Runs());
+    EXPECT_EQ(getsid(process.pid), process.pid);
+  }
+  while (ReadFile(dir_ / "a").empty()) WaitFor(Millis(1));
+  EXPECT_EQ(ReadFile(dir_ / "a"), "hello\n");
+}
+
+TEST_F(StartFreeTest, AProgramThatDoesNotExistIsNamed) {
+  const absl::Status status =
+      Start({{"a", {"/bin/sleep", "1000"}}, {"b", {"/no/such"}}, {"c", {"/bin/sleep", "1000"}}});
+  EXPECT_THAT(std::string(status.message()), HasSubstr("cannot start /no/such: no such file"));
+  EXPECT_THAT(started_, SizeIs(1)) << "what follows is not started";
+}
+
+TEST_F(StartFreeTest, AnInterruptionLeavesNoneThatWasNotReported) {
+  stop_after_ = 3;
+  const std::vector<Part> many(300, {"a", {"/bin/sleep", "1000"}});
+  EXPECT_TRUE(absl::IsCancelled(Start(many)));
+  EXPECT_GE(started_.size(), 3u);
+  EXPECT_LT(started_.size(), many.size());
+  const pid_t session = getsid(started_[0].pid);
+  EXPECT_EQ(getsid(started_[1].pid), session) << "so many share one session";
+}
+
+}  // namespace
+}  // namespace fanmill::fleet

@@ -1,0 +1,12 @@
+# The Python package against real clusters. Debian's interpreter has zmq and protobuf.
+foreach(name batch connect documents fault map process serve)
+  add_test(NAME python_${name}_test
+           COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  set_tests_properties(python_${name}_test PROPERTIES TIMEOUT 240 LABELS cluster
+                       ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python)
+endforeach()
+
+add_test(NAME functions_smoke COMMAND ${PROJECT_SOURCE_DIR}/bench/functions.py --scale 0.01
+         --only noop --only call --only cancel --only crash)
+set_tests_properties(functions_smoke PROPERTIES TIMEOUT 120 LABELS cluster
+                     ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python)

@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+"""Main scripts, forks, threads, signals, and the life of a local cluster."""
+import concurrent.futures
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import unittest
+
+import fanmill
+import rig
+from functions import same
+
+HANGS = """
+    import os, signal, sys, fanmill
+    def hang(path):
+        print(os.getpid(), file=open(path, "w"), flush=True)
+        signal.pause()
+    if __name__ == "__main__":
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        cluster = fanmill.connect(sys.argv[1]) if sys.argv[1:] else fanmill.local(1)
+        print(cluster.address, flush=True)
+        list(cluster.map(hang, ["pid"]))
+"""
+
+
+class Process(rig.LocalTest):
+    def setUp(self):
+        super().setUp()
+        os.environ["FANMILL_CONTROLLER"] = self.cluster.address
+
+    def test_a_function_of_the_main_script_sees_its_neighbours_and_arguments(self):
+        self.script("OFFSET = 1", "neighbour.py")
+        done = rig.run(*self.script("""
+            import sys, fanmill, neighbour
+            FACTOR = int(sys.argv[1])
+            def scale(x):
+                print("a line for", x)
+                return x * FACTOR + neighbour.OFFSET
+            if __name__ == "__main__":
+                print(*fanmill.local(1).map(scale, [1, 2]))
+        """, "my script"), "10")
+        self.assertEqual(done.stdout, "11 21\n")
+        self.assertEqual(done.stderr, "a line for 1\na line for 2\n")
+
+    def test_a_script_without_a_guard_gets_advice(self):
+        done = rig.run(*self.script("""
+            import fanmill
+            def f(x): return x
+            list(fanmill.connect().map(f, range(100)))
+        """), code=1)
+        self.assertIn('put that call under if __name__ == "__main__":', done.stderr)
+
+    def test_a_function_under_the_guard_gets_advice(self):
+        done = rig.run(*self.script("""
+            import fanmill
+            if __name__ == "__main__":
+                def f(x): return x
+                list(fanmill.connect().map(f, [1]))
+        """), code=1)
+        self.assertIn("define the function outside of", done.stderr)
+
+    def test_a_function_without_a_file_gets_advice(self):
+        done = rig.run(sys.executable, code=1,
+                       input="import fanmill\ndef f(x): pass\nfanmill.connect().map(f, [1])")
+        self.assertIn("move it to a module", done.stderr)
+
+    def test_a_forked_child_works_and_leaves_its_parents_map_alone(self):
+        done = rig.run(*self.script("""
+            import os, sys, fanmill
+            with fanmill.local(1) as cluster:
+                values = cluster.map(abs, range(100), ahead=1)
+                next(values)
+                for uses_cluster in (True, False):
+                    if os.fork() == 0:
+                        try:
+                            if uses_cluster:
+                                print(*cluster.map(abs, [-7]))
+                                next(values)
+                        except fanmill.Error as error:
+                            print(error)
+                        sys.exit()
+                    assert os.wait()[1] == 0
+                print(sum(values))
+        """))
+        self.assertRegex(done.stdout, "^7\na forked process cannot .*\n4950\n$")
+        self.assertEqual(done.stderr, "")
+
+    def test_each_thread_needs_its_own_connection(self):
+        def total(count):
+            with self.cluster.clone() as own:
+                return sum(own.map(same, range(count)))
+        with concurrent.futures.ThreadPoolExecutor(3) as threads:
+            with self.assertRaisesRegex(fanmill.Error, "belongs to the thread 'MainThread'"):
+                threads.submit(self.cluster.map, same, [1]).result()
+            self.assertEqual(list(threads.map(total, [10, 100, 1000])), [45, 4950, 499500])
+
+    def test_closing_cancels_an_unfinished_map(self):
+        number = self.cluster.submit("noop", []).id + 1
+        with self.cluster.clone() as other:
+            values = other.map(same, range(100), ahead=1)
+            next(values)
+        self.assertEqual(self.cluster.batch(number).report().phase, "cancelled")
+        with self.assertRaisesRegex(fanmill.Error, "is closed"):
+            next(values)
+
+    def test_ctrl_c_cancels_the_tasks(self):
+        client, _, task = self.start_hanging(self.cluster.address)
+        os.killpg(client.pid, signal.SIGINT)
+        self.assertEqual(client.wait(), -signal.SIGINT)
+        self.assertFalse(rig.is_alive(task))
+
+    def test_a_local_cluster_is_private_and_ends_with_its_client(self):
+        for number in (signal.SIGINT, signal.SIGKILL):
+            client, folder, task = self.start_hanging()
+            self.assertEqual(folder.stat().st_mode & 0o777, 0o700)
+            os.killpg(client.pid, number)
+            client.communicate(timeout=rig.LONG_S)  # every part holds these pipes
+            self.assertFalse(folder.exists() or rig.is_alive(task))
+
+    def test_the_death_of_a_local_part_ends_the_map(self):
+        def first_child(pid):
+            return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
+        client, _, _ = self.start_hanging()
+        os.kill(first_child(first_child(client.pid)), signal.SIGKILL)
+        self.assertRegex(client.communicate(timeout=rig.LONG_S)[1],
+                         "(?s)of the local cluster ended.*Unavailable")
+
+    def start_hanging(self, *arguments):
+        """Returns the client, the folder of its cluster, and the pid of its task."""
+        (self.folder / "pid").unlink(missing_ok=True)
+        client = self.enterContext(subprocess.Popen(
+            [*self.script(HANGS), *arguments], cwd=self.folder, start_new_session=True, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(client.kill)
+        folder = pathlib.Path(client.stdout.readline().removeprefix("ipc://")).parent
+        return client, folder, rig.text_of(self.folder / "pid")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,125 @@
+"""Shared code of these tests. To run one: PYTHONPATH=build/python tests/python/map_test.py"""
+import contextlib
+import logging
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import textwrap
+import time
+import unittest
+
+import fanmill
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(fanmill.__file__).absolute().parents[2]
+BIN = BUILD / "bin"
+LONG_S = 90
+
+for name in [name for name in os.environ if name.startswith("FANMILL_")]:
+    del os.environ[name]
+os.environ["PYTHONPATH"] = str(BUILD / "python")
+os.environ["PATH"] = f"{BIN}:{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
+
+
+def until(condition):
+    deadline = time.monotonic() + LONG_S
+    while not (value := condition()):
+        assert time.monotonic() < deadline, "the condition never held"
+        time.sleep(0.01)
+    return value
+
+
+def run(*command, code=0, **options):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=LONG_S, **options)
+    assert done.returncode == code, done
+    return done
+
+
+def text_of(path):
+    """Waits until the file has a whole line."""
+    until(lambda: path.exists() and path.read_text().endswith("\n"))
+    return path.read_text().strip()
+
+
+def is_alive(pid):
+    return os.path.exists(f"/proc/{pid}")
+
+
+@contextlib.contextmanager
+def on_log(action):
+    """Calls the action whenever the client reports that it waits."""
+    def notice(_):
+        action()
+        return False
+    log = logging.getLogger("fanmill")
+    log.setLevel(logging.INFO)
+    log.addFilter(notice)
+    try:
+        yield
+    finally:
+        log.removeFilter(notice)
+
+
+class Parts:
+    """A cluster with a key on free ports. A part that starts again gets another port."""
+
+    def __init__(self, folder):
+        self.state = folder / "state"
+        self.state.mkdir(mode=0o700)
+        self.key = self.state / "cluster.key"
+        self.address = "127.0.0.1:0"
+        self.running = {}
+        run("fanmill", "keygen", self.key)
+
+    def __enter__(self):
+        self.start("controller", "--address-file", self.state / "address")
+        self.address = text_of(self.state / "address")
+        for role in ("ventilator", "sink", "worker"):
+            self.start(role)
+        return self
+
+    def __exit__(self, *_):
+        for process in reversed(self.running.values()):
+            process.terminate()
+            process.wait()
+
+    def start(self, role, *options):
+        options += ("--listen" if role == "controller" else "--controller", self.address)
+        if role == "worker":
+            options += ("--slots", "2", "--drain-timeout", "0")
+        else:
+            options += ("--state", self.state, "--durability", "os")
+        if role in ("ventilator", "sink"):
+            options += ("--listen", "127.0.0.1:0")
+        self.running[role] = subprocess.Popen(
+            [f"fanmill-{role}", "--key", self.key, "--log-level", "error", *options])
+
+    def kill(self, role):
+        self.running[role].kill()
+        self.running[role].wait()
+
+    def connect(self):
+        return fanmill.connect(self.address, self.key, patience=LONG_S)
+
+
+class Test(unittest.TestCase):
+    """Each test has a folder. The user's own cluster is out of reach."""
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        os.environ["FANMILL_STATE"] = str(self.folder / "state")
+
+    def script(self, text, name="script.py"):
+        (self.folder / name).write_text(textwrap.dedent(text))
+        return [sys.executable, self.folder / name]
+
+
+class LocalTest(Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(fanmill.local(2))
+
+    def command(self, verb, *arguments, **options):
+        return run("fanmill", verb, "--controller", self.cluster.address, *arguments, **options)

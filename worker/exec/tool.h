@@ -1,0 +1,56 @@
+// Tool: a tool as all slots of a worker share it. It starts the processes, and sets the pause after
+// starts that fail.
+#ifndef FANMILL_WORKER_EXEC_TOOL_H_
+#define FANMILL_WORKER_EXEC_TOOL_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "lib/core/instant.h"
+#include "lib/core/local.h"
+#include "worker/exec/exec_command.h"
+#include "worker/exec/handler.h"
+#include "worker/tool/tool_process.h"
+
+namespace fanmill {
+
+class Tool {
+ public:
+  // The tool that these tasks ask for.
+  Tool(const HandlerTools& tools, const RunTasks& work);
+
+  // Returns null if the start has failed already.
+  std::unique_ptr<ToolProcess> Start(Instant now, uint32_t slot, const WatchDescriptor& watch);
+  void OnReady();
+  void OnReadyEnded() { --ready_; }
+  // `what` the process did that was started at `started`.
+  void OnFailedStart(Instant now, Instant started, const std::string& what);
+
+  // Returns true if tasks should not wait for the next start.
+  bool IsGivenUp() const;
+  // Returns true if its batch has ended: the session has then released the spec.
+  bool IsOver() const { return batch_ != 0 && spec_.expired(); }
+  // The end of a task because of the last failed start. Other hosts may try the task. R114
+  TaskOutcome Refusal(const TaskToRun& task) const;
+  std::string Sentence(const std::string& what) const { return "tool '" + name_ + "' " + what; }
+
+  uint32_t batch() const { return batch_; }  // that brought it; 0: it is the worker's
+  Instant next_start() const { return next_start_; }
+
+ private:
+  const HandlerTools& tools_;
+  const uint32_t batch_;
+  const std::weak_ptr<const pb::Spec> spec_;
+  const std::string name_;
+  CommandMaker maker_;
+  ToolTimes times_;
+  int ready_ = 0;     // processes
+  int failures_ = 0;  // in a row
+  std::string failure_;
+  Instant next_start_{};
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_EXEC_TOOL_H_

@@ -1,0 +1,167 @@
+#include "worker/exec/tool_slot.h"
+
+#include <algorithm>
+
+#include "worker/exec/shared_term.h"
+#include "worker/exec/spec_times.h"
+
+namespace fanmill {
+namespace {
+
+using ToolPhase = ToolProcess::Phase;
+
+constexpr int kIdleBatchToolsMax = 8;  // in a slot; the worker's own tools do not count
+constexpr Duration kLookForBatchEnd = Millis(250);
+constexpr Duration kLookForDrain = Millis(5);
+
+}  // namespace
+
+void ToolSlot::Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now) {
+  FANMILL_CHECK(tasks_ == nullptr, "a busy slot was given tasks");
+  tool_ = std::move(tool);
+  tasks_ = std::make_unique<ToolTasks>(tools_, *tool_, std::move(work), now);
+  is_cancelled_ = false;
+}
+
+void ToolSlot::Stop(const StopTasks& stop, Instant now) {
+  if (tasks_ != nullptr && Concerns(stop, tasks_->work().batch)) {
+    is_cancelled_ = true;
+    if (busy_ != nullptr) busy_->process->Stop(now, stop.now);
+  }
+  for (Instance& instance : instances_) {
+    if (&instance == busy_ || !Concerns(stop, instance.tool->batch())) continue;
+    if (stop.batch == 0 && !stop.now) {  // the worker leaves
+      instance.process->Close(now);
+    } else {
+      instance.process->Stop(now, stop.now);
+    }
+  }
+}
+
+void ToolSlot::Postpone(Duration pause) {
+  if (tasks_ != nullptr) tasks_->Postpone(pause);
+  for (Instance& instance : instances_) instance.process->Postpone(pause);
+}
+
+Instant ToolSlot::Advance(Instant now, Instant drains_since) {
+  Instant due = kNever;
+  if (tasks_ != nullptr) {
+    do {
+      due = AdvanceTasks(*tasks_, now, drains_since);
+    } while (due <= now && !tasks_->IsDone());
+    due = std::min(due, tasks_->Report(now));
+    if (tasks_->IsDone()) {
+      tasks_.reset();
+      tool_.reset();
+      busy_ = nullptr;
+      due = kNever;
+    }
+  }
+  return std::min(due, AdvanceIdle(now));
+}
+
+Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_since) {
+  const bool drains = drains_since != kNever;
+  if ((drains && tasks.IsWaiting()) || (is_cancelled_ && busy_ == nullptr)) {
+    tasks.GiveBack(now);
+    return now;
+  }
+  if (busy_ == nullptr) return ChooseProcess(tasks, now);
+  ToolProcess& process = *busy_->process;
+  if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) tasks.SendTo(process, now);
+  std::vector<ToolAnswer> answers = busy_->Advance(now);
+  const bool has_answers = !answers.empty();
+  tasks.OnAnswers(std::move(answers), now);
+  if (tasks.IsDone() || (process.phase() == ToolPhase::kReady && tasks.IsWaiting())) return now;
+  if (process.phase() == ToolPhase::kGone) return OnGone(tasks, now, drains);
+  // Tasks cannot be taken out of a tool. Right after an answer, stopping it loses the least work.
+  if (has_answers && After(drains_since, tools_.tool.times.drain) <= now) {
+    is_cancelled_ = true;
+    process.Stop(now, false);
+  }
+  return process.Deadline();
+}
+
+Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
+  const auto idle = std::ranges::find_if(instances_, [this](const Instance& instance) {
+    return instance.tool == tool_ && instance.process->IsUsable();
+  });
+  if (idle != instances_.end()) {
+    instances_.splice(instances_.begin(), instances_, idle);
+  } else {
+    const bool may_start = tool_->next_start() <= now;
+    if (!may_start && !tool_->IsGivenUp()) return tool_->next_start();
+    auto process = may_start ? tool_->Start(now, tasks.work().slot, watch_) : nullptr;
+    if (process == nullptr) {
+      tasks.Refuse(now);
+      return now;
+    }
+    instances_.push_front({tool_, std::move(process), now});
+  }
+  busy_ = &instances_.front();
+  busy_->process->set_limits({TimeoutOf(*tasks.work().spec), GraceOf(*tasks.work().spec)});
+  return now;
+}
+
+Instant ToolSlot::OnGone(ToolTasks& tasks, Instant now, bool drains) {
+  const ToolEnd& end = busy_->process->end();
+  const EndsWithWorker with_worker = end.cause == ToolEnd::Cause::kDied
+                                         ? JudgeEnding(end.ending, drains, now - busy_->gone)
+                                         : EndsWithWorker::kNo;
+  if (with_worker == EndsWithWorker::kNotKnownYet) return After(now, kLookForDrain);
+  if (is_cancelled_ || with_worker == EndsWithWorker::kYes) {
+    tasks.GiveBack(now);
+  } else if (end.was_ready) {
+    tasks.OnEnd(end, now);
+  } else {
+    tool_->OnFailedStart(now, busy_->started, end.text);
+    tasks.Refuse(now);
+  }
+  busy_ = nullptr;
+  return now;
+}
+
+Instant ToolSlot::AdvanceIdle(Instant now) {
+  Instant due = kNever;
+  int of_batches = 0;
+  for (Instance& instance : instances_) {
+    if (&instance == busy_) continue;
+    ToolProcess& process = *instance.process;
+    instance.Advance(now);
+    if (instance.tool->batch() != 0 && process.IsUsable()) {
+      if (instance.tool->IsOver() || ++of_batches > kIdleBatchToolsMax) process.Close(now);
+      due = std::min(due, After(now, kLookForBatchEnd));
+    }
+    if (instance.gone != kNever) unkillable_ += process.end().unkillable;
+    due = std::min(due, process.Deadline());
+  }
+  instances_.remove_if(
+      [this](const Instance& each) { return &each != busy_ && each.gone != kNever; });
+  return due;
+}
+
+std::vector<ToolAnswer> ToolSlot::Instance::Advance(Instant now) {
+  if (gone != kNever) return {};
+  std::vector<ToolAnswer> answers = process->Advance(now);
+  if (process->phase() == ToolPhase::kReady && !std::exchange(was_ready, true)) tool->OnReady();
+  if (process->phase() == ToolPhase::kGone) {
+    gone = now;
+    if (was_ready) tool->OnReadyEnded();
+  }
+  return answers;
+}
+
+bool ToolSlot::Has(uint32_t batch) const {
+  const StopTasks stop{batch, false};
+  return (tasks_ != nullptr && Concerns(stop, tasks_->work().batch)) ||
+         std::ranges::any_of(instances_, [&stop](const Instance& instance) {
+           return Concerns(stop, instance.tool->batch());
+         });
+}
+
+bool ToolSlot::IsParentOf(pid_t pid) const {
+  return std::ranges::any_of(instances_,
+                             [pid](const Instance& each) { return each.process->pid() == pid; });
+}
+
+}  // namespace fanmill

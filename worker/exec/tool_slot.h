@@ -1,0 +1,65 @@
+// ToolSlot: the processes of tools in one slot. One of them has the slot's tasks. The others wait
+// for their next tasks, so that batches can take turns without new starts.
+#ifndef FANMILL_WORKER_EXEC_TOOL_SLOT_H_
+#define FANMILL_WORKER_EXEC_TOOL_SLOT_H_
+
+#include <list>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "worker/exec/handler.h"
+#include "worker/exec/tool.h"
+#include "worker/exec/tool_tasks.h"
+#include "worker/tool/tool_process.h"
+
+namespace fanmill {
+
+class ToolSlot {
+ public:
+  ToolSlot(const HandlerTools& tools, WatchDescriptor watch)
+      : tools_(tools), watch_(std::move(watch)) {}
+
+  // Advance follows each of these.
+  void Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now);
+  void Stop(const StopTasks& stop, Instant now);
+  void Postpone(Duration pause);
+  // Does what is due, and returns when it wants the next call. `drains_since`: kNever if the
+  // worker does not drain.
+  Instant Advance(Instant now, Instant drains_since);
+
+  // Returns true if the batch (0: any) still has tasks or a process here.
+  bool Has(uint32_t batch) const;
+  bool IsParentOf(pid_t pid) const;
+  int TakeUnkillable() { return std::exchange(unkillable_, 0); }
+
+ private:
+  struct Instance {
+    std::shared_ptr<Tool> tool;
+    std::unique_ptr<ToolProcess> process;
+    Instant started;
+    bool was_ready = false;
+    Instant gone = kNever;
+
+    std::vector<ToolAnswer> Advance(Instant now);
+  };
+
+  // Each returns when it wants the next call.
+  Instant AdvanceIdle(Instant now);
+  Instant AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_since);
+  Instant ChooseProcess(ToolTasks& tasks, Instant now);
+  Instant OnGone(ToolTasks& tasks, Instant now, bool drains);
+
+  const HandlerTools& tools_;
+  const WatchDescriptor watch_;
+  std::list<Instance> instances_;  // the one that was used last comes first
+  std::shared_ptr<Tool> tool_;     // of the tasks
+  std::unique_ptr<ToolTasks> tasks_;
+  Instance* busy_ = nullptr;  // with the tasks
+  bool is_cancelled_ = false;
+  int unkillable_ = 0;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_EXEC_TOOL_SLOT_H_

@@ -1,0 +1,62 @@
+#include "worker/exec/tool_slots.h"
+
+#include <algorithm>
+
+#include "lib/core/handlers.h"
+#include "lib/os/clock.h"
+
+namespace fanmill {
+
+void ToolSlots::Run(RunTasks work) {
+  std::erase_if(known_, [](const auto& entry) { return entry.second->IsOver(); });
+  const std::string& handler = work.spec->handler();
+  std::shared_ptr<Tool>& tool = known_[{handler, handler == kToolHandler ? work.batch : 0}];
+  if (tool == nullptr) tool = std::make_shared<Tool>(tools_, work);
+  const uint32_t number = work.slot;
+  const auto watch = [this, number](int fd, uint32_t events) { watch_(number, fd, events); };
+  slots_.try_emplace(number, tools_, watch).first->second.Run(tool, std::move(work), Now());
+  Advance(number);
+}
+
+void ToolSlots::Stop(const StopTasks& stop) {
+  for (auto& [number, slot] : slots_) {
+    slot.Stop(stop, Now());
+    Advance(number);
+  }
+}
+
+void ToolSlots::Drain() {
+  drains_since_ = Now();
+  for (const auto& [number, slot] : slots_) Advance(number);
+}
+
+void ToolSlots::Postpone(Duration pause) {
+  for (auto& [number, slot] : slots_) slot.Postpone(pause);
+  timers_.Postpone(pause);
+}
+
+void ToolSlots::Advance(uint32_t slot) {
+  timers_.Set(slot, slots_.at(slot).Advance(Now(), drains_since_));
+}
+
+void ToolSlots::AdvanceDue(Instant now) {
+  // NOLINTNEXTLINE(bugprone-unchecked-optional-access): the condition checks it
+  while (const auto slot = timers_.TakeDue(now)) Advance(*slot);
+}
+
+bool ToolSlots::Has(uint32_t batch) const {
+  return std::ranges::any_of(slots_, [batch](const auto& slot) { return slot.second.Has(batch); });
+}
+
+bool ToolSlots::IsParentOf(pid_t pid) const {
+  return std::ranges::any_of(slots_,
+                             [pid](const auto& slot) { return slot.second.IsParentOf(pid); });
+}
+
+int ToolSlots::TakeUnkillable() {
+  int count = 0;
+  for (auto& [number, slot] : slots_) count += slot.TakeUnkillable();
+  return count;
+}
+
+}  // namespace fanmill

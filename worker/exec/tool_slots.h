@@ -1,0 +1,52 @@
+// ToolSlots: the tools in all slots of a worker. They run on the thread of ExecLoop, because only
+// one thread may reap children, and stop or pause all descendants.
+#ifndef FANMILL_WORKER_EXEC_TOOL_SLOTS_H_
+#define FANMILL_WORKER_EXEC_TOOL_SLOTS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "worker/exec/handler.h"
+#include "worker/exec/slot_timers.h"
+#include "worker/exec/tool.h"
+#include "worker/exec/tool_slot.h"
+
+namespace fanmill {
+
+class ToolSlots {
+ public:
+  // After this, the loop calls Advance with the slot for each event of the descriptor.
+  using Watch = std::function<void(uint32_t slot, int fd, uint32_t events)>;
+
+  ToolSlots(const HandlerTools& tools, Watch watch)
+      : tools_(tools), watch_(std::move(watch)), timers_(tools.table.slots()) {}
+
+  void Run(RunTasks work);
+  void Stop(const StopTasks& stop);
+  void Drain();
+  void Postpone(Duration pause);
+  void Advance(uint32_t slot);
+  void AdvanceDue(Instant now);
+  Instant NextDeadline() const { return timers_.Next(); }
+
+  // As those of ToolSlot, for all slots.
+  bool Has(uint32_t batch) const;
+  bool IsParentOf(pid_t pid) const;
+  int TakeUnkillable();
+
+ private:
+  const HandlerTools& tools_;
+  const Watch watch_;
+  std::map<std::pair<std::string, uint32_t>, std::shared_ptr<Tool>> known_;  // by handler and batch
+  std::map<uint32_t, ToolSlot> slots_;                                       // that have had a tool
+  SlotTimers timers_;
+  Instant drains_since_ = kNever;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_EXEC_TOOL_SLOTS_H_

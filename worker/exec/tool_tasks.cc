@@ -1,0 +1,123 @@
+#include "worker/exec/tool_tasks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/limits.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kReportEvery = Millis(20);
+constexpr int kFaultCode = 1;  // of a failed task for which the tool gave no code
+
+}  // namespace
+
+ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work, Instant now)
+    : tools_(tools),
+      tool_(tool),
+      work_(std::move(work)),
+      tally_(tools.answers, work_.slot, now),
+      since_(now) {}
+
+void ToolTasks::SendTo(ToolProcess& process, Instant now) {
+  const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
+  for (; sent_ < end; ++sent_) {
+    const TaskToRun& task = work_.tasks[sent_];
+    process.Send(now, absl::StrCat(work_.batch, "/", task.task + 1, "/", task.attempt),
+                 task.payload);
+  }
+  pid_ = process.pid();
+  since_ = now;
+  NoteRunning();
+}
+
+// Answers that arrive together share their time equally.
+void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
+  auto left = static_cast<int64_t>(answers.size());
+  for (ToolAnswer& answer : answers) {
+    const Duration run = (now - since_) / left--;
+    since_ += run;
+    if (answer.code == 0 && answer.size == 0) {
+      tally_.AddOk(work_.tasks[next_++], run, since_);
+      continue;
+    }
+    TaskOutcome outcome = TakeNext(pb::FAILED, answer.code, run);
+    if (answer.size > kTaskPayloadBytesMax) {
+      outcome.code = std::max(answer.code, kFaultCode);
+      outcome.err = tool_.Sentence(
+          absl::StrCat("answered with ", answer.size, " bytes (maximum ", kTaskPayloadBytesMax,
+                       "); write them to a file, and answer with its name\n"));
+    } else if (answer.code != 0) {  // the end of a long text usually has the cause
+      outcome.err =
+          answer.bytes.substr(answer.size - std::min(answer.bytes.size(), kInlineOutputBytesMax));
+    } else {
+      outcome.status = pb::OK;
+      outcome.value = std::move(answer.bytes);
+    }
+    tally_.Add(std::move(outcome), since_);
+  }
+}
+
+void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
+  using Cause = ToolEnd::Cause;
+  // Wrong output may belong to the task before, and so may a clean exit, or a death before the task
+  // was read. A new process has no such excuse, so that each task ends after at most three
+  // processes.
+  const bool has_excuse = end.has_answered && (end.cause == Cause::kFault || end.ending.code == 0 ||
+                                               !end.has_read_last);
+  const bool is_known = end.cause == Cause::kTimedOut || (sent_ <= next_ + 1 && !has_excuse);
+  if (is_known) {
+    TaskOutcome outcome = TakeNext(pb::FAILED, end.ending.code, now - since_);
+    if (end.cause == Cause::kTimedOut) {
+      outcome.status = pb::TIMED_OUT;
+    } else if (end.cause == Cause::kFault || end.ending.code == 0) {
+      outcome.code = kFaultCode;
+    } else if (end.ending.signaled) {
+      outcome.status = pb::SIGNALLED;
+    }
+    outcome.err = tool_.Sentence(end.text);
+    tally_.Add(std::move(outcome), now);
+  } else {
+    suspected_ = std::max(suspected_, sent_);
+  }
+  sent_ = next_;
+  since_ = now;
+}
+
+void ToolTasks::Refuse(Instant now) {
+  while (!IsDone()) tally_.Add(tool_.Refusal(work_.tasks[next_++]), now);
+}
+
+void ToolTasks::GiveBack(Instant now) {
+  if (sent_ > next_) tally_.Add(TakeNext(pb::CANCELLED, 0, now - since_), now);
+  tally_.AddCancelled(work_, std::exchange(next_, work_.tasks.size()), now);
+}
+
+Instant ToolTasks::Report(Instant now) {
+  NoteRunning();
+  if (IsDone() || report_at_ <= now) tally_.Tell(IsDone());
+  report_at_ = tally_.empty() ? kNever : std::min(report_at_, After(now, kReportEvery));
+  return report_at_;
+}
+
+TaskOutcome ToolTasks::TakeNext(pb::Status status, int code, Duration run) {
+  TaskOutcome outcome = NotStarted(work_.tasks[next_++], "");
+  outcome.status = status;
+  outcome.code = code;
+  outcome.run = run;
+  return outcome;
+}
+
+// For the guardian, which names the running attempts if the worker dies.
+void ToolTasks::NoteRunning() {
+  SlotEntry entry{};
+  if (sent_ > next_) {
+    const TaskToRun& task = work_.tasks[next_];
+    entry = {SlotState::kRunning, work_.batch, task.task, task.chunk, task.attempt, pid_};
+  }
+  tools_.table.slot(work_.slot).Set(entry);
+}
+
+}  // namespace fanmill

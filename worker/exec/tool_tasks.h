@@ -1,0 +1,57 @@
+// ToolTasks: the tasks that one slot has for a tool. It decides which of them a process gets, and
+// which one is to blame when the process ends.
+#ifndef FANMILL_WORKER_EXEC_TOOL_TASKS_H_
+#define FANMILL_WORKER_EXEC_TOOL_TASKS_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "worker/exec/handler.h"
+#include "worker/exec/tally.h"
+#include "worker/exec/tool.h"
+#include "worker/tool/tool_process.h"
+
+namespace fanmill {
+
+class ToolTasks {
+ public:
+  // `tool` outlives it.
+  ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work, Instant now);
+
+  // Sends further tasks. REQUIRES: the process is ready, and IsWaiting.
+  void SendTo(ToolProcess& process, Instant now);
+  void OnAnswers(std::vector<ToolAnswer> answers, Instant now);
+  // The process has ended. The tasks that are not to blame wait for the next one.
+  void OnEnd(const ToolEnd& end, Instant now);
+  // Each ends all remaining tasks.
+  void Refuse(Instant now);
+  void GiveBack(Instant now);
+  // Passes the ends on to the session, if they are the last ones or are due. Returns when the
+  // others are due.
+  Instant Report(Instant now);
+  void Postpone(Duration pause) { since_ += pause; }
+
+  bool IsDone() const { return next_ == work_.tasks.size(); }
+  bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
+  const RunTasks& work() const { return work_; }
+
+ private:
+  TaskOutcome TakeNext(pb::Status status, int code, Duration run);
+  void NoteRunning();
+
+  const HandlerTools& tools_;
+  const Tool& tool_;
+  RunTasks work_;
+  Tally tally_;
+  size_t next_ = 0;       // the first task that has not ended
+  size_t sent_ = 0;       // the first task that the process does not have
+  size_t suspected_ = 0;  // the tasks before this one are sent one at a time
+  pid_t pid_ = 0;
+  Instant since_;  // when task next_ began
+  Instant report_at_ = kNever;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_EXEC_TOOL_TASKS_H_

@@ -1,0 +1,100 @@
+#include "worker/tool/answer_reader.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+
+namespace fanmill {
+namespace {
+
+std::string_view TakeWord(std::string_view& line) {
+  const std::string_view word = line.substr(0, line.find(' '));
+  line.remove_prefix(std::min(word.size() + 1, line.size()));
+  return word;
+}
+
+template <class Number>
+bool TakeNumber(std::string_view& line, Number& number) {
+  const std::string_view word = TakeWord(line);
+  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+  return error == std::errc() && end == word.data() + word.size();
+}
+
+bool MayBeginAnswer(std::string_view bytes) {
+  const auto fits = [bytes](std::string_view word) {
+    return word.starts_with(bytes.substr(0, word.size()));
+  };
+  return fits("ok ") || fits("fail ");
+}
+
+}  // namespace
+
+void AnswerReader::Add(std::string_view bytes) {
+  buffer_.erase(0, begin_);
+  begin_ = 0;
+  buffer_.append(bytes);
+}
+
+AnswerReader::Got AnswerReader::Next() {
+  if (!is_ready_) return NextBeforeReady();
+  if (!missing_.has_value()) {
+    if (!MayBeginAnswer(rest()))
+      return Wrong(rest(), ", which is only for answers; print to stderr");
+    const size_t end = rest().substr(0, kToolLineBytesMax).find('\n');
+    if (end == std::string_view::npos && rest().size() < kToolLineBytesMax) return Got::kNothing;
+    if (end == std::string_view::npos || !ReadHead(rest().substr(0, end))) {
+      return Wrong(rest(), " (expected 'ok ID SIZE', or 'fail ID CODE SIZE' with CODE 1 to 255)");
+    }
+    begin_ += end + 1;
+    missing_ = answer_.size;
+  }
+  const std::string_view bytes = rest().substr(0, *missing_);
+  if (answer_.size <= kTaskPayloadBytesMax) answer_.bytes.append(bytes);
+  begin_ += bytes.size();
+  *missing_ -= bytes.size();
+  if (*missing_ > 0) return Got::kNothing;
+  // A tool that counts characters announces too few bytes. Its value must not pass, cut short.
+  if (!MayBeginAnswer(rest())) {
+    return Wrong(rest(),
+                 " after an answer; SIZE must count all bytes, and other text goes to stderr");
+  }
+  if (!rest().empty() && rest().find(' ') == std::string_view::npos) return Got::kNothing;  // "o"
+  missing_.reset();
+  return Got::kAnswer;
+}
+
+AnswerReader::Got AnswerReader::NextBeforeReady() {
+  const std::string_view window = rest().substr(0, kToolLineBytesMax);
+  const std::string_view line = window.substr(0, window.find('\n'));
+  if (line.size() == window.size() && window.size() < kToolLineBytesMax) return Got::kNothing;
+  text_ = window.substr(0, line.size() + 1);
+  begin_ += text_.size();
+  std::string_view words = line;
+  if (TakeWord(words) != "ready") return Got::kLog;
+  const bool is_version = !words.empty() && words.find_first_not_of("0123456789\r") == words.npos;
+  is_ready_ = TakeWord(words) == "1";
+  if (is_ready_) return Got::kReady;
+  return is_version ? Wrong(line, " (expected 'ready 1')") : Got::kLog;
+}
+
+bool AnswerReader::ReadHead(std::string_view line) {
+  const bool has_failed = TakeWord(line) == "fail";
+  answer_ = {};
+  answer_.id = TakeWord(line);
+  if (has_failed && (!TakeNumber(line, answer_.code) || answer_.code < 1 ||
+                     answer_.code > static_cast<int>(kExitCodeMax))) {
+    return false;
+  }
+  return TakeNumber(line, answer_.size);
+}
+
+AnswerReader::Got AnswerReader::Wrong(std::string_view bytes, std::string_view why) {
+  text_ =
+      "wrote '" + Printable(bytes.substr(0, bytes.find('\n', 1)), kTypedBytesShown) + "' to stdout";
+  text_ += why;
+  return Got::kWrong;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,54 @@
+// AnswerReader: cuts the stdout of a tool into log lines, `ready` and answers (docs/TOOLS.md). It
+// does not know which tasks the tool has.
+#ifndef FANMILL_WORKER_TOOL_ANSWER_READER_H_
+#define FANMILL_WORKER_TOOL_ANSWER_READER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace fanmill {
+
+inline constexpr size_t kToolLineBytesMax = 4096;
+
+struct ToolAnswer {
+  std::string id;
+  int code = 0;       // 0: ok
+  uint64_t size = 0;  // as the tool announced it
+  std::string bytes;  // empty if `size` is above kTaskPayloadBytesMax
+};
+
+class AnswerReader {
+ public:
+  enum class Got { kNothing, kLog, kReady, kAnswer, kWrong };
+
+  void Add(std::string_view bytes);
+  // REQUIRES: it has not returned kWrong.
+  Got Next();
+
+  // After kLog: the text. After kWrong: what the tool did, such as "wrote 'x' to stdout".
+  const std::string& text() const { return text_; }
+  ToolAnswer& answer() { return answer_; }  // after kAnswer
+  // The bytes that belong to no complete line or answer yet.
+  std::string_view rest() const { return std::string_view(buffer_).substr(begin_); }
+  // Returns true if an answer has begun and is not complete.
+  bool IsInAnswer() const { return is_ready_ && (missing_.has_value() || !rest().empty()); }
+
+ private:
+  Got NextBeforeReady();
+  bool ReadHead(std::string_view line);
+  Got Wrong(std::string_view bytes, std::string_view why);
+
+  std::string buffer_;
+  size_t begin_ = 0;
+  bool is_ready_ = false;
+  std::optional<uint64_t> missing_;  // bytes of the answer whose line was read
+  ToolAnswer answer_;
+  std::string text_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_TOOL_ANSWER_READER_H_
