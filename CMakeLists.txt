@@ -56,6 +56,7 @@ if(FANMILL_SANITIZE)
 endif()
 
 include(build-aux/dependencies.cmake)
+include(build-aux/embed.cmake)
 include_directories(${PROJECT_SOURCE_DIR})
 
 add_subdirectory(proto)

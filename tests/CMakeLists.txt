@@ -33,6 +33,7 @@ add_subdirectory(sink)
 add_subdirectory(controller)
 add_subdirectory(relay)
 add_subdirectory(report)
+add_subdirectory(page)
 add_subdirectory(process)
 # Under a sanitizer real clusters are slower than their own leases.
 if(NOT FANMILL_SANITIZE)

@@ -12,6 +12,7 @@ ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
 PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
+    "lib/page": "fanmill_page",
     "lib/report": "fanmill_report",
     "lib/verify": "fanmill_verify",
     "ventilator": "ventilator_core",

@@ -32,8 +32,8 @@ Character Next(std::string_view text) {
 bool IsHarmless(uint32_t c) {
   const bool control = c < 0x20 || (c >= 0x7f && c < 0xa0);
   const bool separator = c == 0x2028 || c == 0x2029;
-  const bool turns_writing =
-      c == 0x200e || c == 0x200f || (c >= 0x202a && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+  const bool turns_writing = c == 0x061c || c == 0x200e || c == 0x200f ||
+                             (c >= 0x202a && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
   return !control && !separator && !turns_writing;
 }
 
