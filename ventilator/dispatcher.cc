@@ -5,6 +5,7 @@
 
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
+#include "ventilator/activity.h"
 #include "ventilator/progress.h"
 
 namespace fanmill {
@@ -229,6 +230,9 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
       return intake_.OnAppend(now, from, envelope.append(), outbox);
     case pb::Envelope::kSeal:
       return intake_.OnSeal(from, envelope.seal(), outbox);
+    case pb::Envelope::kActivityRequest:  // R146
+      return outbox.Send(
+          from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
     case pb::Envelope::kValuesRequest:
       return value_reads_.OnRequest(from, envelope.values_request(), outbox);
     default:

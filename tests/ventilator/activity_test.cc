@@ -1,0 +1,134 @@
+// What the ventilator replies to a client that asks what the workers are running.
+#include "ventilator/activity.h"
+
+#include "tests/ventilator/rig.h"
+
+namespace fanmill {
+namespace {
+
+pb::ActivityReply AskActivity(Rig& rig) {
+  rig.Say(rig.client, pb::CLIENT, 1,
+          [](pb::Envelope& e) { e.mutable_activity_request()->set_request(42); });
+  const auto replies = rig.Sent(pb::Envelope::kActivityReply);
+  EXPECT_EQ(replies.size(), 1u);
+  return replies.empty() ? pb::ActivityReply() : replies[0].activity_reply();
+}
+
+// Reports that all tasks of the chunks run. The task in slot n has run for n seconds.
+void ReportAllRunning(Rig& rig, uint64_t worker, const std::vector<pb::TaskChunk>& chunks) {
+  rig.Report(worker, [&](pb::LeaseReport& report) {
+    for (const pb::TaskChunk& chunk : chunks) {
+      report.add_held()->set_chunk(chunk.chunk());
+      for (uint32_t index = 0; index < chunk.tasks().count(); ++index) {
+        pb::RunningTask& running = *report.add_running();
+        running.set_chunk(chunk.chunk());
+        running.set_index(index);
+        running.set_slot(static_cast<uint32_t>(report.running_size()));
+        running.set_age_us(uint64_t{running.slot()} * 1'000'000);
+      }
+    }
+  });
+}
+
+TEST(Activity, ListsRunningTasksTheOldestFirst) {  // R146
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 3);
+  const uint32_t batch = rig.Open("exec");
+  rig.AppendCosts(batch, 0, {5'000'000, 7'000'000});
+  rig.Seal(batch, 2);
+  rig.StartBatch(batch);
+  ReportAllRunning(rig, 1, rig.Chunks());  // the longest task was sent first
+  rig.Pass(Millis(50));
+
+  const pb::ActivityReply reply = AskActivity(rig);
+  EXPECT_EQ(reply.request(), 42u);
+  ASSERT_EQ(reply.workers_size(), 1);
+  EXPECT_EQ(reply.workers(0).number(), 1u);
+  EXPECT_EQ(reply.workers(0).busy(), 2u);
+  ASSERT_EQ(reply.batches_size(), 1);
+  EXPECT_EQ(reply.batches(0).slots(), 3u);
+  EXPECT_EQ(reply.batches(0).busy(), 2u);
+  EXPECT_EQ(reply.batches(0).running_us(), 3'100'000u);
+  ASSERT_EQ(reply.tasks_size(), 2);
+  EXPECT_EQ(reply.tasks(0).batch(), batch);
+  EXPECT_EQ(reply.tasks(0).task(), 0u);
+  EXPECT_EQ(reply.tasks(0).worker(), 1u);
+  EXPECT_EQ(reply.tasks(0).slot(), 2u);
+  EXPECT_EQ(reply.tasks(0).age_us(), 2'050'000u);
+  EXPECT_EQ(reply.tasks(0).expected_us(), 5'000'000u);
+  EXPECT_EQ(reply.tasks(1).task(), 1u);
+}
+
+TEST(Activity, LeavesOutTasksThatHaveEndedOrDoNotExist) {  // R146
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 3);
+  const uint32_t batch = rig.Batch(3);
+  const auto chunks = rig.Chunks();
+  ReportAllRunning(rig, 1, chunks);
+  rig.Finish(1, chunks[0], 1000);
+  rig.AckWhole({chunks[1].chunk()});
+  EXPECT_EQ(AskActivity(rig).tasks_size(), 1);
+
+  rig.Report(1, [&](pb::LeaseReport& report) {
+    report.add_held()->set_chunk(chunks[2].chunk());
+    report.add_running()->set_chunk(chunks[2].chunk());
+    report.mutable_running(0)->set_index(1);
+  });
+  EXPECT_EQ(AskActivity(rig).tasks_size(), 0);
+
+  ReportAllRunning(rig, 1, {chunks[2]});
+  rig.CancelBatch(batch);
+  const pb::ActivityReply reply = AskActivity(rig);
+  EXPECT_EQ(reply.tasks_size(), 0);
+  EXPECT_EQ(reply.batches_size(), 0);
+}
+
+TEST(Activity, CountsOnlySlotsThatMayGetTasksOfTheBatch) {  // R146
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 1);
+  rig.Ready(2, 2, {"exec"});
+  rig.Ready(3, 4);
+  rig.Report(3, [](pb::LeaseReport& report) { report.set_draining(true); });
+  rig.Hello(4, 8);  // not ready
+  rig.Batch(100, "noop");
+  const pb::ActivityReply reply = AskActivity(rig);
+  EXPECT_EQ(reply.workers_size(), 3);
+  ASSERT_EQ(reply.batches_size(), 1);
+  EXPECT_EQ(reply.batches(0).slots(), 1u);
+}
+
+TEST(Activity, ListsTheOldestBatchesUpToTheLimit) {  // R146
+  Rig rig;
+  rig.Open();  // not started
+  const uint32_t first = rig.Batch(1);
+  for (size_t i = 0; i < ventilator::kActiveBatchesMax; ++i) rig.Batch(1);
+  const pb::ActivityReply reply = AskActivity(rig);
+  ASSERT_EQ(reply.batches().size(), static_cast<int>(ventilator::kActiveBatchesMax));
+  EXPECT_EQ(reply.batches(0).batch(), first);
+}
+
+TEST(Activity, CountsTheTasksBeyondTheLimitOfItsList) {  // R146
+  constexpr uint32_t kSlots = ventilator::kActiveTasksMax;
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, kSlots);
+  pb::Spec spec;
+  spec.set_handler("exec");
+  spec.set_expected_us(1'000'000);
+  const uint32_t batch = rig.Open(spec);
+  rig.Append(batch, 0, 100'000);
+  rig.StartBatch(batch);
+  ReportAllRunning(rig, 1, rig.Chunks());
+  rig.Ready(2, 1);
+  ReportAllRunning(rig, 2, rig.Chunks());
+  const pb::ActivityReply reply = AskActivity(rig);
+  EXPECT_EQ(reply.batches(0).busy(), kSlots + 1);
+  ASSERT_EQ(reply.tasks().size(), static_cast<int>(kSlots));
+  EXPECT_EQ(reply.tasks(0).slot(), kSlots);
+}
+
+}  // namespace
+}  // namespace fanmill

@@ -1,0 +1,21 @@
+// Answers a client that asks what the workers are running (R146). The reply repeats the last report
+// of each worker, so it may name a task that has ended since. It changes nothing.
+#ifndef FANMILL_VENTILATOR_ACTIVITY_H_
+#define FANMILL_VENTILATOR_ACTIVITY_H_
+
+#include <cstddef>
+
+#include "ventilator/lanes.h"
+#include "ventilator/mill.h"
+
+namespace fanmill::ventilator {
+
+inline constexpr size_t kActiveBatchesMax = 16;
+inline constexpr size_t kActiveTasksMax = 4096;
+
+pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
+                            const pb::ActivityRequest& request);
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_ACTIVITY_H_
