@@ -34,6 +34,14 @@ std::optional<pb::BatchPhase> NextPhase(pb::BatchPhase from, BatchEvent event) {
   return static_cast<pb::BatchPhase>(next);
 }
 
+void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& batches) {
+  if (member.role != pb::WORKER) return;
+  for (auto& [id, batch] : batches) {
+    const auto served = batch.served.find(member.incarnation);
+    if (served != batch.served.end()) served->second.attendance.RecordAway(member, at);
+  }
+}
+
 bool Move(Batch& batch, BatchEvent event) {
   const std::optional<pb::BatchPhase> next = NextPhase(batch.phase, event);
   if (!next.has_value()) return false;

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "controller/attendance.h"
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
 #include "proto/fanmill.pb.h"
@@ -38,6 +39,8 @@ struct Served {
   uint32_t number = 0;
   std::string label;  // MemberLabel
   std::string host;
+  uint32_t slots = 0;
+  Attendance attendance;
   std::optional<pb::SlotAccount> account;
   bool final = false;  // given after the end, or on leaving
 };
@@ -78,6 +81,9 @@ struct Batch {
   Instant accounts_due = kNever;      // when to stop waiting for accounts
   std::map<uint64_t, Served> served;  // by incarnation
 };
+
+// Records in each batch that the worker served that it is no longer live. R144
+void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& batches);
 
 // Applies the event when the table allows it; returns whether the phase changed.
 bool Move(Batch& batch, BatchEvent event);

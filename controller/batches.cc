@@ -119,7 +119,7 @@ void Controller::ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& outbo
       Send({Signal::Topic::kBatch, batch.id, Signal::Verb::kStart, 0}, outbox);
       view_.Changed();
       for (auto& [incarnation, worker] : members_.workers()) {
-        if (worker.live()) Serve(batch, worker);
+        if (worker.live()) Serve(batch, worker, kNever);
       }
     }
   }
@@ -169,10 +169,14 @@ void Controller::WriteKill(Batch& batch, Outbox& outbox) {
   book_.Write(std::move(record), batch.id, outbox);
 }
 
-void Controller::Serve(Batch& batch, Member& worker) {
+void Controller::Serve(Batch& batch, Member& worker, Instant joined) {
   worker.ran = true;
   if (batch.served.size() >= control::kServedMax) return Count("served_full");
-  control::Served& served = batch.served[worker.incarnation];
+  const auto [entry, is_new] = batch.served.try_emplace(worker.incarnation);
+  control::Served& served = entry->second;
+  if (is_new) served.attendance = control::Attendance(joined);
+  served.attendance.RecordReturn();
+  served.slots = worker.hello.slots();
   served.number = worker.hello.number();
   served.label = MemberLabel(worker);
   served.host = worker.hello.host();

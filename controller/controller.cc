@@ -141,13 +141,14 @@ void Controller::Sweep(Instant now, Outbox& outbox) {
     Count("R16");
     Notice(absl::StrCat("no contact with ", MemberName(member), " for ",
                         (now - member.heard) / Seconds(1), " s; it is listed as gone"));
+    control::RecordAway(member, member.heard, batches_);
     ReviewOwed(member);
   }
   for (Member member : swept.forgotten) {
     EndWorkerWish(member);
     if (member.left) continue;
     member.left = true;
-    WriteMember(member, outbox);
+    WriteMember(kNever, member, outbox);
   }
   if (!swept.forgotten.empty()) ForgetMembers(outbox);
   if (!swept.gone.empty()) OnAway(now, outbox);

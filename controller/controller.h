@@ -116,7 +116,8 @@ class Controller final : public Node {
   void RecoverReceipt(uint64_t row, const pb::ReceiptFact& fact);
   void RecoverMember(Instant now, uint64_t row, const pb::MemberFact& fact);
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
-  void WriteMember(const Member& member, Outbox& outbox);
+  // `at`: when it joined or left; kNever: unknown.
+  void WriteMember(Instant at, const Member& member, Outbox& outbox);
 
   // bygones.cc: what of the book nobody will need any more.
   void NoteRow(pb::Role role, uint64_t incarnation, uint64_t row);
@@ -168,7 +169,8 @@ class Controller final : public Node {
   void TakeStart(Instant now, const pb::BatchWish& wish, Batch& batch) const;
   void WriteKill(Batch& batch, Outbox& outbox);
   void CheckLedger(Instant now, Batch& batch, Outbox& outbox);
-  void Serve(Batch& batch, Member& worker);
+  // `joined`: kNever if the worker was there at the start, or if the time is unknown.
+  void Serve(Batch& batch, Member& worker, Instant joined);
   void ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& outbox);
   void AskSummary(Instant now, Batch& batch, Outbox& outbox);
   void OnSummary(Instant now, const pb::BatchSummary& summary, Outbox& outbox);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/controller.h"
 #include "lib/core/names.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -119,7 +120,7 @@ control::Member& Controller::Join(Instant now, const pb::Envelope& envelope, pb:
   member->hello = std::move(hello);
   members_.Return(now, *member);
   member->asked = member->asked || wishes_.wish() != pb::RUN;
-  if (fresh || moved || renumbered) WriteMember(*member, outbox);
+  if (fresh || moved || renumbered) WriteMember(now, *member, outbox);
   if (fresh || was_gone) {
     NoticeJoin(*member);
     ReviewOwed(*member);
@@ -135,7 +136,7 @@ control::Member& Controller::Join(Instant now, const pb::Envelope& envelope, pb:
     return *member;
   }
   for (auto& [id, batch] : batches_) {
-    if (member->live() && batch.started && !batch.closed) Serve(batch, *member);
+    if (member->live() && batch.started && !batch.closed) Serve(batch, *member, now);
   }
   return *member;
 }
@@ -235,6 +236,8 @@ void Controller::OnDeath(Instant now, const pb::Envelope& envelope, Outbox& outb
   Member* worker = members_.Find(pb::WORKER, envelope.epoch());
   if (worker == nullptr || worker->left) return Count("stray_death");
   Count("R104");
+  const std::string& cause = envelope.heartbeat().death();
+  worker->death = cause.empty() ? "unknown cause" : Printable(cause, control::kTextBytesMax);
   for (const pb::Receipt& receipt : envelope.heartbeat().receipts()) {
     OnReceipt(now, *worker, receipt, true, outbox);
   }
@@ -247,7 +250,8 @@ void Controller::OnLeaving(Instant now, Member& member, Outbox& outbox) {
   members_.Leave(now, member);
   EndWorkerWish(member);
   ReviewOwed(member);
-  WriteMember(member, outbox);
+  control::RecordAway(member, now, batches_);
+  WriteMember(now, member, outbox);
   member.left_row = book_.last();
   OnAway(now, outbox);
 }

@@ -50,6 +50,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_ready(member.role == pb::WORKER ? member.ready : member.live());
   shown.set_silent_us(static_cast<uint64_t>(std::max(now - member.heard, Duration{0}).count()));
   shown.set_confirmed(member.confirmed);
+  shown.set_death(member.death);
   shown.set_gone(!member.live());
   shown.set_version(member.hello.version());
   shown.set_draining(member.draining && member.live());

@@ -37,6 +37,7 @@ struct Member {
   std::vector<std::string> offers;  // its handlers, while the ventilator lists it as ready
   bool gone = false;
   bool left = false;
+  std::string death;       // why it left, if it died. R144
   bool ran = false;        // was there while a batch ran: something of it may run
   bool asked = false;      // a cluster wish concerns it: it was here then, came later, or lacks
   bool confirmed = false;  // gave its receipt: nothing of it runs, nor ever will

@@ -103,32 +103,41 @@ void Controller::RecoverReceipt(uint64_t row, const pb::ReceiptFact& fact) {
 
 void Controller::RecoverMember(Instant now, uint64_t row, const pb::MemberFact& fact) {
   NoteRow(fact.role(), fact.incarnation(), row);
+  const bool is_timed = fact.boot() != 0 && fact.boot() == options_.boot;
+  const Instant at = is_timed ? Instant(Micros(static_cast<int64_t>(fact.at_us()))) : kNever;
   Member* member = members_.Find(fact.role(), fact.incarnation());
   if (member == nullptr && !fact.left()) {
     member = &members_.Add(now, fact.role(), fact.incarnation(), fact.hello());
     member->asked = wishes_.wish() != pb::RUN;
     for (auto& [id, batch] : batches_) {
-      if (member->role == pb::WORKER && batch.started) Serve(batch, *member);
+      if (member->role == pb::WORKER && batch.started) Serve(batch, *member, at);
     }
   }
   if (!fact.left()) members_.RecoverJoin(now, *member, fact.hello());
   if (member != nullptr && fact.left()) {
     worker_wishes_.End(fact.incarnation());
+    member->death = fact.death();
+    members_.Leave(now, *member);
+    control::RecordAway(*member, at, batches_);
     // Before a shutdown nobody asks after those who left: they need not come back from the book.
     if (wishes_.wish() == pb::RUN && fact.role() == pb::WORKER) {
       members_.Remove(fact.role(), fact.incarnation());
-    } else {
-      if (fact.role() != pb::WORKER) member->confirmed = true;
-      members_.Leave(now, *member);
+    } else if (fact.role() != pb::WORKER) {
+      member->confirmed = true;
     }
   }
 }
 
-void Controller::WriteMember(const Member& member, Outbox& outbox) {
+void Controller::WriteMember(Instant at, const Member& member, Outbox& outbox) {
   pb::BookRecord record;
   record.mutable_member()->set_role(member.role);
   record.mutable_member()->set_incarnation(member.incarnation);
   record.mutable_member()->set_left(member.left);
+  record.mutable_member()->set_death(member.death);
+  if (at != kNever) {
+    record.mutable_member()->set_at_us(static_cast<uint64_t>(at.time_since_epoch().count()));
+    record.mutable_member()->set_boot(options_.boot);
+  }
   if (!member.left) *record.mutable_member()->mutable_hello() = member.hello;
   book_.Write(std::move(record), 0, outbox);
   NoteRow(member.role, member.incarnation, book_.last());

@@ -106,6 +106,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   const std::map<uint32_t, uint64_t> tasks = TasksByNumber(batch.summary);
   std::set<uint32_t> named;
   const bool over = batch.closed || IsEnd(batch.phase);
+  const Instant end = over ? After(batch.start, Believable(ElapsedUs(batch))) : kNever;
   for (const auto& [incarnation, served] : batch.served) {
     // While it runs, only who can no longer give its account is missing.
     const bool counts =
@@ -115,6 +116,8 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
     worker.set_number(served.number);
     worker.set_name(served.label);
     worker.set_host(served.host);
+    worker.set_slots(served.slots);
+    served.attendance.Describe(batch.start, end, worker, report);
     if (counts) *worker.mutable_account() = *served.account;
     if (missing) report.add_missing(WorkerName(served.number, served.label));
     if (!named.insert(served.number).second) continue;  // its tasks are counted
@@ -124,6 +127,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   for (const auto& [number, count] : tasks) {
     if (over && !named.contains(number)) report.add_missing(absl::StrCat("worker ", number));
   }
+  OrderEvents(report);
   report.set_complete(IsEnd(batch.phase) && report.missing_size() == 0);
   report.set_final(IsEnd(batch.phase) && !AccountsOutstanding(batch, members));
   return report;
