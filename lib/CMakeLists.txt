@@ -1,6 +1,7 @@
 # The public library and the code below it.
 add_subdirectory(core)
 add_subdirectory(command)
+add_subdirectory(details)
 add_subdirectory(os)
 add_subdirectory(net)
 add_subdirectory(report)

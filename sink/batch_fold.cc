@@ -6,9 +6,23 @@
 #include "lib/core/check.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
-#include "sink/result_columns.h"
 
 namespace fanmill {
+namespace {
+
+AttemptSpan SpanAt(const pb::ResultChunk& chunk, uint64_t index, uint64_t task, uint64_t tasks,
+                   const TaskStart& start) {
+  return {.task = task,
+          .tasks = static_cast<uint32_t>(tasks),
+          .worker = chunk.worker(),
+          .slot = start.slot,
+          .start_us = start.began_us,
+          .run_us = RunAt(chunk, index),
+          .cost_us = start.cost_us,
+          .status = StatusAt(chunk, index)};
+}
+
+}  // namespace
 
 void BatchFold::StartClock(Instant at) {
   if (clock_runs_) return;
@@ -51,10 +65,20 @@ BatchFold::Applied BatchFold::ApplyResults(uint64_t sequence, const pb::ResultCh
   if (ApplyPlain(sequence, chunk, now)) return applied;
   std::vector<uint64_t> late;
   const uint64_t terminal_before = terminal();
+  const std::vector<TaskStart> starts = StartsOf(chunk);
+  const ResultBytes bytes(chunk);
   ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t task) {
-    if (!ApplyTask(sequence, chunk, index, task)) {
+    const AttemptSpan span = SpanAt(chunk, index, task, 1, starts[index]);
+    if (!IsOpen(task)) {
       late.push_back(index);
       parts_.Unclaim(sequence, task, chunk.chunk());
+    } else if (span.status != pb::OK) {
+      AddFailed(sequence, chunk, index, span, bytes);
+    } else {
+      ok_.Set(task);
+      AddOk(chunk, index, span);
+      attempts_.Erase(task, task + 1);
+      parts_.KeepOnly(task, chunk.chunk());
     }
     TellFailed(chunk, index, task, applied);
   });
@@ -72,43 +96,44 @@ bool BatchFold::ApplyPlain(uint64_t sequence, const pb::ResultChunk& chunk, Inst
   const uint64_t begin = chunk.tasks().first();
   const uint64_t end = begin + chunk.tasks().count();
   if (closed_ || chunk.status_size() != 0 || !parts_.empty() || !IsContiguous(chunk.tasks()) ||
-      failed_.count() != 0 || ok_.CountRange(begin, end) != 0) {
+      failed_.CountRange(begin, end) != 0 || ok_.CountRange(begin, end) != 0) {
     return false;
   }
   ok_.SetRange(begin, end);
   attempts_.Erase(begin, end);
-  if (chunk.run_us_size() <= 1) {
-    totals_.Add(chunk.worker(), RunAt(chunk, 0), end - begin);
-  } else {
-    for (const uint64_t run_us : chunk.run_us()) totals_.Add(chunk.worker(), run_us);
-  }
+  ForEachRun(chunk, [&](uint64_t first, uint64_t after, const TaskStart& start) {
+    AddOk(chunk, first, SpanAt(chunk, first, begin + first, after - first, start));
+  });
   EndAt(sequence, now);
   return true;
 }
 
-// False: the task had its end before.
-bool BatchFold::ApplyTask(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index,
-                          uint64_t task) {
-  if (!IsOpen(task)) return false;
-  const uint64_t run_us = RunAt(chunk, index);
-  if (StatusAt(chunk, index) != pb::OK) {  // R62
-    const FailedAttempts::Key key{task, ChunkEpoch(chunk.chunk()), AttemptAt(chunk, index)};
-    const bool fresh = attempts_.Add(key, {.status = StatusAt(chunk, index),
-                                           .code = CodeAt(chunk, index),
-                                           .worker = chunk.worker(),
-                                           .host_error = HostErrorAt(chunk, index),
-                                           .run_us = run_us,
-                                           .chunk = chunk.chunk(),
-                                           .sequence = sequence,
-                                           .index = static_cast<uint32_t>(index)});
-    if (fresh) totals_.AddFailed(chunk.worker(), run_us);
-    return true;
-  }
-  ok_.Set(task);
-  totals_.Add(chunk.worker(), run_us);
-  attempts_.Erase(task, task + 1);
-  parts_.KeepOnly(task, chunk.chunk());
-  return true;
+// `index`: of the span's first task in the chunk.
+void BatchFold::AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span) {
+  totals_.Add(span.worker, span.run_us, span.tasks);
+  details_.attempts().Add(span, AttemptAt(chunk, index), chunk);
+}
+
+// R62
+void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index,
+                          const AttemptSpan& span, const ResultBytes& bytes) {
+  const FailedAttempts::Key key{span.task, ChunkEpoch(chunk.chunk()), AttemptAt(chunk, index)};
+  if (attempts_.Find(key) != nullptr) return;
+  const int32_t code = CodeAt(chunk, index);
+  const uint32_t group = details_.failures().GroupOf(span.status, code, bytes.ErrorLine(index));
+  details_.failures().AddAttempt(group, span.worker, chunk.host());
+  attempts_.Add(key, {.status = span.status,
+                      .code = code,
+                      .worker = span.worker,
+                      .host_error = HostErrorAt(chunk, index),
+                      .run_us = span.run_us,
+                      .chunk = chunk.chunk(),
+                      .sequence = sequence,
+                      .index = static_cast<uint32_t>(index),
+                      .group = group,
+                      .serial = details_.attempts().Add(span, key.attempt, chunk),
+                      .cost_us = span.cost_us});
+  totals_.AddFailed(span.worker, span.run_us);
 }
 
 // An ack says that all its tasks are ok but for these.
@@ -145,9 +170,26 @@ void BatchFold::ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& fa
     totals_.Add(known->worker, known->run_us);
     totals_.TakeBackFailed(known->worker, known->run_us);
   }
+  AddFinalFailed(failure, known);
   parts_.KeepOnly(task, known == nullptr ? 0 : known->chunk);
   attempts_.KeepOnly(key);
   EndAt(sequence, now);
+}
+
+// R142. The details contain no attempt of a lost task, and none that an older sink has received.
+void BatchFold::AddFinalFailed(const pb::AttemptFailure& failure, const FailedAttempt* known) {
+  FailureGroups& groups = details_.failures();
+  if (known == nullptr || known->serial == 0) {
+    const uint32_t group =
+        groups.GroupOf(failure.status(), failure.code(), MarkErrorLine(failure.cause()));
+    return groups.AddTask(group, failure.task(), failure.attempt());
+  }
+  groups.TakeBackAttempt(known->group, known->worker);
+  groups.AddTask(known->group, failure.task(), failure.attempt());
+  details_.attempts().EndTask({.serial = known->serial,
+                               .worker = known->worker,
+                               .run_us = known->run_us,
+                               .cost_us = known->cost_us});
 }
 
 // A result of a task that was lost before it was durable may be of none that the batch has: R113.
@@ -166,6 +208,7 @@ void BatchFold::ApplyClosed(const pb::BatchClosed& closed, Instant now) {
   cancelled_tasks_ = total - std::min(total, terminal());
   StartClock(now);
   if (cancelled_ || terminal() == 0) ended_at_ = now;
+  details_.Close();
 }
 
 // R105
@@ -214,6 +257,7 @@ void BatchFold::Shed() {
   attempts_ = {};
   parts_ = {};
   skipped_ = {};
+  ShedDetails();
 }
 
 pb::BatchClosed BatchFold::Closed() const {

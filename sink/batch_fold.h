@@ -15,10 +15,12 @@
 
 #include "absl/container/btree_map.h"
 #include "lib/core/instant.h"
+#include "lib/details/details_fold.h"
 #include "proto/records.pb.h"
 #include "sink/checkpoint_writer.h"
 #include "sink/failed_attempts.h"
 #include "sink/output_parts.h"
+#include "sink/result_columns.h"
 #include "sink/run_totals.h"
 #include "sink/sparse_bitmap.h"
 
@@ -54,6 +56,8 @@ class BatchFold {
   // R68: its rows are gone. What was needed to read them goes, all that is counted stays.
   // REQUIRES: closed(), and no row of it comes any more.
   void Shed();
+  // R142: of its details, only the failures stay. REQUIRES: closed().
+  void ShedDetails() { details_.KeepOnlyFailures(); }
   // After recovery the clock's true start is unknown; the controller remembers it.
   void ClockIs(Instant started, Instant ended);
 
@@ -80,6 +84,7 @@ class BatchFold {
   bool IsComplete() const;                       // sealed, and each of its tasks has its end
   pb::BatchClosed Closed() const;                // as it stands; final when closed()
   pb::BatchSummary Summary(Instant now) const;
+  const DetailsFold& details() const { return details_; }
 
   // ---- For reading the rows again ----
   uint64_t last_terminal_row() const { return last_terminal_row_; }  // 0: none
@@ -94,7 +99,10 @@ class BatchFold {
   void StartClock(Instant at);
   void EndAt(uint64_t sequence, Instant now);
   bool ApplyPlain(uint64_t sequence, const pb::ResultChunk& chunk, Instant now);
-  bool ApplyTask(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index, uint64_t task);
+  void AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span);
+  void AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index,
+                 const AttemptSpan& span, const ResultBytes& bytes);
+  void AddFinalFailed(const pb::AttemptFailure& failure, const FailedAttempt* known);
   void TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_t task, Applied& applied);
   void LoadHead(Instant now, const pb::FoldHead& head);
   void SkipAll(uint64_t sequence) { skipped_[sequence].clear(); }
@@ -111,6 +119,7 @@ class BatchFold {
   FailedAttempts attempts_;
   OutputParts parts_;
   RunTotals totals_;
+  DetailsFold details_;
   uint64_t late_ = 0;
   bool clock_runs_ = false;
   Instant started_at_{};

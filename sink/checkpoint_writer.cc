@@ -19,6 +19,14 @@ pb::FoldCheckpoint& CheckpointWriter::Fold(uint32_t batch, uint64_t bytes) {
   return fold;
 }
 
+void CheckpointWriter::AddDetails(uint32_t batch, std::string_view details) {
+  while (!details.empty()) {
+    const std::string_view part = details.substr(0, piece_bytes_ / 4 + 1);
+    Fold(batch, part.size()).mutable_details()->append(part);
+    details.remove_prefix(part.size());
+  }
+}
+
 void CheckpointWriter::Cut() {
   full_.push_back(piece_.SerializeAsString());
   piece_.Clear();

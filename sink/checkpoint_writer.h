@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,8 @@ class CheckpointWriter {
 
   // Where to add an entry about the batch, of `bytes` or so.
   pb::FoldCheckpoint& Fold(uint32_t batch, uint64_t bytes);
+  // Adds the serialised details of the batch, in as many parts as they need.
+  void AddDetails(uint32_t batch, std::string_view details);
   std::vector<std::string> Take();
 
  private:

@@ -64,6 +64,7 @@ pb::FoldCheckpoint Ledger::SavedEnd(const Batch& batch, Instant now) const {
   pb::FoldCheckpoint end;
   end.set_batch(batch.fold.batch());
   *end.mutable_head() = HeadOf(batch, now);
+  end.set_details(batch.fold.details().Save());
   return end;
 }
 
@@ -97,6 +98,7 @@ bool Ledger::Load(Instant now, const pb::LedgerCheckpoint& saved) {
 Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   Batch* batch = batches_.Make(saved.batch());
   if (batch == nullptr || !batch->fold.Load(now, saved)) return nullptr;
+  new_details_bytes_ += saved.details().size();
   if (!saved.has_head()) return batch;
   batch->bytes = saved.head().bytes();
   batch->forgotten_row = saved.head().forgotten_row();

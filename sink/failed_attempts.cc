@@ -51,6 +51,9 @@ void FailedAttempts::Save(absl::FunctionRef<void(const pb::KeptAttempt&)> take) 
     kept.set_chunk(attempt.chunk);
     kept.set_row(attempt.sequence);
     kept.set_index(attempt.index);
+    kept.set_group(attempt.group);
+    kept.set_serial(attempt.serial);
+    kept.set_cost_us(attempt.cost_us);
     take(kept);
   }
 }
@@ -63,7 +66,10 @@ void FailedAttempts::Load(const pb::KeptAttempt& kept) {
                                                     .run_us = kept.run_us(),
                                                     .chunk = kept.chunk(),
                                                     .sequence = kept.row(),
-                                                    .index = kept.index()});
+                                                    .index = kept.index(),
+                                                    .group = kept.group(),
+                                                    .serial = kept.serial(),
+                                                    .cost_us = kept.cost_us()});
 }
 
 }  // namespace fanmill

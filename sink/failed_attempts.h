@@ -25,6 +25,9 @@ struct FailedAttempt {
   uint64_t chunk = 0;
   uint64_t sequence = 0;  // of the ledger row with its results
   uint32_t index = 0;     // in that row
+  uint32_t group = 0;     // of failures in the batch's details. R142
+  uint64_t serial = 0;    // in the details; 0: an older sink has received it
+  uint64_t cost_us = 0;   // declared
 };
 
 class FailedAttempts {

@@ -36,6 +36,7 @@ void BatchFold::Save(CheckpointWriter& writer) const {
     skipped.mutable_index()->Add(indexes.begin(), indexes.end());
     *writer.Fold(batch_, skipped.ByteSizeLong()).add_skipped() = skipped;
   }
+  writer.AddDetails(batch_, details_.Save());
 }
 
 bool BatchFold::Load(Instant now, const pb::FoldCheckpoint& saved) {
@@ -48,6 +49,7 @@ bool BatchFold::Load(Instant now, const pb::FoldCheckpoint& saved) {
   for (const pb::SkippedRow& skipped : saved.skipped()) {
     skipped_[skipped.row()].assign(skipped.index().begin(), skipped.index().end());
   }
+  details_.Load(saved.details());
   return sound;
 }
 

@@ -75,6 +75,9 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     case pb::Envelope::kSummaryRequest:
       return OnSummary(now, from, envelope.summary_request(), outbox);
     case pb::Envelope::kReadRequest:
+      if (envelope.read_request().has_details()) {
+        return OnDetails(now, from, envelope.read_request(), outbox);
+      }
       reads_.Ask(from, envelope.read_request(), SceneNow(now, outbox));
       return LetGo(now, outbox);
     case pb::Envelope::kPruneRequest:

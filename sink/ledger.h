@@ -53,6 +53,7 @@ struct LedgerOptions {
   std::string full_text;
   uint64_t batches_max = 100'000;      // known at all; then the oldest ends are let go
   uint64_t keep_batches = UINT64_MAX;  // whose results stay once they ended. R109
+  uint64_t details_bytes = 32 << 20;   // for the details of ended batches. R142
   uint64_t askers_max = 64;            // whose facts wait for the disk
   // R105: whether its journal recovers, so that what is let go of has to be remembered there; and
   // how many rows are let go of at once.
@@ -116,6 +117,10 @@ class Ledger final : public Node {
   void CloseIfGone(Batch& batch, Instant now, Outbox& outbox);
   void CloseGone(Instant now, Outbox& outbox);
   void JudgeBegun(Instant now, Outbox& outbox);
+
+  // details.cc: the details of batches
+  void OnDetails(Instant now, PeerId from, const pb::ReadRequest& request, Outbox& outbox);
+  void LimitDetails(const Batch& ended);
 
   // room.cc: what may still be taken, and how room is made
   uint64_t FreeBytes() const;
@@ -198,6 +203,7 @@ class Ledger final : public Node {
   absl::btree_map<uint64_t, Asker> askers_;  // by connection
   absl::btree_set<uint32_t> touched_;        // batches that rows were just applied to
   absl::btree_set<uint32_t> begun_;          // batches that the state may be too old to list
+  uint64_t new_details_bytes_ = 0;           // that LimitDetails has not counted yet
   bool told_of_full_ = false;
   bool warned_of_nearly_full_ = false;
   bool told_of_no_place_ = false;

@@ -4,9 +4,11 @@
 #define FANMILL_SINK_RESULT_COLUMNS_H_
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "lib/details/error_line.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -30,24 +32,63 @@ inline uint64_t RunAt(const pb::ResultChunk& chunk, uint64_t i) {
   return chunk.run_us(chunk.run_us_size() == 1 ? 0 : static_cast<int>(i));
 }
 
-// Both are 0 if the worker did not send them.
+// All are 0 if the worker did not send them.
 struct TaskStart {
   uint64_t unix_us = 0;
+  uint64_t began_us = 0;  // since the batch's START
+  uint64_t cost_us = 0;   // declared
   uint32_t slot = 0;
 };
 
-// Returns one for each task. R133
+// Visits the tasks in runs: tasks [begin, end) of one span with the same run time and attempt
+// number. `start` is that of the first one. R133
+template <class Visit>  // void(uint64_t begin, uint64_t end, const TaskStart& start)
+void ForEachRun(const pb::ResultChunk& chunk, Visit&& visit) {
+  const bool all_alike = chunk.run_us_size() <= 1 && chunk.attempt().empty();
+  const auto visit_span = [&](uint64_t begin, uint64_t end, uint64_t since_origin, int span) {
+    while (begin < end) {
+      uint64_t next = all_alike ? end : begin + 1;
+      while (next < end && RunAt(chunk, next) == RunAt(chunk, begin) &&
+             AttemptAt(chunk, next) == AttemptAt(chunk, begin)) {
+        ++next;
+      }
+      TaskStart start;
+      if (span < chunk.slot_size()) {
+        start = {chunk.origin_unix_us() + since_origin,
+                 static_cast<int64_t>(since_origin) < 0 ? 0 : since_origin,
+                 chunk.cost_us().empty() ? 0 : chunk.cost_us(span), chunk.slot(span)};
+      }
+      visit(begin, next, start);
+      since_origin += (next - begin) * RunAt(chunk, begin);
+      begin = next;
+    }
+  };
+  if (chunk.start_us().empty()) return visit_span(0, chunk.tasks().count(), 0, 0);
+  uint64_t since_origin = 0;
+  uint64_t begin = 0;
+  for (int span = 0; span < chunk.start_us_size(); ++span) {
+    since_origin += static_cast<uint64_t>(chunk.start_us(span));
+    const uint64_t end = begin + (chunk.span_tasks().empty() ? 1 : chunk.span_tasks(span));
+    visit_span(begin, end, since_origin, span);
+    begin = end;
+  }
+}
+
+// Returns the start of the task that begins `later_us` after `start` in the same slot.
+inline TaskStart StartAfter(TaskStart start, uint64_t later_us) {
+  if (start.slot == 0) return start;
+  start.unix_us += later_us;
+  start.began_us += later_us;
+  return start;
+}
+
+// Returns one for each task.
 inline std::vector<TaskStart> StartsOf(const pb::ResultChunk& chunk) {
   std::vector<TaskStart> starts(chunk.tasks().count());
-  uint64_t span_start = chunk.origin_unix_us();
-  uint64_t i = 0;
-  for (int span = 0; span < chunk.start_us_size(); ++span) {
-    span_start += static_cast<uint64_t>(chunk.start_us(span));
-    const uint64_t end = i + (chunk.span_tasks().empty() ? 1 : chunk.span_tasks(span));
-    for (uint64_t start = span_start; i < end; start += RunAt(chunk, i++)) {
-      starts[i] = {start, chunk.slot(span)};
-    }
-  }
+  ForEachRun(chunk, [&](uint64_t begin, uint64_t end, const TaskStart& start) {
+    const uint64_t run_us = RunAt(chunk, begin);
+    for (uint64_t i = begin; i < end; ++i) starts[i] = StartAfter(start, (i - begin) * run_us);
+  });
   return starts;
 }
 
@@ -69,6 +110,11 @@ class ResultBytes {
   }
   std::string_view err(uint64_t i) const {
     return Slice(i, ValueSize(i) + Size(chunk_->stdout_size(), i), Size(chunk_->stderr_size(), i));
+  }
+  // An older worker sends no error line. It then comes from stderr, without marks. R141
+  std::string ErrorLine(uint64_t i) const {
+    return chunk_->error_line().empty() ? MarkErrorLine(err(i))
+                                        : chunk_->error_line(static_cast<int>(i));
   }
   bool IsEmpty(uint64_t i) const {
     return ValueSize(i) == 0 && Size(chunk_->stdout_size(), i) == 0 &&

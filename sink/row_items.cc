@@ -51,7 +51,10 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   end.set_host(chunk.host());
   const TaskStart start = source.StartAt(item.index);
   end.set_start_unix_us(start.unix_us);
+  end.set_began_us(start.began_us);
+  end.set_cost_us(start.cost_us);
   end.set_slot(start.slot);
+  if (end.status() != pb::OK) end.set_error_line(source.bytes->ErrorLine(item.index));
   // Setting an empty text would allocate it.
   if (const auto value = source.bytes->value(item.index); !value.empty())
     *end.mutable_value() = value;
@@ -85,8 +88,9 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
   if (start.slot != last.slot() || (start.slot != 0 && start.unix_us != last_end)) return false;
   return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && row.bytes->IsEmpty(i) &&
          AttemptAt(chunk, i) == last.attempt() && RunAt(chunk, i) == last.run_us() &&
-         CodeAt(chunk, i) == last.code() && chunk.worker() == last.worker() &&
-         ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host();
+         start.cost_us == last.cost_us() && CodeAt(chunk, i) == last.code() &&
+         chunk.worker() == last.worker() && ChunkEpoch(chunk.chunk()) == last.epoch() &&
+         chunk.host() == last.host();
 }
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {
@@ -121,6 +125,7 @@ pb::TerminalRow RenderItem(const RowItem& item, const LedgerRow& row, const Open
     rendered.set_epoch(failure.epoch());
     rendered.set_attempt(failure.attempt());
     rendered.set_stderr_bytes(failure.cause());
+    rendered.set_error_line(MarkErrorLine(failure.cause()));
   }
   return rendered;
 }

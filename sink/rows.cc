@@ -241,6 +241,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       batch.closing = false;
       if (!batch.fold.closed()) ended_.push_back(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
+      LimitDetails(batch);
       if (ack_link_.connected() && phase_ != Phase::kRecovering) {
         acks_.Closed(batch.fold.Closed());
       }

@@ -13,6 +13,7 @@ PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
     "lib/page": "fanmill_page",
+    "lib/details": "fanmill_details",
     "lib/report": "fanmill_report",
     "lib/verify": "fanmill_verify",
     "ventilator": "ventilator_core",

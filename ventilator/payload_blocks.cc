@@ -183,6 +183,11 @@ uint64_t PayloadBlocks::KindEnd(uint64_t task, uint64_t end) const {
 }
 
 void PayloadBlocks::FillAll(const TaskList& tasks, pb::TaskChunk& chunk) const {
+  auto& costs = *chunk.mutable_cost_us();  // R140
+  for (uint64_t i = 0; i < (costs_vary_ ? tasks.size() : 1); ++i) costs.Add(CostUs(tasks[i]));
+  if (std::ranges::adjacent_find(costs, std::ranges::not_equal_to{}) == costs.end()) {
+    costs.Truncate(costs[0] == 0 ? 0 : 1);
+  }
   const Block& first = At(tasks[0]);
   if (first.kind == Kind::kRange) {
     chunk.mutable_range()->set_start(first.start);

@@ -40,7 +40,7 @@ class PayloadBlocks {
   // Where the run of tasks of the kind of `task` ends; at most `end`.
   uint64_t KindEnd(uint64_t task, uint64_t end) const;
   bool HasBytes(uint64_t task) const { return At(task).kind == Kind::kBytes; }
-  // Writes the tasks' payloads into the chunk. REQUIRES: they are of one kind.
+  // Writes the tasks' payloads and costs into the chunk. REQUIRES: they are of one kind.
   void FillAll(const TaskList& tasks, pb::TaskChunk& chunk) const;
 
   void Done(uint64_t task);    // terminal: its bytes are not needed any more

@@ -6,7 +6,7 @@ add_subdirectory(exec)
 add_library(worker_core STATIC held_chunks.cc lane.cc leaving.cc output_transfer.cc
   result_packer.cc session.cc session_joining.cc session_lane.cc session_results.cc
   session_tasks.cc slot_account.cc slot_schedule.cc slot_tally.cc)
-target_link_libraries(worker_core PUBLIC fanmill_core)
+target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
 
 add_executable(fanmill-worker main.cc death_report.cc guarded_session.cc handler_flags.cc)
 target_link_libraries(fanmill-worker PRIVATE worker_core worker_exec fanmill_daemon fanmill_version)

@@ -1,10 +1,12 @@
 #include "worker/result_packer.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/core/task_set.h"
+#include "lib/details/error_line.h"
 
 namespace fanmill::worker {
 namespace {
@@ -39,11 +41,12 @@ class Packer {
   static bool IsLarge(const TaskOutcome& outcome) {
     return outcome.out_spill.handle != 0 || outcome.err_spill.handle != 0;
   }
-  static size_t BytesOf(const TaskOutcome& outcome) {
-    return outcome.value.size() + outcome.out.size() + outcome.err.size();
+  static size_t BytesOf(const SlotOutcome& outcome) {
+    return outcome.value.size() + outcome.out.size() + outcome.err.size() +
+           outcome.error_line.size();
   }
   pb::ResultChunk& Open();
-  void AddSpan(uint32_t slot, Instant began, pb::ResultChunk& results);
+  void AddSpan(const PlainRun& span, pb::ResultChunk& results);
   void SetTasks(const std::vector<uint32_t>& indexes, pb::ResultChunk& results) const;
   void PackColumns(const SlotOutcome* begin, const SlotOutcome* end);
   void AddLarge(const TaskOutcome& outcome, const SpilledOutput& spill, uint32_t stream,
@@ -73,10 +76,17 @@ pb::ResultChunk& Packer::Open() {
   return results;
 }
 
-void Packer::AddSpan(uint32_t slot, Instant began, pb::ResultChunk& results) {  // R133
-  results.add_slot(slot + 1);
-  results.add_start_us((began - last_start_).count());
-  last_start_ = began;
+void Packer::AddSpan(const PlainRun& span, pb::ResultChunk& results) {  // R133
+  results.add_slot(span.slot + 1);
+  results.add_start_us((span.began - last_start_).count());
+  last_start_ = span.began;
+  const auto& costs = chunk_.cost_us();  // R140
+  if (costs.size() == 1) {
+    results.add_cost_us(costs[0]);
+  } else if (!costs.empty()) {
+    const auto first = costs.begin() + span.first;
+    results.add_cost_us(std::accumulate(first, first + span.count, uint64_t{0}) / span.count);
+  }
 }
 
 void Packer::SetTasks(const std::vector<uint32_t>& indexes, pb::ResultChunk& results) const {
@@ -100,7 +110,7 @@ void Packer::PackPlain(std::vector<PlainRun> runs) {
     gapless = gapless && run.first == expected;
     expected = run.first + run.count;
     count += run.count;
-    AddSpan(run.slot, run.began, results);
+    AddSpan(run, results);
     results.add_span_tasks(run.count);
   }
   SetRunTimes(runs, results);
@@ -139,6 +149,7 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
   pb::ResultChunk& results = Open();
   std::vector<uint32_t> indexes;
   bool status = false, code = false, host_error = false, value = false, out = false, err = false;
+  bool line = false;
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     indexes.push_back(outcome->index);
     status |= outcome->status != pb::OK;
@@ -147,18 +158,20 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
     value |= !outcome->value.empty();
     out |= !outcome->out.empty();
     err |= !outcome->err.empty();
+    line |= !outcome->error_line.empty();
   }
   SetTasks(indexes, results);
   std::string& bytes = *results.mutable_bytes();
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     if (status) results.add_status(outcome->status);
+    if (line) results.add_error_line(outcome->error_line);
     if (code) results.add_code(CodeIn(outcome->code));
     if (host_error) results.add_host_error(HostErrorIn(outcome->code));
     if (value) results.add_value_size(static_cast<uint32_t>(outcome->value.size()));
     if (out) results.add_stdout_size(static_cast<uint32_t>(outcome->out.size()));
     if (err) results.add_stderr_size(static_cast<uint32_t>(outcome->err.size()));
     results.add_run_us(static_cast<uint64_t>(std::max<int64_t>(0, outcome->run.count())));
-    AddSpan(outcome->slot, outcome->began, results);
+    AddSpan({outcome->index, 1, outcome->run, outcome->slot, outcome->began}, results);
     bytes.append(outcome->value).append(outcome->out).append(outcome->err);
     AddLarge(*outcome, outcome->out_spill, 1, results);
     AddLarge(*outcome, outcome->err_spill, 2, results);
@@ -199,6 +212,15 @@ uint64_t ResultPacket::SpoolBytes() const {
   uint64_t bytes = envelope->ByteSizeLong();
   for (const LargePart& part : large) bytes += part.size;
   return bytes;
+}
+
+std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
+                        std::string_view host) {
+  const std::string& err = outcome.err.empty() ? outcome.err_tail : outcome.err;
+  if (err.empty()) return "";
+  std::vector<OwnValue> values = OwnValuesOf(spec, payload);
+  values.push_back({"host", std::string(host)});
+  return MarkErrorLine(err, values);
 }
 
 std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome) {

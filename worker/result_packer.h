@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -32,6 +33,7 @@ struct PlainRun {
 
 struct SlotOutcome : TaskOutcome {
   uint32_t slot;
+  std::string error_line = {};  // R141
 };
 
 // The worker, as its results name it. R133
@@ -66,6 +68,10 @@ struct ResultPacket {
   // What it takes of the spool: the frame, and what waits in files for it.
   uint64_t SpoolBytes() const;
 };
+
+// Returns the marked error line of a failed attempt. The host counts as one of its values. R141
+std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
+                        std::string_view host);
 
 // The handles of an outcome's spilled outputs, to be given back by OutputDone.
 std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome);

@@ -94,6 +94,12 @@ bool Session::TakeOutcome(worker::HeldChunk& chunk, uint32_t slot, const TaskOut
   }
   chunk.Ended(outcome.index, outcome.index + 1);
   chunk.pending.others.push_back({outcome, slot});
+  // The spec is gone if the batch has ended meanwhile.
+  if (const auto asked = specs_.find(chunk.batch());
+      outcome.status != pb::OK && asked != specs_.end() && asked->second.spec != nullptr) {
+    chunk.pending.others.back().error_line = worker::ErrorLineOf(
+        outcome, *asked->second.spec, chunk.source->tasks.payload(outcome.index), options_.host);
+  }
   return false;
 }
 

@@ -5,7 +5,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME libfanmill-dev)
 # libfanmill.a is one object file with all the code that the client needs, except libzmq. Only the namespace
 # fanmill::api stays global, so a program can have its own Abseil, protobuf or spdlog of any version.
 set(parts fanmill_client fanmill_report fanmill_net fanmill_address fanmill_os fanmill_command fanmill_core
-    fanmill_proto fanmill_spdlog protobuf::libprotobuf-lite)
+    fanmill_details fanmill_details_proto fanmill_proto fanmill_spdlog protobuf::libprotobuf-lite)
 list(TRANSFORM parts REPLACE ".+" "$<TARGET_FILE:\\0>")
 add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   # The final link must not replace inline functions by the program's copies, so their groups end here.

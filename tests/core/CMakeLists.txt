@@ -3,7 +3,9 @@ set(compiled_schema ${CMAKE_CURRENT_BINARY_DIR}/schema.binpb)
 add_custom_command(OUTPUT ${compiled_schema}
   COMMAND protobuf::protoc --descriptor_set_out=${compiled_schema} --include_imports
           -I${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/proto/records.proto
-  DEPENDS ${PROJECT_SOURCE_DIR}/proto/fanmill.proto ${PROJECT_SOURCE_DIR}/proto/records.proto)
+          ${PROJECT_SOURCE_DIR}/proto/details.proto
+  DEPENDS ${PROJECT_SOURCE_DIR}/proto/details.proto
+          ${PROJECT_SOURCE_DIR}/proto/fanmill.proto ${PROJECT_SOURCE_DIR}/proto/records.proto)
 add_library(schema STATIC schema.cc ${compiled_schema})
 target_compile_definitions(schema PRIVATE FANMILL_COMPILED_SCHEMA="${compiled_schema}")
 target_link_libraries(schema PUBLIC fanmill_core protobuf::libprotobuf)

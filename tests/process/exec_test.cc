@@ -47,6 +47,13 @@ TEST(Exec, TellsExitCodeAndBothStreams) {
   EXPECT_GT(outcome.run, Duration(0));
 }
 
+TEST(Exec, ReportsTheEndOfALargeStderr) {  // R141
+  Rig rig;
+  const TaskOutcome outcome = rig.RunOne(ScriptSpec("seq 100000 >&2; exit 3"));
+  EXPECT_NE(outcome.err_spill.handle, 0u);
+  EXPECT_TRUE(outcome.err_tail.ends_with("\n99999\n100000\n"));
+}
+
 TEST(Exec, TellsTheSignalThatEndedATask) {
   Rig rig;
   const TaskOutcome outcome = rig.RunOne(ScriptSpec("kill -USR1 $$"));

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/fanmill.pb.h"
+#include "proto/details.pb.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/plan.h"
 
@@ -50,6 +50,7 @@ class Checker {
   void OnAllRowsAgain(uint32_t plan_index, size_t rows);
   void OnClosed(uint32_t plan_index, const v1::BatchClosed& closed);
   void OnValues(uint32_t plan_index, const v1::ValuesReply& reply);
+  void OnDetails(uint32_t plan_index, const v1::BatchDetails& details);  // checker_details.cc
   void OnLost(uint32_t plan_index);  // nobody knows of it any more
   // Its results were deleted. `while_read`: its client had begun to read them.
   void OnForgotten(uint32_t plan_index, bool while_read);

@@ -45,6 +45,7 @@ void Client::Command(pb::Command::Verb verb, Outbox& outbox) {
 
 void Client::Ask(Instant now, Outbox& outbox) {
   next_ = now + kAskEvery;
+  if (reads_details_) return ReadDetails(now, outbox);
   if (reads_values_) return ReadValues(now, outbox);
   if (pruning_) return Prune(now, outbox);
   MindSilence(now, Channel::kControl, controller_, outbox);
@@ -155,6 +156,21 @@ void Client::Read(Outbox& outbox) {
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
 }
 
+void Client::ReadDetails(Instant now, Outbox& outbox) {
+  MindSilence(now, Channel::kFacts, facts_, outbox);
+  pb::Envelope envelope = NewEnvelope(self_);
+  envelope.mutable_read_request()->mutable_details()->set_batch(batch_);
+  envelope.mutable_read_request()->mutable_details()->set_extent(pb::DetailsRequest::ALL);
+  outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
+}
+
+void Client::OnDetails(const pb::ReadReply& reply) {
+  if (!std::exchange(reads_details_, false)) return;
+  pb::BatchDetails details;
+  if (!details.ParseFromString(reply.details())) return checker_.Fail("invalid details");
+  checker_.OnDetails(plan_.index, details);
+}
+
 void Client::ReadValues(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kIntake, intake_, outbox);
   pb::Envelope envelope = NewEnvelope(self_);
@@ -191,6 +207,7 @@ void Client::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
     case pb::Envelope::kAppended:
       return OnAppended(envelope.appended(), outbox);
     case pb::Envelope::kReadReply:
+      if (!envelope.read_reply().details().empty()) return OnDetails(envelope.read_reply());
       return OnRead(now, envelope.read_reply(), outbox);
     case pb::Envelope::kValuesReply:
       return OnValues(envelope.values_reply());
@@ -249,7 +266,7 @@ void Client::OnReport(Instant now, const pb::BatchReport& report) {
   if (!report.has_summary() || !over) return;
   checker_.OnReport(plan_.index, report);
   reported_ = true;
-  reads_values_ = !plan_.may_be_lost;
+  reads_details_ = reads_values_ = !plan_.may_be_lost;
   pruning_ = random_.Uniform(4) == 0;
 }
 

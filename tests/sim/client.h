@@ -1,9 +1,10 @@
 // A simulated submitter: opens its batch, appends, seals, starts or cancels it, reads its results
-// to the end, and once more from the beginning, then its report and its values; repeats whatever is
-// not answered, on new sockets when nothing answers at all. A clumsy one repeats itself without
-// need, and at wrong offsets.
+// to the end, and once more from the beginning, then its report, details and values; repeats
+// whatever is not answered, on new sockets when nothing answers at all. A clumsy one repeats itself
+// without need, and at wrong offsets.
 //
-//   opening --> appending --> sealed --> closed --> read again --> reported --> values --> pruned
+//   opening --> appending --> sealed --> closed --> read again --> reported --> details
+//     --> values --> pruned
 #ifndef FANMILL_TESTS_SIM_CLIENT_H_
 #define FANMILL_TESTS_SIM_CLIENT_H_
 
@@ -34,7 +35,7 @@ class Client final : public Node {
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override;
   void Tick(Instant now, Outbox& outbox) override;
   Instant NextDeadline() const override { return next_; }
-  bool Done() const override { return reported_ && !reads_values_ && !pruning_; }
+  bool Done() const override { return reported_ && !reads_details_ && !reads_values_ && !pruning_; }
   void CheckInvariants() const override {}
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
 
@@ -48,6 +49,8 @@ class Client final : public Node {
   void AppendAt(uint64_t first, Outbox& outbox);
   void Command(pb::Command::Verb verb, Outbox& outbox);
   void Read(Outbox& outbox);
+  void ReadDetails(Instant now, Outbox& outbox);
+  void OnDetails(const pb::ReadReply& reply);
   void ReadValues(Instant now, Outbox& outbox);
   void OnValues(const pb::ValuesReply& reply);
   void Prune(Instant now, Outbox& outbox);
@@ -81,8 +84,9 @@ class Client final : public Node {
   bool closed_ = false;
   bool read_again_ = false;
   bool reported_ = false;
-  bool pruning_ = false;       // R109
-  bool reads_values_ = false;  // R134
+  bool pruning_ = false;        // R109
+  bool reads_values_ = false;   // R134
+  bool reads_details_ = false;  // R143
   uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
   uint64_t request_ = 0;

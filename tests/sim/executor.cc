@@ -139,7 +139,7 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task) {
   if (fate == Fate::kFails || (fate == Fate::kFlaky && task.attempt == 1)) {
     outcome.status = v1::FAILED;
     outcome.code = fate == Fate::kFails ? BatchPlan::kFailsCode : BatchPlan::kFlakyCode;
-    outcome.err = "failed";
+    outcome.err = std::string(task.payload) + ": failed";
     return outcome;
   }
   outcome.value = plan.Payload(task.task);

@@ -88,9 +88,15 @@ class RandomRows {
       for (uint64_t i = 0; i < count; ++i) {
         chunk.add_status(random_.Uniform(3) == 0 ? pb::FAILED : pb::OK);
         chunk.add_attempt(1 + random_.Uniform(3));
-        chunk.add_code(static_cast<int32_t>(random_.Uniform(300)) - 100);
+        const int32_t code = static_cast<int32_t>(random_.Uniform(300)) - 100;
+        chunk.add_code(random_.Uniform(4) == 0 ? code : 1);
+        chunk.add_error_line("pid " + std::to_string(random_.Uniform(8)));
       }
     }
+    chunk.add_start_us(static_cast<int64_t>(sequence_ * 10'000));
+    chunk.add_slot(1 + random_.Uniform(4));
+    chunk.add_span_tasks(count);
+    chunk.add_cost_us(random_.Uniform(3) * 1000);
     if (first < 8 && random_.Uniform(2) == 0) {
       *chunk.add_large() = WithLarge(first, 1 + random_.Uniform(2), 0).results().large(0);
     }
@@ -140,6 +146,7 @@ std::string Known(const BatchFold& fold, uint64_t rows, Instant now) {
   }
   fold.attempts().Save([&](const pb::KeptAttempt& kept) { known += TextOf(kept); });
   fold.parts().Save([&](const pb::KeptOutput& kept) { known += TextOf(kept); });
+  known += TextOf(fold.details().Read(pb::DetailsRequest::ALL, fold.ok().count()));
   return known + std::to_string(fold.last_terminal_row());
 }
 

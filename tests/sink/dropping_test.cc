@@ -182,7 +182,7 @@ TEST(Dropping, KnowsAfterARestartWhatWasRead) {  // R68, R106
   Rig rig(options);
   RunThree(rig);
   ReadBatch(rig, 1);
-  RunBatch(rig, 4);  // a checkpoint
+  RunBatch(rig, 4, 1000);  // large enough for a checkpoint
   rig.Restart();
   GiveRoom(rig, kAll);
   GiveRoom(rig, 0);

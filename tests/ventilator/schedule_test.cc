@@ -13,7 +13,9 @@ using ventilator::kNextNsMax;
 using ventilator::kPrefetchNsEver;
 using ventilator::kPrefetchNsMax;
 using ventilator::kPrefetchNsMin;
+using ventilator::PayloadBlocks;
 using ventilator::PrefetchNs;
+using ventilator::TaskList;
 using ventilator::WaitsBehindOne;
 using ventilator::WindowTasks;
 
@@ -81,6 +83,25 @@ TEST(Schedule, HandsOutTheLongestFirst) {
   }
   EXPECT_EQ(order, (std::vector<uint64_t>{1, 3, 0, 2}));
   EXPECT_EQ(rig.Progress(batch).expected_us(), 240'000u);
+}
+
+TEST(Schedule, SendsDeclaredCostsWithTheTasks) {  // R140
+  PayloadBlocks sleeps(true, 0);
+  PayloadBlocks alike(false, 900);
+  PayloadBlocks none(false, 0);
+  pb::AppendTasks append;
+  append.set_count(3);
+  append.mutable_range()->set_start(10);
+  append.mutable_range()->set_step(5);
+  const auto costs_of = [&append](PayloadBlocks& blocks) {
+    blocks.Append(append, 1);
+    pb::TaskChunk chunk;
+    blocks.FillAll(TaskList(0, 3), chunk);
+    return std::vector(chunk.cost_us().begin(), chunk.cost_us().end());
+  };
+  EXPECT_EQ(costs_of(sleeps), (std::vector<uint64_t>{10, 15, 20}));
+  EXPECT_EQ(costs_of(alike), std::vector<uint64_t>{900});
+  EXPECT_TRUE(costs_of(none).empty());
 }
 
 TEST(Schedule, ATaskWaitsBehindEachThatRunsWhileMuchIsLeft) {

@@ -107,6 +107,39 @@ TEST_F(SessionResults, SplitsAChunkOfPlainAndOtherResults) {  // R67
       (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0+1", "ResultChunk chunk=7:1 batch=1 tasks=1"}));
 }
 
+TEST(SessionDetails, ReturnCostsAndMarkedErrorLines) {  // R140, R141
+  Stage stage;
+  stage.Join();
+  stage.HearChunk(1, 0, 2, [](pb::TaskChunk& chunk) {
+    chunk.mutable_range()->set_start(40);
+    chunk.mutable_range()->set_step(1);
+    for (const uint64_t cost : {500, 700}) chunk.add_cost_us(cost);
+  });
+  stage.HearSpec(1);
+  TaskOutcome small = Outcome(1, 0, pb::FAILED);
+  small.err = "reading\nno row 40\n";
+  TaskOutcome spilled = Outcome(1, 1, pb::FAILED);
+  spilled.err_tail = "ding\nno row 41\n";
+  stage.HearOutcome(0, small);
+  stage.HearOutcome(1, spilled);
+  const std::string results = TextOf(stage.Said(pb::Envelope::kResults).results());
+  EXPECT_EQ(results.substr(results.find("cost_us")),
+            R"(cost_us: 500 cost_us: 700 error_line: "no row \001\00240\003" )"
+            R"(error_line: "no row \001\00241\003")");
+}
+
+TEST(ResultPacker, ReturnsTheMeanCostOfASpan) {  // R140
+  pb::TaskChunk chunk;
+  *chunk.mutable_tasks() = PackRange(0, 3);
+  for (const uint64_t cost : {10, 20, 40}) chunk.add_cost_us(cost);
+  worker::PendingResults pending;
+  pending.plain = {{0, 1, Millis(1), 0, {}}, {1, 2, Millis(1), 1, {}}};
+  const std::vector<worker::ResultPacket> packets = worker::PackResults(
+      {{pb::WORKER, 1, 1}, 1, "host", {}, {}}, chunk, ChunkTasks(chunk), pending, true);
+  const auto& costs = packets.at(0).envelope->results().cost_us();
+  EXPECT_EQ(std::vector(costs.begin(), costs.end()), (std::vector<uint64_t>{10, 30}));
+}
+
 TEST(ResultPacker, CutsWhereAChunkOfResultsIsFull) {
   pb::TaskChunk chunk;
   chunk.set_chunk(Chunk(1));

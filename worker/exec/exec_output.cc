@@ -1,9 +1,11 @@
 // How what tasks write is taken in.
 #include <sys/epoll.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
+#include "lib/details/error_line.h"
 #include "worker/exec/exec_loop.h"
 
 namespace fanmill {
@@ -83,6 +85,10 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
   output.err.AddNote(
       TroubleText("stdout", output.out) + TroubleText("stderr", output.err) + slot.rest.text,
       tools_.output_bytes_max);
+  if (outcome.status != pb::OK && output.err.spilled()) {  // R141
+    const uint64_t tail = std::min<uint64_t>(output.err.size(), kErrorTailBytes);
+    outcome.err_tail = output.err.Read(output.err.size() - tail, tail).value_or("");
+  }
   const auto take = [&](CapturedStream& stream, std::string* text, SpilledOutput* spill) {
     *spill = {.handle = 0, .size = 0, .dropped = stream.dropped()};
     if (stream.spilled()) {

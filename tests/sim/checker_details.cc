@@ -1,0 +1,57 @@
+// The details of an ended batch agree with its results, through every crash of the sink. R142
+#include <algorithm>
+#include <numeric>
+
+#include "lib/details/causes.h"
+#include "tests/sim/checker.h"
+
+namespace fanmill::sim {
+
+void Checker::OnDetails(uint32_t plan_index, const v1::BatchDetails& details) {
+  const auto expect = [&](bool holds, const std::string& what) {
+    if (!holds) Fail("plan " + std::to_string(plan_index) + ": in its details, " + what);
+  };
+  const BatchPlan& plan = plan_.batches[plan_index];
+  const Seen& seen = seen_[plan_index];
+  const v1::BatchSummary& summary = details.summary();
+  uint64_t failed = 0;
+  for (const FailureCause& cause : CausesOf(details)) {
+    failed += cause.failed;
+    const std::string rest = cause.line.substr(std::min(cause.line.size(), cause.line.find(':')));
+    expect(cause.status != v1::FAILED || rest == ": failed", "a cause is " + cause.line);
+  }
+  expect(failed == summary.failed(), "the causes do not add up to the failed tasks");
+  if (dropped_.contains(summary.batch())) return;
+  coverage_.Count("seen.details");
+  uint64_t ok = 0;
+  uint64_t run_us = 0;
+  for (const v1::WorkerDetails& worker : details.workers()) {
+    ok += worker.ok();
+    run_us += worker.ok_run_us() + worker.failed_run_us();
+    const uint64_t film_us =
+        std::accumulate(worker.worked_us().begin(), worker.worked_us().end(), uint64_t{0});
+    expect(film_us == worker.ok_run_us(), "a film does not add up to its run times");
+  }
+  expect(ok == summary.ok() && run_us == summary.run_us(), "the workers differ from the summary");
+  if (!details.every_attempt()) return;
+  std::set<uint64_t> ended;
+  for (const v1::Attempt& attempt : details.attempts()) {
+    const std::string task = "task " + std::to_string(attempt.task());
+    if (!plan.plain) {  // R140
+      const auto cost_us = static_cast<uint64_t>(plan.costs ? plan.Run(attempt.task()).count() : 0);
+      expect(attempt.cost_us() == cost_us, task + " has another cost than was declared");
+    }
+    if (attempt.fate() == v1::Attempt::REPEATED) continue;
+    const auto row = seen.terminal.find(attempt.task());
+    expect(ended.insert(attempt.task()).second && row != seen.terminal.end() &&
+               row->second.status() == attempt.status() &&
+               row->second.run_us() == attempt.run_us() && row->second.slot() == attempt.slot(),
+           task + " ends otherwise than in the results");
+  }
+  for (const auto& [task, row] : seen.terminal) {
+    expect(row.worker() == 0 || ended.contains(task),
+           "task " + std::to_string(task) + " has no end");
+  }
+}
+
+}  // namespace fanmill::sim
