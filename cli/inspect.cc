@@ -21,6 +21,8 @@ namespace {
 
 // Of those that have ended, below the members; list shows more.
 constexpr size_t kEndedShownMax = 10;
+// `status` has to work while the sink is down.
+constexpr Duration kCausesPatience = Seconds(1);
 
 // Batches come in the order of their numbers. Returns how many were left out.
 size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
@@ -34,11 +36,10 @@ size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
   return all;
 }
 
-// batch 0: all of them.
-int List(const ClusterOptions& options, uint32_t batch, bool json) {
+int List(const ClusterOptions& options, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(batch);
+  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
   return PrintOut(json ? BatchLines(*status) : BatchTable(status->batches));
 }
@@ -65,14 +66,46 @@ TaskWords HostWords(WorkerHosts& hosts) {
   return words;
 }
 
+int StatusOfBatch(const ClusterOptions& options, uint32_t number, bool json) {
+  auto cluster = Connect(options);
+  if (!cluster.ok()) return Complain(cluster.status());
+  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(number);
+  if (!status.ok()) return Complain(status.status());
+  std::optional<std::vector<FailureCause>> causes = std::vector<FailureCause>();
+  if (std::ranges::any_of(status->batches, [](const client::BatchStatus& batch) {
+        return batch.failed > 0 || batch.retried > 0;
+      })) {
+    (*cluster)->SetPatience(kCausesPatience);
+    causes = ReadCauses(**cluster, number);
+  }
+  if (json) return PrintOut(BatchLines(*status, causes.has_value() ? &*causes : nullptr));
+  std::string text = BatchTable(status->batches);
+  if (!causes.has_value()) return PrintOut(text);
+  WorkerHosts hosts;
+  const size_t shown = std::min(causes->size(), kFailuresShownMax);
+  for (size_t i = 0; i < shown; ++i) {
+    absl::StrAppend(&text, "        ", CauseLine((*causes)[i], HostWords(hosts)), "\n");
+  }
+  if (shown < causes->size()) {
+    absl::StrAppend(&text, "        to see all ", causes->size(), " causes: fanmill status ",
+                    number, " --json\n");
+  }
+  return PrintOut(text);
+}
+
 // What came of the tasks; which of them failed and why stands in their results.
 Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& batch) {
   Followed outcome;
   outcome.end = {batch.phase == "cancelled", batch.ok, batch.failed, batch.cancelled};
   outcome.deleted = batch.results_dropped;
-  if (batch.failed == 0 || outcome.deleted) return outcome;
+  if (batch.failed == 0) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch);
+  if (outcome.deleted) {
+    const auto causes = ReadCauses(cluster, batch.batch);
+    if (causes.has_value()) outcome.failures.UseCauses(*causes, HostWords(hosts));
+    return outcome;
+  }
   Output nothing(HostWords(hosts));
   absl::StatusOr<Followed> followed =
       Follow(cluster, batch.batch, nothing,
@@ -163,7 +196,8 @@ void AddInspect(CLI::App& app, CommandLine& line) {
       app.add_subcommand("status",
                          "Show the processes and batches of the cluster.\n\n"
                          "If a batch makes no progress, the command shows what it is waiting for.");
-  AddBatchNumber(*status, options->batch)->description("show only the batch with this number");
+  AddBatchNumber(*status, options->batch)
+      ->description("show only the batch with this number, and the causes of its failures");
   BeginGroup(*status, kOutputOptions);
   status->add_flag("--json", options->json, "print the status as JSON");
   status->footer(
@@ -172,7 +206,7 @@ void AddInspect(CLI::App& app, CommandLine& line) {
   status->callback([&line, options] {
     line.chosen = [&line, options] {
       return options->batch == 0 ? Status(line.cluster, options->json)
-                                 : List(line.cluster, options->batch, options->json);
+                                 : StatusOfBatch(line.cluster, options->batch, options->json);
     };
   });
   CLI::App* list = app.add_subcommand(
@@ -186,7 +220,7 @@ void AddInspect(CLI::App& app, CommandLine& line) {
       "  fanmill list | awk '$2 == \"running\" {print $1}'\n"
       "  fanmill list --json | jq 'select(.ended | not) | .batch'");
   list->callback([&line, options] {
-    line.chosen = [&line, options] { return List(line.cluster, 0, options->json); };
+    line.chosen = [&line, options] { return List(line.cluster, options->json); };
   });
   CLI::App* wait = app.add_subcommand(
       "wait",

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/tables.h"
+#include "lib/core/names.h"
 
 namespace fanmill::cli {
 namespace {
@@ -21,6 +22,27 @@ Json OfBatch(const client::BatchStatus& batch) {
           {"retried", batch.retried},     {"age_s", InSeconds(batch.age)},
           {"waiting", batch.waiting},     {"results_dropped", batch.results_dropped},
           {"set_aside", batch.set_aside}};
+}
+
+Json OfCauses(const std::vector<FailureCause>& causes) {
+  Json list = Json::array();
+  for (const FailureCause& cause : causes) {
+    Json tasks = Json::array();
+    for (const uint64_t task : cause.tasks) tasks.push_back(task + 1);
+    Json hosts = Json::array();
+    for (const HostFailures& host : cause.hosts) {
+      hosts.push_back({{"host", host.host}, {"failed", host.failed}, {"retried", host.repeated}});
+    }
+    list.push_back({{"status", cause.status == pb::OK ? "other" : StatusName(cause.status)},
+                    {"code", cause.code},
+                    {"why", cause.why},
+                    {"error_line", cause.lines_differ ? Json() : Json(cause.line)},
+                    {"failed", cause.failed},
+                    {"retried", cause.repeated},
+                    {"tasks", tasks},
+                    {"hosts", hosts}});
+  }
+  return list;
 }
 
 Json OfMember(const client::MemberStatus& member) {
@@ -44,9 +66,14 @@ std::string LineOf(const Json& json) {
 
 }  // namespace
 
-std::string BatchLines(const client::ClusterStatus& status) {
+std::string BatchLines(const client::ClusterStatus& status,
+                       const std::vector<FailureCause>* causes) {
   std::string lines;
-  for (const client::BatchStatus& batch : status.batches) lines += LineOf(OfBatch(batch));
+  for (const client::BatchStatus& batch : status.batches) {
+    Json line = OfBatch(batch);
+    if (causes != nullptr) line["failures"] = OfCauses(*causes);
+    lines += LineOf(line);
+  }
   return lines;
 }
 

@@ -4,13 +4,17 @@
 #define FANMILL_CLI_STATUS_JSON_H_
 
 #include <string>
+#include <vector>
 
 #include "lib/client/cluster.h"
+#include "lib/details/causes.h"
 
 namespace fanmill::cli {
 
-// {"batch": 3, "phase": "running", ...} for each batch.
-std::string BatchLines(const client::ClusterStatus& status);
+// {"batch": 3, "phase": "running", ...} for each batch. With `causes`, which are those of the
+// only batch, it has "failures" too.
+std::string BatchLines(const client::ClusterStatus& status,
+                       const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
 // "slurm", unless that is empty.
 std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm);

@@ -1,41 +1,30 @@
 #include "cli/output/failures.h"
 
 #include <algorithm>
-#include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <iterator>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/exit_code.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
+#include "lib/core/names.h"
 #include "lib/core/notes.h"
 #include "lib/core/printable.h"
+#include "lib/details/error_line.h"
+#include "lib/details/limits.h"
+#include "lib/details/line_pattern.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr size_t kErrorShownBytesMax = 160;
 constexpr size_t kCommandShownBytesMax = 1000;
-
-// The last line that is not empty. Removes it from the text.
-std::string_view TakeLastLine(std::string_view& text) {
-  text = text.substr(0, text.find_last_not_of("\n\r ") + 1);
-  const size_t begin = text.rfind('\n') + 1;  // npos + 1: the first line
-  const std::string_view line = text.substr(begin);
-  text = text.substr(0, begin);
-  return line;
-}
-
-// Returns where the last lines of a tool begin that its worker has quoted, or npos.
-size_t FindToolLines(std::string_view text) {
-  return text.find(absl::StrCat(kToolLinesHead, kToolLineMark));
-}
+constexpr size_t kExampleTasksMax = 3;
+constexpr size_t kHostsShownMax = 4;
 
 std::vector<std::string> ToolLinesIn(std::string_view text) {
   std::vector<std::string> lines;
@@ -45,13 +34,6 @@ std::vector<std::string> ToolLinesIn(std::string_view text) {
   }
   std::ranges::reverse(lines);
   return lines;
-}
-
-// What most often says why: the last line that the task wrote.
-std::string_view LastWords(std::string_view text) {
-  text = text.substr(0, FindToolLines(text));
-  const std::string_view line = TakeLastLine(text);
-  return line.starts_with(kLeftProcessesNote) ? TakeLastLine(text) : line;
 }
 
 // Whether /bin/sh complains of what only bash understands. bash words its errors differently.
@@ -80,35 +62,20 @@ bool IsMeantForBash(std::string_view said) {
   });
 }
 
-std::string CauseOf(const client::Result& result) {
-  std::string text;
-  if (result.status == "failed") {
-    text = absl::StrCat("exit code ", result.code);
-    if (result.code == kExitSignalBase + SIGKILL) {
-      absl::StrAppend(&text, " (SIGKILL), perhaps because memory ran out");
-    }
-  } else if (result.status == "signalled") {
-    const char* name = sigabbrev_np(result.code);
-    text = absl::StrCat("killed by signal ", result.code,
-                        name == nullptr ? "" : absl::StrCat(" (SIG", name, ")"),
-                        result.code == SIGKILL ? ", probably because memory ran out" : "");
-  } else if (result.status == "timed_out") {
-    text = "stopped after its --timeout";
-  } else if (result.status == "not_started") {
-    text = "could not start";
-  } else if (result.status == "lost") {
-    text = "given up";
-  } else {
-    text = result.status;
-  }
-  const bool has_run = result.status != "lost" && result.status != "not_started";
-  if (result.attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", result.attempt);
-  const std::string_view said = LastWords(result.err);
+// `attempt`: of all these tasks; 0: they differ.
+std::string CauseText(std::string text, std::string_view status, uint32_t attempt,
+                      std::string_view said) {
+  const bool has_run = status != "lost" && status != "not_started";
+  if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {
     absl::StrAppend(&text, " (/bin/sh is not bash here; to use bash: bash -c '...' bash)");
   }
   return text;
+}
+
+std::string ExampleKey(const client::Result& result) {
+  return absl::StrCat(result.status, result.code, " ", LinePattern(result.error_line).LooseKey());
 }
 
 // "3, 5-7" of ascending numbers, from 1.
@@ -130,18 +97,63 @@ std::string Shown(const std::string& command) {
   return Printable(line, kCommandShownBytesMax);  // marked as cut
 }
 
+std::string TasksText(const FailureCause& cause, const TaskWords& words) {
+  if (cause.failed == 0) return absl::StrCat(CountText(cause.repeated, "attempt"), " retried");
+  const bool names_all = cause.failed == cause.tasks.size();
+  std::map<uint64_t, std::string> numbers;
+  for (const uint64_t task : cause.tasks) {
+    if (names_all || numbers.size() < kExampleTasksMax) numbers[words.NumberOf(task)];
+  }
+  if (names_all) return absl::StrCat(cause.failed == 1 ? "task " : "tasks ", Numbers(numbers));
+  return absl::StrCat(CountText(cause.failed, "task"), " (", Numbers(numbers), ", ...)");
+}
+
+std::string HostsText(const FailureCause& cause) {
+  uint64_t rest = cause.failed > 0 ? cause.failed : cause.repeated;
+  std::vector<std::string> parts;
+  for (const HostFailures& host : cause.hosts) {
+    const uint64_t count = std::min(rest, cause.failed > 0 ? host.failed : host.repeated);
+    if (count == 0 || parts.size() == kHostsShownMax) break;
+    const std::string name = Printable(host.host, kTypedBytesShown);
+    if (parts.empty() && count == rest) return absl::StrCat(" (on ", name, ")");
+    parts.push_back(absl::StrCat(count, " on ", name));
+    rest -= count;
+  }
+  if (parts.empty()) return "";
+  if (rest > 0) parts.push_back(absl::StrCat(rest, " elsewhere"));
+  return absl::StrCat(" (", absl::StrJoin(parts, ", "), ")");
+}
+
 }  // namespace
+
+std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
+  const uint32_t attempt = cause.attempt_min == cause.attempt_max ? cause.attempt_min : 0;
+  const bool differ = cause.lines_differ && cause.status != pb::OK;
+  return absl::StrCat(TasksText(cause, words), ": ",
+                      CauseText(cause.why, StatusName(cause.status), attempt, cause.line),
+                      differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
+}
 
 bool LeftProcesses(const client::Result& result) {
   std::string_view err = result.err;
   return TakeLastLine(err).starts_with(kLeftProcessesNote);
 }
 
+bool Failures::Wants(const client::Result& result) const {
+  return shown_ < kFailuresShownMax ||
+         (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
+}
+
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
-  if (full()) return;
+  if (!Wants(result)) return;
+  example_keys_.insert(ExampleKey(result));
+  std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);
+  if (!command.empty()) example.push_back(Shown(command));
+  if (shown_ >= kFailuresShownMax) return;
   ++shown_;
-  const std::string text = CauseOf(result);
+  const std::string text = CauseText(WhyFailed(result.status, result.code), result.status,
+                                     result.attempt, LastErrorLine(result.err));
   auto cause = std::find_if(causes_.begin(), causes_.end(),
                             [&text](const Cause& known) { return known.text == text; });
   if (cause == causes_.end())
@@ -149,6 +161,22 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);
   // The text names the host that could not start a task.
   if (!host.empty() && result.status != "not_started") cause->hosts.insert(host);
+}
+
+void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words) {
+  std::vector<FailureGroup> groups;
+  uint64_t covered = 0;
+  for (const FailureCause& cause : causes) {
+    if (cause.failed == 0 || groups.size() == kFailuresShownMax) break;
+    covered += cause.failed;
+    groups.push_back({CauseLine(cause, words), {}});
+    const auto known = std::ranges::find_if(
+        cause.tasks, [this](uint64_t task) { return examples_.contains(task); });
+    if (known != cause.tasks.end()) groups.back().commands = examples_.at(*known);
+  }
+  if (covered <= shown_) return;
+  shown_ = covered;
+  by_cause_ = std::move(groups);
 }
 
 void Failures::AddLeft(uint64_t number) {
@@ -166,6 +194,7 @@ std::string Failures::LeftText() const {
 }
 
 std::vector<FailureGroup> Failures::Groups() const {
+  if (!by_cause_.empty()) return by_cause_;
   std::vector<FailureGroup> groups;
   for (const Cause& cause : causes_) {
     FailureGroup group;

@@ -1,5 +1,6 @@
-// Failures: what to tell a person about the tasks that failed: the first few, those with the same
-// cause together; and about tasks whose work was cut off though they succeeded.
+// Failures: the lines about tasks that failed, and about tasks whose work was cut off though they
+// succeeded. A few failures are listed from their results. Many become a line for each cause that
+// the sink has counted.
 #ifndef FANMILL_CLI_OUTPUT_FAILURES_H_
 #define FANMILL_CLI_OUTPUT_FAILURES_H_
 
@@ -10,7 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/output/task_words.h"
 #include "lib/client/result_reader.h"
+#include "lib/details/causes.h"
 
 namespace fanmill::cli {
 
@@ -26,18 +29,26 @@ struct FailureGroup {
   std::vector<std::string> commands;
 };
 
+// Returns "120 tasks (3, 5, 8, ...): exit code 1: {}: no such file (100 on h3, 20 on h1)", fit for
+// a terminal. It names hosts only if `words` does. A cause without failed tasks counts attempts.
+std::string CauseLine(const FailureCause& cause, const TaskWords& words);
+
 class Failures {
  public:
-  // Beyond the first few, failures are not kept.
-  bool full() const { return shown_ == kFailuresShownMax; }
+  // Returns true if Add has a use for the result: it is one of the first few, or the first one with
+  // its cause.
+  bool Wants(const client::Result& result) const;
   // The terminal result of a task that is not ok. `command`: runs it again; empty: not known.
   // `number`: what people call it; 0: by its place in the batch. `host`: where it ran; empty: not
   // known, or here.
   void Add(const client::Result& result, const std::string& command = "", uint64_t number = 0,
            const std::string& host = "");
-  // In the order of their first tasks to fail. Tasks are numbered from 1.
+  // Replaces the first few failures by the largest causes, if these cover more tasks. Each gets the
+  // command of one of its tasks.
+  void UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words);
+  // The largest cause first, or else in the order of their first tasks to fail. Tasks count from 1.
   std::vector<FailureGroup> Groups() const;
-  size_t shown() const { return shown_; }
+  uint64_t shown() const { return shown_; }  // tasks that Groups covers
 
   // A task, by its number, left processes in the background that its worker killed.
   void AddLeft(uint64_t number);
@@ -52,8 +63,11 @@ class Failures {
     std::vector<std::string> tool_lines;    // of the first of them
   };
   std::vector<Cause> causes_;
-  size_t shown_ = 0;
-  std::map<uint64_t, std::string> left_;  // the first tasks of AddLeft
+  uint64_t shown_ = 0;
+  std::set<std::string> example_keys_;
+  std::map<uint64_t, std::vector<std::string>> examples_;  // FailureGroup::commands, by task
+  std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing
+  std::map<uint64_t, std::string> left_;                   // the first tasks of AddLeft
   uint64_t left_count_ = 0;
 };
 

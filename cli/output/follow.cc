@@ -11,6 +11,7 @@
 #include "cli/output/reading_pause.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
+#include "lib/client/details_reader.h"
 #include "lib/client/waiting_reasons.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
@@ -125,7 +126,9 @@ class Follower {
     if (std::exchange(is_still_, false)) watch_.on_pause("");
     if (!result.part) pause_.OnTaken();
     if (watch_.on_result) watch_.on_result(result);
-    if (!result.part && !result.ok() && !followed.failures.full()) {
+    const bool failed = !result.part && !result.ok();
+    followed.failed += failed ? 1 : 0;
+    if (failed && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
                             output_.HostOf(result));
     }
@@ -170,7 +173,17 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
     if (absl::IsCancelled(step)) return followed;
     if (!step.ok()) return step;
   }
+  if (followed.over && std::max(followed.failed, followed.end.failed) > kFailuresShownMax) {
+    const auto causes = ReadCauses(cluster, batch);
+    if (causes.has_value()) followed.failures.UseCauses(*causes, output.words());
+  }
   return followed;
+}
+
+std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch) {
+  const absl::StatusOr<pb::BatchDetails> details =
+      client::ReadDetails(cluster, batch, pb::DetailsRequest::FAILURES);
+  return details.ok() ? std::optional(CausesOf(*details)) : std::nullopt;
 }
 
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
@@ -215,11 +228,14 @@ int Conclude(uint32_t batch, const Followed& followed) {
     const uint64_t all = end.ok + end.failed + end.cancelled_tasks;
     Say(absl::StrCat("batch ", batch, ": ", end.failed, " of ", CountText(all, "task"), " failed"));
     SayFailures(followed.failures);
-    if (followed.deleted) {
+    const uint64_t more = end.failed - std::min(end.failed, followed.failures.shown());
+    if (followed.deleted && more == end.failed) {
       Say("  it is not known which ones, because the results of the batch were deleted");
-    } else if (end.failed > followed.failures.shown()) {
-      Say(absl::StrCat("  and ", end.failed - followed.failures.shown(),
-                       " more; to see all of them: fanmill results ", batch, " --json"));
+    } else if (followed.deleted) {
+      if (more > 0) Say(absl::StrCat("  and ", more, " more"));
+    } else if (more > 0 || end.failed > kFailuresShownMax) {
+      Say(absl::StrCat("  ", more > 0 ? absl::StrCat("and ", more, " more; ") : "",
+                       "to see all of them: fanmill results ", batch, " --json"));
     }
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "cli/output/failures.h"
@@ -42,8 +43,9 @@ struct Followed {
   bool ended = false;        // the batch; false: stopped before its end
   bool over = false;         // that, or no more is made
   bool reader_gone = false;  // because nobody reads stdout any more
-  bool deleted = false;      // the results, so that it is not known which tasks failed
+  bool deleted = false;      // the results, so that only the causes of failures may be known
   client::BatchEnd end;
+  uint64_t failed = 0;   // results that were read
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
 };
@@ -59,6 +61,10 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
 // nothing moves, and waits out the controller's silence.
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
                                              const std::function<bool()>& stop);
+
+// Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
+// or does not reply.
+std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch);
 
 // Prints the start or the end of an outage to stderr.
 void SayOutage(uint32_t batch, const char* server, bool silent);

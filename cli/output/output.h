@@ -63,6 +63,7 @@ class Output {
   // All that, to its end.
   absl::Status Finish();
 
+  const TaskWords& words() const { return words_; }
   uint64_t NumberOf(uint64_t task) const { return words_.NumberOf(task); }
   std::string HostOf(const client::Result& result) const { return words_.HostOf(result); }
   // The command that runs the task again, for a shell; empty: not known. Before its end is taken.

@@ -14,6 +14,8 @@ struct Head {
   uint64_t dropped;
   int64_t run_us;
   int64_t start_us;
+  int64_t began_us;
+  int64_t expected_us;
   uint32_t slot;
   int32_t code;
   uint32_t attempt;
@@ -49,6 +51,8 @@ std::string PackResult(const client::Result& result, const std::string* payload)
   head.dropped = result.dropped;
   head.run_us = result.run.count();
   head.start_us = result.start.count();
+  head.began_us = result.began.count();
+  head.expected_us = result.expected.count();
   head.slot = result.slot;
   head.code = result.code;
   head.attempt = result.attempt;
@@ -60,7 +64,7 @@ std::string PackResult(const client::Result& result, const std::string* payload)
   const std::string none;
   for (const std::string* text :
        {&result.text, &result.status, &result.value, &result.out, &result.err, &result.host,
-        payload == nullptr ? &none : payload}) {
+        &result.error_line, payload == nullptr ? &none : payload}) {
     Add(packed, *text);
   }
   return packed;
@@ -78,14 +82,16 @@ UnpackedResult UnpackResult(std::string_view packed) {
   result.dropped = head.dropped;
   result.run = Micros(head.run_us);
   result.start = Micros(head.start_us);
+  result.began = Micros(head.began_us);
+  result.expected = Micros(head.expected_us);
   result.slot = head.slot;
   result.code = head.code;
   result.attempt = head.attempt;
   result.worker = head.worker;
   result.part = head.part;
   result.is_stderr = head.is_stderr;
-  for (std::string* text :
-       {&result.text, &result.status, &result.value, &result.out, &result.err, &result.host}) {
+  for (std::string* text : {&result.text, &result.status, &result.value, &result.out, &result.err,
+                            &result.host, &result.error_line}) {
     *text = TakeText(packed);
   }
   if (head.has_payload) unpacked.payload = TakeText(packed);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "lib/core/printable.h"
+#include "lib/details/line_pattern.h"
 
 namespace fanmill::cli {
 namespace {
@@ -56,6 +57,17 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
   if (result.slot != 0) {
     line["slot"] = result.slot;
     line["start_unix_s"] = static_cast<double>(result.start.count()) / 1e6;
+    // A sink of an older version sends no start since the batch's START.
+    if (result.began > Duration{0})
+      line["began_s"] = static_cast<double>(result.began.count()) / 1e6;
+  }
+  if (result.expected > Duration{0}) {
+    line["expected_s"] = static_cast<double>(result.expected.count()) / 1e6;
+  }
+  if (!result.error_line.empty()) {
+    const LinePattern pattern(result.error_line);
+    line["error_line"] = pattern.Text();
+    line["error_pattern"] = pattern.Placeholders();
   }
   if (!result.value.empty()) line["value"] = result.value;
   std::string text = Dump(line);

@@ -25,6 +25,9 @@ Result ToResult(v1::TerminalRow& row) {
   result.host = std::move(*row.mutable_host());
   result.start = Micros(static_cast<int64_t>(row.start_unix_us()));
   result.run = Micros(static_cast<int64_t>(row.run_us()));
+  result.began = Micros(static_cast<int64_t>(row.began_us()));
+  result.expected = Micros(static_cast<int64_t>(row.cost_us()));
+  result.error_line = std::move(*row.mutable_error_line());
   result.value = std::move(*row.mutable_value());
   result.out = std::move(*row.mutable_stdout_bytes());
   result.err = std::move(*row.mutable_stderr_bytes());
@@ -57,7 +60,10 @@ Result ResultReader::Take() {
   if (front.more > 0) {
     Result result = front.result;
     ++front.result.task;
-    if (result.slot != 0) front.result.start += result.run;
+    if (result.slot != 0) {
+      front.result.start += result.run;
+      front.result.began += result.run;
+    }
     --front.more;
     return result;
   }

@@ -24,15 +24,18 @@ struct Result {
   uint64_t epoch = 0;    // of the ventilator that made the attempt
   uint32_t attempt = 0;  // 1: the first
   uint32_t worker = 0;
-  // The next three are 0 or empty if the task was lost, or ran under an older version.
+  // The next four are 0 or empty if the task was lost, or ran under an older version.
   uint32_t slot = 0;  // from 1
   std::string host;
   Duration start{0};  // since 1970, by the worker's clock
+  Duration began{0};  // the same, since the batch's START
   Duration run{0};
+  Duration expected{0};  // declared cost; 0: none
   std::string value;
   std::string out;
-  std::string err;       // of "not_started" and "lost": why, in Fanmill's words
-  uint64_t dropped = 0;  // bytes of output beyond the limit, not kept
+  std::string err;         // of "not_started" and "lost": why, in Fanmill's words
+  std::string error_line;  // of a task that failed; LinePattern reads its marks. R141
+  uint64_t dropped = 0;    // bytes of output beyond the limit, not kept
 
   bool ok() const { return status == "ok"; }
 };

@@ -167,6 +167,22 @@ TEST_F(Commands, FailuresStandAtTheEndByTheirCause) {
   EXPECT_THAT(missing.err, HasSubstr("tasks 1-3: could not start"));
 }
 
+TEST_F(Commands, ManyFailuresAreOneLineForEachCause) {  // R141, R142, R143
+  const std::string script =
+      "case {} in *0) echo disk full >&2;; *) echo line 1: bad {}.jpg >&2;; esac; exit 3";
+  const std::string batch = Submit({"--array", "1-30", "--shell", "--", script}, "");
+  const auto has_causes = AllOf(
+      ContainsRegex("27 tasks .[-0-9, ]+, \\.\\.\\..: exit code 3: line 1: bad [{][}].jpg .*on "),
+      HasSubstr("tasks 10, 20, 30: exit code 3: disk full ("), Not(HasSubstr(" more")));
+  EXPECT_THAT(Run({"wait", batch}).err, has_causes);
+  EXPECT_THAT(Run({"status", batch}).out, has_causes);
+  EXPECT_THAT(Run({"status", batch, "--json"}).out,
+              HasSubstr(R"("error_line":"disk full","failed":3,"retried":0,"tasks":[10,20,30])"));
+  EXPECT_THAT(
+      Run({"results", batch, "--json"}).out,
+      HasSubstr(R"("error_line":"line 1: bad 7.jpg","error_pattern":"line 1: bad {}.jpg")"));
+}
+
 TEST_F(Commands, RetriesAreFurtherAttempts) {
   const std::string tried = cluster().folder() + "/tried";
   const std::string command = absl::StrCat("echo {} $FANMILL_ATTEMPT >> ", tried, "; exit 1");
@@ -300,9 +316,10 @@ TEST_F(Commands, ResultsAsJsonTellEachTask) {
               MatchesRegex(
                   "\\{\"task\":1,\"status\":\"ok\",\"code\":0,\"run_s\":0\\.[0-9]+,\"worker\":[12],"
                   "\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
-                  "\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
+                  "\"began_s\":[0-9.e-]+,\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
                   "\\{\"task\":2,\"status\":\"failed\",\"code\":7,\"run_s\":0\\.[0-9]+,\"worker\":"
                   "[12],\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
+                  "\"began_s\":[0-9.e-]+,\"error_line\":\"err\",\"error_pattern\":\"err\","
                   "\"stdout\":\"7\\\\n\",\"stderr\":\"err\\\\n\"\\}"
                   "\n"));
 }

@@ -47,6 +47,36 @@ TEST(Failures, NameTheHostsThatTheTextDoesNotName) {
                                            "task 3: could not start: h3: tool: command not found"));
 }
 
+TEST(Failures, ManyBecomeALineAndACommandForEachCause) {
+  Failures failures;
+  for (uint64_t task = 0; task < 50; ++task) {
+    failures.Add(Failed(task, task < 40 ? 1 : 2), "work " + std::to_string(task + 1));
+  }
+  FailureCause many{.why = "exit code 1",
+                    .line = "{}: bad\x1b",
+                    .failed = 40,
+                    .attempt_min = 2,
+                    .attempt_max = 2,
+                    .tasks = {0, 2, 4, 6},
+                    .hosts = {}};
+  for (const char* host : {"a", "b", "c", "d", "e"}) many.hosts.push_back({host, 8});
+  const FailureCause few{
+      .why = "exit code 2", .line = "", .failed = 2, .tasks = {40, 41}, .hosts = {{"a", 2}}};
+  const FailureCause retried{
+      .why = "exit code 3", .line = "", .repeated = 5, .tasks = {}, .hosts = {{"a", 0, 5}}};
+  TaskWords words;
+  EXPECT_EQ(CauseLine(retried, words), "5 attempts retried: exit code 3");
+  words.host = [](const client::Result& result) { return result.host; };
+  failures.UseCauses({many, few, retried}, words);
+  EXPECT_THAT(
+      Texts(failures),
+      ElementsAre("40 tasks (1, 3, 5, ...): exit code 1, on attempt 2: {}: bad\\x1b (8 on a, "
+                  "8 on b, 8 on c, 8 on d, 8 elsewhere)",
+                  "tasks 41, 42: exit code 2 (on a)"));
+  EXPECT_THAT(failures.Groups()[1].commands, ElementsAre("work 41"));
+  EXPECT_EQ(failures.shown(), 42u);
+}
+
 TEST(Failures, SayWhatTheTaskSaidLast) {
   Failures failures;
   failures.Add(Failed(2, 1, "starting\nls: no such file\x1b[31m\n\n"));
