@@ -17,11 +17,11 @@ trap cleanup EXIT
 
 # The processes of the clusters of this test.
 bearers() {
-  for environ in /proc/[0-9]*/environ; do
+  local environ
+  { grep -lasF "FANMILL_LOCAL_TEST=$work" /proc/[0-9]*/environ || :; } | while read -r environ; do
     pid=${environ#/proc/}
     pid=${pid%/environ}
     if [ "$pid" != $$ ] && [ "$pid" != "$stranger" ] && [ "$(cat "/proc/$pid/comm" 2>/dev/null)" != bash ] &&
-      grep -qaF "FANMILL_LOCAL_TEST=$work" "$environ" 2>/dev/null &&
       tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null | grep -q fanmill-; then
       echo "$pid"
     fi
