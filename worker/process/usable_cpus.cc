@@ -7,8 +7,8 @@
 #include <cmath>
 #include <fstream>
 #include <limits>
-#include <sstream>
-#include <string_view>
+
+#include "lib/os/cgroup.h"
 
 namespace fanmill {
 namespace {
@@ -35,26 +35,6 @@ double QuotaV1(const std::string& folder) {
   return quota_file >> quota && period_file >> period ? Ratio(quota, period) : kNoQuota;
 }
 
-// The least quota from the group up to the mount. In a container the group's path is often that of
-// the host and absent here; the walk then ends at the mount, which is the container's own.
-double LeastUpwards(const std::string& mount, std::string group,
-                    double (*quota)(const std::string&)) {
-  double least = quota(mount);
-  while (!group.empty() && group != "/") {
-    least = std::min(least, quota(mount + group));
-    group.resize(group.rfind('/') == std::string::npos ? 0 : group.rfind('/'));
-  }
-  return least;
-}
-
-bool NamesCpu(const std::string& controllers) {
-  std::istringstream list(controllers);
-  for (std::string name; std::getline(list, name, ',');) {
-    if (name == "cpu") return true;
-  }
-  return false;
-}
-
 int CpusInMask() {
   for (int cpus = 1024; cpus <= kCpusMax; cpus *= 2) {
     cpu_set_t* mask = CPU_ALLOC(static_cast<size_t>(cpus));
@@ -72,29 +52,14 @@ int CpusInMask() {
 
 double CpuQuota(const std::string& memberships, const std::string& mount) {
   double least = kNoQuota;
-  std::istringstream lines(memberships);
-  for (std::string line; std::getline(lines, line);) {  // "4:cpu,cpuacct:/path" or "0::/path"
-    const size_t first = line.find(':');
-    const size_t second = first == std::string::npos ? first : line.find(':', first + 1);
-    if (second == std::string::npos) continue;
-    const std::string controllers = line.substr(first + 1, second - first - 1);
-    const std::string group = line.substr(second + 1);
-    if (controllers.empty()) {
-      least = std::min({least, LeastUpwards(mount, group, QuotaV2),
-                        LeastUpwards(mount + "/unified", group, QuotaV2)});
-    } else if (NamesCpu(controllers)) {
-      least = std::min({least, LeastUpwards(mount + "/cpu", group, QuotaV1),
-                        LeastUpwards(mount + "/" + controllers, group, QuotaV1)});
-    }
+  for (const std::string& folder : CgroupFolders(memberships, mount, "cpu")) {
+    least = std::min({least, QuotaV1(folder), QuotaV2(folder)});
   }
   return least;
 }
 
 int UsableCpus() {
-  std::ifstream file("/proc/self/cgroup");
-  std::ostringstream memberships;
-  memberships << file.rdbuf();
-  const double quota = std::ceil(CpuQuota(memberships.str(), "/sys/fs/cgroup"));
+  const double quota = std::ceil(CpuQuota(OwnCgroups(), kCgroupMount));
   return static_cast<int>(std::max(1.0, std::min<double>(CpusInMask(), quota)));
 }
 
