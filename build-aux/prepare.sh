@@ -6,7 +6,7 @@ build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-d
   cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev
   python3-zmq python3-protobuf"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
-  busybox-static nodejs git"
+  busybox-static nodejs git libfaketime nftables"
 
 # The executables that users get.
 programs="fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-worker fanmill-relay"

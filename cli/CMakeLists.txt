@@ -1,6 +1,7 @@
 # The `fanmill` command: a file for each subcommand, on the folders below and lib/client. All but
 # main.cc is a library, for its tests.
 add_subdirectory(base)
+add_subdirectory(doctor)
 add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(local)
@@ -8,7 +9,7 @@ add_subdirectory(local)
 add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.cc demo.cc down.cc drain.cc
   fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc receipts.cc results.cc run.cc
   status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc zsh_completion.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run
+target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmill_run
                       PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
 
 add_executable(fanmill main.cc)
@@ -18,7 +19,7 @@ if(NOT FANMILL_SANITIZE)
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 fanmill_man_pages(fanmill demo run continue up add drain down submit start cancel shutdown list status wait results
-  report prune verify keygen)
+  report doctor prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)

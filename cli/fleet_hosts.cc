@@ -178,7 +178,9 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
   }
   if (!failed.ok()) return missing(failed.status());
   if (!recorded.ok()) return missing(recorded);
-  return *failed == 0 ? kExitOk : kExitNoReceipt;
+  if (*failed == 0) return kExitOk;
+  Say("if ssh works and a worker does not become ready, fanmill doctor finds the cause");
+  return kExitNoReceipt;
 }
 
 }  // namespace fanmill::cli

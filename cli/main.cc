@@ -17,6 +17,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "cli/completion.h"
+#include "cli/doctor/doctor.h"
 #include "cli/local/continue.h"
 #include "cli/run.h"
 #include "lib/core/printable.h"
@@ -109,6 +110,7 @@ void AddCommands(CLI::App& app, CommandLine& line) {
   AddKeygen(app, line);
   AddVerify(app, line);
   UseClusterOptions(app, true);
+  AddDoctor(app, line);
   AddPrune(app, line);
   AddDrain(app, line);
   AddShutdown(app, line);

@@ -137,7 +137,7 @@ void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why
 void SayOutage(uint32_t batch, bool silent) {
   Say(absl::StrCat("batch ", batch, ": the ventilator ",
                    silent ? "does not answer; the remaining tasks are sent when it answers again "
-                            "(Ctrl-C cancels the batch)"
+                            "(Ctrl-C cancels the batch). To find the cause: fanmill doctor"
                           : "answers again"));
 }
 

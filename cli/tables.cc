@@ -1,5 +1,6 @@
 #include "cli/tables.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -77,6 +78,12 @@ std::string MemberTable(const std::vector<client::MemberStatus>& members) {
   for (const auto& [why, workers] : joining) {
     absl::StrAppend(&table, "        ", CountText(workers, "worker"),
                     " joining: ", Printable(why, kReasonShownMax), "\n");
+  }
+  const auto is_missed = [](const client::MemberStatus& member) {
+    return member.role != "worker" && member.gone;
+  };
+  if (!joining.empty() || std::ranges::any_of(members, is_missed)) {
+    table += "        to find the cause: fanmill doctor\n";
   }
   return table;
 }

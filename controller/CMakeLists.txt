@@ -1,5 +1,5 @@
 # The controller's machine: pure, no shell.
-add_library(controller_core STATIC batch_life.cc batches.cc book.cc bygones.cc commands.cc
+add_library(controller_core STATIC batch_life.cc batches.cc book.cc bygones.cc checkup.cc commands.cc
             confirmation.cc controller.cc drain.cc joining.cc membership.cc recovery.cc
             reports.cc shutdown.cc state_view.cc wishes.cc worker_wishes.cc attendance.cc)
 target_link_libraries(controller_core PUBLIC fanmill_core absl::strings)

@@ -21,7 +21,7 @@ pb::BatchState StateOfEnded(const pb::BatchReport& report) {
   return state;
 }
 
-// "no contact with the sink for 7 s: check the network; if it has exited, restart it ...".
+// "no contact with the sink for 7 s: check the network with fanmill doctor; if it ...".
 std::string SilentText(const std::vector<const control::Member*>& silent, Instant now) {
   if (silent.empty()) return {};
   std::vector<std::string> parts;
@@ -30,7 +30,8 @@ std::string SilentText(const std::vector<const control::Member*>& silent, Instan
         absl::StrCat(MemberName(*role), " for ", (now - role->heard) / Seconds(1), " s"));
   }
   return absl::StrCat(
-      "no contact with ", absl::StrJoin(parts, " and "), ": check the network; if ",
+      "no contact with ", absl::StrJoin(parts, " and "),
+      ": check the network with fanmill doctor; if ",
       silent.size() == 1 ? "it has exited, restart it" : "they have exited, restart them",
       " with the same --state, or end the cluster with fanmill shutdown --now");
 }
@@ -88,6 +89,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
   switch (command.verb()) {
     case pb::Command::STATUS:
       reply = Status(now, command.batch());
+      if (command.doctor() != 0) checkup_.OnDoctor(now, command.doctor(), members_, reply);
       break;
     case pb::Command::START:
       answered = StartBatch(now, from, wire, reply, outbox);

@@ -102,8 +102,9 @@ void Controller::NoticePause(Instant now) {
 
 void Controller::Tick(Instant now, Outbox& outbox) {
   NoticePause(now);
-  if (now >= ask_all_at_) {  // R13
-    ask_all_at_ = kNever;
+  const bool has_restarted = now >= ask_all_at_;  // R13
+  if (has_restarted) ask_all_at_ = kNever;
+  if (checkup_.Tick(now) || has_restarted) {
     Send({Signal::Topic::kAll, 0, Signal::Verb::kAsk, 0}, outbox);
   }
   Sweep(now, outbox);
@@ -118,7 +119,7 @@ void Controller::Tick(Instant now, Outbox& outbox) {
 
 Instant Controller::NextDeadline() const {
   if (done_) return kNever;
-  Instant next = std::min({members_.next_sweep(), ask_all_at_,
+  Instant next = std::min({members_.next_sweep(), ask_all_at_, checkup_.NextDeadline(),
                            over_since_ == kNever ? kNever : After(over_since_, options_.untold)});
   if (told_ != kNever) next = std::min(next, After(told_, options_.farewell));
   if (over_since_ != kNever && !over_durable_) next = kNever;  // the disk comes first

@@ -18,6 +18,7 @@
 
 #include "controller/batch_life.h"
 #include "controller/book.h"
+#include "controller/checkup.h"
 #include "controller/confirmation.h"
 #include "controller/membership.h"
 #include "controller/reports.h"
@@ -220,6 +221,7 @@ class Controller final : public Node {
   control::WorkerWishes worker_wishes_;
   control::Reports reports_;
   control::StateView view_;
+  control::Checkup checkup_{options_.epoch};
   std::map<uint32_t, Batch> batches_;  // not ended, or their report not durable yet
   RangeSet dropped_;                   // batches whose results the sink has deleted
   std::map<std::pair<pb::Role, uint64_t>, std::vector<uint64_t>> member_rows_;  // of the book

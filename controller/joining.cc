@@ -263,6 +263,7 @@ void Controller::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   reply.set_state_version(view_.version());
   reply.set_sequence(heartbeat.sequence());
   reply.set_heartbeat_us(static_cast<uint64_t>(TellHowOften(member).count()));
+  reply.set_checkup(checkup_.OnHeartbeat(now, member, heartbeat));
   if (heartbeat.state_version() != view_.version()) *reply.mutable_state() = State(now);  // R12
   Reply(to, std::move(envelope), outbox);
 }

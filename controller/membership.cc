@@ -63,6 +63,7 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   kept.set_host(Printable(hello.host(), kTextBytesMax));
   kept.set_via(Printable(hello.via(), kTextBytesMax));
   kept.set_pid(hello.pid());
+  kept.set_reports_health(hello.reports_health());
   kept.set_name(Printable(hello.name(), kTextBytesMax));
   kept.set_directory(hello.directory());
   kept.set_slots(hello.slots());

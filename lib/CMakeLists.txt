@@ -10,6 +10,7 @@ add_subdirectory(api)
 
 if(FANMILL_BUILD_PROGRAMS)
   add_subdirectory(journal)
+  add_subdirectory(doctor)
   add_subdirectory(daemon)
   add_subdirectory(fleet)
   add_subdirectory(verify)

@@ -123,7 +123,7 @@ void Ledger::OnState(Instant now, Outbox& outbox) {
 }
 
 void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
-  ack_link_.OnProbe(echo.lane(), now, outbox);
+  if (!echo.timed()) ack_link_.OnProbe(echo.lane(), now, outbox);  // R138
   if (!ack_link_.connected()) return counts_.Add("probe_without_ventilator");
   acks_.Probe(echo);
   acks_.Flush(member_.identity(), commit_.durable(), RoomBytes(), outbox);

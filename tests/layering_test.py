@@ -14,6 +14,7 @@ PURE_TARGETS = {
     "lib/command": "fanmill_command",
     "lib/page": "fanmill_page",
     "lib/details": "fanmill_details",
+    "lib/doctor": "fanmill_doctor",
     "lib/report": "fanmill_report",
     "lib/verify": "fanmill_verify",
     "ventilator": "ventilator_core",

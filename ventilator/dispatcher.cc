@@ -39,6 +39,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
     intake_.OnDurable(now, *durable, outbox);
   } else if (const auto* opened = std::get_if<LaneOpened>(&message)) {
     lanes_.OnOpened(now, *opened, outbox);
+    visitors_.OnOpened(*opened, outbox);
   } else if (const auto* room = std::get_if<JournalRoom>(&message)) {
     mill_.journal_room = room->bytes;
     intake_.TellRoom(outbox);
@@ -46,6 +47,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
     OnRows(*rows, outbox);
   } else if (const auto* failed = std::get_if<LaneFailed>(&message)) {
     lanes_.OnFailed(now, *failed);
+    visitors_.OnFailed(*failed);
   } else if (const auto* lost = std::get_if<Undeliverable>(&message)) {
     lanes_.OnUndeliverable(now, *lost);
     intake_.OnUndeliverable(*lost);
@@ -190,11 +192,14 @@ void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope,
   const uint64_t incarnation = envelope.epoch();
   switch (envelope.body_case()) {
     case pb::Envelope::kLeaseHello:
+      if (envelope.lease_hello().visitor())
+        return visitors_.OnHello(now, from, incarnation, outbox);
       if (!facts_.AllAnswered()) return mill_.Count("R56");  // the worker asks again
       lanes_.OnHello(now, from, incarnation, envelope.lease_hello(), outbox);
       return WakeResting(now);
     case pb::Envelope::kLeaseReport:
       if (!facts_.AllAnswered()) return mill_.Count("R56");
+      round_trips_.OnReport(now, incarnation, envelope.lease_report());
       return lanes_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
     case pb::Envelope::kFinished:
       return lanes_.OnFinished(now, from, incarnation, envelope.finished());
@@ -224,6 +229,8 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
 
 void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
   switch (envelope.body_case()) {
+    case pb::Envelope::kProbeRequest:
+      return round_trips_.OnRequest(now, from, envelope.probe_request(), outbox);
     case pb::Envelope::kOpenBatch:
       return intake_.OnOpen(now, from, envelope.open_batch(), outbox);
     case pb::Envelope::kAppend:
@@ -246,6 +253,10 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   mill_.sink_room = ack.room_bytes();
   facts_.Acked(ack.sequence());
   lanes_.OnAck(now, ack, outbox);
+  for (const pb::ProbeEcho& echo : ack.probes()) {
+    visitors_.OnEcho(now, echo, outbox);
+    round_trips_.OnEcho(now, echo);
+  }
   for (const pb::BatchClosed& closed : ack.closed()) CloseBatch(now, closed, outbox);
 }
 
@@ -310,6 +321,7 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
     lanes_.Tick(now, outbox);
     intake_.Tick(now, outbox);
     stored_.Tick(now, outbox);
+    visitors_.Tick(now, outbox);
     WakeResting(now);
     if (now >= leave_at_) done_ = true;
   }
@@ -354,7 +366,7 @@ Instant Dispatcher::NextDeadline() const {
   if (!intake_.recovered() || done_) return kNever;
   return std::min({mill_.member.NextDeadline(), facts_.NextDeadline(), lanes_.NextDeadline(),
                    intake_.NextDeadline(), mill_.lacks_bytes ? kNever : feeder_.NextDeadline(),
-                   rest_until_, leave_at_});
+                   visitors_.NextDeadline(), rest_until_, leave_at_});
 }
 
 void Dispatcher::CheckInvariants() const {

@@ -8,6 +8,7 @@
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
 //   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
+//   Visitors, RoundTrips       the probes of a doctor                   R137, R138
 //
 // It does not decide when a batch starts or is cancelled (the controller), nor when it is over (the
 // sink).
@@ -25,9 +26,11 @@
 #include "ventilator/mill.h"
 #include "ventilator/options.h"
 #include "ventilator/refill.h"
+#include "ventilator/round_trips.h"
 #include "ventilator/schedule/feeder.h"
 #include "ventilator/stored_values.h"
 #include "ventilator/value_reads.h"
+#include "ventilator/visitors.h"
 
 namespace fanmill {
 
@@ -79,6 +82,8 @@ class Dispatcher final : public Node {
   ventilator::Facts facts_{mill_, lanes_};
   ventilator::Feeder feeder_{mill_, lanes_};
   ventilator::Refill refill_{mill_};
+  ventilator::Visitors visitors_{mill_};
+  ventilator::RoundTrips round_trips_{mill_, lanes_};
 
   bool done_ = false;
   bool lost_row_ = false;        // of the manifest, between two readings

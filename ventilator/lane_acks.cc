@@ -54,7 +54,9 @@ void Lanes::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
     }
     EndPart(now, *lane, lane->chunks.find(partial.chunk()), partial.tasks(), failing);
   }
-  for (const pb::ProbeEcho& echo : ack.probes()) OnEcho(now, echo, outbox);
+  for (const pb::ProbeEcho& echo : ack.probes()) {
+    if (!echo.timed()) OnEcho(now, echo, outbox);
+  }
 }
 
 void Lanes::EndWhole(Instant now, Lane& lane, Chunks::iterator at, const Failing& failing) {

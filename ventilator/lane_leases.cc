@@ -54,6 +54,12 @@ void Lanes::Ping(Instant now, Lane& lane, Outbox& outbox) {
   lane.ping_due = in_no_hurry ? Together(now + every, every / 8) : now + every;
 }
 
+uint64_t Lanes::AskNow(Instant now, Lane& lane, Outbox& outbox) {
+  Ping(now, lane, outbox);
+  Wake(lane, DeadlineOf(lane));
+  return lane.asks;
+}
+
 void Lanes::OnUndeliverable(Instant now, const Undeliverable& failed) {
   if (failed.to.channel == Channel::kLane) {
     const auto found = lanes_.find(failed.to.id);

@@ -54,6 +54,9 @@ class Lanes {
   // ---- what the schedule does -----------------------------------------------------------------
   void Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Outbox& outbox);
   void Recall(Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox);
+  // Asks the worker for a report. Returns the sequence that the report will have.
+  uint64_t AskNow(Instant now, Lane& lane, Outbox& outbox);
+  Lane* ByIncarnation(uint64_t incarnation);
   std::map<uint64_t, Lane>& all() { return lanes_; }
   const std::map<uint64_t, Lane>& all() const { return lanes_; }
   uint64_t ready_slots() const { return ready_slots_; }  // of all lanes that are ready
@@ -75,7 +78,6 @@ class Lanes {
  private:
   using Chunks = std::map<uint64_t, Chunk>;
 
-  Lane* ByIncarnation(uint64_t incarnation);
   void RefuseLane(const pb::LeaseHello& hello);
   Lane& NewLane(uint64_t incarnation, Outbox& outbox);
   void Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, Lane& lane);

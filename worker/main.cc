@@ -19,6 +19,7 @@
 #include "lib/core/limits.h"
 #include "lib/daemon/cluster_key.h"
 #include "lib/daemon/flags.h"
+#include "lib/daemon/host_health.h"
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/option_text.h"
 #include "lib/daemon/own_controller.h"
@@ -191,8 +192,10 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   const SessionOptions options = SessionOptionsOf(flags, *controller);
   Session session(options);
   GuardedSession guarded(session, table, options);
-  OwnController own(guarded, [&options] { return CheckControllersOwner(options.controller); });
-  Node& node = flags.common.is_guess ? static_cast<Node&>(own) : guarded;
+  HostHealth host(flags.spill_dir, false);
+  HealthReporter reporter(guarded, host);
+  OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
+  Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
   spdlog::info("event=started version={} name={} slots={} handlers={} controller={}", Version(),
                Quoted(flags.name), flags.slots, absl::StrJoin(flags.executor.handlers, ","),
                controller->Endpoint());

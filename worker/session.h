@@ -119,7 +119,7 @@ class Session final : public Node {
   // session_lane.cc: the ventilator's word, and what is said to it.
   void OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
   void OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox);
-  void Echo(Outbox& outbox);
+  void Echo(uint64_t nonce, bool timed, Outbox& outbox);
   void OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
   void HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
   void OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox);
@@ -132,7 +132,7 @@ class Session final : public Node {
   void OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
   void AskSpecs(Instant now, Outbox& outbox);
   void SayHello(Outbox& outbox);
-  void Report(Instant now, uint64_t sequence, Outbox& outbox);
+  void Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe = 0);
   void SayFinished(Instant now, Outbox& outbox);
 
   // session_tasks.cc: what the slots run and what became of it.

@@ -81,7 +81,8 @@ void Session::KnowSink(Outbox& outbox) {
   sink_endpoint_ = state.sink().results();
   sink_epoch_ = state.sink_epoch();
   outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
-  Echo(outbox);  // R23: the next probe may take long to come
+  // R23: the next probe may take long to come.
+  if (const std::optional<uint64_t> nonce = lane_.nonce()) Echo(*nonce, false, outbox);
 }
 
 void Session::OnSignal(Instant now, const Signal& signal, Outbox& outbox) {  // R13

@@ -19,8 +19,12 @@ void Session::OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, 
   Count("stray");
 }
 
-void Session::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {  // R23
-  Count("R23");
+void Session::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {
+  if (probe.timed()) {  // R138
+    Report(now, 0, outbox, probe.nonce());
+    return Echo(probe.nonce(), true, outbox);
+  }
+  Count("R23");  // R23
   // Where results wait, R42 minds the socket.
   const bool echoes_are_lost = lane_.OnProbe(now, probe.nonce());
   if (sink_endpoint_.empty()) return;  // echoed when there is one
@@ -28,14 +32,14 @@ void Session::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {  //
     Count("results_socket_anew");
     outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
   }
-  Echo(outbox);
+  Echo(probe.nonce(), false, outbox);
 }
 
-void Session::Echo(Outbox& outbox) {
-  if (!lane_.nonce().has_value()) return;
+void Session::Echo(uint64_t nonce, bool timed, Outbox& outbox) {
   pb::Envelope envelope = NewEnvelope(member_.identity());
   envelope.mutable_probe_echo()->set_lane(lane_.token());
-  envelope.mutable_probe_echo()->set_nonce(*lane_.nonce());
+  envelope.mutable_probe_echo()->set_nonce(nonce);
+  envelope.mutable_probe_echo()->set_timed(timed);
   outbox.Send(PeerId{Channel::kResults}, std::move(envelope));
 }
 
@@ -206,10 +210,11 @@ void Session::SayHello(Outbox& outbox) {  // R20
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }
 
-void Session::Report(Instant now, uint64_t sequence, Outbox& outbox) {
+void Session::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe) {
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::LeaseReport& report = *envelope.mutable_lease_report();
   report.set_sequence(sequence);
+  report.set_probe(probe);
   report.set_named_through(held_.Describe(false, transfer_, report.mutable_held()));
   if (report.named_through() != 0) Count("held_cut");
   for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {

@@ -165,9 +165,13 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
     absl::StrAppend(&text, " If it has stopped, start it again with: fanmill-", who,
                     " --controller ", options_.controller, ".");
   }
-  if (key_ == nullptr) return text + " If the cluster has a key, pass it with --key FILE.";
-  return absl::StrCat(text, " Check that the --key file belongs to this cluster. The key is from ",
-                      Printable(options_.key_file, kReasonBytesMax), ".");
+  if (key_ == nullptr) {
+    absl::StrAppend(&text, " If the cluster has a key, pass it with --key FILE.");
+  } else {
+    absl::StrAppend(&text, " Check that the --key file belongs to this cluster. The key is from ",
+                    Printable(options_.key_file, kReasonBytesMax), ".");
+  }
+  return text + " To find the cause: fanmill doctor";
 }
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {

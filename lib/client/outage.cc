@@ -18,7 +18,8 @@ void Outage::OnSilence(Instant now) {
 }
 
 std::string OutageText(const char* server, bool silent) {
-  return silent ? absl::StrCat("no reply from ", server, "; retrying until it replies")
+  return silent ? absl::StrCat("no reply from ", server,
+                               "; retrying until it replies. To find the cause: fanmill doctor")
                 : absl::StrCat(server, " replies again");
 }
 

@@ -30,7 +30,7 @@ Route RouteOf(const v1::Envelope& envelope) {
     case v1::Envelope::kResults:
     case v1::Envelope::kOutput:
       return {Channel::kResults, From(v1::WORKER)};
-    case v1::Envelope::kProbeEcho:
+    case v1::Envelope::kProbeEcho:  // R138
       return {Channel::kResults,
               From(v1::WORKER) | (envelope.probe_echo().timed() ? From(v1::VENTILATOR) : 0)};
     case v1::Envelope::kProbeRequest:

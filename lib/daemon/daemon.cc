@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "lib/daemon/cluster_key.h"
+#include "lib/daemon/host_health.h"
 #include "lib/daemon/listening.h"
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/option_text.h"
@@ -242,8 +243,10 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
                "from others, restart with --listen ADDRESS and --key FILE"));
   }
   WarnWithoutKey(flags_.common, addresses_.listen);
-  OwnController guarded(node, [this] { return CheckControllersOwner(addresses_.controller); });
-  const int code = loop_.Run(flags_.common.is_guess ? guarded : node);
+  HostHealth host(state_.path(), flags_.durability == "full");
+  HealthReporter reporter(node, host);
+  OwnController guarded(reporter, [this] { return CheckControllersOwner(addresses_.controller); });
+  const int code = loop_.Run(flags_.common.is_guess ? static_cast<Node&>(guarded) : reporter);
   const bool again = code == kBeginAgain;
   watchdog_ = std::make_unique<ExitWatchdog>(again ? kUnableExitCode : code);
   again ? spdlog::warn("event=begins_again") : spdlog::info("event=left code={}", code);

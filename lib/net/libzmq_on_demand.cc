@@ -33,6 +33,7 @@ Function* Find(const char* name) {
 
 extern "C" {
 
+FORWARD(void, zmq_version, (int* major, int* minor, int* patch), (major, minor, patch))
 FORWARD(int, zmq_errno, (), ())
 FORWARD(const char*, zmq_strerror, (int error), (error))
 

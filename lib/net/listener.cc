@@ -2,10 +2,8 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <cstdint>
 #include <cstring>
@@ -13,22 +11,10 @@
 #include <sstream>
 #include <string>
 
-#include "lib/os/file.h"
+#include "lib/net/knock.h"
 
 namespace fanmill {
 namespace {
-
-bool Connects(int family, const sockaddr* address, socklen_t size) {
-  const FileDescriptor probe(socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  return connect(probe.get(), address, size) == 0;
-}
-
-bool ListensAtPath(const std::string& path) {
-  sockaddr_un address = {};
-  address.sun_family = AF_UNIX;
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
-  return Connects(AF_UNIX, reinterpret_cast<const sockaddr*>(&address), sizeof address);
-}
 
 constexpr char kListening[] = "0A";  // TCP_LISTEN, as proc(5) writes the state
 
@@ -70,19 +56,8 @@ std::optional<uid_t> OwnerAt(const std::string& host, uint16_t port) {
 }  // namespace
 
 bool SomebodyListens(const Address& address) {
-  if (!address.path.empty()) return ListensAtPath(address.path);
-  if (!address.tcp()) return false;
-  addrinfo hints = {};
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found) !=
-      0) {
-    return false;
-  }
-  const bool connects = Connects(found->ai_family, found->ai_addr, found->ai_addrlen);
-  freeaddrinfo(found);
-  return connects;
+  const absl::StatusOr<FileDescriptor> connection = ConnectPlain(address, Seconds(3));
+  return connection.ok();
 }
 
 std::optional<uid_t> ListenerOwner(const Address& address) {

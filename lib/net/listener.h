@@ -10,8 +10,8 @@
 
 namespace fanmill {
 
-// Of an address inside the process, false. May wait as long as the kernel tries to connect, which
-// on one machine is no time at all.
+// Of an address inside the process, false. Waits up to 3 s for a
+// host that does not answer.
 bool SomebodyListens(const Address& address);
 
 // Returns the user whose process listens there on this machine, or nullopt if there is none or the

@@ -254,7 +254,8 @@ void Loop::NoteSilence(const std::string& controller) {
   spdlog::warn("event=no_answer controller={} text={}", controller,
                Quoted("no reply from the controller; retrying. Check that it runs, that it listens "
                       "on this address (--controller), and, if the cluster has a key, that this "
-                      "process uses the same one (--key)"));
+                      "process uses the same one (--key). To find the cause, run fanmill doctor on "
+                      "this machine"));
 }
 
 void Loop::TouchSendOnly(Instant now) {

@@ -18,7 +18,8 @@ TEST(Outage, IsReportedOnceWhenItLastsAndOnceWhenItIsOver) {
   outage.OnSilence(begun + Outage::kReportAfter - Micros(1));
   EXPECT_EQ(text, "");
   outage.OnSilence(begun + Outage::kReportAfter);
-  EXPECT_EQ(std::exchange(text, ""), "no reply from the sink; retrying until it replies");
+  EXPECT_EQ(std::exchange(text, ""),
+            "no reply from the sink; retrying until it replies. To find the cause: fanmill doctor");
   outage.OnSilence(begun + Seconds(3600));
   outage.OnAnswer();
   outage.OnAnswer();

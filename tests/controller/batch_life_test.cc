@@ -196,25 +196,26 @@ TEST_F(BatchLifeTest, ASilentVentilatorOrSinkIsWhatItWaitsForFirstOfAll) {  // R
   const std::string remedy =
       " with the same --state, or end the cluster with fanmill shutdown --now";
   FallSilent({}, true);
-  EXPECT_EQ(
-      Ask(pb::Command::STATUS, 1).batches(0).waiting(),
-      "no contact with the sink for 6 s: check the network; if it has exited, restart it" + remedy);
+  EXPECT_EQ(Ask(pb::Command::STATUS, 1).batches(0).waiting(),
+            "no contact with the sink for 6 s: check the network with fanmill doctor; if it has "
+            "exited, restart it" +
+                remedy);
   FallSilent({}, true, true);
-  EXPECT_EQ(
-      Ask(pb::Command::STATUS, 1).batches(0).waiting(),
-      "no contact with the ventilator for 6 s and the sink for 12 s: check the network; if they "
-      "have exited, restart them" +
-          remedy);
+  EXPECT_EQ(Ask(pb::Command::STATUS, 1).batches(0).waiting(),
+            "no contact with the ventilator for 6 s and the sink for 12 s: check the network with "
+            "fanmill doctor; if they "
+            "have exited, restart them" +
+                remedy);
   State();
   Give(2, Hello(pb::SINK, 1));
   Give(101, Receipt(101, 1, 1));
   EXPECT_EQ(Ask(pb::Command::CANCEL, 1).batches(0).waiting().find("no contact with the ventilator"),
             0u);
   Give(101, Receipt(101, 1, 1));
-  EXPECT_EQ(
-      Ask(pb::Command::CANCEL, 1).batches(0).waiting(),
-      "no contact with the ventilator for 6 s: check the network; if it has exited, restart it" +
-          remedy)
+  EXPECT_EQ(Ask(pb::Command::CANCEL, 1).batches(0).waiting(),
+            "no contact with the ventilator for 6 s: check the network with fanmill doctor; if it "
+            "has exited, restart it" +
+                remedy)
       << "no sink can close what its ventilator does not end";
 }
 

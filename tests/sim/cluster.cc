@@ -8,6 +8,7 @@
 #include "lib/core/names.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
+#include "tests/sim/doctor.h"
 #include "tests/sim/network.h"
 #include "tests/sim/process.h"
 #include "tests/sim/roles.h"
@@ -21,6 +22,7 @@ constexpr Duration kHealBound = Seconds(300);
 constexpr Duration kEndingBound = Seconds(60);
 constexpr Duration kCrashedAreBack = Seconds(5);  // after the last fault
 constexpr Duration kJoined = Seconds(3);
+constexpr Duration kDoctorComes = Seconds(3);
 constexpr uint64_t kStepsMax = 300'000;
 
 class Cluster {
@@ -45,6 +47,10 @@ class Cluster {
       StartAfter(plan.opens, clients_.back());
     }
     if (run_.plan.impostors) AddImpostors();
+    if (run_.has_doctor) {
+      clients_.push_back(Add(DoctorSetup(kDoctorHost, kControllerHost)));
+      StartAfter(kDoctorComes, clients_.back());
+    }
   }
 
   Outcome Run() {
@@ -128,7 +134,8 @@ class Cluster {
   void AwaitReal(Process* impostor) {
     scheduler_.In(Millis(200), [this, impostor] {
       const bool known = std::any_of(clients_.begin(), clients_.end(), [&](const Process* client) {
-        return client->left() || client->Counters().contains("client_opened");
+        return client->setup().host != kDoctorHost &&
+               (client->left() || client->Counters().contains("client_opened"));
       });
       known ? impostor->Start() : AwaitReal(impostor);
     });
@@ -183,6 +190,10 @@ class Cluster {
       if (impostor->left()) coverage_.Count("seen.impostor_refused");
     }
     if (!run_.faults.any()) checker_.CheckFaultFree(counters["redelivered"]);
+    if (run_.has_doctor && !run_.faults.any() && !run_.plan.midway() &&
+        (counters["doctor_complete"] == 0 || counters["doctor_deaf"] != 0)) {
+      checker_.Fail("without a fault, the doctor misses a reply or a signal");  // R136 R137 R138
+    }
     return Outcome{checker_.failures(), coverage_, scheduler_.steps(), scheduler_.now()};
   }
 
@@ -209,6 +220,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   Random random(seed);
   Scenario run;
   run.seed = seed;
+  run.has_doctor = seed % 3 == 0;
   run.plan = ClusterPlan::Draw(random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
   if (!run.faults.leavers) {

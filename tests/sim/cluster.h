@@ -25,6 +25,7 @@ struct Scenario {
   ClusterPlan plan;
   Faults faults;
   uint64_t seed = 0;
+  bool has_doctor = false;  // it examines the cluster once, when the roles have started
 
   // Everything from the seed: plan, faults, network. Every fourth seed has no faults at all.
   static Scenario FromSeed(uint64_t seed);

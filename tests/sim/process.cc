@@ -7,6 +7,7 @@
 #include "lib/core/describe.h"
 #include "lib/core/wire.h"
 #include "proto/records.pb.h"
+#include "tests/sim/doctor.h"
 
 namespace fanmill::sim {
 namespace {
@@ -120,6 +121,7 @@ void Process::Start() {
   clock_drift_ppm_ = static_cast<int64_t>(world_.random.Uniform(200)) - 100;
   if (noting()) Note("starts epoch=" + std::to_string(epoch_));
   node_ = setup_.make(epoch_, world_.random.Next());
+  if (setup_.role != pb::CLIENT) node_ = WithHealth(std::move(node_));
   if (worker) {
     const PeerId executor{Channel::kExecutor};
     executor_ = std::make_unique<Executor>(

@@ -14,6 +14,7 @@ inline constexpr HostId kImpostorSinkHost = 4;
 inline constexpr HostId kFirstWorkerHost = 10;
 inline constexpr HostId kFirstClientHost = 1000;
 inline constexpr HostId kOperatorHost = 2000;
+inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 
 Process::Setup ControllerSetup(const Faults& faults);

@@ -148,6 +148,14 @@ TEST(Cluster, CancelsAlthoughEverySignalIsLost) {
   EXPECT_GT(outcome.coverage.Of("seen.receipt"), 0u);
 }
 
+TEST(Cluster, ShowsADoctorEachMemberThatReceivesNoSignal) {  // R136
+  Scenario run = Faulty(300, 30);
+  run.has_doctor = true;
+  EXPECT_EQ(Holds(run).coverage.Of("node.doctor_complete"), 1u);
+  run.faults.signal_loss = 1'000'000;
+  EXPECT_EQ(Holds(run).coverage.Of("node.doctor_deaf"), 4u);
+}
+
 TEST(Cluster, StartsAHeldBatchOnlyWhenAsked) {
   Scenario run = Quiet(20);
   run.plan.batches[0].hold = true;

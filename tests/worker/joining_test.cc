@@ -162,6 +162,18 @@ TEST(SessionJoining, EchoesTheProbeOfItsOwnLaneAlone) {  // R22 R23
   EXPECT_EQ(stage.Counted("R22"), 1u);
 }
 
+TEST(SessionJoining, AnswersATimedProbeOverTheLeaseAndThroughTheSink) {  // R138
+  Stage stage;
+  stage.Join();
+  pb::Envelope envelope = stage.From(pb::VENTILATOR, kEpoch);
+  envelope.mutable_probe()->set_lane(kLaneToken);
+  envelope.mutable_probe()->set_nonce(5);
+  envelope.mutable_probe()->set_timed(true);
+  EXPECT_EQ(stage.Hear(Channel::kLane, envelope).size(), 2u);
+  EXPECT_EQ(stage.Said(pb::Envelope::kLeaseReport).lease_report().probe(), 5u);
+  EXPECT_TRUE(stage.Said(pb::Envelope::kProbeEcho).probe_echo().timed());
+}
+
 // R23: the ventilator need not ask again, which may take it long.
 TEST(SessionJoining, EchoesTheProbeWhenItHearsOfASink) {
   Stage stage;

@@ -1,0 +1,142 @@
+#include "cli/doctor/doctor.h"
+
+#include <fcntl.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/stdout.h"
+#include "cli/doctor/bundle.h"
+#include "cli/doctor/checks.h"
+#include "cli/doctor/entrance.h"
+#include "lib/core/printable.h"
+#include "lib/daemon/flags.h"
+#include "lib/daemon/option_text.h"
+#include "lib/doctor/examination.h"
+#include "lib/net/loop.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+// A knock follows a whole timeout without a message, and only has to find the reason.
+constexpr Duration kKnockPatience = Seconds(2);
+
+struct DoctorOptions {
+  std::string worker;
+  Duration timeout = Seconds(5);
+  bool json = false;
+  std::string bundle;
+};
+
+absl::StatusOr<doctor::Evidence> Examine(const Entrance& entrance, bool insecure_network,
+                                         const DoctorOptions& options) {
+  absl::StatusOr<std::unique_ptr<Sockets>> sockets =
+      Sockets::Open({entrance.key, insecure_network});
+  if (!sockets.ok()) return sockets.status();
+  spdlog::set_level(spdlog::level::off);  // the checks report what the loop would log
+  doctor::Examination examination(
+      {entrance.controller.Endpoint(), RandomId(), options.worker, options.timeout});
+  Loop(**sockets).Run(examination);
+  return examination.evidence();
+}
+
+absl::Status Judge(const doctor::Evidence& evidence, const Address& controller,
+                   const DoctorOptions& options, Findings& findings) {
+  const Examined examined{
+      evidence,        PartsOf(evidence, options.worker),
+      controller,      options.worker,
+      options.timeout, Version(),
+      UnixOffset(),    [](const Address& address) { return KnockAt(address, kKnockPatience); }};
+  if (!CheckController(examined, findings)) return absl::OkStatus();
+  if (!options.worker.empty() && std::ranges::none_of(examined.parts, &Part::IsWorker)) {
+    return absl::NotFoundError(absl::StrCat("no worker has the number, name or host '",
+                                            Printable(options.worker, kTypedBytesShown),
+                                            "'; fanmill status lists the workers. If one does not "
+                                            "join, run fanmill doctor on its machine"));
+  }
+  CheckRing(examined, findings);
+  CheckWorkers(examined, findings);
+  CheckHosts(examined, findings);
+  return absl::OkStatus();
+}
+
+absl::Status WriteBundle(const std::string& path, const std::string& text) {
+  const FileDescriptor file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  if (file.get() < 0 || !WriteAll(file.get(), text)) {
+    return absl::UnavailableError(absl::StrCat("could not write ", path, ": ", ErrorText(errno)));
+  }
+  Say(absl::StrCat(
+      "wrote ", Printable(path, PATH_MAX),
+      ". It contains host names, addresses and paths, but no key, command, value or output"));
+  return absl::OkStatus();
+}
+
+int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
+  Findings findings;
+  absl::StatusOr<doctor::Evidence> evidence = doctor::Evidence();
+  if (const std::optional<Entrance> entrance = CheckEntrance(cluster, options.timeout, findings)) {
+    evidence = Examine(*entrance, cluster.insecure_network, options);
+    const absl::Status judged = evidence.ok()
+                                    ? Judge(*evidence, entrance->controller, options, findings)
+                                    : evidence.status();
+    if (!judged.ok()) return Complain(judged);
+  }
+  constexpr auto kReplace = nlohmann::ordered_json::error_handler_t::replace;
+  const int printed = PrintOut(
+      options.json ? findings.ToJson().dump(-1, ' ', false, kReplace) + "\n" : findings.ToText());
+  if (printed != kExitOk) return printed;
+  if (!options.bundle.empty()) {
+    const absl::Status written = WriteBundle(options.bundle, BundleText(findings, *evidence));
+    if (!written.ok()) return Complain(written);
+  }
+  return findings.ExitCode();
+}
+
+}  // namespace
+
+void AddDoctor(CLI::App& app, CommandLine& line) {
+  auto options = std::make_shared<DoctorOptions>();
+  CLI::App* command = app.add_subcommand(
+      "doctor",
+      "Find out why a cluster or a worker does not answer.\n\n"
+      "The command checks the way from this machine to the cluster and back: address, ports, key, "
+      "signals, and the way of tasks and results through each worker. It also checks versions, "
+      "limits, disks and clocks of all hosts. It prints one line for each check, with a fix for "
+      "each "
+      "problem. It runs no task and changes no batch. Run it on the machine that has the trouble.");
+  command
+      ->add_option("WORKER", options->worker,
+                   "check only the workers with this number, name or host, and show the round trip "
+                   "of each leg")
+      ->check(NotEmpty)
+      ->type_name("");
+  BeginGroup(*command, kOutputOptions);
+  command->add_flag("--json", options->json, "print the checks as JSON");
+  command
+      ->add_option("--bundle", options->bundle,
+                   "also write a file for a bug report, without keys, commands, environment, task "
+                   "values or outputs")
+      ->check(NamesFile)
+      ->type_name("FILE");
+  BeginGroup(*command, kTimeOptions);
+  AddDuration(*command, "--timeout", options->timeout, Seconds(3), "wait this long for replies")
+      ->default_str("5s");
+  command->footer(
+      "  fanmill doctor\n"
+      "  fanmill doctor node3\n"
+      "  fanmill doctor --controller head --key cluster.key --bundle bug.json\n\n"
+      "Exit codes: 0 no problem found, 1 a problem found, 2 wrong usage or no such worker, 5 not "
+      "all "
+      "checks could run.");
+  command->callback([&line, options] {
+    line.chosen = [&line, options] { return Doctor(line.cluster, *options); };
+  });
+}
+
+}  // namespace fanmill::cli

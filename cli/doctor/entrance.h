@@ -1,0 +1,25 @@
+// The first checks of the doctor: the address, the key and the controller's port.
+#ifndef FANMILL_CLI_DOCTOR_ENTRANCE_H_
+#define FANMILL_CLI_DOCTOR_ENTRANCE_H_
+
+#include <optional>
+
+#include "cli/base/command.h"
+#include "cli/doctor/findings.h"
+#include "lib/net/address.h"
+#include "lib/net/keys.h"
+
+namespace fanmill::cli {
+
+struct Entrance {
+  Address controller;
+  std::optional<KeyPair> key;
+};
+
+// Returns nullopt if it finds a problem, because no further check can run then.
+std::optional<Entrance> CheckEntrance(ClusterOptions options, Duration patience,
+                                      Findings& findings);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_DOCTOR_ENTRANCE_H_

@@ -1,0 +1,101 @@
+#include "cli/doctor/findings.h"
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "cli/base/exit_code.h"
+#include "lib/core/count_text.h"
+#include "lib/core/printable.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kLineBytesMax = 1000;
+
+std::string Row(const char* result, const std::string& check, const std::string& text) {
+  return absl::StrFormat("%-8s %-11s %s\n", result, check, Printable(text, kLineBytesMax));
+}
+
+}  // namespace
+
+void Findings::Add(const std::string& check, Problem problem) {
+  const auto is_same = [&](const Line& line) { return line.says.text == problem.text; };
+  if (std::ranges::none_of(lines_, is_same)) {
+    lines_.push_back({check, Result::kProblem, std::move(problem)});
+  }
+}
+
+void Findings::Pass(const std::string& check, std::string text) {
+  if (!Has(check)) Note(check, std::move(text));
+}
+
+void Findings::Skip(const std::string& check, std::string why) {
+  if (!Has(check)) lines_.push_back({check, Result::kSkipped, {"", std::move(why), ""}});
+}
+
+void Findings::Note(const std::string& check, std::string text) {
+  lines_.push_back({check, Result::kFine, {"", std::move(text), ""}});
+}
+
+bool Findings::Has(const std::string& check) const {
+  return std::ranges::count(lines_, check, &Line::check) > 0;
+}
+
+size_t Findings::Count(Result result) const {
+  return static_cast<size_t>(std::ranges::count(lines_, result, &Line::result));
+}
+
+const char* Findings::NameOf(Result result) {
+  return result == Result::kFine ? "fine" : result == Result::kProblem ? "problem" : "skipped";
+}
+
+int Findings::ExitCode() const {
+  if (Count(Result::kProblem) > 0) return kExitTaskFailed;
+  return Count(Result::kSkipped) > 0 ? kExitUnable : kExitOk;
+}
+
+std::string Findings::ToText() const {
+  std::map<std::string, size_t> by_cause;
+  std::string text;
+  for (const auto& [check, result, says] : lines_) {
+    if (result != Result::kProblem) {
+      text += Row(NameOf(result), check, says.text);
+    } else if (++by_cause[says.cause] <= kSameCauseShownMax) {
+      text += Row("PROBLEM", check, absl::StrCat(says.text, ". To fix: ", says.fix));
+    }
+  }
+  const size_t problems = Count(Result::kProblem);
+  if (problems == 0) {
+    return text + (Count(Result::kSkipped) == 0 ? "No problem found.\n"
+                                                : "No problem found, but not all checks ran.\n");
+  }
+  const bool is_cut = std::ranges::any_of(
+      by_cause, [](const auto& each) { return each.second > kSameCauseShownMax; });
+  return absl::StrCat(text, CountText(problems, "problem"), " found",
+                      is_cut ? "; --json lists all of them.\n" : ".\n");
+}
+
+nlohmann::ordered_json Findings::ToJson() const {
+  nlohmann::ordered_json checks = nlohmann::ordered_json::array();
+  for (const auto& [check, result, says] : lines_) {
+    checks.push_back({{"check", check},
+                      {"result", NameOf(result)},
+                      {"cause", says.cause},
+                      {"text", says.text},
+                      {"fix", says.fix}});
+  }
+  return {
+      {"schema", "fanmill.doctor/1"}, {"problems", Count(Result::kProblem)}, {"checks", checks}};
+}
+
+std::string RoughTime(Duration time) {
+  const double ms = static_cast<double>(time.count()) / 1e3;
+  if (ms >= 1000) return absl::StrFormat("%.1f s", ms / 1e3);
+  return absl::StrFormat("%.*f ms", ms < 10 ? 2 : 0, ms);
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,35 @@
+// The processes of a cluster as the doctor's checks see them.
+#ifndef FANMILL_CLI_DOCTOR_PARTS_H_
+#define FANMILL_CLI_DOCTOR_PARTS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/core/peer.h"
+#include "lib/doctor/evidence.h"
+#include "proto/health.pb.h"
+
+namespace fanmill::cli {
+
+struct Part {
+  pb::Member member;  // of the controller: only its role and version
+  std::string name;   // "the sink", "worker 3 (node7)"
+  std::string host;   // for a fix: "node7", "the controller's host"
+  std::optional<pb::Health> health;
+
+  bool IsWorker() const { return member.role() == pb::WORKER; }
+  // Returns true if it is in the cluster, and has not answered the checkup.
+  bool IsSilent() const { return member.gone() || doctor::OwesHealth(member); }
+  // Returns the endpoint that it connects to, or "" if that is not known.
+  std::string Link(Channel channel) const;
+};
+
+// Returns the controller and all members that have not left, the workers by number.
+// If `worker` is not empty, leaves out
+// the workers that have another number, name and host.
+std::vector<Part> PartsOf(const doctor::Evidence& evidence, const std::string& worker);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_DOCTOR_PARTS_H_

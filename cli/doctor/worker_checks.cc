@@ -1,0 +1,121 @@
+// The checks of the workers: the legs of the ring through each of them, and their names.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/doctor/checks.h"
+#include "cli/doctor/ports.h"
+#include "lib/core/count_text.h"
+
+namespace fanmill::cli {
+namespace {
+
+std::string ProcessOf(const Part& worker) {
+  return absl::StrCat("process ", worker.member.pid(), " on ", worker.host);
+}
+
+Problem SilenceOf(const Part& worker) {
+  return {"worker_silent", absl::StrCat(worker.name, " does not answer the controller"),
+          absl::StrCat("check ", ProcessOf(worker),
+                       ", and run fanmill doctor there. The controller "
+                       "forgets a silent worker after 10 minutes")};
+}
+
+// Returns the first leg that fails, or nullopt if none does or the cause is not this worker's.
+// REQUIRES: the sink's acks reach the ventilator.
+std::optional<Problem> BrokenLeg(const doctor::Evidence& evidence, const Part& worker) {
+  const std::string controller = worker.Link(Channel::kControl);
+  const pb::ProbeReply& probe = evidence.ProbeOf(worker.member.incarnation());
+  // A worker of an older version does not report where it connects to.
+  const auto link = [&](Channel channel, const std::string& usual) {
+    return worker.Link(channel).empty() ? usual : worker.Link(channel);
+  };
+  const pb::ClusterState& state = evidence.status.state();
+  const std::string lease = link(Channel::kLease, state.ventilator().lease());
+  const std::string results = link(Channel::kResults, state.sink().results());
+  if (probe.lease_us() == 0) {
+    if (probe.lane().empty() && evidence.AreLanesFull()) return std::nullopt;
+    return LoopbackProblem(pb::VENTILATOR, lease, controller)
+        .value_or(Problem{
+            "lease_blocked",
+            absl::StrCat(worker.name, " does not reach the ventilator at ", EndpointText(lease)),
+            FirewallFix(lease, worker.host)});
+  }
+  if (probe.ring_us() != 0) return std::nullopt;
+  if (probe.lane_us() == 0) {
+    return Problem{"lane_blocked",
+                   absl::StrCat(worker.name, " gets no tasks: nothing arrives over its lane at ",
+                                EndpointText(link(Channel::kLane, probe.lane()))),
+                   LaneFirewallFix(worker.host)};
+  }
+  return LoopbackProblem(pb::SINK, results, controller)
+      .value_or(Problem{"results_blocked",
+                        absl::StrCat("results of ", worker.name, " do not reach the sink at ",
+                                     EndpointText(results)),
+                        FirewallFix(results, worker.host)});
+}
+
+void ShowRoundTrips(const Part& worker, const pb::ProbeReply& probe, Findings& findings) {
+  const auto note = [&](const char* leg, const char* way, uint64_t us) {
+    if (us != 0) findings.Note(leg, absl::StrCat(worker.name, ": ", RoughTime(Micros(us)), way));
+  };
+  note("lease", " from the ventilator and back", probe.lease_us());
+  note("lane", " over the lane, and back over the lease", probe.lane_us());
+  note("results", " over the lane, to the sink, and back as an ack", probe.ring_us());
+}
+
+// Returns the workers that count. A silent worker that another one has replaced does not.
+std::vector<const Part*> CheckNames(const std::vector<Part>& parts, Findings& findings) {
+  std::map<std::string, std::vector<const Part*>> by_name;
+  for (const Part& part : parts) {
+    if (part.IsWorker()) by_name[part.member.name()].push_back(&part);
+  }
+  std::vector<const Part*> workers;
+  for (auto& [name, same] : by_name) {
+    const auto is_silent = [](const Part* part) { return part->IsSilent(); };
+    if (!std::ranges::all_of(same, is_silent)) std::erase_if(same, is_silent);
+    workers.insert(workers.end(), same.begin(), same.end());
+    if (same.size() < 2 || same.front()->IsSilent() || name.empty()) continue;
+    findings.Add("names",
+                 {"worker_twice",
+                  absl::StrCat(same.size(), " workers run under the name ", name, ", such as ",
+                               ProcessOf(*same[0]), " and ", ProcessOf(*same[1])),
+                  absl::StrCat("stop the one that is left over with fanmill drain ",
+                               same[0]->member.number(), " or ", same[1]->member.number(),
+                               ", or give each its own --name")});
+  }
+  findings.Pass("names", "no worker runs twice");
+  std::ranges::sort(workers, {}, [](const Part* part) { return part->member.number(); });
+  return workers;
+}
+
+}  // namespace
+
+void CheckWorkers(const Examined& examined, Findings& findings) {
+  const doctor::Evidence& evidence = examined.evidence;
+  const std::vector<const Part*> workers = CheckNames(examined.parts, findings);
+  uint64_t passed = 0;
+  uint64_t slowest_us = 0;
+  for (const Part* worker : workers) {
+    const pb::ProbeReply& probe = evidence.ProbeOf(worker->member.incarnation());
+    if (!examined.worker.empty()) ShowRoundTrips(*worker, probe, findings);
+    passed += probe.ring_us() != 0 ? 1 : 0;
+    slowest_us = std::max(slowest_us, probe.ring_us());
+    if (worker->IsSilent()) {
+      findings.Add("workers", SilenceOf(*worker));
+    } else if (evidence.probes.contains(worker->member.incarnation()) &&
+               evidence.ProbeOf(0).sink_us() != 0) {
+      if (auto problem = BrokenLeg(evidence, *worker)) findings.Add("workers", *std::move(problem));
+    }
+  }
+  if (workers.empty()) return findings.Pass("workers", "none has joined; batches wait for one");
+  if (passed == 0) return findings.Skip("workers", "needs the ring");
+  findings.Pass("workers",
+                absl::StrCat("a probe went through ",
+                             passed < workers.size() ? absl::StrCat(passed, " of ") : "",
+                             CountText(workers.size(), "worker"), passed > 1 ? ", the slowest" : "",
+                             " in ", RoughTime(Micros(slowest_us))));
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,97 @@
+#include "lib/daemon/host_health.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+#include <thread>
+
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+#include "lib/journal/disk.h"
+#include "lib/net/knock.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "lib/os/process.h"
+#include "lib/os/process_limits.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kDiskPatience = Seconds(2);
+constexpr int kSyncsMax = 3;
+
+// Returns 0 or the errno.
+int TryWriting(const std::string& folder, bool syncs, pb::DiskHealth& disk) {
+  std::string path = folder + "/fanmill-health.XXXXXX";
+  const FileDescriptor file(mkostemp(path.data(), O_CLOEXEC));
+  if (file.get() < 0) return errno;
+  unlink(path.c_str());
+  const std::string page(4096, 'x');
+  Duration fastest = Duration::max();
+  for (int tries = 0; tries < kSyncsMax && fastest > kSlowSync; ++tries) {
+    const Instant before = Now();
+    if (!WriteAll(file.get(), page)) return errno;
+    if (!syncs) return 0;
+    if (fdatasync(file.get()) != 0) return errno;
+    fastest = std::min(fastest, std::max(Now() - before, Micros(1)));
+  }
+  disk.set_sync_us(static_cast<uint64_t>(fastest.count()));
+  return 0;
+}
+
+pb::DiskHealth MeasureDisk(const std::string& folder, bool syncs) {
+  pb::DiskHealth disk;
+  const Disk found = DiskAt(folder);
+  disk.set_remote(found.kind != DiskKind::kLocal);
+  disk.set_free_bytes(found.free);
+  if (const int error = TryWriting(folder, syncs, disk)) disk.set_write_error(ErrorText(error));
+  return disk;
+}
+
+void SetLimit(const LimitUse& use, pb::Limit& limit) {
+  limit.set_used(use.used);
+  limit.set_max(use.max);
+  limit.set_cgroup(Printable(use.cgroup, kNameBytesMax));
+}
+
+}  // namespace
+
+void HostHealth::Begin(Instant now) {
+  health_.Clear();
+  health_.set_version(Version());
+  health_.set_libzmq(LibzmqVersion());
+  SetLimit(OpenFilesUse(), *health_.mutable_files());
+  if (const auto processes = ProcessesUse()) SetLimit(*processes, *health_.mutable_processes());
+  // A disk that hangs gets one thread, however many doctors ask.
+  if (!disk_.valid() || disk_.wait_for(Duration{0}) == std::future_status::ready) BeginDisk(now);
+}
+
+void HostHealth::BeginDisk(Instant now) {
+  std::packaged_task<pb::DiskHealth(const std::string&, bool)> measure(MeasureDisk);
+  disk_ = measure.get_future();
+  disk_began_ = now;
+  try {
+    std::thread(std::move(measure), folder_, syncs_).detach();
+  } catch (const std::system_error&) {
+    disk_ = {};  // the limit of processes is reached, which the report shows
+  }
+}
+
+std::optional<pb::Health> HostHealth::Result(Instant now) {
+  if (disk_.valid() && disk_.wait_for(Duration{0}) == std::future_status::ready) {
+    *health_.mutable_disk() = disk_.get();
+  } else if (disk_.valid()) {
+    if (now < disk_began_ + kDiskPatience) return std::nullopt;
+    health_.mutable_disk()->set_hangs(true);
+    health_.mutable_disk()->set_sync_us(static_cast<uint64_t>((now - disk_began_).count()));
+  }
+  if (health_.has_disk()) health_.mutable_disk()->set_folder(Printable(folder_, kNameBytesMax));
+  health_.set_unix_us(static_cast<uint64_t>((now.time_since_epoch() + UnixOffset()).count()));
+  return health_;
+}
+
+}  // namespace fanmill

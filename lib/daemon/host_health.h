@@ -1,0 +1,38 @@
+// HostHealth: measures what only a process's own host can see: its limits, its disk and its clock.
+// The disk is measured on a thread, so that a disk that hangs does not stop the process.
+#ifndef FANMILL_LIB_DAEMON_HOST_HEALTH_H_
+#define FANMILL_LIB_DAEMON_HOST_HEALTH_H_
+
+#include <future>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lib/doctor/health_reporter.h"
+
+namespace fanmill {
+
+// A disk is slow if three writes with fdatasync in a row each take longer than this.
+inline constexpr Duration kSlowSync = Millis(200);
+
+class HostHealth final : public HealthSource {
+ public:
+  // `syncs`: the process waits for fdatasync in that folder.
+  HostHealth(std::string folder, bool syncs) : folder_(std::move(folder)), syncs_(syncs) {}
+
+  void Begin(Instant now) override;
+  std::optional<pb::Health> Result(Instant now) override;
+
+ private:
+  void BeginDisk(Instant now);
+
+  const std::string folder_;
+  const bool syncs_;
+  pb::Health health_;
+  std::future<pb::DiskHealth> disk_;  // valid until the thread's result is taken
+  Instant disk_began_{};
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_DAEMON_HOST_HEALTH_H_

@@ -1,0 +1,16 @@
+# fanmill doctor: its rules and measurements, and real clusters with one fault each.
+add_executable(doctor_test checks_test.cc health_test.cc)
+target_link_libraries(doctor_test PRIVATE fanmill_cli_doctor nlohmann_json::nlohmann_json GTest::gmock
+                      GTest::gtest_main)
+add_test(NAME doctor_test COMMAND doctor_test)
+
+if(NOT FANMILL_SANITIZE)
+  foreach(group faults_test.py:Healthy faults_test.py:Entrance faults_test.py:Parts faults_test.py:Hosts
+                networks_test.py:Networks networks_test.py:Firewalls)
+    string(REPLACE ":" ";" words ${group})
+    string(REGEX REPLACE ".*:(.*)" "Doctor.\\1" name ${group})
+    add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${words})
+    set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77
+      ENVIRONMENT "FANMILL_BUILD=${PROJECT_BINARY_DIR};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/relay")
+  endforeach()
+endif()

@@ -1,0 +1,133 @@
+#!/usr/bin/python3
+"""Faults between two machines, which the doctor has to name. Exits with 77 (skipped) where network
+namespaces cannot be made."""
+import os
+import subprocess
+import sys
+import unittest
+
+from doctor_rig import PATIENT, DoctorTest
+from rig import PORT
+
+
+class TwoMachines(DoctorTest):
+    """The servers run in one network namespace, the worker and the doctor in another."""
+
+    def namespace(self, machine):
+        return f"fanmill-{os.getpid()}-{machine}"
+
+    def machine_of(self, name):
+        machine = "node" if name == "worker" else self.client if name == "client" else "head"
+        return ["ip", "netns", "exec", self.namespace(machine)]
+
+    def setUp(self):
+        self.client = "node"
+        head, node = self.namespace("head"), self.namespace("node")
+        for machine in (head, node):
+            subprocess.run(["ip", "netns", "add", machine], check=True)
+            self.addCleanup(subprocess.run, ["ip", "netns", "del", machine])
+        for words in (
+            f"-n {head} link add eth0 type veth peer eth0 netns {node}",
+            f"-n {head} address add 10.98.2.1/24 dev eth0",
+            f"-n {node} address add 10.98.2.2/24 dev eth0",
+            *(
+                f"-n {each} link set {device} up"
+                for each in (head, node)
+                for device in ("lo", "eth0")
+            ),
+        ):
+            subprocess.run(["ip", *words.split()], check=True)
+        super().setUp()
+        self.head = self.gateway = "10.98.2.1"
+
+    def block(self, ports, device="eth0"):
+        rules = (
+            "table inet firewall { chain input { type filter hook input priority 0; "
+            f"iifname {device} tcp dport {ports} drop; }}; }}"
+        )
+        subprocess.run([*self.machine_of("controller"), "nft", rules], check=True)
+
+    def start_with_a_joining_worker(self):
+        self.start_cluster(ready=2)
+        self.await_members(1, "joining")
+        self.assertIn("fanmill doctor", self.fanmill("status"))
+
+
+class Networks(TwoMachines):
+    def test_names_and_routes(self):
+        self.finds("unknown_host", to="no-such-host.invalid")  # this namespace has no name server
+        self.finds("port_unreachable", to="10.98.3.1", says="network is unreachable")
+        self.block(PORT)
+        self.finds(
+            "port_unreachable", "--timeout", "3s", says=f"allow TCP port {PORT} of {self.head}"
+        )
+
+    def test_a_sink_that_advertises_loopback(self):
+        self.start_part("sink", "--listen", "127.0.0.1")
+        self.start_with_a_joining_worker()
+        self.assertEqual(
+            self.finds("advertises_loopback").count("restart fanmill-sink with --listen"), 1
+        )
+
+    def test_a_ventilator_that_advertises_loopback_seen_from_its_own_machine(self):
+        self.start_part("controller", "--listen", "0.0.0.0", "--advertise", self.head)
+        self.start_part("ventilator", "--listen", "127.0.0.1")
+        self.start_with_a_joining_worker()
+        self.client = "head"
+        self.finds("advertises_loopback", to="127.0.0.1", says="fanmill-ventilator")
+
+    def test_a_network_without_a_key(self):
+        self.key = ["--insecure-network"]
+        self.start_cluster()
+        self.finds(None, *PATIENT)
+        self.finds("insecure_network", key=[])
+
+    def test_a_disk_that_is_nearly_full(self):
+        (self.folder / "sink").mkdir(mode=0o700)
+        self.start_part(
+            "sink",
+            before=[
+                "sh",
+                "-c",
+                'mount -t tmpfs -o size=64m,mode=700 none "$0" && exec "$@"',
+                self.folder / "sink",
+            ],
+        )
+        self.start_cluster()
+        self.finds("disk_full", *PATIENT, says="MiB are free in " + str(self.folder / "sink"))
+
+
+class Firewalls(TwoMachines):
+    def test_signals(self):
+        self.block(PORT + 1)
+        self.start_cluster()
+        text = self.finds("signals_lost", says="worker 1 (worker) receives no signals")
+        self.assertIn("this machine receives no signals", text)
+
+    def test_lanes(self):
+        self.block("21100-21999")
+        self.start_with_a_joining_worker()
+        self.assertEqual(len(self.finds("lane_blocked", says="--lane-ports").splitlines()), 2)
+
+    def test_results(self):
+        self.block(PORT + 2)
+        self.start_with_a_joining_worker()
+        self.finds("results_blocked", says="results of worker 1 (worker) do not reach the sink")
+
+    def test_leases_seen_from_the_servers_machine(self):
+        self.block(PORT + 4)
+        self.start_with_a_joining_worker()
+        self.client = "head"
+        self.finds("lease_blocked", "worker", says=f"port {PORT + 4}")
+
+    def test_acks(self):
+        self.block(PORT + 3, "lo")
+        self.start_with_a_joining_worker()
+        self.finds("acks_lost", says=f"{self.head}:{PORT + 3}")
+
+
+if __name__ == "__main__":
+    if subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True).returncode != 0:
+        print("skipped: network namespaces cannot be made here")
+        sys.exit(77)
+    unittest.main()
