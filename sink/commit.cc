@@ -1,6 +1,5 @@
 #include "sink/commit.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "lib/core/check.h"
@@ -36,16 +35,14 @@ std::shared_ptr<const pb::Envelope> WithoutOutput(const std::shared_ptr<const pb
   return rest;
 }
 
-bool HasOk(const pb::ResultChunk& chunk, uint64_t task) {
-  if (IsContiguous(chunk.tasks())) {
-    const uint64_t index = task - chunk.tasks().first();  // beyond the count when it lies before
-    return index < chunk.tasks().count() && StatusAt(chunk, index) == pb::OK;
+void AddOks(const pb::ResultChunk& chunk, RangeSet& oks) {
+  const pb::TaskSet& tasks = chunk.tasks();
+  if (IsContiguous(tasks) && chunk.status().empty()) {
+    return oks.Add(tasks.first(), tasks.first() + tasks.count());
   }
-  bool found = false;
-  ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t each) {
-    found = found || (each == task && StatusAt(chunk, index) == pb::OK);
+  ForEachTask(tasks, [&](uint64_t index, uint64_t task) {
+    if (StatusAt(chunk, index) == pb::OK) oks.Add(task);
   });
-  return found;
 }
 
 }  // namespace
@@ -94,11 +91,14 @@ uint64_t Commit::WriteRecord(uint32_t batch, pb::LedgerRecord record, Instant no
   return written_;
 }
 
-bool Commit::HoldsOk(uint32_t batch, uint64_t task) const {
-  return std::ranges::any_of(waiting_, [batch, task](const LedgerRow& row) {
-    return row.batch == batch && row.envelope != nullptr && row.envelope->has_results() &&
-           HasOk(row.envelope->results(), task);
-  });
+RangeSet Commit::WaitingOks(uint32_t batch) const {
+  RangeSet oks;
+  for (const LedgerRow& row : waiting_) {
+    if (row.batch == batch && row.envelope != nullptr && row.envelope->has_results()) {
+      AddOks(row.envelope->results(), oks);
+    }
+  }
+  return oks;
 }
 
 std::optional<LedgerRow> Commit::TakeDurable(uint64_t through) {

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "lib/core/message.h"
+#include "lib/core/range_set.h"
 #include "proto/records.pb.h"
 
 namespace fanmill {
@@ -40,8 +41,8 @@ class Commit {
   uint64_t WriteFrame(uint32_t batch, const Wire& wire, Instant now, Outbox& outbox);
   uint64_t WriteRecord(uint32_t batch, pb::LedgerRecord record, Instant now, Outbox& outbox);
 
-  // Whether results that wait for the disk have an OK of the task.
-  bool HoldsOk(uint32_t batch, uint64_t task) const;
+  // Returns the tasks of the batch whose OK waits for the disk. It visits every waiting row.
+  RangeSet WaitingOks(uint32_t batch) const;
 
   // Takes the next row that is durable through `through`; nothing when there is none left.
   std::optional<LedgerRow> TakeDurable(uint64_t through);

@@ -83,18 +83,18 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
     record.mutable_sealed()->set_tasks(facts.tasks());
     commit_.WriteRecord(facts.batch(), std::move(record), now, outbox);
   }
+  const RangeSet oks = facts.finalise().empty() ? RangeSet() : commit_.WaitingOks(facts.batch());
   for (const pb::AttemptFailure& failure : facts.finalise()) {
-    Finalise(*batch, failure, now, outbox);
+    if (!oks.Contains(failure.task())) Finalise(*batch, failure, now, outbox);  // R63
   }
   if (facts.cancelled()) Close(*batch, true, facts.tasks(), now, outbox);
 }
 
-// R63: what stands in the ledger is not contradicted there, though it is not durable yet. Whoever
-// asked asks again until there is an end.
+// R63: a row never contradicts an earlier one, even if that one is not durable yet. The ventilator
+// repeats its request until the task has an end.
 void Ledger::Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant now,
                       Outbox& outbox) {
   if (batch.closing || batch.fold.IsTerminal(failure.task())) return;
-  if (commit_.HoldsOk(batch.fold.batch(), failure.task())) return;
   if (!batch.finalising.insert(failure.task()).second) return;
   counts_.Add("R63");
   pb::LedgerRecord record;

@@ -114,7 +114,7 @@ void Facts::Fill(Instant now, const BatchTasks& batch, int64_t& budget,
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
   } else if (batch.live()) {
     for (const auto& [task, failure] : batch.finalising()) {
-      if (--budget < 0) break;
+      if (facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;
       *facts.add_finalise() = failure;
       ask.Add(task);
     }
@@ -172,6 +172,7 @@ void Facts::Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, u
       !RangeSet::Unpack(known.failed(), batch.accepted(), &failed)) {
     return mill_.Count("bad_ranges");
   }
+  const size_t finalising = batch.finalising().size();
   for (const auto& [begin, end] : ok.ranges()) batch.EndOk(begin, end);
   for (const auto& [begin, end] : failed.ranges()) {
     for (uint64_t task = begin; task < end; ++task) {
@@ -179,6 +180,8 @@ void Facts::Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, u
       batch.EndFailed(task);
     }
   }
+  const size_t left = batch.finalising().size();
+  if (left > 0 && left < finalising) mill_.facts_news = true;  // R72
   if (all_from < known.answered_through() && !known.has_closed()) {
     RangeSet endless;
     endless.Add(all_from, known.answered_through());

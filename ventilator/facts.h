@@ -12,6 +12,9 @@
 
 namespace fanmill::ventilator {
 
+// For each batch. The sink has to process a request faster than the ventilator repeats it. R72
+inline constexpr int kFinalisePerRequestMax = 4096;
+
 class Facts {
  public:
   Facts(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}

@@ -114,10 +114,11 @@ TEST(ClusterTool, AToolThatStartsNowhereFailsAllTasksWithItsLastLines) {
   LocalCluster cluster({.workers = 1});
   cluster.StartAll();
   const Finished submit = cluster.Fanmill(
-      {"submit", "--wait", "--array", "1-500", "--tool", "--shell", "echo no model; exit 3"});
+      {"submit", "--wait", "--array", "1-50000", "--tool", "--shell", "echo no model; exit 3"});
   EXPECT_EQ(submit.exit_code, 1);
-  EXPECT_THAT(submit.err, testing::AllOf(HasSubstr("500"), HasSubstr("exited with code 3 before"),
-                                         HasSubstr("| no model\n")));
+  EXPECT_THAT(submit.err,
+              testing::AllOf(HasSubstr("50000 of 50000"), HasSubstr("exited with code 3 before"),
+                             HasSubstr("| no model\n")));
 }
 
 TEST(ClusterTool, AKilledWorkerLeavesNoToolAndLosesNoTask) {

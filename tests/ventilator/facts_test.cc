@@ -89,6 +89,24 @@ TEST(Facts, EndATaskOnceItsFinalFailureIsDurable) {  // R72
   EXPECT_EQ(rig.FactsOf(batch).finalise_size(), 0);
 }
 
+TEST(Facts, FinaliseManyFailuresInPortions) {  // R72
+  constexpr int kPortion = ventilator::kFinalisePerRequestMax;
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, kPortion);
+  rig.Ready(2, kPortion);
+  const uint32_t batch = rig.Batch(kPortion + 5, "exec");
+  for (const pb::TaskChunk& chunk : rig.Chunks()) rig.FailWhole(chunk);
+  rig.Pass(Millis(1000));
+  EXPECT_EQ(rig.FactsOf(batch).finalise_size(), kPortion);
+  pb::KnownFacts known;
+  known.set_batch(batch);
+  *known.mutable_failed() = Span(0, kPortion);
+  rig.Facts(known);
+  rig.Pass(Millis(20));
+  EXPECT_EQ(rig.FactsOf(batch).finalise_size(), 5);
+}
+
 TEST(Facts, LetAnOkStandThoughTheFinalEndWasAskedFor) {  // R63, R72
   Rig rig;
   rig.Tell();
