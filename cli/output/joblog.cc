@@ -61,7 +61,8 @@ absl::Status Joblog::Take(const client::Result& result, const std::string* paylo
     part_bytes_ += result.text.size();
     return absl::OkStatus();
   }
-  const uint64_t received = std::exchange(part_bytes_, 0) + result.out.size() + result.err.size();
+  const uint64_t received =
+      std::exchange(part_bytes_, 0) + result.value.size() + result.out.size() + result.err.size();
   const uint64_t number = words_.NumberOf(result.task);
   if (logged_.Contains(number)) return absl::OkStatus();
   const bool estimates = result.start == Duration{0} && now_;

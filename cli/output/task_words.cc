@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 
+#include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
 
@@ -22,6 +23,9 @@ TaskWords WordsOf(const Recipe& recipe) {
   words.names = recipe.names;
   if (recipe.packed) words.split = Unpacked;
   words.is_tool = recipe.is_tool;
+  if (recipe.is_tool) {
+    words.command = [](uint64_t, uint32_t, std::string_view value) { return ShellQuote(value); };
+  }
   if (recipe.words.empty()) return words;
   const auto command = std::make_shared<const Template>(recipe);
   words.command = [command](uint64_t task, uint32_t slot, std::string_view payload) {

@@ -35,6 +35,12 @@ TEST_F(RunTool, ResultFilesHaveTheExactBytes) {
   EXPECT_THAT(run.err, HasSubstr("task 2: exit code 7: no"));
 }
 
+TEST_F(RunTool, TheJoblogAndTheSummaryShowTheValueOfATask) {
+  const Finished run = Of(WithPuppet({"--joblog", folder_ + "/log"}), "100 + 23\ndie qq(no)\n");
+  EXPECT_THAT(TextOf("log"), HasSubstr("\t3\t0\t0\t'100 + 23'\n"));
+  EXPECT_THAT(run.err, HasSubstr(" 'die qq(no)'\n"));
+}
+
 TEST_F(RunTool, AFailIsRetriedByItsCode) {
   EXPECT_EQ(Of(WithPuppet({"--retries", "1", "--retry-on", "7"}), "$id =~ /2$/ ? $id : die\n").out,
             "1/1/2\n");
