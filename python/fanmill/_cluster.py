@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import operator
 import os
 import sys
 import weakref
@@ -55,8 +56,9 @@ class Cluster:
 
         A task holds `chunksize` items, which succeed or fail together.
         """
-        if chunksize != 1:
-            if chunksize < 1 or not callable(work) or codec_for(work, codec) != "json":
+        ahead, chunksize = _count("ahead", ahead), _count("chunksize", chunksize)
+        if chunksize > 1:
+            if not callable(work) or codec_for(work, codec) != "json":
                 raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
             chunks = Chunks(items, chunksize)
             lists = self.map(work, chunks, ahead=-(-ahead // chunksize), codec=CHUNKS,
@@ -88,7 +90,7 @@ class Cluster:
 
         With `inputs`, each result contains its item.
         """
-        submission = self._prepare(work, items, ahead, codec, options)
+        submission = self._prepare(work, items, _count("ahead", ahead), codec, options)
 
         def results() -> Generator[Result, None, None]:
             _, decode = codec_named(submission.codec)
@@ -173,8 +175,6 @@ class Cluster:
     def _prepare(self, work: Work, items: Iterable[Any], ahead: int, codec: str | None,
                  options: dict[str, Any]) -> _Submission:
         self._connection.claim()
-        if ahead < 1:
-            raise ValueError(f"ahead must be at least 1, not {ahead}")
         codec = codec_for(work, codec)
         request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
         return _Submission(request, Source(items, codec_named(codec)[0]), codec, ahead)
@@ -235,6 +235,15 @@ class _Submission:
         except Error as error:
             if self.batch:
                 log.warning("fanmill: while cancelling batch %d: %s", self.batch, error)
+
+
+def _count(option: str, value: int) -> int:
+    try:
+        if (count := operator.index(value)) >= 1:
+            return count
+    except TypeError:
+        raise TypeError(f"{option} must be an int, not {value!r}") from None
+    raise ValueError(f"{option} must be at least 1, not {value}")
 
 
 def _close(connection: Connection, unfinished: set[_Submission],

@@ -94,8 +94,10 @@ class Map(rig.LocalTest):
                 ("unknown codec", same, [1], {"codec": "pickle"}),
                 ("chunksize must be", "noop", [""], {"chunksize": 2}),
                 ("ahead must be", same, [1], {"ahead": 0}),
+                ("ahead must be an int", same, [1], {"ahead": 1e4}),
+                ("chunksize must be an int", same, [1], {"chunksize": 1e3}),
                 ("task_timeout must be", same, [1], {"task_timeout": 1e12}),
-                ("'retry'", same, [1], {"retry": 1}),
+                ("no option 'retry'.* retries,", same, [1], {"retry": 1}),
                 ("the limit is", same, [1], {"env": {"A": "a" * (1 << 20)}}),
                 ("do not apply", "noop", [""], {"env": {"A": "a"}}),
                 ("at most 1000 times", same, [1], {"retries": 1001})]:
