@@ -14,6 +14,8 @@ import zmq
 
 from rig import CONTROL, FACTS, PORT, RESULTS, SIGNAL, RelayTest, envelope, own_loopback, pb
 
+GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/GUIDE.md"
+
 
 class Queue(RelayTest):
     def test_answers_the_client_that_asked(self):
@@ -74,14 +76,12 @@ class Forwarder(RelayTest):
         self.until((self.folder / "runs").exists)
         self.fanmill("cancel", "1")
         self.assertRegex(ear.recv(), rb"^b/1 KILL \d+$")
-        trace = " ".join(self.log("relay").split())
-        for line in ('forwarder SUB->XPUB signal <- subscribe "w/1 "',
-                     'forwarder XSUB->PUB signal -> subscribe "w/1 "',
-                     "forwarder XPUB->SUB signal -> ",
-                     "queue DEALER->ROUTER control <- Hello",
-                     "streamer PUSH->PULL lane -> TaskChunk",
-                     "streamer PUSH->PULL results -> ProbeEcho"):
-            self.assertIn(line, trace)
+        trace = self.log("relay")
+        self.assertIn('signal   -> subscribe "w/1 "', trace)
+        self.assertIn("streamer  PUSH->PULL     results  -> ProbeEcho", trace)
+        shown = re.findall(r"(?m)^fanmill-relay .* (?:<-|->) \w+", GUIDE.read_text())
+        self.assertEqual({line.split()[1] for line in shown}, {"queue", "forwarder", "streamer"})
+        self.assertEqual([line for line in shown if line not in trace], [])
 
 
 class Streamer(RelayTest):
