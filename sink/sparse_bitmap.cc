@@ -21,44 +21,50 @@ void ForEachWord(uint64_t begin, uint64_t end, Visit&& visit) {
 
 }  // namespace
 
-const SparseBitmap::Page* SparseBitmap::Find(uint64_t page) const {
-  const auto found = pages_.find(page);
-  return found == pages_.end() ? nullptr : found->second.get();
+const SparseBitmap::Page& SparseBitmap::WordsOf(const std::unique_ptr<Page>& page) {
+  static constexpr Page kFullPage = [] {
+    Page full{};
+    full.fill(~uint64_t{0});
+    return full;
+  }();
+  return page == nullptr ? kFullPage : *page;
 }
 
-SparseBitmap::Page& SparseBitmap::Make(uint64_t page) {
-  std::unique_ptr<Page>& made = pages_[page];
-  if (made == nullptr) made = std::make_unique<Page>(Page{});
-  return *made;
+// Calls set_words(set), which calls set(word index, mask). Returns how many bits were clear before.
+template <class SetWords>
+uint64_t SparseBitmap::SetInPage(uint64_t number, SetWords set_words) {
+  const auto [entry, is_new] = pages_.try_emplace(number);
+  if (is_new) entry->second = std::make_unique<Page>(Page{});
+  if (entry->second == nullptr) return 0;
+  Page& page = *entry->second;
+  uint64_t fresh = 0;
+  bool has_full_word = false;
+  set_words([&](uint64_t word, uint64_t mask) {
+    fresh += static_cast<uint64_t>(std::popcount(mask & ~page[word]));
+    page[word] |= mask;
+    has_full_word = has_full_word || page[word] == ~uint64_t{0};
+  });
+  if (has_full_word && page == WordsOf(nullptr)) entry->second.reset();
+  count_ += fresh;
+  return fresh;
 }
 
 bool SparseBitmap::Test(uint64_t i) const {
-  const Page* page = Find(i / kPageBits);
-  return page != nullptr && (((*page)[i % kPageBits / 64] >> (i % 64)) & 1) != 0;
+  const auto page = pages_.find(i / kPageBits);
+  return page != pages_.end() && ((WordsOf(page->second)[i % kPageBits / 64] >> (i % 64)) & 1) != 0;
 }
 
-bool SparseBitmap::Set(uint64_t i) {
-  uint64_t& word = Make(i / kPageBits)[i % kPageBits / 64];
-  const uint64_t mask = uint64_t{1} << (i % 64);
-  if ((word & mask) != 0) return false;
-  word |= mask;
-  ++count_;
-  return true;
-}
+bool SparseBitmap::Set(uint64_t i) { return SetRange(i, i + 1) != 0; }
 
 uint64_t SparseBitmap::SetRange(uint64_t begin, uint64_t end) {
   uint64_t fresh = 0;
   for (uint64_t at = begin; at < end;) {
     const uint64_t start = at / kPageBits * kPageBits;
     const uint64_t stop = std::min(end, start + kPageBits);
-    Page& page = Make(at / kPageBits);
-    ForEachWord(at - start, stop - start, [&](uint64_t word, uint64_t mask) {
-      fresh += static_cast<uint64_t>(std::popcount(mask & ~page[word]));
-      page[word] |= mask;
-    });
+    fresh +=
+        SetInPage(at / kPageBits, [&](auto set) { ForEachWord(at - start, stop - start, set); });
     at = stop;
   }
-  count_ += fresh;
   return fresh;
 }
 
@@ -69,7 +75,7 @@ uint64_t SparseBitmap::CountRange(uint64_t begin, uint64_t end) const {
     if (start >= end) break;
     const uint64_t from = begin > start ? begin - start : 0;
     ForEachWord(from, std::min(end - start, kPageBits), [&](uint64_t word, uint64_t mask) {
-      set += static_cast<uint64_t>(std::popcount((*page->second)[word] & mask));
+      set += static_cast<uint64_t>(std::popcount(WordsOf(page->second)[word] & mask));
     });
   }
   return set;
@@ -88,7 +94,7 @@ uint64_t SparseBitmap::NextInPage(const Page& page, uint64_t from, bool set) {
 uint64_t SparseBitmap::NextSet(uint64_t from) const {
   for (auto page = pages_.lower_bound(from / kPageBits); page != pages_.end(); ++page) {
     const uint64_t start = page->first * kPageBits;
-    const uint64_t at = NextInPage(*page->second, from > start ? from - start : 0, true);
+    const uint64_t at = NextInPage(WordsOf(page->second), from > start ? from - start : 0, true);
     if (at < kPageBits) return start + at;
   }
   return kNone;
@@ -99,7 +105,7 @@ uint64_t SparseBitmap::NextClear(uint64_t from) const {
   for (auto page = pages_.find(at / kPageBits);
        page != pages_.end() && page->first == at / kPageBits; ++page) {
     const uint64_t start = page->first * kPageBits;
-    at = start + NextInPage(*page->second, at - start, false);
+    at = start + NextInPage(WordsOf(page->second), at - start, false);
     if (at < start + kPageBits) return at;
   }
   return at;
@@ -117,7 +123,7 @@ void SparseBitmap::Save(absl::FunctionRef<void(const pb::BitmapPage&)> take) con
   for (const auto& [number, page] : pages_) {
     pb::BitmapPage saved;
     saved.set_number(number);
-    if (NextInPage(*page, 0, false) < kPageBits) {
+    if (page != nullptr) {
       const auto end =
           std::find_if(page->rbegin(), page->rend(), [](uint64_t word) { return word != 0; });
       saved.mutable_words()->Add(page->begin(), end.base());
@@ -133,11 +139,9 @@ bool SparseBitmap::Load(const pb::BitmapPage& saved) {
   }
   const uint64_t start = saved.number() * kPageBits;
   if (saved.words().empty()) SetRange(start, start + kPageBits);
-  Page& page = Make(saved.number());
-  for (int i = 0; i < saved.words_size(); ++i) {
-    count_ += static_cast<uint64_t>(std::popcount(saved.words(i) & ~page[i]));
-    page[i] |= saved.words(i);
-  }
+  SetInPage(saved.number(), [&saved](auto set) {
+    for (int i = 0; i < saved.words_size(); ++i) set(static_cast<uint64_t>(i), saved.words(i));
+  });
   return true;
 }
 

@@ -1,6 +1,7 @@
 // SparseBitmap: one bit per task of a batch, in small pages that exist only where a bit is set. So
 // a chunk of results costs a few words however large the batch is, and a task number out of
-// nowhere costs one page and not a bitmap as long as the number.
+// nowhere costs one page and not a bitmap as long as the number. A full page takes no memory beside
+// its entry, so 100 million tasks that succeed need less than 1 MB.
 #ifndef FANMILL_SINK_SPARSE_BITMAP_H_
 #define FANMILL_SINK_SPARSE_BITMAP_H_
 
@@ -47,10 +48,11 @@ class SparseBitmap {
   using Page = std::array<uint64_t, kPageWords>;
 
   static uint64_t NextInPage(const Page& page, uint64_t from, bool set);
-  const Page* Find(uint64_t page) const;
-  Page& Make(uint64_t page);
+  static const Page& WordsOf(const std::unique_ptr<Page>& page);
+  template <class SetWords>
+  uint64_t SetInPage(uint64_t number, SetWords set_words);
 
-  absl::btree_map<uint64_t, std::unique_ptr<Page>> pages_;
+  absl::btree_map<uint64_t, std::unique_ptr<Page>> pages_;  // null: the page is full
   uint64_t count_ = 0;
 };
 

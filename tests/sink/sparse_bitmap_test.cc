@@ -40,6 +40,18 @@ TEST(SparseBitmap, DoesWhatASetDoes) {
   }
 }
 
+TEST(SparseBitmap, KeepsTheBitsOfAPageThatFillsUp) {
+  SparseBitmap bits;
+  bits.SetRange(0, 7);
+  bits.SetRange(8, 5000);
+  EXPECT_EQ(bits.NextClear(0), 7u);
+  EXPECT_TRUE(bits.Set(7));
+  EXPECT_FALSE(bits.Set(7));
+  EXPECT_EQ(bits.SetRange(0, 5001), 1u);
+  EXPECT_EQ(bits.NextClear(0), 5001u);
+  EXPECT_EQ(bits.CountRange(3, 9000), 4998u);
+}
+
 TEST(SparseBitmap, CostsLittleForANumberOutOfNowhere) {
   SparseBitmap bits;
   EXPECT_TRUE(bits.Set((uint64_t{1} << 40) - 1));
