@@ -8,6 +8,8 @@
 #include "cli/base/stdout.h"
 #include "cli/fleet_slurm.h"
 #include "cli/output/follow.h"
+#include "cli/output/html_report.h"
+#include "cli/output/text_file.h"
 #include "cli/output/worker_hosts.h"
 #include "cli/results.h"
 #include "cli/status_json.h"
@@ -146,7 +148,16 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
   return code;
 }
 
-int Report(const ClusterOptions& options, uint32_t batch, bool json) {
+int WritePage(client::Cluster& cluster, uint32_t batch, const std::string& path) {
+  const absl::StatusOr<std::string> page = HtmlReport(cluster, batch);
+  if (!page.ok()) return Complain(page.status());
+  absl::StatusOr<TextFile> file = TextFile::CreatePrivate(path);
+  absl::Status written = file.ok() ? file->Append(*page) : file.status();
+  if (written.ok()) written = file->Flush();
+  return written.ok() ? kExitOk : Complain(written);
+}
+
+int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::string& html) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   absl::StatusOr<client::Report> report = client::AwaitReport(**cluster, batch);
@@ -161,6 +172,7 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json) {
     const bool waits = status.ok() && !status->batches.empty() && !report->ended;
     if (waits) SayWaiting(batch, status->batches[0].waiting);
   }
+  if (!html.empty()) return WritePage(**cluster, batch, html);
   return PrintOut(json ? report->json : report->text);
 }
 
@@ -169,6 +181,7 @@ struct InspectOptions {
   uint32_t batch = 0;
   bool json = false;
   std::string timeout;
+  std::string html;
 };
 
 void AddReport(CLI::App& app, CommandLine& line, const std::shared_ptr<InspectOptions>& options) {
@@ -180,11 +193,21 @@ void AddReport(CLI::App& app, CommandLine& line, const std::shared_ptr<InspectOp
   AddBatchNumber(*report, options->batch)->required();
   report->footer(
       "  fanmill report 3\n"
+      "  fanmill report 3 --html report.html\n"
       "  fanmill report 3 --json | jq .efficiency");
   BeginGroup(*report, kOutputOptions);
-  report->add_flag("--json", options->json, "print the report as JSON");
+  CLI::Option* json = report->add_flag("--json", options->json, "print the report as JSON");
+  report
+      ->add_option("--html", options->html,
+                   "write the report to FILE as a web page. Only you can read the file, because it "
+                   "contains commands, values and error messages")
+      ->check(NamesFile)
+      ->type_name("FILE")
+      ->excludes(json);
   report->callback([&line, options] {
-    line.chosen = [&line, options] { return Report(line.cluster, options->batch, options->json); };
+    line.chosen = [&line, options] {
+      return Report(line.cluster, options->batch, options->json, options->html);
+    };
   });
 }
 

@@ -76,10 +76,11 @@ void RunOptions::AddTo(CLI::App& app) {
                "show progress even where it is off by default (stdout is a pipe, stderr is no "
                "terminal, -u, --line-buffer), there as a line every 10 s. NO_COLOR=1 turns colours "
                "off");
-  OneOf(app.add_option("--report", report, "at the end, print to stderr where the time went"),
-        {"text", "json"});
+  OneOf(app.add_option("--report", report,
+                       "at the end, print to stderr where the time went; html needs --report-file"),
+        {"text", "json", "html"});
   app.add_option("--report-file", report_file,
-                 "write the report to FILE, as JSON unless --report text")
+                 "write the report to FILE, as JSON unless --report names another format")
       ->check(NamesFile)
       ->type_name("FILE");
   BeginGroup(app, kFailureOptions);
@@ -150,6 +151,9 @@ absl::Status RunOptions::Check() const {
         "remove them");
   }
   if (const auto gap = DurationOption("--delay", delay); !gap.ok()) return gap.status();
+  if (report == "html" && report_file.empty()) {
+    return absl::InvalidArgumentError("--report html needs a file: add --report-file report.html");
+  }
   if (ungrouped && line_buffer) {
     return absl::InvalidArgumentError("-u cannot be combined with --line-buffer");
   }

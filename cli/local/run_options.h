@@ -25,7 +25,7 @@ struct RunOptions {
   std::string halt = "never";
   std::string delay;  // least time between the starts of two tasks; empty: none
   bool progress = false;
-  std::string report;       // "text", "json"; empty: none
+  std::string report;       // "text", "json", "html"; empty: none
   std::string report_file;  // empty: to stderr
   std::string state;        // below it the run is kept; empty: the environment does not tell where
 

@@ -216,7 +216,9 @@ absl::Status Running::WhoseResults(const absl::Status& refused) const {
 // Now: after the tasks it would be too late to hear that it cannot be written.
 absl::Status Running::OpenReportFile() {
   if (options_.report_file.empty()) return absl::OkStatus();
-  auto file = TextFile::Create(options_.report_file, TextFile::IfThere::kEmptyIt);
+  auto file = options_.report == "html"
+                  ? TextFile::CreatePrivate(options_.report_file)
+                  : TextFile::Create(options_.report_file, TextFile::IfThere::kEmptyIt);
   if (file.ok()) report_file_ = *std::move(file);
   return file.status();
 }
@@ -276,6 +278,8 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
       *Halt::Parse(options_.halt), ends_are_final, cluster.epoch(),
       [this] { events_.Tell(Events::kHalted); }, cluster, table_.slots());
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
+  const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;
+  resumed_ = goes_on() && !is_new_round;
   cluster.StartWorker();
   stopping_.Begin({.drain = [&cluster] { cluster.DrainWorker(); },
                    .kill = [&cluster] { cluster.KillWorker(); },

@@ -100,6 +100,7 @@ class Running {
   std::optional<Instant> last_words_;  // until then values are still sent, though it is to stop
   std::optional<Tally> tally_;         // before there is a worker
   uint32_t batch_ = 0;
+  bool resumed_ = false;             // an earlier process ran a part of this batch
   std::atomic<uint64_t> taken_{0};   // results and parts of them, by who follows the batch
   std::atomic<uint64_t> read_{0};    // values, so far
   std::atomic<bool> sealed_{false};  // and these are all

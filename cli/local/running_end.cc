@@ -9,6 +9,7 @@
 #include "cli/base/progress.h"
 #include "cli/base/stdout.h"
 #include "cli/local/running.h"
+#include "cli/output/html_report.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
 
@@ -125,15 +126,23 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
   }
   const absl::StatusOr<client::Report> report = client::AwaitReport(control, batch_, ended);
   if (!report.ok()) return Complain(report.status());
-  const std::string& said = options_.report == "text" ? report->run_text : report->json;
+  absl::StatusOr<std::string> said = options_.report == "text" ? report->run_text : report->json;
+  if (options_.report == "html") {
+    page::PageFacts facts;
+    if (words_.number) facts.number = words_.number;
+    facts.stopped = !ended;
+    facts.resumed = resumed_;
+    said = HtmlReport(control, batch_, std::move(facts));
+  }
+  if (!said.ok()) return Complain(said.status());
   if (report_file_.has_value()) {
-    absl::Status written = report_file_->Append(said);
+    absl::Status written = report_file_->Append(*said);
     if (written.ok()) written = report_file_->Flush();
     return written.ok() ? kExitOk : Complain(written);
   }
   AboveProgress above;
   above.BeginLine();
-  std::fputs(said.c_str(), stderr);
+  std::fputs(said->c_str(), stderr);
   return kExitOk;
 }
 

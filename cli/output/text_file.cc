@@ -38,6 +38,17 @@ absl::StatusOr<TextFile> TextFile::Create(std::string path, IfThere if_there) {
   return TextFile(std::move(path), std::move(file));
 }
 
+absl::StatusOr<TextFile> TextFile::CreatePrivate(std::string path) {
+  FileDescriptor file(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  struct stat there = {};
+  if (file.get() < 0 || fstat(file.get(), &there) != 0) return CouldNotWrite(path, errno);
+  if (S_ISREG(there.st_mode)) {
+    const bool is_private = (there.st_mode & 077) == 0 || fchmod(file.get(), 0600) == 0;
+    if (!is_private || ftruncate(file.get(), 0) != 0) return CouldNotWrite(path, errno);
+  }
+  return TextFile(std::move(path), std::move(file));
+}
+
 absl::StatusOr<TextFile> TextFile::GoOn(std::string path,
                                         const std::function<void(std::string_view line)>& on_line) {
   struct stat there = {};

@@ -20,6 +20,8 @@ class TextFile {
   enum class IfThere { kEmptyIt, kRefuse };
 
   static absl::StatusOr<TextFile> Create(std::string path, IfThere if_there);
+  // Creates or empties a file that only its owner can read. A pipe or a device keeps its mode.
+  static absl::StatusOr<TextFile> CreatePrivate(std::string path);
   // Shows every line of the one that is there, without its end. A last line that has none is cut
   // off: whoever wrote it died.
   static absl::StatusOr<TextFile> GoOn(std::string path,

@@ -27,6 +27,32 @@ std::string Short(uint64_t us) {
   return absl::StrFormat("%.0f s", value / 1e6);
 }
 
+const char* CauseWords(Cause cause) {
+  switch (cause) {
+    case Cause::kStarting:
+      return "starting workers";
+    case Cause::kWaiting:
+      return "waiting for tasks";
+    case Cause::kBackingOff:
+      return "waiting to retry";
+    case Cause::kTransferring:
+      return "transferring tasks";
+    case Cause::kHandling:
+      return "handling tasks (overhead)";
+    case Cause::kStopped:
+      return "cancelled attempts";
+    case Cause::kRetrying:
+      return "failed attempts (retried)";
+    case Cause::kOtherBatch:
+      return "running other batches";
+    case Cause::kTail:
+      return "tail: no tasks left";
+    case Cause::kDraining:
+      return "draining workers";
+  }
+  return "";
+}
+
 std::string ExpectedLine(const TimingReport& report) {
   return absl::StrCat(
       "Total expected cost: ",

@@ -15,6 +15,9 @@ double Percent(uint64_t part, uint64_t whole);
 // Three figures or so, in the unit that suits: "812 us", "12.3 ms", "4.56 s".
 std::string Short(uint64_t us);
 
+// "waiting for tasks"
+const char* CauseWords(Cause cause);
+
 // Two lines, as the ZeroMQ Guide prints them: "Total elapsed time: 1000 msec".
 std::string ExpectedLine(const TimingReport& report);
 std::string ElapsedLine(const TimingReport& report);

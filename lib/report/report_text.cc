@@ -29,32 +29,6 @@ std::string Times(double ratio) {
   return absl::StrFormat(" (%.*f times)", ratio < 2 ? 2 : 1, ratio);
 }
 
-const char* Words(Cause cause) {
-  switch (cause) {
-    case Cause::kStarting:
-      return "starting workers";
-    case Cause::kWaiting:
-      return "waiting for tasks";
-    case Cause::kBackingOff:
-      return "waiting to retry";
-    case Cause::kTransferring:
-      return "transferring tasks";
-    case Cause::kHandling:
-      return "handling tasks (overhead)";
-    case Cause::kStopped:
-      return "cancelled attempts";
-    case Cause::kRetrying:
-      return "failed attempts (retried)";
-    case Cause::kOtherBatch:
-      return "running other batches";
-    case Cause::kTail:
-      return "tail: no tasks left";
-    case Cause::kDraining:
-      return "draining workers";
-  }
-  return "";
-}
-
 std::string Counts(const TimingReport& report) {
   std::string text = absl::StrCat("\nbatch ", report.batch);
   if (!report.name.empty()) absl::StrAppend(&text, " (", Printable(report.name, 30), ")");
@@ -84,8 +58,8 @@ std::string WhereTheTimeWent(const TimingReport& report) {
   absl::StrAppend(&text, Share("running tasks", report.run_us, report.capacity_us));
   for (size_t i = 0; i < kCauses; ++i) {
     if (report.lost_us[i] == 0) continue;
-    absl::StrAppend(&text,
-                    Share(Words(static_cast<Cause>(i)), report.lost_us[i], report.capacity_us));
+    absl::StrAppend(
+        &text, Share(CauseWords(static_cast<Cause>(i)), report.lost_us[i], report.capacity_us));
   }
   absl::StrAppend(&text, Share("total", report.capacity_us, report.capacity_us));
   return text;

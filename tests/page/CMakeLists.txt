@@ -1,4 +1,17 @@
-# The report page.
-add_executable(page_test html_test.cc)
-target_link_libraries(page_test PRIVATE fanmill_page GTest::gmock GTest::gtest_main)
+# The report page, of batches that never ran. tests/browser/ opens the sample pages in Chromium.
+add_library(made_batch STATIC made_batch.cc)
+target_link_libraries(made_batch PUBLIC fanmill_page)
+
+add_executable(page_test html_test.cc replay_test.cc report_page_test.cc)
+target_link_libraries(page_test PRIVATE made_batch GTest::gmock GTest::gtest_main)
 add_test(NAME page_test COMMAND page_test)
+
+add_executable(sample_pages sample_pages.cc)
+target_link_libraries(sample_pages PRIVATE made_batch)
+
+# The two commands that write it, with real tasks.
+if(TARGET local_cluster)
+  add_test(NAME html_report_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/html_report_test.py
+           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  set_tests_properties(html_report_test PROPERTIES TIMEOUT 180 LABELS cluster)
+endif()

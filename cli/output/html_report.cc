@@ -1,0 +1,83 @@
+#include "cli/output/html_report.h"
+
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "cli/output/task_words.h"
+#include "lib/client/connection.h"
+#include "lib/client/details_reader.h"
+#include "lib/client/value_reader.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::cli {
+namespace {
+
+// The manifest can only be read from its start. After this time, the page names the remaining
+// tasks by their numbers.
+constexpr Duration kValueReadingMax = Seconds(3);
+
+// Returns the indexes of the values that the command uses. Empty: it uses all of them.
+std::set<size_t> UsedValues(const Recipe& recipe) {
+  std::set<size_t> used;
+  for (const std::string& word : recipe.words) {
+    for (const Piece& piece : ParseWord(word, recipe)) {
+      const auto* placeholder = std::get_if<Placeholder>(&piece);
+      if (placeholder == nullptr) continue;
+      if (placeholder->of == Placeholder::Of::kAllValues) return {};
+      if (placeholder->of == Placeholder::Of::kOneValue) used.insert(placeholder->index);
+    }
+  }
+  return used;
+}
+
+// Leaves out columns such as the declared cost, which do not help to recognise the task.
+std::string JoinUsed(const std::vector<std::string>& values, const std::set<size_t>& used) {
+  std::vector<std::string> shown;
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (used.empty() || used.contains(i)) shown.push_back(values[i]);
+  }
+  return absl::StrJoin(shown, " ");
+}
+
+void AddValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts) {
+  client::ValueReader reader(cluster, batch);
+  const absl::StatusOr<Recipe> recipe = reader.ReadRecipe();
+  if (!recipe.ok()) return;
+  facts.command = absl::StrJoin(recipe->words, " ");
+  const TaskWords words = WordsOf(*recipe);
+  const std::set<size_t> used = UsedValues(*recipe);
+  const Instant deadline = Now() + kValueReadingMax;
+  uint64_t task = 0;
+  for (const uint64_t named : page::TasksNamedOnPage(facts.details)) {
+    for (; task <= named; ++task) {
+      const absl::StatusOr<std::string> payload = reader.Of(task);
+      if (!payload.ok() || Now() > deadline) return;
+      if (task == named) facts.values[task] = JoinUsed(words.ValuesOf(*payload), used);
+      reader.Forget(task);
+    }
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
+                                       page::PageFacts facts) {
+  absl::StatusOr<v1::CommandReply> reply = cluster.connection().Command(v1::Command::REPORT, batch);
+  if (!reply.ok()) return reply.status();
+  facts.report = std::move(*reply->mutable_report());
+  absl::StatusOr<v1::BatchDetails> details =
+      client::ReadDetails(cluster, batch, v1::DetailsRequest::ALL);
+  if (absl::IsCancelled(details.status())) return details.status();
+  if (details.ok()) {
+    facts.details = *std::move(details);
+  } else if (facts.report.summary().opened()) {
+    facts.no_details = std::string(details.status().message());
+  }
+  AddValues(cluster, batch, facts);
+  return page::ReportPage(facts);
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,159 @@
+// What would have made the batch faster: the estimates of the replay, and the use of more slots.
+#include <algorithm>
+#include <cmath>
+#include <vector>
+
+#include "lib/page/replay.h"
+#include "lib/page/sections.h"
+#include "lib/page/words.h"
+
+namespace fanmill::page {
+namespace {
+
+constexpr double kUsefulBelow = 0.985;  // of the measured time
+constexpr double kStarvedFrom = 0.15;   // of the slot time
+
+bool CanAdvise(const BatchView& batch) {
+  return batch.ran_to_end && batch.timing.tasks > 1 && batch.elapsed_s > 0;
+}
+
+// The replay knows nothing of late tasks, of other batches, or of the cluster's own top speed.
+Section StarvedSection(const BatchView& batch) {
+  const auto lost_s = [&](Cause cause) {
+    return InSeconds(batch.timing.lost_us[static_cast<size_t>(cause)]);
+  };
+  const double capacity_s = InSeconds(batch.timing.capacity_us);
+  const std::pair<double, const char*> remedies[] = {
+      {lost_s(Cause::kWaiting), "A faster supply of tasks would have helped"},
+      {lost_s(Cause::kTransferring) + lost_s(Cause::kHandling),
+       "More work in each task would have helped"},
+      {lost_s(Cause::kBackingOff), "A shorter delay before retries would have helped"},
+      {lost_s(Cause::kOtherBatch), "Slots of its own would have helped"}};
+  const auto& [most_s, remedy] = *std::ranges::max_element(
+      remedies, {}, [](const std::pair<double, const char*>& each) { return each.first; });
+  if (most_s <= kStarvedFrom * capacity_s) return {};
+  return {remedy,
+          Fill("<p>The slots lost {} of their time for this reason. The run times of the tasks "
+               "therefore do not predict the effect of other changes.</p>",
+               Share(most_s, capacity_s)),
+          170};
+}
+
+// Continues the word "if".
+Html Condition(const BatchView& batch, Change change) {
+  std::vector<Html> names;
+  for (const WorkerView& worker : batch.workers) {
+    if (change == Change::kEvenWorkers ? worker.slowness > 1 : worker.gone_s.has_value()) {
+      names.push_back(worker.Name());
+    }
+  }
+  switch (change) {
+    case Change::kTwiceTheSlots:
+      return Fill("there had been {} instead of {}", Plural(2 * batch.slots, "slot"),
+                  Count(batch.slots));
+    case Change::kLongestFirst:
+      return "the longest tasks had started first";
+    case Change::kNoFailures:
+      return "failed attempts had taken no time";
+    case Change::kEvenWorkers:
+      return Fill("{} had been as fast as the others", Enumerate(names));
+    case Change::kWorkersStay:
+      return Fill("{} had stayed to the end", Enumerate(names));
+    case Change::kNone:
+      break;
+  }
+  return {};
+}
+
+// bench/replay_bench.py reads the two data attributes.
+Html EstimateRow(const BatchView& batch, const Html& text, const Estimate& estimate) {
+  return Fill(
+      "<div data-change={} data-us={}><p><span>{}</span><b>{}</b></p>"
+      "<div class=track><i style='width:{}%'></i></div></div>",
+      static_cast<int>(estimate.change), std::llround(estimate.seconds * 1e6), text,
+      Span(estimate.seconds), std::min(100.0, 100 * estimate.seconds / batch.elapsed_s));
+}
+
+}  // namespace
+
+Section ReplaySection(const BatchView& batch) {
+  if (!CanAdvise(batch)) return {};
+  if (Section starved = StarvedSection(batch); !starved.title.empty()) return starved;
+  const std::vector<Estimate> estimates = Estimates(batch);
+  if (estimates.empty()) return {};
+  Section section{{}, {}, 250};
+  Html rows;
+  Html useless;
+  for (const Estimate& estimate : estimates) {
+    const Html condition = Condition(batch, estimate.change);
+    if (estimate.seconds >= kUsefulBelow * batch.elapsed_s) {
+      useless += Fill("{}if {}", useless.empty() ? "" : ", or ", condition);
+      continue;
+    }
+    const bool is_order = estimate.change == Change::kLongestFirst;
+    rows += EstimateRow(
+        batch, Fill("If {}{}", condition, is_order ? " (true costs in <code>--expect</code>)" : ""),
+        estimate);
+    section.height += 44;
+    if (section.title.empty() && estimate.change != Change::kTwiceTheSlots) {
+      section.title = Fill("The batch would have ended {} sooner if {}",
+                           Span(batch.elapsed_s - estimate.seconds), condition);
+    }
+  }
+  if (section.title.empty()) {
+    section.title = rows.empty() ? "No change would have made the batch much faster"
+                                 : "Only more slots would have made the batch faster";
+  }
+  const Estimate as_it_was{Change::kNone, Replay(batch, Change::kNone).value_or(0)};
+  section.body = Fill(
+      "<div class=ideas>{}{}</div>{}<p class=cap>These estimates assume that each "
+      "task takes as long as it did.</p>",
+      EstimateRow(batch, "The replay without a change", as_it_was), rows,
+      useless.empty() ? ""
+                      : Fill("<p class=cap>Almost nothing would have changed {}.</p>", useless));
+  return section;
+}
+
+Section MoreSlotsSection(const BatchView& batch) {
+  const double slots = batch.timing.slots.value_or(0);
+  if (!CanAdvise(batch) || slots <= 0 || !StarvedSection(batch).title.empty()) return {};
+  const double run_s = InSeconds(batch.timing.run_us);
+  const double longest_s = InSeconds(batch.timing.longest_us);
+  if (longest_s == 0) return {};
+  const double useful = std::max(1.0, run_s / longest_s);
+  const Html useful_slots = Plural(static_cast<uint64_t>(std::ceil(useful)), "slot");
+  const LogScale across(1, 3 * std::max(useful, slots));
+  const double top_s = 1.1 * std::max(run_s, batch.elapsed_s);
+  const LogScale up(longest_s / std::pow(2 * top_s / longest_s, 0.2), top_s);  // room for a label
+  const auto top = [&](double seconds) { return 100 - up.Percent(seconds); };
+  const Html curve = Fill("M0 {}L{} {}H100", top(run_s), across.Percent(useful), top(longest_s));
+  Html axis;
+  for (const double tick : across.Ticks()) {
+    axis += AxisLabel(across.Percent(tick), Count(std::llround(tick)));
+  }
+  const double x = across.Percent(slots);
+  const double y = top(batch.elapsed_s);
+  const Html labels = Fill(
+      "<span class=lab style='left:0;top:calc({}% - 1.6em)'><b>{}</b> on one slot</span>"
+      "<span class=lab style='right:0;top:calc({}% + .3em)'><b>{}</b></span>"
+      "<span class=dot style='left:{}%;top:{}%'></span>"
+      "<span class=lab style='{}:calc({}% + 6px);top:calc({}% - 1.7em)'><b>{}</b> this "
+      "batch</span>",
+      std::min(top(run_s), y - 10), Span(run_s), top(longest_s), Span(longest_s), x, y,
+      x < 60 ? "left" : "right", x < 60 ? x : 100 - x, y, Span(batch.elapsed_s));
+  const Html chart = Fill(
+      "<div class='chart slots' role=img aria-label='The best possible time falls from {} on one "
+      "slot to {} on {}, and no further.'><svg viewBox='0 0 100 100' preserveAspectRatio=none>"
+      "<path d='{}V100H0z' fill='var(--wash)'/><path class=curve d='{}'/></svg>{}</div>",
+      Span(run_s), Span(longest_s), useful_slots, curve, curve, labels);
+  return {slots >= useful ? Fill("More than {} cannot help: the longest task takes {}",
+                                 useful_slots, Span(longest_s))
+                          : Fill("Up to {} can help. Then the longest task, {}, is the limit",
+                                 useful_slots, Span(longest_s)),
+          Fill("{}<div class=axis aria-hidden=true>{}</div><p class=cap>The best possible time by "
+               "number of slots. Both scales are logarithmic.</p>",
+               chart, axis),
+          410};
+}
+
+}  // namespace fanmill::page

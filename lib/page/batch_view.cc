@@ -1,0 +1,143 @@
+#include "lib/page/batch_view.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/limits.h"
+#include "lib/page/words.h"
+
+namespace fanmill::page {
+namespace {
+
+using WorkersByNumber = std::map<uint32_t, WorkerView>;
+
+constexpr double kSlowFrom = 1.25;
+constexpr uint64_t kTasksToCompareMin = 10;
+
+// Several incarnations can share a number. They become one worker.
+void AddReports(const pb::BatchReport& report, WorkersByNumber& workers) {
+  std::map<std::string, int> on_host;
+  for (const pb::WorkerReport& reported : report.workers()) ++on_host[reported.host()];
+  for (const pb::WorkerReport& reported : report.workers()) {
+    WorkerView& worker = workers[reported.number()];
+    const bool is_first = worker.name.empty();
+    const bool pid_is_needless =
+        on_host[reported.host()] == 1 && reported.name().starts_with(reported.host() + ":");
+    worker.name = pid_is_needless ? reported.host() : reported.name();
+    worker.slots = std::max({worker.slots, reported.slots(), reported.account().slots()});
+    worker.has_account = (is_first || worker.has_account) && reported.has_account();
+    const double joined_s = InSeconds(reported.joined_us());
+    worker.joined_s = is_first ? joined_s : std::min(worker.joined_s, joined_s);
+    if (reported.gone_us() == 0) {
+      worker.gone_s.reset();
+    } else if (is_first || worker.gone_s.has_value()) {
+      worker.gone_s = std::max(worker.gone_s.value_or(0), InSeconds(reported.gone_us()));
+    }
+  }
+}
+
+void AddDetails(const pb::BatchDetails& details, bool compares_costs, WorkersByNumber& workers) {
+  for (const pb::WorkerDetails& detailed : details.workers()) {
+    if (detailed.number() == 0) continue;  // the sum of many workers
+    WorkerView& worker = workers[detailed.number()];
+    worker.details = &detailed;
+    worker.slots = std::max(worker.slots, detailed.slots());
+    worker.speed = Sketch::Unpack(compares_costs ? detailed.ratio() : detailed.ok_us());
+    if (worker.name.empty()) worker.name = detailed.host();
+  }
+}
+
+bool HasEveryAttempt(const pb::BatchDetails& details, const TimingReport& timing) {
+  uint64_t succeeded = 0;
+  for (const pb::Attempt& attempt : details.attempts()) {
+    if (attempt.slot() == 0 || attempt.slot() > kSlotsPerWorkerMax) return false;
+    if (attempt.fate() == pb::Attempt::SUCCEEDED) ++succeeded;
+  }
+  return details.every_attempt() && !details.attempts().empty() && succeeded >= timing.ok;
+}
+
+void AddRows(const pb::BatchDetails& details, WorkersByNumber& workers) {
+  for (const pb::Attempt& attempt : details.attempts()) {
+    WorkerView& worker = workers[attempt.worker()];
+    worker.slots = std::max(worker.slots, attempt.slot());
+    worker.rows.resize(std::max<size_t>(worker.rows.size(), attempt.slot()));
+    worker.rows[attempt.slot() - 1].push_back(&attempt);
+    // A worker that is silent towards the controller can still deliver results.
+    if (worker.gone_s.has_value()) worker.gone_s = std::max(*worker.gone_s, EndOf(attempt));
+  }
+  for (auto& [number, worker] : workers) {
+    for (Attempts& row : worker.rows) std::ranges::stable_sort(row, {}, &pb::Attempt::start_us);
+  }
+}
+
+// The true median lies between the results for -2 and +2 with a probability of 95 %.
+double MedianOf(const WorkerView& worker, double deviations = 0) {
+  const double deviation = 0.5 / std::sqrt(static_cast<double>(worker.speed.count()));
+  return static_cast<double>(worker.speed.Quantile(0.5 + deviations * deviation));
+}
+
+// A worker is slow only if chance cannot explain its distance to the typical worker.
+void FindSlowWorkers(std::vector<WorkerView>& workers) {
+  std::vector<std::pair<double, WorkerView*>> medians;
+  for (WorkerView& worker : workers) {
+    if (worker.speed.count() >= kTasksToCompareMin) medians.emplace_back(MedianOf(worker), &worker);
+  }
+  if (medians.size() < 2) return;
+  std::ranges::sort(medians);
+  const auto [usual, typical] = medians[(medians.size() - 1) / 2];
+  for (const auto& [median, worker] : medians) {
+    const bool is_certain = MedianOf(*worker, -2) > MedianOf(*typical, 2);
+    if (usual > 0 && median > kSlowFrom * usual && is_certain) worker->slowness = median / usual;
+  }
+}
+
+}  // namespace
+
+BatchView::BatchView(const PageFacts& page_facts)
+    : facts(page_facts),
+      details(facts.details),
+      timing(MakeTimingReport(facts.report)),
+      elapsed_s(facts.resumed ? 0 : InSeconds(timing.elapsed_us)),
+      ran_to_end(timing.ended && timing.cancelled == 0 && !facts.report.summary().cancelled()),
+      has_every_attempt(elapsed_s > 0 && HasEveryAttempt(details, timing)),
+      compares_costs(2 * Sketch::Unpack(details.declared().ratio()).count() > timing.ok) {
+  WorkersByNumber by_number;
+  for (const WorkerTiming& worker : timing.per_worker) by_number[worker.number].timing = worker;
+  AddReports(facts.report, by_number);
+  AddDetails(details, compares_costs, by_number);
+  if (has_every_attempt) AddRows(details, by_number);
+  for (auto& [number, worker] : by_number) {
+    worker.timing.number = number;
+    worker.slots = std::clamp<uint32_t>(worker.slots, 1, kSlotsPerWorkerMax);
+    if (worker.name.empty()) worker.name = absl::StrCat("worker ", number);
+    slots += worker.slots;
+    workers.push_back(std::move(worker));
+  }
+  // Shorter names come first, so that node9 precedes node10.
+  std::ranges::stable_sort(workers, {}, [](const WorkerView& worker) {
+    return std::pair<size_t, std::string_view>(worker.name.size(), worker.name);
+  });
+  FindSlowWorkers(workers);
+  for (const pb::WorkerDetails& worker : details.workers()) {
+    failed_run_s += InSeconds(worker.failed_run_us());
+  }
+  failed_run_s = std::min(failed_run_s, InSeconds(timing.run_us));
+}
+
+Html BatchView::WorkerName(uint32_t number) const {
+  for (const WorkerView& worker : workers) {
+    if (worker.timing.number == number) return worker.Name();
+  }
+  return Fill("worker {}", number);
+}
+
+Html BatchView::TaskName(uint64_t task) const {
+  const auto value = facts.values.find(task);
+  if (value != facts.values.end() && !value->second.empty()) return UserText(value->second, 60);
+  return Fill("task\u00a0{}", facts.number(task));
+}
+
+}  // namespace fanmill::page

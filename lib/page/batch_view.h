@@ -1,0 +1,64 @@
+// BatchView: the controller's report and the sink's details of a batch, joined by worker. The
+// sections of the page and the replay read it. All times are in seconds since the batch's START.
+#ifndef FANMILL_LIB_PAGE_BATCH_VIEW_H_
+#define FANMILL_LIB_PAGE_BATCH_VIEW_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/core/sketch.h"
+#include "lib/page/html.h"
+#include "lib/page/report_page.h"
+#include "lib/report/timing_report.h"
+
+namespace fanmill::page {
+
+using Attempts = std::vector<const pb::Attempt*>;
+
+inline double StartOf(const pb::Attempt& attempt) { return InSeconds(attempt.start_us()); }
+inline double EndOf(const pb::Attempt& attempt) {
+  return StartOf(attempt) + InSeconds(attempt.run_us());
+}
+
+struct WorkerView {
+  WorkerTiming timing;
+  std::string name;  // user data
+  uint32_t slots = 0;
+  bool has_account = false;
+  double joined_s = 0;
+  std::optional<double> gone_s;
+  const pb::WorkerDetails* details = &pb::WorkerDetails::default_instance();
+  std::vector<Attempts> rows;  // for each slot, by start; only with BatchView::has_every_attempt
+  // Of its successful tasks: run time / declared cost if BatchView::compares_costs, otherwise the
+  // run time. Both in millionths.
+  Sketch speed;
+  double slowness = 1;  // above 1 if it needed clearly longer than the other workers
+
+  Html Name() const { return UserText(name, 40); }
+};
+
+// Refers to the facts, which must outlive it.
+struct BatchView {
+  explicit BatchView(const PageFacts& page_facts);
+
+  Html WorkerName(uint32_t number) const;
+  // The task's input value if it is known, otherwise "task 17".
+  Html TaskName(uint64_t task) const;
+
+  const PageFacts& facts;
+  const pb::BatchDetails& details;
+  TimingReport timing;
+  double elapsed_s = 0;             // 0 if it is unknown
+  bool ran_to_end = false;          // it has ended, and no task was cancelled
+  bool has_every_attempt = false;   // with its slot and its start
+  bool compares_costs = false;      // most tasks have a declared cost
+  uint64_t slots = 0;               // of all workers
+  double failed_run_s = 0;          // the part of timing.run_us in which tasks failed for good
+  std::vector<WorkerView> workers;  // by name
+};
+
+}  // namespace fanmill::page
+
+#endif  // FANMILL_LIB_PAGE_BATCH_VIEW_H_

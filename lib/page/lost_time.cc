@@ -1,0 +1,163 @@
+// Where the slot time went. The parts are those of the text report, so they add up exactly.
+#include <algorithm>
+#include <vector>
+
+#include "lib/page/sections.h"
+#include "lib/page/words.h"
+#include "lib/report/figures.h"
+
+namespace fanmill::page {
+namespace {
+
+struct Part {
+  const char* colour;  // a variable of the style sheets
+  const char* name;
+  const char* hint;
+  double slot_s;
+  bool is_lost = true;
+};
+
+Part LostPart(Cause cause, double slot_s) {
+  const auto part = [&](const char* colour, const char* hint) {
+    return Part{colour, CauseWords(cause), hint, slot_s};
+  };
+  switch (cause) {
+    case Cause::kStarting:
+      return part("starting", "<code>--min-workers</code> waits for late workers");
+    case Cause::kWaiting:
+      return part("waiting", "the tasks did not arrive fast enough");
+    case Cause::kBackingOff:
+      return part("backing-off", "<code>--retry-delay</code> sets this time");
+    case Cause::kTransferring:
+      return part("idle", "this share falls if each task does more work");
+    case Cause::kHandling:
+      return part("handling", "between two tasks, or in attempts without a result");
+    case Cause::kStopped:
+      return part("stopped", "");
+    case Cause::kRetrying:
+      return part("again", "");
+    case Cause::kOtherBatch:
+      return part("other-batch", "other batches shared these slots");
+    case Cause::kTail:
+      return part("tail", "the slots waited for the last tasks to end");
+    case Cause::kDraining:
+      return part("draining", "");
+  }
+  return part("rule", "");
+}
+
+// The run time of the tasks comes first, then the other parts by size.
+std::vector<Part> PartsOf(const BatchView& batch) {
+  const bool knows_failed = batch.timing.failed == 0 || batch.failed_run_s > 0;
+  std::vector<Part> parts = {{"run", knows_failed ? "successful tasks" : "running tasks", "",
+                              InSeconds(batch.timing.run_us) - batch.failed_run_s, false}};
+  if (batch.failed_run_s > 0)
+    parts.push_back({"bad", "failed tasks", "", batch.failed_run_s, false});
+  for (size_t i = 0; i < kCauses; ++i) {
+    if (batch.timing.lost_us[i] == 0) continue;
+    parts.push_back(LostPart(static_cast<Cause>(i), InSeconds(batch.timing.lost_us[i])));
+  }
+  std::ranges::stable_sort(parts.begin() + 1, parts.end(), std::greater(), &Part::slot_s);
+  return parts;
+}
+
+bool HasAccounts(const BatchView& batch) {
+  const TimingReport& timing = batch.timing;
+  return timing.ended && timing.tasks > 0 && batch.elapsed_s > 0 && timing.capacity_us > 0;
+}
+
+// Converts slot time into its share of the elapsed time.
+double OfElapsed(const BatchView& batch, double slot_s) {
+  return batch.elapsed_s * slot_s / InSeconds(batch.timing.capacity_us);
+}
+
+Html ComparisonBar(const BatchView& batch, const char* name, double seconds) {
+  const double percent = 100 * seconds / batch.elapsed_s;
+  const Html time = Fill("{}{}", Span(seconds), percent > 100.5 ? " →" : "");
+  const bool fits = percent > 30;
+  return Fill(
+      "<div class=bar>{}<span class=track><i class=plain style='width:{}%'>{}</i>{}</span></div>",
+      name, std::min(percent, 100.0), fits ? Fill("<span>{}</span>", time) : "",
+      fits ? "" : Fill("<span>{}</span>", time));
+}
+
+Html PartRow(const BatchView& batch, const Part& part, const Html& hint) {
+  return Fill(
+      "<tr><th scope=row><i class=chip style='background:var(--{})'></i>{}{}</th><td "
+      "class=n>{}</td>"
+      "<td class='n wide'>{}</td><td class=n>{}</td></tr>",
+      part.colour, part.name, hint.empty() ? "" : Fill("<br><small>{}</small>", hint),
+      Span(OfElapsed(batch, part.slot_s)), Span(part.slot_s),
+      Share(part.slot_s, InSeconds(batch.timing.capacity_us)));
+}
+
+}  // namespace
+
+Html SortedTime(const BatchView& batch) {
+  if (!HasAccounts(batch)) return {};
+  const double capacity_s = InSeconds(batch.timing.capacity_us);
+  Html track;
+  for (const Part& part : PartsOf(batch)) {
+    const double percent = 100 * part.slot_s / capacity_s;
+    if (percent < 0.04) continue;
+    const Html label = Fill("<b>{}{}</b>", percent > 60 ? Fill("{}, ", part.name) : "",
+                            Share(part.slot_s, capacity_s));
+    track += Fill("<i style='width:{}%;background:var(--{})'>{}</i>", percent, part.colour,
+                  percent > 14 ? label : "");
+  }
+  // The table of LostTimeSection has the same figures for a screen reader.
+  Html bars = Fill(
+      "<div class=bar aria-hidden=true>The same time, sorted<span class='track "
+      "big'>{}</span></div>",
+      track);
+  if (batch.ran_to_end && batch.timing.run_us > 0) {
+    bars +=
+        ComparisonBar(batch, "Best possible", InSeconds(batch.timing.lower_bound_us.value_or(0)));
+    if (batch.timing.expected_us.has_value()) {
+      bars += ComparisonBar(batch, "As declared",
+                            OfElapsed(batch, InSeconds(*batch.timing.expected_us)));
+    }
+  }
+  return Fill("<div class=bars>{}</div>", bars);
+}
+
+Section LostTimeSection(const BatchView& batch) {
+  if (!HasAccounts(batch)) return {};
+  const double capacity_s = InSeconds(batch.timing.capacity_us);
+  const double run_s = InSeconds(batch.timing.run_us);
+  const std::vector<Part> parts = PartsOf(batch);
+  const auto most_lost = std::ranges::find_if(parts, &Part::is_lost);
+  Section section{
+      Fill("The slots ran tasks for {} of their time", Share(run_s, capacity_s)), {}, 250};
+  if (run_s < 0.98 * capacity_s && most_lost != parts.end()) {
+    section.title =
+        Fill("{} of {} were lost, most to “{}”", Span(OfElapsed(batch, capacity_s - run_s)),
+             Span(batch.elapsed_s), most_lost->name);
+  }
+  Html rows;
+  Part rest{"rule", "other causes", "", 0};
+  Html rest_names;
+  for (size_t i = 0; i < parts.size(); ++i) {
+    if (i < 3 || parts[i].slot_s >= 0.001 * capacity_s) {
+      rows += PartRow(batch, parts[i], parts[i].hint);
+      section.height += 52;
+    } else {
+      rest.slot_s += parts[i].slot_s;
+      rest_names += Fill("{}{}", rest_names.empty() ? "" : ", ", parts[i].name);
+    }
+  }
+  if (!rest_names.empty()) rows += PartRow(batch, rest, rest_names);
+  section.body = Fill(
+      "<table><thead><tr><th scope=col>use of the slots</th><th class=n scope=col>of the batch</th>"
+      "<th class='n wide' scope=col>in all slots</th><th class=n scope=col>share</th></tr></thead>"
+      "<tbody>{}</tbody><tfoot><tr><th scope=row>total</th><td class=n>{}</td>"
+      "<td class='n wide'>{}</td><td class=n>100%</td></tr></tfoot></table>"
+      "<p class=cap>Every moment of every slot counts in exactly one row.{}</p>",
+      rows, Span(batch.elapsed_s), Span(capacity_s),
+      run_s > 1.1 * batch.elapsed_s ? Fill(" A single slot would have needed {}, or {} as long.",
+                                           Span(run_s), Times(run_s / batch.elapsed_s))
+                                    : "");
+  return section;
+}
+
+}  // namespace fanmill::page

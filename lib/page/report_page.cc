@@ -1,0 +1,174 @@
+#include "lib/page/report_page.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+#include "lib/details/causes.h"
+#include "lib/page/embedded.h"
+#include "lib/page/sections.h"
+#include "lib/page/words.h"
+
+namespace fanmill::page {
+namespace {
+
+struct Verdict {
+  const char* sign;  // a class of report.css
+  const char* path;  // the sign's symbol
+  Html headline;
+};
+
+Verdict VerdictOf(const BatchView& batch) {
+  static constexpr char kTick[] = "M5.4 10.4l3.1 3.2 6.1-6.9";
+  const TimingReport& timing = batch.timing;
+  const Html tasks = Plural(timing.tasks, "task");
+  const auto elapsed = [&](const char* words) {
+    return batch.elapsed_s > 0 ? Fill("{} {}", words, Span(batch.elapsed_s)) : Html();
+  };
+  if (!timing.ended && !batch.facts.stopped) {
+    return {"open", "M10 5v5l3.5 2.5",
+            batch.facts.report.phase() == pb::FORMING
+                ? Fill("The batch has {}, and has not started", tasks)
+                : Fill("Still running: {} of {} ended{}", Count(timing.ok + timing.failed), tasks,
+                       elapsed(" in"))};
+  }
+  if (!batch.ran_to_end) {
+    return {"open", "M5 10h10",
+            Fill("{}{}: {} of {} succeeded", timing.ended ? "Cancelled" : "Stopped",
+                 elapsed(" after"), Count(timing.ok), tasks)};
+  }
+  if (timing.failed > 0) {
+    return {"bad", "M6 6l8 8M14 6l-8 8",
+            Fill("{} of {} failed{}", Count(timing.failed), tasks, elapsed(". The batch took"))};
+  }
+  if (timing.tasks == 0) return {"good", kTick, "The batch has no tasks"};
+  if (timing.tasks == 1) return {"good", kTick, Fill("The task succeeded{}", elapsed(" in"))};
+  return {"good", kTick, Fill("All {} succeeded{}", tasks, elapsed(" in"))};
+}
+
+// Compares the batch with the best possible time, and names the data that is missing.
+Html Lead(const BatchView& batch) {
+  const TimingReport& timing = batch.timing;
+  if (batch.facts.resumed) return "This run was resumed, so it has no timeline and no total time.";
+  if (!timing.ended) return "The page has only the tasks that have ended, and no idle times.";
+  Html lead;
+  if (const double best_s = InSeconds(timing.lower_bound_us.value_or(0));
+      batch.ran_to_end && best_s > 0) {
+    lead = batch.elapsed_s < 1.002 * best_s
+               ? "No other order of the tasks would have been faster on these slots. "
+               : Fill("The best possible time on these slots is {}. The batch took {} longer. ",
+                      Span(best_s), Share(batch.elapsed_s - best_s, best_s));
+  }
+  std::vector<Html> silent;
+  for (const WorkerView& worker : batch.workers) {
+    if (!worker.has_account) silent.push_back(worker.Name());
+  }
+  if (silent.empty()) return lead;
+  return lead += Fill("{} sent no idle times, so only {} run times are counted.", Enumerate(silent),
+                      silent.size() == 1 ? "its" : "their");
+}
+
+Html MissingDetails(const BatchView& batch) {
+  if (!batch.facts.no_details.empty()) {
+    return Fill("<p class=soft>The details of the tasks are missing: {}</p>",
+                UserText(batch.facts.no_details, 300));
+  }
+  uint64_t covered = 0;
+  for (const pb::WorkerDetails& worker : batch.details.workers()) covered += worker.ok();
+  if (covered >= batch.timing.ok) return {};
+  if (covered == 0) {
+    return "<p class=soft>The details of the tasks are missing: the results were deleted, or an "
+           "older version of the sink stored them.</p>";
+  }
+  return Fill("<p class=soft>The details cover only {} of the successful tasks.</p>",
+              Count(covered));
+}
+
+Html TopLine(const BatchView& batch) {
+  const TimingReport& timing = batch.timing;
+  Html line =
+      Fill("<b>Fanmill report</b><span>{}batch {}</span>",
+           timing.name.empty() ? "" : Fill("{}, ", UserText(timing.name, 80)), timing.batch);
+  if (batch.details.origin_unix_us() != 0) {
+    line += Fill("<span>started {}</span>", Date(batch.details.origin_unix_us()));
+  }
+  if (!batch.facts.command.empty()) {
+    line += Fill("<code>{}</code>", UserText(batch.facts.command, 160));
+  }
+  if (batch.workers.empty()) return line;
+  return line += Fill("<span>{} on {}</span>", Plural(batch.slots, "slot"),
+                      Plural(batch.workers.size(), "worker"));
+}
+
+// `rank` is also the section's place if the window has room for only one column.
+Html Render(const Section& section, size_t rank) {
+  if (section.title.empty()) return {};
+  return Fill("<section style='order:{}' aria-labelledby='s{}'><h2 id='s{}'>{}</h2>{}</section>\n",
+              rank, rank, rank, section.title, section.body);
+}
+
+// Two columns of about the same height. The two most important sections stand side by side.
+Html Columns(std::vector<Section> sections) {
+  std::erase_if(sections, [](const Section& section) { return section.title.empty(); });
+  const auto imbalance = [&](uint32_t on_the_right) {
+    int64_t sum = 0;
+    for (size_t i = 0; i < sections.size(); ++i) {
+      sum += static_cast<int64_t>(sections[i].height) * ((on_the_right >> i & 1) != 0 ? 1 : -1);
+    }
+    return std::abs(sum);
+  };
+  uint32_t best = 0b10;
+  for (uint32_t choice = best; choice < 1u << sections.size(); choice += 0b100) {
+    if (imbalance(choice) < imbalance(best)) best = choice;
+  }
+  Html sides[2];
+  for (size_t i = 0; i < sections.size(); ++i) sides[best >> i & 1] += Render(sections[i], i + 1);
+  return Fill("<div class=two><div>{}</div><div>{}</div></div>", sides[0], sides[1]);
+}
+
+}  // namespace
+
+std::set<uint64_t> TasksNamedOnPage(const pb::BatchDetails& details) {
+  std::set<uint64_t> tasks;
+  for (const auto* attempts : {&details.longest(), &details.last(), &details.underestimated()}) {
+    for (const pb::Attempt& attempt : *attempts) {
+      if (attempt.run_us() > 0) tasks.insert(attempt.task());
+    }
+  }
+  for (const FailureCause& cause : CausesOf(details)) {
+    std::copy_n(cause.tasks.begin(), std::min(cause.tasks.size(), kExamplesPerCause),
+                std::inserter(tasks, tasks.end()));
+  }
+  return tasks;
+}
+
+std::string ReportPage(const PageFacts& facts) {
+  const BatchView batch(facts);
+  const Verdict verdict = VerdictOf(batch);
+  const Html name = batch.timing.name.empty() ? Fill("batch {}", batch.timing.batch)
+                                              : Escape(batch.timing.name, 60);
+  Html page = Fill(
+      "<!doctype html>\n<html lang=en><head><meta charset=utf-8>"
+      "<meta name=viewport content='width=device-width,initial-scale=1'>\n"
+      "<meta http-equiv=Content-Security-Policy content=\"{}\">\n"
+      "<title>{}: {}</title>\n<style>{}\n{}</style></head>\n",
+      SecurityPolicy(kReportJsHash), name, verdict.headline, BaseStyle(), kReportCss);
+  page += Fill(
+      "<body><header><div class=top>{}</div>\n"
+      "<h1><svg class='sign {}' viewBox='0 0 20 20' aria-hidden=true><path d='{}'/></svg>{}</h1>\n"
+      "<p class=lead>{}</p>{}</header>\n",
+      TopLine(batch), verdict.sign, verdict.path, verdict.headline, Lead(batch),
+      MissingDetails(batch));
+  page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch), 0),
+               Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
+                        MoreSlotsSection(batch), WorkerSection(batch), DeclaredSection(batch),
+                        TaskTimeSection(batch), SlowestSection(batch)}));
+  page +=
+      "<footer><div>Fanmill wrote this page. It is one file, which loads nothing and sends "
+      "nothing.</div></footer>\n";
+  if (batch.has_every_attempt) page += Fill("<script>{}</script>", kReportJs);
+  page += "</body></html>\n";
+  return page.text();
+}
+
+}  // namespace fanmill::page

@@ -1,0 +1,35 @@
+// sample_pages FOLDER: writes a report page for each kind of batch, for the test in a browser.
+#include <fstream>
+#include <iostream>
+#include <map>
+#include <string>
+
+#include "tests/page/made_batch.h"
+
+int main(int argc, char** argv) {
+  using namespace fanmill::page;  // NOLINT(google-build-using-namespace)
+  if (argc != 2) {
+    std::cerr << "usage: sample_pages FOLDER\n";
+    return 2;
+  }
+  std::map<std::string, PageFacts> samples;
+  samples["eventful"] = MakeBatch(EventfulPlan());
+  samples["huge"] = MakeBatch(HugePlan(6));
+  samples["thousand-workers"] = MakeBatch(HugePlan(1000));
+  Plan plan = EventfulPlan();
+  plan.text = kHostileText + std::string(500, 'W');
+  samples["hostile"] = MakeBatch(plan);
+  plan = {};
+  samples["plain"] = samples["running"] = samples["no-details"] = MakeBatch(plan);
+  samples["running"].report.mutable_summary()->set_closed(false);
+  samples["running"].report.mutable_summary()->set_tasks(300);
+  samples["no-details"].details.Clear();
+  plan.tasks = 3;  // one slot stays empty
+  samples["three-tasks"] = MakeBatch(plan);
+  plan.tasks = 0;
+  samples["empty"] = MakeBatch(plan);
+  for (const auto& [name, facts] : samples) {
+    std::ofstream file(std::string(argv[1]) + "/" + name + ".html");
+    if (!(file << ReportPage(facts))) return 1;
+  }
+}
