@@ -1,6 +1,6 @@
 # fanmill doctor: its rules and measurements, and real clusters with one fault each.
 add_executable(doctor_test checks_test.cc health_test.cc)
-target_link_libraries(doctor_test PRIVATE fanmill_cli_doctor nlohmann_json::nlohmann_json GTest::gmock
+target_link_libraries(doctor_test PRIVATE fanmill_daemon fanmill_doctor_checks GTest::gmock
                       GTest::gtest_main)
 add_test(NAME doctor_test COMMAND doctor_test)
 
