@@ -22,7 +22,7 @@ class Checkup {
   explicit Checkup(uint64_t epoch) : number_(epoch << 32) {}
 
   // Adds the reports to the reply to a doctor's STATUS. A new doctor begins a new checkup.
-  void OnDoctor(Instant now, uint64_t doctor, const Membership& members, pb::CommandReply& reply);
+  void OnDoctor(Instant now, uint64_t id, const Membership& members, pb::CommandReply& reply);
   // Takes the report that the heartbeat may contain. Returns the checkup that the member still has
   // to answer, or 0.
   uint64_t OnHeartbeat(Instant now, const Member& member, const pb::Heartbeat& heartbeat);
@@ -31,20 +31,23 @@ class Checkup {
   Instant NextDeadline() const { return std::min(signal_at_, ends_); }
 
  private:
+  struct Doctor {
+    uint64_t id;
+    uint64_t checkup;  // the one that it began; it gets the answers to this and to later ones
+    Instant began;
+  };
   struct Report {
+    uint64_t checkup = 0;
     std::string health;  // empty: there was no room for it
-    Instant arrived;
+    Instant arrived{};
   };
 
-  void ClearReports();
-
   uint64_t number_;
-  std::deque<uint64_t> doctors_;  // the newest ones
+  std::deque<Doctor> doctors_;  // the newest ones; empty: there is no checkup
   std::map<std::pair<pb::Role, uint64_t>, Report> reports_;
   size_t reports_bytes_ = 0;
-  Instant began_{};
   Instant signal_at_ = kNever;
-  Instant ends_ = kNever;  // kNever: there is no checkup
+  Instant ends_ = kNever;
 };
 
 }  // namespace fanmill::control

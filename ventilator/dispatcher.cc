@@ -39,7 +39,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
     intake_.OnDurable(now, *durable, outbox);
   } else if (const auto* opened = std::get_if<LaneOpened>(&message)) {
     lanes_.OnOpened(now, *opened, outbox);
-    visitors_.OnOpened(*opened, outbox);
+    visitors_.OnOpened(*opened);
   } else if (const auto* room = std::get_if<JournalRoom>(&message)) {
     mill_.journal_room = room->bytes;
     intake_.TellRoom(outbox);
@@ -47,7 +47,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
     OnRows(*rows, outbox);
   } else if (const auto* failed = std::get_if<LaneFailed>(&message)) {
     lanes_.OnFailed(now, *failed);
-    visitors_.OnFailed(*failed);
+    visitors_.OnFailed(*failed, outbox);
   } else if (const auto* lost = std::get_if<Undeliverable>(&message)) {
     lanes_.OnUndeliverable(now, *lost);
     intake_.OnUndeliverable(*lost);
@@ -254,7 +254,7 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   facts_.Acked(ack.sequence());
   lanes_.OnAck(now, ack, outbox);
   for (const pb::ProbeEcho& echo : ack.probes()) {
-    visitors_.OnEcho(now, echo, outbox);
+    visitors_.OnEcho(echo, outbox);
     round_trips_.OnEcho(now, echo);
   }
   for (const pb::BatchClosed& closed : ack.closed()) CloseBatch(now, closed, outbox);

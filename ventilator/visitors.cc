@@ -1,82 +1,65 @@
 #include "ventilator/visitors.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace fanmill::ventilator {
-namespace {
-
-// A visitor that has passed stays this long, so that a repeated hello opens no second lane.
-constexpr Duration kPassedStays = Seconds(1);
-
-}  // namespace
 
 void Visitors::OnHello(Instant now, PeerId from, uint64_t incarnation, Outbox& outbox) {
-  if (!visitors_.contains(incarnation) && visitors_.size() >= kVisitorsMax) {
-    return mill_.Count("too_many_visitors");
+  if (token_ == 0) {
+    token_ = (mill_.options.draw_token ? mill_.options.draw_token() : random_.Next()) | 1;
+    outbox.Send(PeerId{Channel::kNet}, OpenLane{token_});
   }
-  Visitor& visitor = visitors_[incarnation];
-  if (visitor.token == 0) {
-    visitor.token = (mill_.options.draw_token ? mill_.options.draw_token() : random_.Next()) | 1;
-    outbox.Send(PeerId{Channel::kNet}, OpenLane{visitor.token});
-  }
-  visitor.lease = from;
-  if (!visitor.passed) visitor.ends = now + mill_.options.lease;
-  Answer(visitor, outbox);
-}
-
-void Visitors::OnOpened(const LaneOpened& opened, Outbox& outbox) {
-  for (auto& [incarnation, visitor] : visitors_) {
-    if (visitor.token != opened.lane) continue;
-    visitor.endpoint = opened.endpoint;
-    Answer(visitor, outbox);
-  }
-}
-
-void Visitors::OnFailed(const LaneFailed& failed) {
-  std::erase_if(visitors_, [&](const auto& each) { return each.second.token == failed.lane; });
-}
-
-void Visitors::OnEcho(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
-  for (auto& [incarnation, visitor] : visitors_) {
-    if (visitor.token != echo.lane() || std::exchange(visitor.passed, true)) continue;
-    mill_.Count("R137");
-    visitor.ends = now + kPassedStays;
-    outbox.Send(PeerId{Channel::kNet}, CloseLane{visitor.token});
-    Answer(visitor, outbox);
-  }
-}
-
-void Visitors::Answer(const Visitor& visitor, Outbox& outbox) const {
-  if (visitor.endpoint.empty()) return;
-  pb::Envelope reply = mill_.NewEnvelope();
-  if (visitor.passed) {
-    reply.mutable_lease_reply()->set_ready(true);
-    reply.mutable_lease_reply()->set_unknown(true);  // a relay closes its part of the lane too
-    return outbox.Send(visitor.lease, std::move(reply));
-  }
-  reply.mutable_lease_grant()->set_lane(visitor.token);
-  reply.mutable_lease_grant()->set_endpoint(visitor.endpoint);
-  outbox.Send(visitor.lease, std::move(reply));
+  closes_ = now + mill_.options.lease;
+  if (waiting_.size() >= kVisitorsMax)
+    waiting_.clear();  // those that still wait repeat their hello
+  waiting_.insert_or_assign(incarnation, from);
+  if (endpoint_.empty()) return;
+  pb::Envelope grant = mill_.NewEnvelope();
+  grant.mutable_lease_grant()->set_lane(token_);
+  grant.mutable_lease_grant()->set_endpoint(endpoint_);
+  outbox.Send(from, std::move(grant));
   pb::Envelope probe = mill_.NewEnvelope();
-  probe.mutable_probe()->set_lane(visitor.token);
+  probe.mutable_probe()->set_lane(token_);
   probe.mutable_probe()->set_timed(true);
-  outbox.Send(PeerId{Channel::kLane, visitor.token}, std::move(probe));
+  outbox.Send(PeerId{Channel::kLane, token_}, std::move(probe));
+}
+
+void Visitors::OnOpened(const LaneOpened& opened) {
+  if (opened.lane == token_) endpoint_ = opened.endpoint;
+}
+
+void Visitors::OnFailed(const LaneFailed& failed, Outbox& outbox) {
+  if (failed.lane != token_) return;
+  for (const auto& [incarnation, visitor] : waiting_) EndVisit(visitor, false, outbox);
+  Reset();
+}
+
+void Visitors::OnEcho(const pb::ProbeEcho& echo, Outbox& outbox) {
+  const auto found = waiting_.find(echo.nonce());
+  if (echo.lane() != token_ || found == waiting_.end()) return;
+  mill_.Count("R137");
+  EndVisit(found->second, true, outbox);
+  waiting_.erase(found);
+}
+
+void Visitors::EndVisit(PeerId visitor, bool passed, Outbox& outbox) const {
+  pb::Envelope reply = mill_.NewEnvelope();
+  reply.mutable_lease_reply()->set_ready(passed);
+  reply.mutable_lease_reply()->set_unknown(true);  // a relay closes its part of the lane
+  outbox.Send(visitor, std::move(reply));
 }
 
 void Visitors::Tick(Instant now, Outbox& outbox) {
-  std::erase_if(visitors_, [&](const auto& each) {
-    const Visitor& visitor = each.second;
-    if (now < visitor.ends) return false;
-    if (!visitor.passed) outbox.Send(PeerId{Channel::kNet}, CloseLane{visitor.token});
-    return true;
-  });
+  if (now < closes_) return;
+  outbox.Send(PeerId{Channel::kNet}, CloseLane{token_});
+  Reset();
 }
 
-Instant Visitors::NextDeadline() const {
-  Instant next = kNever;
-  for (const auto& [incarnation, visitor] : visitors_) next = std::min(next, visitor.ends);
-  return next;
+void Visitors::Reset() {
+  token_ = 0;
+  endpoint_.clear();
+  closes_ = kNever;
+  waiting_.clear();
 }
 
 }  // namespace fanmill::ventilator

@@ -1,5 +1,6 @@
-// Visitors: doctors that test the ring as if they were workers (R137). A visitor has a lane until
-// its probe has come back. It is not among the Lanes, so it gets no task and counts nowhere.
+// Visitors: doctors that test the ring as if they were workers (R137). They share one lane, because
+// a lane for each would use up the ports, which rest after use. That lane is not among the Lanes,
+// so it gets no task and counts nowhere.
 #ifndef FANMILL_VENTILATOR_VISITORS_H_
 #define FANMILL_VENTILATOR_VISITORS_H_
 
@@ -20,27 +21,23 @@ class Visitors {
 
   void OnHello(Instant now, PeerId from, uint64_t incarnation, Outbox& outbox);
   // These three ignore the lanes of workers.
-  void OnOpened(const LaneOpened& opened, Outbox& outbox);
-  void OnFailed(const LaneFailed& failed);
-  void OnEcho(Instant now, const pb::ProbeEcho& echo, Outbox& outbox);
+  void OnOpened(const LaneOpened& opened);
+  void OnFailed(const LaneFailed& failed, Outbox& outbox);
+  void OnEcho(const pb::ProbeEcho& echo, Outbox& outbox);
 
   void Tick(Instant now, Outbox& outbox);
-  Instant NextDeadline() const;
+  Instant NextDeadline() const { return closes_; }
 
  private:
-  struct Visitor {
-    uint64_t token = 0;
-    PeerId lease{Channel::kLease};
-    std::string endpoint;  // empty: the lane is not open yet
-    bool passed = false;   // its probe has come back, and its lane is closed
-    Instant ends{};
-  };
-
-  void Answer(const Visitor& visitor, Outbox& outbox) const;
+  void EndVisit(PeerId visitor, bool passed, Outbox& outbox) const;
+  void Reset();
 
   Mill& mill_;
   Random random_;
-  std::map<uint64_t, Visitor> visitors_;  // by incarnation
+  uint64_t token_ = 0;    // 0: there is no lane
+  std::string endpoint_;  // empty: it is not open yet
+  Instant closes_ = kNever;
+  std::map<uint64_t, PeerId> waiting_;  // by incarnation
 };
 
 }  // namespace fanmill::ventilator

@@ -87,8 +87,7 @@ std::string BundleText(const Findings& findings, const doctor::Evidence& evidenc
   json["system"] = absl::StrCat(system.sysname, " ", system.release, " ", system.machine);
   if (evidence.status.done()) {
     json["durability"] = DurabilityName(evidence.status.durability());
-    for (const Part& part : PartsOf(evidence, ""))
-      json["parts"].push_back(PartJson(part, evidence));
+    for (const Part& part : PartsOf(evidence)) json["parts"].push_back(PartJson(part, evidence));
     for (const pb::BatchProgress& batch : evidence.status.batches())
       json["batches"].push_back(BatchJson(batch));
   }

@@ -46,24 +46,23 @@ absl::StatusOr<doctor::Evidence> Examine(const Entrance& entrance, bool insecure
   return examination.evidence();
 }
 
-absl::Status Judge(const doctor::Evidence& evidence, const Address& controller,
-                   const DoctorOptions& options, Findings& findings) {
-  const Examined examined{
-      evidence,        PartsOf(evidence, options.worker),
-      controller,      options.worker,
-      options.timeout, Version(),
-      UnixOffset(),    [](const Address& address) { return KnockAt(address, kKnockPatience); }};
-  if (!CheckController(examined, findings)) return absl::OkStatus();
-  if (!options.worker.empty() && std::ranges::none_of(examined.parts, &Part::IsWorker)) {
-    return absl::NotFoundError(absl::StrCat("no worker has the number, name or host '",
-                                            Printable(options.worker, kTypedBytesShown),
-                                            "'; fanmill status lists the workers. If one does not "
-                                            "join, run fanmill doctor on its machine"));
-  }
+// Returns false if the user named a worker that the cluster does not have.
+bool Judge(const doctor::Evidence& evidence, const Address& controller,
+           const DoctorOptions& options, Findings& findings) {
+  const auto knock = [](const Address& address) { return KnockAt(address, kKnockPatience); };
+  const Examined examined{evidence,        PartsOf(evidence), controller,   options.worker,
+                          options.timeout, Version(),         UnixOffset(), knock};
+  if (!CheckController(examined, findings)) return true;
+  const bool is_found =
+      options.worker.empty() || std::ranges::any_of(examined.parts, &Part::IsWorker);
   CheckRing(examined, findings);
-  CheckWorkers(examined, findings);
+  if (is_found) {
+    CheckWorkers(examined, findings);
+  } else {
+    findings.Skip("workers", "there is no such worker");
+  }
   CheckHosts(examined, findings);
-  return absl::OkStatus();
+  return is_found;
 }
 
 absl::Status WriteBundle(const std::string& path, const std::string& text) {
@@ -80,12 +79,11 @@ absl::Status WriteBundle(const std::string& path, const std::string& text) {
 int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
   Findings findings;
   absl::StatusOr<doctor::Evidence> evidence = doctor::Evidence();
+  bool is_found = true;
   if (const std::optional<Entrance> entrance = CheckEntrance(cluster, options.timeout, findings)) {
     evidence = Examine(*entrance, cluster.insecure_network, options);
-    const absl::Status judged = evidence.ok()
-                                    ? Judge(*evidence, entrance->controller, options, findings)
-                                    : evidence.status();
-    if (!judged.ok()) return Complain(judged);
+    if (!evidence.ok()) return Complain(evidence.status());
+    is_found = Judge(*evidence, entrance->controller, options, findings);
   }
   constexpr auto kReplace = nlohmann::ordered_json::error_handler_t::replace;
   const int printed = PrintOut(
@@ -95,7 +93,11 @@ int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
     const absl::Status written = WriteBundle(options.bundle, BundleText(findings, *evidence));
     if (!written.ok()) return Complain(written);
   }
-  return findings.ExitCode();
+  if (is_found) return findings.ExitCode();
+  return Complain(absl::NotFoundError(absl::StrCat(
+      "no worker has the number, name or host '", Printable(options.worker, kTypedBytesShown),
+      "'; fanmill status lists the workers. If one does not join, run fanmill doctor on its "
+      "machine")));
 }
 
 }  // namespace

@@ -22,6 +22,14 @@ Duration Reported(uint64_t us) {
   return Micros(static_cast<int64_t>(std::min(us, uint64_t{1} << 60)));
 }
 
+// Returns "5 processes", or "4 of 5 processes" if some have not reported.
+std::string Reporting(const std::vector<Part>& parts) {
+  const auto count = static_cast<size_t>(
+      std::ranges::count_if(parts, [](const Part& part) { return part.health.has_value(); }));
+  return (count < parts.size() ? absl::StrCat(count, " of ") : "") +
+         CountText(parts.size(), "process");
+}
+
 void CheckVersions(const Examined& examined, Findings& findings) {
   const std::string& usual = examined.parts.front().member.version();
   if (usual.empty()) return findings.Skip("versions", "the controller did not report its own");
@@ -167,7 +175,8 @@ void CheckClocks(const Examined& examined, Findings& findings) {
   }
   for (const auto& [host, bounds] : by_host)
     CheckClock(host, bounds.first, bounds.second, findings);
-  findings.Pass("clocks", "agree within " + RoughTime(kClockOffsetMax));
+  findings.Pass("clocks", absl::StrCat("the clocks of ", Reporting(examined.parts),
+                                       " agree within ", RoughTime(kClockOffsetMax)));
 }
 
 }  // namespace
@@ -179,9 +188,10 @@ void CheckHosts(const Examined& examined, Findings& findings) {
     }
   };
   const pb::ProbeReply& ventilator = examined.evidence.ProbeOf(0);
+  const std::string reporting = Reporting(examined.parts);
   CheckVersions(examined, findings);
   check_each(CheckMessages);
-  findings.Pass("messages", "none was refused in the last 10 minutes");
+  findings.Pass("messages", reporting + " refused no message in the last 10 minutes");
   if (examined.evidence.AreLanesFull()) {
     findings.Add("limits",
                  {"lanes_limit",
@@ -190,13 +200,13 @@ void CheckHosts(const Examined& examined, Findings& findings) {
                   "restart fanmill-ventilator with more --lane-ports, or a higher ulimit -Hn"});
   }
   check_each(CheckLimits);
-  findings.Pass("limits", "every process has room for open files and processes");
+  findings.Pass("limits", "there is room for more files and processes in " + reporting);
   if (!ventilator.sink_full().empty()) {
     const std::string& text = ventilator.sink_full();
     findings.Add("disks", {"disk_full", "the sink has no room for results, so tasks wait", text});
   }
   check_each(CheckDisk);
-  findings.Pass("disks", "all are local, have free space, and write fast enough");
+  findings.Pass("disks", "the disks of " + reporting + " have free space, and write fast enough");
   CheckClocks(examined, findings);
 }
 

@@ -25,10 +25,11 @@ struct Part {
   std::string Link(Channel channel) const;
 };
 
-// Returns the controller and all members that have not left, the workers by number.
-// If `worker` is not empty, leaves out
-// the workers that have another number, name and host.
-std::vector<Part> PartsOf(const doctor::Evidence& evidence, const std::string& worker);
+// Returns the advice for a member that does not answer. `restart`: what to do if it has exited.
+std::string SilenceFix(const pb::Member& member, const std::string& restart);
+
+// Returns the controller and the members that have not left, the workers by number.
+std::vector<Part> PartsOf(const doctor::Evidence& evidence);
 
 }  // namespace fanmill::cli
 

@@ -42,7 +42,7 @@ std::optional<Problem> PortProblem(const Knock& knock, const Address& address,
       const std::string line = knock.detail.substr(0, knock.detail.find_first_of("\r\n"));
       return Problem{
           "other_program",
-          absl::StrCat("another program than ", owner.name, " listens at ", at, "; it ",
+          absl::StrCat("a program other than ", owner.name, " listens at ", at, "; it ",
                        line.empty() ? "closed the connection"
                                     : "sent '" + line.substr(0, kForeignBytesShown) + "'"),
           "check the address, or " + ListenerFix(address)};
@@ -66,9 +66,12 @@ std::string FirewallFix(const std::string& endpoint, const std::string& from) {
                       " in the firewall, such as with ufw allow ", address->port, "/tcp");
 }
 
-std::string LaneFirewallFix(const std::string& from) {
+// Unless the user has chosen others, a cluster at port N000 has the lanes N100 to N999.
+std::string LaneFirewallFix(const std::string& endpoint, const std::string& from) {
+  const int thousand = ParseEndpoint(endpoint).value_or(Address()).port / 1000 * 1000;
   return absl::StrCat("allow the whole range of --lane-ports for ", from,
-                      " in the firewall, such as with ufw allow 21100:21999/tcp for the default");
+                      " in the firewall, such as with ufw allow ", thousand + 100, ":",
+                      thousand + 999, "/tcp");
 }
 
 }  // namespace fanmill::cli

@@ -26,7 +26,7 @@ std::string EndpointText(const std::string& endpoint);
 // Returns the advice for a port that `from` cannot reach.
 std::string FirewallFix(const std::string& endpoint, const std::string& from);
 // The same for a lane, whose port is another one for each worker.
-std::string LaneFirewallFix(const std::string& from);
+std::string LaneFirewallFix(const std::string& endpoint, const std::string& from);
 
 }  // namespace fanmill::cli
 

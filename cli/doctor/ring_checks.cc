@@ -28,7 +28,14 @@ Problem WhyNoMessage(const Examined& examined, pb::Role role, const std::string&
   return {"no_reply",
           absl::StrCat(owner.name, " does not reply at ", EndpointText(endpoint), " within ",
                        RoughTime(examined.patience), ", although the port is open"),
-          "read its log. If this address is a relay's, run fanmill doctor on the gateway"};
+          "read its log. If this address is a relay's, read the relay's log, and run fanmill "
+          "doctor on the gateway"};
+}
+
+// Returns true if the controller has dropped messages of another cluster (R3).
+bool HasStrangers(const Part& controller) {
+  return controller.health.has_value() &&
+         std::ranges::count(controller.health->counters(), "R3", &pb::Counter::name) > 0;
 }
 
 // Returns true if the role replies to this machine.
@@ -37,14 +44,19 @@ bool CheckServer(const Examined& examined, pb::Role role, const std::string& end
   const std::string check(RoleName(role));
   const pb::Member* const member = examined.evidence.Find(role);
   const std::string controller = examined.controller.Endpoint();
-  if (member == nullptr || member->left()) {
+  if (member == nullptr && HasStrangers(examined.parts.front())) {
+    findings.Add(
+        check,
+        {"other_cluster",
+         absl::StrCat("the cluster has no ", check,
+                      ", and the controller ignores processes that belong to another cluster"),
+         "restart the controller with its previous --state, or restart all other processes"});
+  } else if (member == nullptr || member->left()) {
     findings.Add(check, {"part_missing", "the cluster has no " + check, OwnerOf(role).restart});
   } else if (member->gone() || doctor::OwesHealth(*member)) {
-    findings.Add(check, {"part_silent",
-                         absl::StrCat("the ", check, " (process ", member->pid(), " on ",
-                                      member->host(), ") does not answer the controller"),
-                         absl::StrCat("if it has exited, ", OwnerOf(role).restart,
-                                      ". Otherwise run fanmill doctor on ", member->host())});
+    findings.Add(check,
+                 {"part_silent", absl::StrCat("the ", check, " does not answer the controller"),
+                  SilenceFix(*member, OwnerOf(role).restart)});
   } else if (std::optional<Problem> problem = LoopbackProblem(role, endpoint, controller)) {
     findings.Add(check, *std::move(problem));
   } else if (!replied && role == pb::VENTILATOR && !member->reports_health()) {
@@ -114,7 +126,7 @@ void CheckVisit(const Examined& examined, Findings& findings) {
   if (evidence.visit == VisitStage::kPassed) {
     findings.Pass("ring",
                   "a probe went from the ventilator through this machine to the sink, and back");
-  } else if (evidence.AreLanesFull()) {
+  } else if (evidence.AreLanesFull() || evidence.visit == VisitStage::kNoLane) {
     findings.Skip("ring", "the ventilator has no free lane");
   } else if (evidence.visit == VisitStage::kNotGranted) {
     findings.Add("ring", WhyNoMessage(examined, pb::VENTILATOR, state.ventilator().lease()));
@@ -123,7 +135,7 @@ void CheckVisit(const Examined& examined, Findings& findings) {
                  {"lane_blocked",
                   "a worker on this machine would get no tasks: nothing arrives over the lane at " +
                       EndpointText(evidence.lane),
-                  LaneFirewallFix("this machine")});
+                  LaneFirewallFix(evidence.lane, "this machine")});
   } else {
     findings.Add("ring", {"results_blocked",
                           "results from this machine do not reach the sink at " +
@@ -152,8 +164,9 @@ bool CheckController(const Examined& examined, Findings& findings) {
   const doctor::Evidence& evidence = examined.evidence;
   const pb::CommandReply& status = evidence.status;
   if (!evidence.refusal.empty()) {
-    findings.Add("controller", {"versions_differ", "it refuses this command: " + evidence.refusal,
-                                "install the cluster's version of Fanmill on this machine"});
+    findings.Add("controller",
+                 {"versions_differ", "the controller refuses this command: " + evidence.refusal,
+                  "install the cluster's version of Fanmill on this machine"});
   } else if (!status.done()) {
     findings.Add(
         "controller",
@@ -163,9 +176,9 @@ bool CheckController(const Examined& examined, Findings& findings) {
          "check that this is the first port of the cluster. If it is a relay's, run fanmill "
          "doctor on the gateway"});
   } else if (status.checkup() == 0) {
-    findings.Add("controller",
-                 {"versions_differ", "it is older than this command, and cannot be examined",
-                  "restart the cluster with Fanmill " + examined.version});
+    findings.Add("controller", {"versions_differ",
+                                "the controller is older than this command, and cannot be examined",
+                                "restart the cluster with Fanmill " + examined.version});
   } else if (status.wish() != pb::RUN) {
     findings.Skip("controller", "the cluster is shutting down");
   } else {

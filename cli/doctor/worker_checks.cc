@@ -17,9 +17,8 @@ std::string ProcessOf(const Part& worker) {
 
 Problem SilenceOf(const Part& worker) {
   return {"worker_silent", absl::StrCat(worker.name, " does not answer the controller"),
-          absl::StrCat("check ", ProcessOf(worker),
-                       ", and run fanmill doctor there. The controller "
-                       "forgets a silent worker after 10 minutes")};
+          SilenceFix(worker.member,
+                     "start it again, or wait 10 minutes until the controller drops it")};
 }
 
 // Returns the first leg that fails, or nullopt if none does or the cause is not this worker's.
@@ -43,11 +42,18 @@ std::optional<Problem> BrokenLeg(const doctor::Evidence& evidence, const Part& w
             FirewallFix(lease, worker.host)});
   }
   if (probe.ring_us() != 0) return std::nullopt;
+  const std::string lane = link(Channel::kLane, probe.lane());
+  if (!worker.member.reports_health()) {  // it does not report whether a probe has arrived
+    return Problem{"ring_blocked",
+                   absl::StrCat(worker.name, " does not reach its lane at ", EndpointText(lane),
+                                ", or the sink at ", EndpointText(results)),
+                   "run fanmill doctor on " + worker.host};
+  }
   if (probe.lane_us() == 0) {
     return Problem{"lane_blocked",
                    absl::StrCat(worker.name, " gets no tasks: nothing arrives over its lane at ",
-                                EndpointText(link(Channel::kLane, probe.lane()))),
-                   LaneFirewallFix(worker.host)};
+                                EndpointText(lane)),
+                   LaneFirewallFix(lane, worker.host)};
   }
   return LoopbackProblem(pb::SINK, results, controller)
       .value_or(Problem{"results_blocked",
@@ -76,6 +82,7 @@ std::vector<const Part*> CheckNames(const std::vector<Part>& parts, Findings& fi
     const auto is_silent = [](const Part* part) { return part->IsSilent(); };
     if (!std::ranges::all_of(same, is_silent)) std::erase_if(same, is_silent);
     workers.insert(workers.end(), same.begin(), same.end());
+    std::erase_if(same, [](const Part* part) { return part->member.draining(); });
     if (same.size() < 2 || same.front()->IsSilent() || name.empty()) continue;
     findings.Add("names",
                  {"worker_twice",

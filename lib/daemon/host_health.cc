@@ -63,6 +63,7 @@ void SetLimit(const LimitUse& use, pb::Limit& limit) {
 void HostHealth::Begin(Instant now) {
   health_.Clear();
   health_.set_version(Version());
+  health_.set_host(HostName());
   health_.set_libzmq(LibzmqVersion());
   SetLimit(OpenFilesUse(), *health_.mutable_files());
   if (const auto processes = ProcessesUse()) SetLimit(*processes, *health_.mutable_processes());

@@ -12,11 +12,11 @@
 namespace fanmill::doctor {
 
 // How far the doctor got as a worker without handlers. R137
-enum class VisitStage { kNotGranted, kGranted, kProbed, kPassed };
+enum class VisitStage { kNotGranted, kGranted, kProbed, kPassed, kNoLane };
 
 struct Evidence {
   std::string refusal;      // by the controller (R2); empty: none
-  pb::CommandReply status;  // the newest one; without `done`, the controller never replied
+  pb::CommandReply status;  // the newest, with the examined workers; `done`: there is one
   Instant status_asked{};   // when the request for it was sent
   Instant status_arrived{};
   std::string signal;  // the endpoint of the PUB
@@ -39,6 +39,7 @@ struct Evidence {
     const auto found = probes.find(incarnation);
     return found == probes.end() ? pb::ProbeReply::default_instance() : found->second;
   }
+  bool IsVisitOver() const { return visit == VisitStage::kPassed || visit == VisitStage::kNoLane; }
   bool AreLanesFull() const {
     return probes.contains(0) && ProbeOf(0).lanes() >= ProbeOf(0).lanes_max();
   }
@@ -47,11 +48,6 @@ struct Evidence {
 // Returns true if the member's answer to the checkup is missing.
 inline bool OwesHealth(const pb::Member& member) {
   return member.reports_health() && member.health_age_us() == 0;
-}
-
-// Returns true if `word` is the number, the name or the host of the worker.
-inline bool IsCalled(const pb::Member& worker, const std::string& word) {
-  return word == std::to_string(worker.number()) || word == worker.name() || word == worker.host();
 }
 
 }  // namespace fanmill::doctor

@@ -9,6 +9,22 @@ namespace {
 constexpr Duration kAskEveryMin = Millis(15);
 constexpr Duration kAskEveryMax = Millis(250);
 
+// Returns the workers whose number, name or host is `word`, and all that share a name with them.
+std::set<uint64_t> WorkersCalled(const pb::CommandReply& status, const std::string& word) {
+  std::set<std::string> names;
+  for (const pb::Member& member : status.members()) {
+    const bool is_called = word.empty() || word == std::to_string(member.number()) ||
+                           word == member.name() || word == member.host();
+    if (member.role() == pb::WORKER && !member.left() && is_called) names.insert(member.name());
+  }
+  std::set<uint64_t> workers;
+  for (const pb::Member& member : status.members()) {
+    if (member.role() == pb::WORKER && names.contains(member.name()))
+      workers.insert(member.incarnation());
+  }
+  return workers;
+}
+
 }  // namespace
 
 void Examination::Start(Instant now, Outbox& outbox) {
@@ -46,6 +62,10 @@ void Examination::OnControl(Instant now, const pb::Envelope& envelope, Outbox& o
     evidence_.signal = envelope.welcome().signal();
     LeadTo(Channel::kSignal, evidence_.signal, outbox);
   } else if (envelope.command_reply().done()) {
+    // Another doctor makes the controller measure its host again.
+    if (envelope.command_reply().health().empty() && !evidence_.status.health().empty()) return;
+    if (!evidence_.status.done())
+      workers_ = WorkersCalled(envelope.command_reply(), options_.worker);
     const auto asked_us = static_cast<int64_t>(envelope.command_reply().request() & INT64_MAX);
     self_.cluster = envelope.cluster();
     evidence_.status = envelope.command_reply();
@@ -69,14 +89,17 @@ void Examination::OnStatus(Outbox& outbox) {
 }
 
 void Examination::ChooseWorkers() {
+  auto& members = *evidence_.status.mutable_members();
+  const auto is_other = [this](const pb::Member& member) {
+    return member.role() == pb::WORKER && !workers_.contains(member.incarnation());
+  };
+  members.erase(std::remove_if(members.begin(), members.end(), is_other), members.end());
   probed_ = {0};
   for (const bool ready : {false, true}) {
-    for (const pb::Member& member : evidence_.status.members()) {
-      const bool is_wanted = member.role() == pb::WORKER && !member.gone() &&
-                             (options_.worker.empty() || IsCalled(member, options_.worker));
-      if (is_wanted && member.ready() == ready && probed_.size() <= kWorkersProbedMax) {
-        probed_.push_back(member.incarnation());
-      }
+    for (const pb::Member& member : members) {
+      const bool is_wanted =
+          member.role() == pb::WORKER && !member.gone() && member.ready() == ready;
+      if (is_wanted && probed_.size() <= kWorkersProbedMax) probed_.push_back(member.incarnation());
     }
   }
   std::erase_if(evidence_.probes,
@@ -156,7 +179,7 @@ bool Examination::IsComplete() const {
   if (IsLive(pb::SINK) && !evidence_.sink_replied) return false;
   if (!CanProbe()) return true;
   const bool is_visit_over =
-      evidence_.visit == VisitStage::kPassed || !IsLive(pb::SINK) || evidence_.AreLanesFull();
+      evidence_.IsVisitOver() || !IsLive(pb::SINK) || evidence_.AreLanesFull();
   return is_visit_over &&
          std::ranges::all_of(probed_, [this](uint64_t each) { return IsMeasured(each); });
 }

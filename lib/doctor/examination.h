@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ inline constexpr size_t kWorkersProbedMax = 64;
 struct ExaminationOptions {
   std::string controller;  // numeric endpoint
   uint64_t id = 0;         // random, not 0
-  std::string worker;      // probes only the workers of this number, name or host; empty: all
+  std::string worker;      // examines only the workers of this number, name or host; empty: all
   Duration patience = Seconds(5);
 };
 
@@ -58,6 +59,8 @@ class Examination final : public Node {
   Evidence evidence_;
   Visit visit_{options_.id, evidence_};
   std::map<Channel, std::string> endpoints_;
+  // The examined workers. A worker that joins later would not have the time to answer.
+  std::set<uint64_t> workers_;
   std::vector<uint64_t> probed_;  // incarnations, and 0 for the sink
   Instant began_{};
   Instant ask_at_{};

@@ -37,12 +37,14 @@ void HealthReporter::Tick(Instant now, Outbox& outbox) {
 
 // Only a reply makes a member deaf: it proves that the controller runs, and so sends signals.
 void HealthReporter::OnCheckup(Instant now, uint64_t checkup) {
-  if (std::exchange(checkup_, checkup) == checkup) {
-    if (!deaf_.has_value() && now >= asked_ + kDeafAfter) deaf_ = true;
-  } else if (checkup != 0) {
+  const uint64_t before = std::exchange(checkup_, checkup);
+  if (checkup == 0) return;
+  if (checkup != before) source_.Begin(now);
+  if (before == 0) {
     asked_ = now;
     deaf_.reset();
-    source_.Begin(now);
+  } else if (!deaf_.has_value() && now >= asked_ + kDeafAfter) {
+    deaf_ = true;
   }
 }
 

@@ -5,7 +5,7 @@
 namespace fanmill::doctor {
 
 void Visit::Ask(uint64_t cluster, Outbox& outbox) {
-  if (evidence_.visit == VisitStage::kPassed) return;
+  if (evidence_.IsVisitOver()) return;
   self_.cluster = cluster;
   pb::Envelope envelope = NewEnvelope(self_);
   pb::LeaseHello& hello = *envelope.mutable_lease_hello();
@@ -16,7 +16,7 @@ void Visit::Ask(uint64_t cluster, Outbox& outbox) {
 }
 
 void Visit::Handle(const pb::Envelope& envelope, Outbox& outbox) {
-  if (evidence_.visit == VisitStage::kPassed) return;
+  if (evidence_.IsVisitOver()) return;
   if (envelope.has_lease_grant()) {
     const pb::LeaseGrant& grant = envelope.lease_grant();
     if (grant.lane() == token_ && grant.endpoint() == evidence_.lane) return;
@@ -28,11 +28,11 @@ void Visit::Handle(const pb::Envelope& envelope, Outbox& outbox) {
     evidence_.visit = VisitStage::kProbed;
     pb::Envelope echo = NewEnvelope(self_);
     echo.mutable_probe_echo()->set_lane(token_);
-    echo.mutable_probe_echo()->set_nonce(envelope.probe().nonce());
-    echo.mutable_probe_echo()->set_timed(envelope.probe().timed());
+    echo.mutable_probe_echo()->set_nonce(self_.epoch);
+    echo.mutable_probe_echo()->set_timed(true);
     outbox.Send(PeerId{Channel::kResults}, std::move(echo));
-  } else if (envelope.lease_reply().ready()) {
-    evidence_.visit = VisitStage::kPassed;
+  } else if (envelope.has_lease_reply()) {
+    evidence_.visit = envelope.lease_reply().ready() ? VisitStage::kPassed : VisitStage::kNoLane;
     // The port may go to a worker next, whose tasks the doctor must not receive.
     outbox.Send(PeerId{Channel::kNet}, Disconnect{Channel::kLane});
   }

@@ -51,6 +51,7 @@ TEST_F(CheckupTest, BeginsAgainForANewDoctorButNotForTwoInTurn) {  // R136
   EXPECT_EQ(answer_.members(0).health(), "");
   EXPECT_EQ(Report(1, first, "old"), second);
   EXPECT_EQ(Examine(77), second);
+  EXPECT_EQ(answer_.members(0).health(), "old") << "it is new enough for the first doctor";
 }
 
 TEST_F(CheckupTest, EndsWhenNoDoctorAsks) {  // R136

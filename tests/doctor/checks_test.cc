@@ -47,8 +47,8 @@ class DoctorChecks : public testing::Test {
     return worker;
   }
   Findings Judge() const {
-    const Examined examined{evidence_, PartsOf(evidence_, ""), {}, "", Seconds(5),
-                            "1",       Micros(kUnixUs),        {}};
+    const Examined examined{evidence_, PartsOf(evidence_), {}, "", Seconds(5),
+                            "1",       Micros(kUnixUs),    {}};
     Findings findings;
     CheckWorkers(examined, findings);
     CheckHosts(examined, findings);
@@ -89,9 +89,19 @@ TEST_F(DoctorChecks, DoNotMissASilentWorkerThatWasStartedAgain) {
   AddWorker("a").set_gone(true);
   EXPECT_THAT(Causes(), ElementsAre("worker_silent"));
   AddWorker("a");
+  AddWorker("a").set_draining(true);
   EXPECT_THAT(Causes(), IsEmpty());
   AddWorker("a");
   EXPECT_THAT(Causes(), ElementsAre("worker_twice"));
+}
+
+TEST_F(DoctorChecks, NameBothPortsOfAnOlderWorkerAndDoNotCountItAsHealthy) {
+  pb::Member& worker = AddWorker("a");
+  worker.set_reports_health(false);
+  worker.clear_health();
+  evidence_.probes[worker.incarnation()].clear_ring_us();
+  EXPECT_THAT(Causes(), ElementsAre("ring_blocked"));
+  EXPECT_THAT(Judge().ToText(), HasSubstr("the disks of 1 of 2 processes"));
 }
 
 TEST_F(DoctorChecks, ShowFiveProblemsOfOneCauseAndEscapeNames) {

@@ -57,6 +57,12 @@ class Healthy(DoctorTest):
         self.assert_each_once(batch, 60)
         self.assertEqual(self.status(batch)["retried"], 0)
 
+    def test_many_runs_do_not_use_up_the_lane_ports(self):
+        self.start_part("ventilator", "--lane-ports", "21100-21104")
+        self.start_cluster()
+        for _ in range(8):
+            self.finds(None, *PATIENT)
+
     def test_works_behind_a_relay(self):
         self.start_cluster(but=["worker"], ready=2)
         self.start_relay(listen=f"{self.head}:22000")
@@ -182,6 +188,14 @@ class Parts(DoctorTest):
         )
         self.await_members(4)
         self.finds("worker_twice", *PATIENT, says="fanmill drain 1 or 2")
+        self.finds("worker_twice", "2", *PATIENT)
+
+    def test_a_controller_that_lost_its_state(self):
+        self.start_cluster()
+        self.kill("controller")
+        self.start_part("controller", name="other")
+        self.until(lambda: "another cluster" in self.log("other"))
+        self.finds("other_cluster", *PATIENT, says="previous --state")
 
     def test_versions(self):
         """A proxy on the control channel changes the version in the worker's Hello."""

@@ -40,8 +40,7 @@ bool Holds(std::string_view input) {
   evidence.probes[0].set_sink_us(1);
   const auto knock = [](const Address&) { return Knock{Knock::Answer::kMute}; };
   const cli::Examined examined{
-      evidence, cli::PartsOf(evidence, ""), {"10.0.0.1", 21000, ""}, "", Seconds(5), "1", {},
-      knock};
+      evidence, cli::PartsOf(evidence), {"10.0.0.1", 21000, ""}, "", Seconds(5), "1", {}, knock};
   cli::Findings findings;
   cli::CheckRing(examined, findings);
   cli::CheckWorkers(examined, findings);

@@ -35,18 +35,20 @@ auto TimesSent(const Rig& rig) {
       rig.sent, [](const Outgoing& each) { return std::holds_alternative<Kind>(each.message); });
 }
 
-TEST(Visitors, GetALaneUntilTheirProbeIsBackAndNeverATask) {  // R137
+TEST(Visitors, ShareOneLaneThatGetsNoTaskAndClosesAfterALease) {  // R137
   Rig rig;
   rig.Batch(10);
   Visit(rig, 50);
-  const uint64_t lane = rig.Sent(pb::Envelope::kLeaseGrant).at(0).lease_grant().lane();
-  EXPECT_EQ(rig.Sent(pb::Envelope::kProbe).at(0).probe().lane(), lane);
-  AckTimed(rig, lane, 0);
-  EXPECT_TRUE(rig.Reply().ready());
-  EXPECT_EQ(TimesSent<CloseLane>(rig), 1);
   Visit(rig, 50);
-  EXPECT_TRUE(rig.Reply().ready()) << "the first reply may be lost";
-  rig.Pass(Seconds(6));
+  Visit(rig, 51);
+  const uint64_t lane = rig.Sent(pb::Envelope::kLeaseGrant).at(1).lease_grant().lane();
+  EXPECT_EQ(rig.Sent(pb::Envelope::kProbe).at(0).probe().lane(), lane);
+  AckTimed(rig, lane, 51);
+  EXPECT_EQ(rig.sent.back().to, Rig::LeaseOf(51));
+  EXPECT_TRUE(rig.Reply().ready());
+  rig.Pass(Millis(4999));
+  EXPECT_EQ(TimesSent<CloseLane>(rig), 0);
+  rig.Pass(Seconds(2));
   EXPECT_EQ(TimesSent<OpenLane>(rig), 1);
   EXPECT_EQ(TimesSent<CloseLane>(rig), 1);
   EXPECT_TRUE(rig.Chunks().empty());
@@ -54,14 +56,15 @@ TEST(Visitors, GetALaneUntilTheirProbeIsBackAndNeverATask) {  // R137
   EXPECT_TRUE(rig.dispatcher->TakeNotices().empty());
 }
 
-TEST(Visitors, AreLimitedAndLoseTheirLanesAfterALease) {  // R137
-  constexpr auto kMost = static_cast<int64_t>(ventilator::Visitors::kVisitorsMax);
+TEST(Visitors, AreLimitedAndLearnThatThereIsNoLane) {  // R137
   Rig rig;
   rig.Tell();
-  for (int64_t visitor = 1; visitor <= kMost + 1; ++visitor) Visit(rig, visitor);
-  EXPECT_EQ(TimesSent<OpenLane>(rig), kMost);
-  rig.Pass(Seconds(5));
-  EXPECT_EQ(TimesSent<CloseLane>(rig), kMost);
+  for (uint64_t id = 1; id <= ventilator::Visitors::kVisitorsMax + 1; ++id) Visit(rig, id);
+  const uint64_t lane = rig.Sent(pb::Envelope::kLeaseGrant).at(0).lease_grant().lane();
+  rig.Handle(PeerId{Channel::kNet}, LaneFailed{lane, "no free port"});
+  const std::vector<pb::Envelope> replies = rig.Sent(pb::Envelope::kLeaseReply);
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_FALSE(replies[0].lease_reply().ready());
 }
 
 TEST(RoundTrips, AreMeasuredForEachLegAlsoIfAnEchoIsLate) {  // R138
