@@ -93,11 +93,11 @@ pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
   std::vector<TaskInSlot> tasks;
   for (const auto& [token, lane] : lanes.all()) {
     if (!lane.ready) continue;
-    const size_t before = tasks.size();
     AddTasksOf(lane, tasks);
     pb::WorkerActivity& worker = *reply.add_workers();
     worker.set_number(lane.number);
-    worker.set_busy(static_cast<uint32_t>(tasks.size() - before));
+    // The report lacks the tasks that began after it.
+    worker.set_busy(static_cast<uint32_t>(std::min<uint64_t>(lane.slots, lane.unfinished)));
   }
   AddBatches(now, mill, lanes, tasks, reply);
   AddOldest(now, mill, std::move(tasks), reply);

@@ -95,7 +95,10 @@ TEST(Activity, CountsOnlySlotsThatMayGetTasksOfTheBatch) {  // R146
   rig.Hello(4, 8);  // not ready
   rig.Batch(100, "noop");
   const pb::ActivityReply reply = AskActivity(rig);
-  EXPECT_EQ(reply.workers_size(), 3);
+  ASSERT_EQ(reply.workers_size(), 3);
+  for (const pb::WorkerActivity& worker : reply.workers()) {
+    EXPECT_EQ(worker.busy(), worker.number() == 1 ? 1u : 0u);  // before any report of a task
+  }
   ASSERT_EQ(reply.batches_size(), 1);
   EXPECT_EQ(reply.batches(0).slots(), 1u);
 }
