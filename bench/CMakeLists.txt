@@ -24,6 +24,10 @@ target_link_libraries(round_trip PRIVATE fanmill_client)
 add_executable(scale_sim scale_sim.cc virtual_cluster.cc workload.cc)
 target_link_libraries(scale_sim PRIVATE ventilator_core worker_core CLI11::CLI11)
 
+# Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
+add_executable(forecast_tape forecast_tape.cc)
+target_link_libraries(forecast_tape PRIVATE fanmill_cli_dashboard fanmill_version)
+
 # What a step of each machine costs.
 find_package(benchmark QUIET)
 if(benchmark_FOUND)

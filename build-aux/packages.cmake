@@ -56,6 +56,8 @@ set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 fanmill_package(fanmill cppzmq libabsl libcli11 libfmt libprotobuf libspdlog libsqlite3 nlohmann-json3)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SHLIBDEPS ON)
+# `fanmill dashboard` loads it on demand, so dpkg-shlibdeps does not see it.
+set(CPACK_DEBIAN_FANMILL_PACKAGE_DEPENDS libmicrohttpd12)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SUGGESTS openssh-client)
 set(CPACK_COMPONENT_FANMILL_DESCRIPTION "run commands in parallel, on one machine or on many
 Fanmill runs thousands to millions of commands in parallel. Each task has

@@ -2,6 +2,7 @@
 # main.cc is a library, for its tests.
 add_subdirectory(base)
 add_subdirectory(doctor)
+add_subdirectory(dashboard)
 add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(local)
@@ -13,13 +14,13 @@ target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmil
                       PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
 
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_version libzmq_on_demand)
+target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_version libzmq_on_demand)
 if(NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 fanmill_man_pages(fanmill demo run continue up add drain down submit start cancel shutdown list status wait results
-  report doctor prune verify keygen)
+  report dashboard doctor prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)

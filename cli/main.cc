@@ -17,6 +17,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "cli/completion.h"
+#include "cli/dashboard/dashboard.h"
 #include "cli/doctor/doctor.h"
 #include "cli/local/continue.h"
 #include "cli/run.h"
@@ -104,6 +105,7 @@ void AddCommands(CLI::App& app, CommandLine& line) {
   AddAllocate(app, line);
   AddSubmit(app, line);
   AddInspect(app, line);
+  AddDashboard(app, line);
   AddSteer(app, line);
   UseClusterOptions(app, false);
   app.group("Cluster maintenance");

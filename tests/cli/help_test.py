@@ -26,7 +26,7 @@ VALUES = {
     "ADDRESS": ENVIRONMENT["FANMILL_CONTROLLER"], "DIR": "/tmp", "DURATION": "1s",
     "DURATION[,MAX]": "1s,2s", "FILE": "/dev/null", "FIRST-LAST": "2000-2001", "HOST": "127.0.0.1",
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
-    "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
+    "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": "--retries", "--retry-delay": "--retries"}

@@ -1,0 +1,41 @@
+// HttpServer: serves the dashboard on 127.0.0.1, on a thread of libmicrohttpd. It replies with the
+// texts that were published last, so a request never waits for the cluster and costs it nothing.
+// lib/dashboard/requests.h decides what each request gets.
+#ifndef FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
+#define FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "lib/core/instant.h"
+
+namespace fanmill::cli {
+
+inline constexpr unsigned kHttpConnectionsMax = 64;
+inline constexpr size_t kHttpRequestBytesMax = 32 << 10;  // with the cookies of other local servers
+inline constexpr Duration kHttpConnectionTimeMax = Seconds(10);
+
+class HttpServer {
+ public:
+  // Port 0 chooses a free one. Connections wait until the first call of Publish.
+  static absl::StatusOr<std::unique_ptr<HttpServer>> Listen(uint16_t port, std::string key);
+  ~HttpServer();
+
+  uint16_t port() const { return port_; }
+  // Also ends the connections that are older than kHttpConnectionTimeMax, so call it regularly.
+  void Publish(std::string state, std::string metrics);
+
+ private:
+  class Service;
+  HttpServer(uint16_t port, std::unique_ptr<Service> service);
+
+  const uint16_t port_;
+  const std::unique_ptr<Service> service_;
+};
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_

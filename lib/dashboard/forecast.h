@@ -1,0 +1,53 @@
+// Forecaster: when a running batch will end. It plays the rest of the batch many times, with run
+// times like those so far, and returns the middle and the outer ends of these plays.
+//
+// It does not foresee workers that join or die, or batches that start later.
+// docs/PERFORMANCE.md has the measured accuracy.
+#ifndef FANMILL_LIB_DASHBOARD_FORECAST_H_
+#define FANMILL_LIB_DASHBOARD_FORECAST_H_
+
+#include <optional>
+
+#include "lib/dashboard/sample.h"
+#include "lib/dashboard/slot_use.h"
+
+namespace fanmill::dashboard {
+
+// Seconds from now. The band from `least` to `most` should contain the end 9 times in 10.
+struct TimeLeft {
+  double least = 0;
+  double likely = 0;
+  double most = 0;
+};
+
+struct ForecastInput {
+  const pb::BatchProgress& progress;
+  const pb::BatchDetails& details;  // of the extent LIVE
+  const pb::ActivityReply& activity;
+  double elapsed = 0;  // since the batch's START
+  // The sums of worked() and work_left() of the other running batches.
+  double others_worked = 0;
+  double others_work_left = 0;
+};
+
+class Forecaster {
+ public:
+  // Call it for each sample. Returns nothing while tasks may be added, while no worker can run the
+  // batch, and while neither a declared cost nor an ended attempt shows how long tasks take.
+  std::optional<TimeLeft> Update(const ForecastInput& input);
+  // A sample is missing.
+  void Skip() { use_.Restart(); }
+  // The run time of all attempts so far.
+  double worked() const { return worked_; }
+  // The run time that the batch still needs. Infinite if it is not known.
+  double work_left() const;
+
+ private:
+  SlotUse use_;
+  double worked_ = 0;
+  std::optional<double> work_left_;
+};
+
+}  // namespace fanmill::dashboard
+
+#endif  // FANMILL_LIB_DASHBOARD_FORECAST_H_

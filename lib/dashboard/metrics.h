@@ -1,0 +1,17 @@
+// The reply to GET /metrics, in the text format of Prometheus. No label contains the value or the
+// output of a task. docs/SEEING.md lists the metrics.
+#ifndef FANMILL_LIB_DASHBOARD_METRICS_H_
+#define FANMILL_LIB_DASHBOARD_METRICS_H_
+
+#include <string>
+
+#include "lib/dashboard/watch.h"
+
+namespace fanmill::dashboard {
+
+// Without a reply of the controller, the text contains only fanmill_up.
+std::string MetricsText(const View& view);
+
+}  // namespace fanmill::dashboard
+
+#endif  // FANMILL_LIB_DASHBOARD_METRICS_H_

@@ -1,0 +1,20 @@
+// The reply to GET /state: everything that the page draws. docs/SEEING.md lists the fields.
+#ifndef FANMILL_LIB_DASHBOARD_STATE_JSON_H_
+#define FANMILL_LIB_DASHBOARD_STATE_JSON_H_
+
+#include <cstddef>
+#include <string>
+
+#include "lib/dashboard/watch.h"
+
+namespace fanmill::dashboard {
+
+inline constexpr size_t kWorkersShownMax = 40;
+inline constexpr size_t kCausesShownMax = 12;
+
+// Every text in it has passed Printable.
+std::string StateJson(const View& view);
+
+}  // namespace fanmill::dashboard
+
+#endif  // FANMILL_LIB_DASHBOARD_STATE_JSON_H_

@@ -1,0 +1,128 @@
+#include "lib/dashboard/watched_batch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/count_text.h"
+#include "lib/core/sketch.h"
+
+namespace fanmill::dashboard {
+namespace {
+
+constexpr uint64_t kUsualAfterTasks = 10;
+
+bool CountsCosts(const WatchedBatch& batch) {
+  return batch.progress.expected_us() > 0 &&
+         (batch.details.has_declared() || batch.ok() + batch.failed() == 0);
+}
+
+std::string EndText(const pb::BatchReport& report) {
+  if (report.phase() == pb::BATCH_CANCELLED) return "was cancelled";
+  if (report.summary().failed() == 0) return "ended without a failed task";
+  return "ended with " + CountText(report.summary().failed(), "failed task");
+}
+
+std::string WorkerEventText(const pb::WorkerEvent& event) {
+  switch (event.kind()) {
+    case pb::WorkerEvent::JOINED:
+      return "joined";
+    case pb::WorkerEvent::LEFT:
+      return "left";
+    case pb::WorkerEvent::DIED:
+      return event.death().empty() ? "died" : absl::StrCat("died (", event.death(), ")");
+    case pb::WorkerEvent::FELL_SILENT:
+      return "stopped replying";
+    default:
+      return "";
+  }
+}
+
+}  // namespace
+
+void WatchedBatch::OnProgress(double at, const pb::BatchProgress& now, const pb::BatchState& state,
+                              EventLog& events) {
+  progress = now;
+  phase = state.phase();
+  if (started > 0 || !state.started() || ended()) return;
+  started = at - InSeconds(state.start_age_us());
+  curve = {{started, 0}};
+  events.Add({started, name(), "started"});
+}
+
+void WatchedBatch::OnDetails(double at, const pb::BatchDetails& now, EventLog& events) {
+  // A batch that ended before a sample saw it run has no age in the status.
+  if (started == 0) started = InSeconds(now.origin_unix_us());
+  const bool was_watched = details.has_summary();
+  details = now;
+  has_last_details = ended();
+  const std::vector<FailureCause> before = std::exchange(causes, CausesOf(details));
+  for (const FailureCause& cause : causes) {
+    if (!was_watched || std::ranges::count(before, cause.why, &FailureCause::why) > 0) continue;
+    events.Add({at, name(), "has a new kind of failure: " + cause.why, true});
+  }
+}
+
+void WatchedBatch::OnReport(const pb::BatchReport& now, EventLog& events) {
+  const bool is_first_end = IsEnd(now.phase()) && !report.has_value();
+  if (IsEnd(now.phase())) report = MakeTimingReport(now);
+  has_last_report = IsEnd(now.phase()) && now.final();
+  if (started == 0) return;
+  for (const pb::WorkerEvent& event : now.events()) {  // R144
+    std::string text = WorkerEventText(event);
+    if (text.empty()) continue;
+    const bool bad =
+        event.kind() != pb::WorkerEvent::JOINED && event.kind() != pb::WorkerEvent::LEFT;
+    events.Add({started + InSeconds(event.at_us()), event.name(), std::move(text), bad});
+  }
+  if (!is_first_end) return;
+  events.Add({started + InSeconds(now.summary().elapsed_us()), name(), EndText(now),
+              now.phase() == pb::BATCH_FAILED});
+}
+
+// The last point is always the newest one. It stays once it is far enough from the one before.
+void WatchedBatch::ExtendCurve(double at) {
+  if (curve.empty()) return;
+  const double step = (at - started) / static_cast<double>(kCurvePointsMax);
+  if (curve.size() > 1 && curve.back().at - curve[curve.size() - 2].at < step) curve.pop_back();
+  if (curve.size() == kCurvePointsMax) {
+    for (size_t i = 1; i < kCurvePointsMax / 2; ++i) curve[i] = curve[2 * i];
+    curve.resize(kCurvePointsMax / 2);
+  }
+  curve.push_back({at, done()});
+}
+
+std::string WatchedBatch::name() const {
+  return progress.name().empty() ? absl::StrCat("Batch ", progress.batch()) : progress.name();
+}
+
+uint64_t WatchedBatch::ok() const { return std::max(progress.ok(), details.summary().ok()); }
+
+uint64_t WatchedBatch::failed() const {
+  return std::max(progress.failed(), details.summary().failed());
+}
+
+uint64_t WatchedBatch::failed_attempts() const {
+  uint64_t attempts = 0;
+  for (const FailureCause& cause : causes) attempts += cause.failed + cause.repeated;
+  return std::max(attempts, failed());
+}
+
+double WatchedBatch::done() const {
+  if (!CountsCosts(*this)) return static_cast<double>(ok() + failed());
+  return InSeconds(details.declared().ok_cost_us()) +
+         InSeconds(details.declared().failed_cost_us());
+}
+
+double WatchedBatch::total() const {
+  return CountsCosts(*this) ? InSeconds(progress.expected_us())
+                            : static_cast<double>(progress.tasks());
+}
+
+std::optional<double> WatchedBatch::UsualRunTime() const {
+  const Sketch times = Sketch::Unpack(details.ok_us());
+  if (times.count() < kUsualAfterTasks) return std::nullopt;
+  return InSeconds(times.Quantile(0.9));
+}
+
+}  // namespace fanmill::dashboard

@@ -1,0 +1,13 @@
+# What the dashboard makes of samples and requests, and the command beside a real cluster.
+add_executable(dashboard_test forecast_test.cc requests_test.cc watch_test.cc)
+target_link_libraries(dashboard_test PRIVATE fanmill_dashboard nlohmann_json::nlohmann_json GTest::gmock
+  GTest::gtest_main)
+add_test(NAME dashboard_test COMMAND dashboard_test)
+
+if(NOT FANMILL_SANITIZE)
+  foreach(name http outage promtool)
+    add_test(NAME dashboard_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+    set_tests_properties(dashboard_${name}_test PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77
+                         ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})
+  endforeach()
+endif()

@@ -1,0 +1,118 @@
+// The expected end of batches whose true end is known. bench/expected_end.py measures real ones.
+#include <gtest/gtest.h>
+
+#include "lib/dashboard/run_times.h"
+#include "tests/dashboard/model.h"
+
+namespace fanmill::dashboard {
+namespace {
+
+std::vector<double> Equal(size_t tasks, double seconds) {
+  return std::vector<double>(tasks, seconds);
+}
+
+std::optional<TimeLeft> LeftAfter(const Sample& sample) {
+  Watch watch;
+  watch.Add(sample);
+  return watch.view().batches.at(1).left;
+}
+
+// The band contains the true end, and is narrower than that share of the time left.
+void ExpectBand(const Model& model, int second, double width) {
+  const TimeLeft left = model.WatchedUntil(second).view().batches.at(1).left.value_or(TimeLeft{});
+  const double truth = model.end() - second;
+  EXPECT_LE(left.least, truth);
+  EXPECT_GE(left.most, truth);
+  EXPECT_LT(left.most - left.least, width * truth);
+}
+
+TEST(Forecast, CountsTheLastRoundThatFillsOnlyOneSlot) {
+  ExpectBand(Model(16, Equal(65, 2.2)), 5, 0.4);
+}
+
+TEST(Forecast, CountsTheGapsBetweenTasks) { ExpectBand(Model(4, Equal(2000, 0.1), 0.1), 8, 0.35); }
+
+TEST(Forecast, CopesWithTasksThatReportNoRunTime) {
+  ExpectBand(Model(2, Equal(4000, 0), 0.01), 6, 0.35);
+}
+
+TEST(Forecast, CopesWithTasksThatTakeLessThanAMicrosecond) {
+  constexpr uint64_t kSpanTasks = 100'000;  // in 10 ms
+  Sample sample = Model(1, Equal(1000, 0), 0.01).At(4);
+  StatusOf(sample).mutable_batches(0)->set_tasks(1000 * kSpanTasks);
+  pb::BatchDetails& details = sample.details[1];
+  for (pb::Attempt& span : *details.mutable_attempts()) span.set_tasks(kSpanTasks);
+  details.mutable_summary()->set_ok(details.summary().ok() * kSpanTasks);
+  details.mutable_workers(0)->set_ok(details.summary().ok());
+  EXPECT_NEAR(LeftAfter(sample).value_or(TimeLeft{}).likely, 6, 1);
+}
+
+TEST(Forecast, ShrinksAClusterWithManySlots) { ExpectBand(Model(700, Equal(7000, 1.3)), 3, 0.35); }
+
+TEST(Forecast, ScalesDeclaredCostsByWhatTasksReallyTake) {
+  std::vector<double> times;
+  std::vector<double> costs;
+  for (int task = 400; task > 0; --task) {
+    times.push_back(task / 200.0);
+    costs.push_back(task / 600.0);
+  }
+  ExpectBand(Model(8, times, 0, costs), 7, 0.35);
+}
+
+TEST(Forecast, UsesDeclaredCostsBeforeAnyTaskHasEnded) {
+  ExpectBand(Model(2, Equal(10, 100), 0, Equal(10, 100)), 1, 3);
+}
+
+TEST(Forecast, ExpectsMoreTimeTheLongerALastTaskRuns) {
+  std::vector<double> times = Equal(41, 0.5);
+  times.back() = 1000;
+  const Model model(4, times);
+  const TimeLeft early = LeftAfter(model.At(10)).value_or(TimeLeft{});
+  const TimeLeft late = LeftAfter(model.At(100)).value_or(TimeLeft{});
+  EXPECT_GT(early.likely, 1);
+  EXPECT_GT(late.likely, 10 * early.likely);
+}
+
+TEST(Forecast, ContainsTheEndOfMostBatchesWithSkewedTimes) {
+  Random random(1);
+  int inside = 0;
+  for (int batch = 0; batch < 40; ++batch) {
+    std::vector<double> times(100);
+    for (double& time : times) time = std::exp(DrawNormal(random));
+    const Model model(8, times);
+    const TimeLeft left = LeftAfter(model.At(8)).value_or(TimeLeft{});
+    inside += left.least <= model.end() - 8 && model.end() - 8 <= left.most ? 1 : 0;
+  }
+  EXPECT_GE(inside, 32);
+}
+
+TEST(Forecast, GivesABatchTheSlotsOfAnotherOneThatEndsFirst) {
+  Sample sample = Model(4, Equal(440, 1)).At(10.5);  // 100 s are left on 4 of the 8 slots
+  ActivityOf(sample).mutable_batches(0)->set_slots(8);
+  ActivityOf(sample).add_batches()->set_batch(2);
+  const auto likely = [&sample](double other_work) {
+    const ForecastInput input{
+        StatusOf(sample).batches(0), sample.details[1], ActivityOf(sample), 10.5, 42, other_work};
+    return Forecaster().Update(input).value_or(TimeLeft{}).likely;
+  };
+  EXPECT_NEAR(likely(80), 60, 6);
+  EXPECT_NEAR(likely(HUGE_VAL), 100, 10);
+}
+
+TEST(Forecast, IsAbsentWhileTheEndCannotBeKnown) {
+  const Model model(2, Equal(10, 2));
+  EXPECT_TRUE(LeftAfter(model.At(3)).has_value());
+  EXPECT_FALSE(LeftAfter(model.At(1)).has_value());
+  Sample unsealed = model.At(3);
+  StatusOf(unsealed).mutable_batches(0)->set_sealed(false);
+  EXPECT_FALSE(LeftAfter(unsealed).has_value());
+  Sample no_workers = model.At(3);
+  ActivityOf(no_workers).mutable_batches(0)->set_slots(0);
+  EXPECT_FALSE(LeftAfter(no_workers).has_value());
+  Sample no_sink = model.At(3);
+  no_sink.details.clear();
+  EXPECT_FALSE(LeftAfter(no_sink).has_value());
+}
+
+}  // namespace
+}  // namespace fanmill::dashboard

@@ -1,0 +1,34 @@
+#!/usr/bin/env python3
+"""Prometheus accepts /metrics. Exits with 77 (skipped) without promtool."""
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+
+import rig
+
+PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{rig.ROOT}/build-tools/usr/bin")
+
+
+class PromtoolTest(rig.DashboardTest):
+    def test_accepts_every_metric_with_hostile_names(self):
+        self.start_cluster(rig.HOSTILE)
+        self.start_dashboard()
+        self.until(lambda state: not state["outages"])
+        self.fanmill("submit", "--wait", "--handler", "noop", "--array", "1-5")
+        self.submit(rig.HOSTILE + "\n")
+        self.until(lambda _: "fanmill_slot_seconds_total{" in self.request("/metrics")[1])
+        text = self.request("/metrics")[1]
+        names = [line.split()[2] for line in text.splitlines() if line.startswith("# TYPE")]
+        self.assertEqual([name for name in names if f"\n{name}{{" not in text], [])
+        check = subprocess.run([PROMTOOL, "check", "metrics"], input=text, text=True,
+                               capture_output=True, check=False)
+        self.assertEqual((check.returncode, check.stdout + check.stderr), (0, ""), text)
+
+
+if __name__ == "__main__":
+    if PROMTOOL is None:
+        print("skipped: promtool is missing; .ci/run unpacks it from Debian's prometheus")
+        sys.exit(77)
+    unittest.main()
