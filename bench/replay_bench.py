@@ -2,10 +2,10 @@
 """Checks the estimates of the report page ("What would have helped") against real batches.
 
 The first batch has tasks that sleep, on 3 workers with 4 slots each. One worker needs twice as
-long, one is killed, some tasks fail, and one task near the end takes 5 s. Then one batch runs for
-each change that the page proposes. These batches mostly sleep, so they run side by side.
+long, one is killed, and some tasks fail. Then one batch runs for each change that the page
+proposes. These batches mostly sleep, so they run side by side.
 
-  bench/replay_bench.py [--tasks N] [--seed N] [--bin DIR] [--page FILE]
+  bench/replay_bench.py [--tasks N] [--seed N] [--straggler] [--bin DIR] [--page FILE]
 """
 import argparse
 import concurrent.futures
@@ -37,12 +37,14 @@ class Outcome:
     estimates_s: dict[str, float]
 
 
-def task_table(tasks: int, seed: int, change: str) -> str:
-    draw = random.Random(seed)
+def task_table(args: argparse.Namespace, change: str) -> str:
+    draw = random.Random(args.seed)
     rows = ["time,slow,code,cost"]
-    for task in range(tasks):
+    for task in range(args.tasks):
         fails = draw.random() < 0.12
-        seconds = 5 if task == tasks - 20 else min(2, draw.lognormvariate(-0.9, 0.5))
+        seconds = min(2, draw.lognormvariate(-0.9, 0.5))
+        if args.straggler and task == args.tasks - 20:
+            seconds = 5
         if fails and change == "failures take no time":
             seconds = 0
         rows.append(f"{seconds:.3f},{2 * seconds:.3f},{int(fails)},{seconds:.3f}")
@@ -70,7 +72,7 @@ def run(args: argparse.Namespace, change: str) -> Outcome:
         costs = ["--expect", "{cost}"] if change == "longest tasks first" else []
         batch = fanmill("submit", "--hold", "--min-workers", str(WORKERS), "--retries", "0",
                         "--csv", "--header", *costs, "--shell", SCRIPT,
-                        table=task_table(args.tasks, args.seed, change))
+                        table=task_table(args, change))
         fanmill("start", batch)
         while not (elapsed_s := json.loads(fanmill("report", "--json", batch))["elapsed_s"]):
             time.sleep(0.1)
@@ -93,6 +95,7 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--tasks", type=int, default=400)
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--straggler", action="store_true", help="a task near the end takes 5 s")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the executables")
     parser.add_argument("--page", help="keep the page of the first batch in this file")
     args = parser.parse_args()

@@ -65,6 +65,22 @@ Html Condition(const BatchView& batch, Change change) {
   return {};
 }
 
+// In another run, chance decides whether a slow worker gets the longest task.
+Html Uncertainty(const BatchView& batch) {
+  if (batch.details.longest().empty()) return {};
+  const pb::Attempt& longest = batch.details.longest(0);
+  double usual_s = InSeconds(longest.run_us());
+  double slowness = 1;
+  for (const WorkerView& worker : batch.workers) {
+    slowness = std::max(slowness, worker.slowness);
+    if (worker.timing.number == longest.worker()) usual_s /= worker.slowness;
+  }
+  const double difference_s = usual_s * (slowness - 1);
+  if (difference_s < 0.05 * batch.elapsed_s) return {};
+  return Fill(" They can be off by {}, because a slow worker may or may not get the longest task.",
+              Span(difference_s));
+}
+
 // bench/replay_bench.py reads the two data attributes.
 Html EstimateRow(const BatchView& batch, const Html& text, const Estimate& estimate) {
   return Fill(
@@ -107,10 +123,11 @@ Section ReplaySection(const BatchView& batch) {
   const Estimate as_it_was{Change::kNone, Replay(batch, Change::kNone).value_or(0)};
   section.body = Fill(
       "<div class=ideas>{}{}</div>{}<p class=cap>These estimates assume that each "
-      "task takes as long as it did.</p>",
+      "task takes as long as it did.{}</p>",
       EstimateRow(batch, "The replay without a change", as_it_was), rows,
       useless.empty() ? ""
-                      : Fill("<p class=cap>Almost nothing would have changed {}.</p>", useless));
+                      : Fill("<p class=cap>Almost nothing would have changed {}.</p>", useless),
+      Uncertainty(batch));
   return section;
 }
 

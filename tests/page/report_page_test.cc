@@ -97,6 +97,14 @@ TEST(ReportPage, DoesNotCallAWorkerSlowIfChanceExplainsIt) {
   EXPECT_THAT(Headings(MakeBatch(plan)), Contains("No worker was clearly slower than the others"));
 }
 
+TEST(ReportPage, WarnsIfTheEstimatesDependOnWhichWorkerGetsTheLongestTask) {
+  Plan plan = EventfulPlan();
+  // That task takes 20 s, or 34 s on node1.
+  EXPECT_THAT(TextOf(MakeBatch(plan)), testing::ContainsRegex("They can be off by 1[34]\\.. s"));
+  plan.first_worker_slowness = 1;
+  EXPECT_THAT(TextOf(MakeBatch(plan)), Not(HasSubstr("can be off")));
+}
+
 TEST(ReportPage, NamesAHostWithMostOfTheFailures) {
   PageFacts facts = MakeBatch(EventfulPlan());
   pb::FailureGroup& group = *facts.details.mutable_failures(0);
