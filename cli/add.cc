@@ -27,13 +27,14 @@ int Add(const AddOptions& options) {
   const absl::StatusOr<std::optional<Duration>> timeout =
       DurationOption("--timeout", options.timeout);
   if (!timeout.ok()) return Complain(timeout.status());
+  const Duration patience = timeout->value_or(kNever - Now());
   WatchSignals();
   const absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
   if (!hosts.ok()) return Complain(hosts.status());
   if (hosts->empty()) {
     return Complain(absl::InvalidArgumentError("HOST is missing; see fanmill add --help"));
   }
-  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(options.state);
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
   if (!record.ok()) return Complain(record.status());
   if (record->Running().empty() || record->address().empty()) {
     return Complain(absl::UnavailableError(absl::StrCat(
@@ -50,8 +51,7 @@ int Add(const AddOptions& options) {
   own.key = record->KeyFile();
   const auto cluster = Connect(own);
   if (!cluster.ok()) return Complain(cluster.status());
-  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster,
-                    timeout->value_or(kNever - Now()));
+  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster, patience);
 }
 
 }  // namespace
@@ -70,7 +70,8 @@ void AddAdd(CLI::App& app, CommandLine& line) {
       ->default_str("one per CPU")
       ->type_name("N");
   BeginGroup(*add, kTimeOptions);
-  add->add_option("--timeout", options->timeout, "give up on hosts that are not ready by then")
+  add->add_option("--timeout", options->timeout,
+                  "give up on a login or a worker that takes longer to get ready")
       ->check(NotEmpty)
       ->capture_default_str()
       ->type_name("DURATION");

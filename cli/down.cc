@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -16,6 +17,8 @@
 #include "lib/daemon/flags.h"
 #include "lib/daemon/option_text.h"
 #include "lib/fleet/host_workers.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
@@ -37,29 +40,55 @@ struct Ends {
   std::vector<std::string> known;            // names of workers that have ended nevertheless
 };
 
+// The address is empty if no controller has written one.
+ClusterOptions ClusterIn(const std::string& state) {
+  ClusterOptions cluster;
+  std::ifstream address(absl::StrCat(state, "/", kAddressFile));
+  std::getline(address, cluster.controller);
+  const std::string key = absl::StrCat(state, "/", kClusterKeyFile);
+  std::error_code error;
+  if (std::filesystem::exists(key, error)) cluster.key = key;
+  return cluster;
+}
+
+// Another `fanmill down` may be waiting for the running tasks. That one reports the errors.
+void StopRunningTasks(const std::string& state) {
+  const ClusterOptions options = ClusterIn(state);
+  if (options.controller.empty()) return;
+  const auto cluster = Connect(options);
+  std::vector<client::MemberStatus> members;
+  if (cluster.ok()) (void)(*cluster)->Shutdown(true, &members);
+}
+
+bool HasController(const fleet::ClusterRecord& record) {
+  const std::vector<fleet::RecordedProcess> running = record.Running();
+  return std::ranges::count(running, "controller", &fleet::RecordedProcess::name) > 0 &&
+         !record.address().empty();
+}
+
+// Asks the processes on this machine to end. Returns the exit code.
 int StopHere(const fleet::ClusterRecord& record, bool now, Ends& ends) {
   const std::vector<fleet::RecordedProcess> running = record.Running();
-  const bool has_controller =
-      std::ranges::find(running, "controller", &fleet::RecordedProcess::name) != running.end();
   int code = kExitOk;
-  if (has_controller && !record.address().empty()) {
-    ClusterOptions cluster;
-    cluster.controller = record.address();
-    std::error_code error;
-    if (std::filesystem::exists(record.KeyFile(), error)) cluster.key = record.KeyFile();
-    code = ShutDown(cluster, now, "", &ends.silent, "fanmill down" + StateWords(record.state()));
-    if (code > kExitSignalBase) return code;  // the shutdown goes on
+  if (HasController(record)) {
+    code = ShutDown(ClusterIn(record.state()), now, "", &ends.silent,
+                    "fanmill down" + StateWords(record.state()));
     ends.is_complete = code == kExitOk;
   } else {  // no message reaches the other parts
     for (const fleet::RecordedProcess& process : running) process.Signal(SIGTERM);
   }
-  for (const fleet::RecordedProcess& killed : fleet::AwaitEnds(running, kPartsEndPatience)) {
-    Say(absl::StrCat(killed.name, " (pid ", killed.pid, ") did not stop in time and was killed"));
-    code = kExitNoReceipt;
-  }
   if (ends.is_complete) return code;
   for (const fleet::RecordedProcess& process : running) ends.known.push_back(process.name);
   return code;
+}
+
+// Waits until they have ended, and kills those that take too long. Returns the exit code.
+int AwaitEndsHere(const fleet::ClusterRecord& record) {
+  const auto killed = fleet::AwaitEnds(record.Running(), kPartsEndPatience);
+  for (const fleet::RecordedProcess& each : killed) {
+    Say(absl::StrCat(each.name, " (pid ", each.pid, ") did not stop in time and was killed"));
+  }
+  return killed.empty() ? kExitOk : kExitNoReceipt;
 }
 
 // Ends what still runs on the hosts, and deletes the cluster's key there. `ended` receives the
@@ -106,24 +135,28 @@ void SayLeft(const fleet::ClusterRecord& record) {
 
 int Down(const DownOptions& options) {
   WatchSignals();
-  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(options.state);
+  absl::StatusOr<fleet::ClusterRecord> record =
+      OpenRecord(options.state, kNever - Now(), [&options] {
+        if (options.now) StopRunningTasks(options.state);
+      });
   if (!record.ok()) return Complain(record.status());
   StopSlurmRequests(*record);
-  int code = kExitOk;
   Ends ends;
   ends.known = record->EndedWorkers();
-  if (!record->Running().empty()) {
-    code = StopHere(*record, options.now, ends);
-    if (code > kExitSignalBase) return code;
-  } else if (record->reached_hosts().empty()) {
+  if (record->Running().empty() && record->reached_hosts().empty()) {
     Say(absl::StrCat("no cluster is running from ", options.state));
+  } else if (!HasController(*record)) {
+    Say("no controller is running; stopping the remaining processes directly");
   }
-  record->Clear();
-  const absl::Status jobs = EndSlurmJobs(*record);
-  if (!jobs.ok()) Complain(jobs);
+  int code = StopHere(*record, options.now, ends);
+  if (code > kExitSignalBase) return code;  // the shutdown goes on
   HostOptions hosts;
   hosts.ssh = options.ssh;
   absl::Status stopped = StopThere(*record, hosts.Ssh(*record), options.now, ends.known);
+  code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins
+  record->Clear();
+  const absl::Status jobs = EndSlurmJobs(*record);
+  if (!jobs.ok()) Complain(jobs);
   code = std::max(code, ShowSilent(ends));
   if (ends.is_complete) ends.known.clear();  // the next controller begins afresh
   stopped.Update(record->SetEndedWorkers(ends.known));

@@ -3,12 +3,14 @@
 #include <filesystem>
 #include <functional>
 #include <iterator>
+#include <optional>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
+#include "cli/fleet_hosts.h"
 #include "cli/receipts.h"
 #include "lib/client/ever_longer.h"
 #include "lib/command/shell_quote.h"
@@ -24,6 +26,7 @@ namespace {
 
 constexpr size_t kHandlerBytesShown = 60;
 constexpr size_t kReasonBytesShown = 400;
+constexpr Duration kRecordPatience = Seconds(60);
 
 using Members = std::vector<client::MemberStatus>;
 
@@ -48,16 +51,13 @@ Members WorkersCalled(const Members& members, const std::string& name) {
   return {};
 }
 
-absl::StatusOr<Members> AllWorkersCalled(const Members& members,
-                                         const std::vector<std::string>& names) {
+// `unknown` receives the names that match no worker.
+Members AllWorkersCalled(const Members& members, const std::vector<std::string>& names,
+                         std::vector<std::string>& unknown) {
   Members all;
   for (const std::string& name : names) {
     const Members workers = WorkersCalled(members, name);
-    if (workers.empty()) {
-      return absl::NotFoundError(absl::StrCat("there is no worker '",
-                                              Printable(name, kTypedBytesShown),
-                                              "'; to see all workers: fanmill status"));
-    }
+    if (workers.empty()) unknown.push_back(name);
     all.insert(all.end(), workers.begin(), workers.end());
   }
   return all;
@@ -93,20 +93,52 @@ int ExplainOldController(const Members& workers) {
       absl::StrJoin(commands, ", "))));
 }
 
-// Otherwise, `fanmill up` would start workers there again.
-absl::Status StrikeOffHosts(const std::string& controller, const Members& workers) {
+// Returns the record of `fanmill up`, or nothing if `controller` belongs to another cluster.
+absl::StatusOr<std::optional<fleet::ClusterRecord>> RecordOf(const std::string& controller) {
   const std::string state = OwnState();
   std::error_code error;
-  if (!std::filesystem::exists(absl::StrCat(state, "/", kAddressFile), error)) {
-    return absl::OkStatus();
-  }
-  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state);
+  if (!std::filesystem::exists(absl::StrCat(state, "/", kAddressFile), error)) return std::nullopt;
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(state, kRecordPatience);
   if (!record.ok()) return record.status();
-  const bool is_own = controller.empty() || controller == record->address();
+  if (!controller.empty() && controller != record->address()) return std::nullopt;
+  return *std::move(record);
+}
+
+bool HasHost(const fleet::ClusterRecord& record, const std::string& name) {
+  return std::ranges::count(record.hosts(), name, &fleet::Host::name) > 0;
+}
+
+// Otherwise, `fanmill up` would start workers there again.
+absl::Status StrikeOffHosts(const std::string& controller, const Members& workers) {
+  auto opened = RecordOf(controller);
+  if (!opened.ok()) return opened.status();
+  std::optional<fleet::ClusterRecord>& record = *opened;
   for (const client::MemberStatus& worker : workers) {
-    const bool is_host = std::ranges::count(record->hosts(), worker.name, &fleet::Host::name) > 0;
-    if (!is_own || !is_host) continue;
+    if (!record.has_value() || !HasHost(*record, worker.name)) continue;
     if (absl::Status dropped = record->DropHost(worker.name); !dropped.ok()) return dropped;
+  }
+  return absl::OkStatus();
+}
+
+// For hosts that are off or misspelled. Changes nothing if a name is not a host of the cluster.
+absl::Status StrikeOffHostsWithoutWorker(const std::string& controller,
+                                         const std::vector<std::string>& names) {
+  if (names.empty()) return absl::OkStatus();
+  auto opened = RecordOf(controller);
+  if (!opened.ok()) return opened.status();
+  std::optional<fleet::ClusterRecord>& record = *opened;
+  const auto no_worker = [](const std::string& name) {
+    return absl::NotFoundError(absl::StrCat("there is no worker '",
+                                            Printable(name, kTypedBytesShown),
+                                            "'; to see all workers: fanmill status"));
+  };
+  if (!record.has_value()) return no_worker(names.front());
+  for (const std::string& name : names) {
+    if (!HasHost(*record, name)) return no_worker(name);
+  }
+  for (const std::string& name : names) {
+    if (absl::Status dropped = record->DropHost(name); !dropped.ok()) return dropped;
+    Say(absl::StrCat(name, " has no worker in the cluster; fanmill up no longer starts one there"));
   }
   return absl::OkStatus();
 }
@@ -117,9 +149,12 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
   if (!cluster.ok()) return Complain(cluster.status());
   const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  const absl::StatusOr<Members> called = AllWorkersCalled(status->members, names);
-  if (!called.ok()) return Complain(called.status());
-  const std::vector<uint32_t> numbers = NumbersOf(*called);
+  std::vector<std::string> unknown;
+  const Members called = AllWorkersCalled(status->members, names, unknown);
+  const absl::Status known = StrikeOffHostsWithoutWorker(options.controller, unknown);
+  if (!known.ok()) return Complain(known);
+  if (called.empty()) return kExitOk;
+  const std::vector<uint32_t> numbers = NumbersOf(called);
   Receipts receipts(now ? "" : "fanmill drain --now " + ShellQuote(names));
   bool is_first = true;
   client::EverLonger pause;
@@ -128,11 +163,11 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
     std::vector<client::BatchStatus> stranded;
     const absl::StatusOr<bool> left = (*cluster)->Drain(numbers, now, &workers, &stranded);
     if (absl::IsCancelled(left.status())) break;
-    if (absl::IsFailedPrecondition(left.status())) return ExplainOldController(*called);
+    if (absl::IsFailedPrecondition(left.status())) return ExplainOldController(called);
     if (!left.ok()) return Complain(left.status());
     if (std::exchange(is_first, false)) {
       ShowStranded(stranded);
-      const absl::Status struck_off = StrikeOffHosts(options.controller, *called);
+      const absl::Status struck_off = StrikeOffHosts(options.controller, called);
       if (!struck_off.ok()) {
         Say(absl::StrCat("the next fanmill up will start workers on these hosts again: ",
                          Printable(std::string(struck_off.message()), kReasonBytesShown)));
@@ -158,7 +193,8 @@ void AddDrain(CLI::App& app, CommandLine& line) {
       "drain",
       "Take workers out of the cluster.\n\n"
       "The workers take no more tasks, finish their running tasks, and exit. The command returns "
-      "when they have confirmed that they have stopped.");
+      "when they have confirmed that they have stopped. fanmill up no longer starts a worker on a "
+      "host that you name here, even if that host has no worker now.");
   drain
       ->add_option("NAME", options->names,
                    "workers: the number, name or host of each, as status shows them; a host stands "

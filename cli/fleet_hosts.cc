@@ -19,6 +19,7 @@
 #include "lib/fleet/host_workers.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 
@@ -27,6 +28,7 @@ namespace {
 
 constexpr uint32_t kFanoutMax = 256;
 constexpr Duration kReadSlice = Millis(200);  // how soon an interrupt is noticed
+constexpr Duration kRecordRetry = Millis(20);
 
 absl::Status ReadHostFile(const std::string& file, std::vector<fleet::Host>& hosts) {
   const bool is_stdin = file == "-";
@@ -87,7 +89,7 @@ void HostOptions::AddTo(CLI::App& app) {
       ->type_name("FILE");
   app.add_option("--ssh", ssh, "ssh command, for example 'ssh -F my_config'")
       ->check(NotEmpty)
-      ->default_str("ssh")
+      ->default_str("the last one of this cluster, or ssh")
       ->type_name("COMMAND");
   app.add_option("--fanout", fanout, "log in to N hosts at once")
       ->transform(Number(1, kFanoutMax))
@@ -136,6 +138,22 @@ void AddStateOption(CLI::App& app, std::string& state) {
 
 std::string StateWords(const std::string& state) {
   return state == OwnState() ? "" : " --state " + ShellQuote(state);
+}
+
+absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Duration patience,
+                                                const std::function<void()>& on_wait) {
+  const Instant deadline = After(Now(), patience);
+  bool is_first = true;
+  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state, [&] {
+    if (std::exchange(is_first, false)) {
+      Say("waiting for another fanmill up, add or down to end");
+      if (on_wait) on_wait();
+    }
+    WaitFor(kRecordRetry);
+    return SignalSeen() == 0 && Now() < deadline;
+  });
+  if (SignalSeen() != 0) return absl::CancelledError("interrupted");
+  return record;
 }
 
 fleet::LaunchHooks HooksOfCommand() {

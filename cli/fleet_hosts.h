@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,11 @@ void AddStateOption(CLI::App& app, std::string& state);
 
 // " --state DIR", if the other commands would not find the cluster without it.
 std::string StateWords(const std::string& state);
+
+// Opens the record of a cluster. If another command has it open, prints that, calls `on_wait`, and
+// waits up to `patience`.
+absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Duration patience,
+                                                const std::function<void()>& on_wait = {});
 
 // The signals of this command, and its messages.
 fleet::LaunchHooks HooksOfCommand();

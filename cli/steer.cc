@@ -129,8 +129,10 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
     receipts.Show(members, waiting);
     if (*done) {
       ShowUnfinished(unfinished);
-      AwaitItsEnd(options);
-      if (silent == nullptr) return receipts.ShowMissing(members, "it");
+      if (silent == nullptr) {
+        AwaitItsEnd(options);
+        return receipts.ShowMissing(members, "it");
+      }
       *silent = receipts.Missing(members);
       return kExitOk;
     }

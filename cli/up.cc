@@ -122,10 +122,19 @@ absl::StatusOr<std::string> ChooseListen(const UpOptions& options,
   return Address{*host, *port, ""}.ForPeople();
 }
 
+// The controller would refuse such an address too, but suggest options that `fanmill up` lacks.
+absl::Status CheckListen(const std::string& listen) {
+  const absl::StatusOr<Address> address = ParseAddress(listen, kControlPort);
+  if (!address.ok() || !IsWildcard(*address)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("workers cannot connect to ", address->host,
+                   "; name one address of this machine. To list its addresses: ip address"));
+}
+
 // The hosts that were named, and those on record.
 std::vector<fleet::Host> WithRecorded(std::vector<fleet::Host> hosts,
-                                      const fleet::ClusterRecord& record) {
-  std::ranges::copy_if(record.hosts(), std::back_inserter(hosts), [&hosts](const auto& recorded) {
+                                      const std::vector<fleet::Host>& on_record) {
+  std::ranges::copy_if(on_record, std::back_inserter(hosts), [&hosts](const auto& recorded) {
     return std::ranges::find(hosts, recorded.name, &fleet::Host::name) == hosts.end();
   });
   return hosts;
@@ -147,12 +156,17 @@ std::vector<fleet::Host> WithoutWorker(std::vector<fleet::Host> hosts, client::C
 void SayContinued(client::Cluster& cluster) {
   const absl::StatusOr<client::ClusterStatus> status = cluster.Status();
   if (!status.ok()) return;
+  // A worker is ready only after the ventilator has read its tasks, and counted them.
+  const bool is_counted = std::ranges::any_of(
+      status->members, [](const auto& member) { return member.role == "worker" && member.ready; });
   size_t count = 0;
   for (const client::BatchStatus& batch : status->batches) {
     const uint64_t ended = batch.ok + batch.failed + batch.cancelled;
     if (batch.ended || batch.phase == "draining" || ++count > kBatchesNamed) continue;
-    Say(absl::StrCat("batch ", batch.batch, " continues (tasks left: ", batch.tasks - ended,
-                     "); to drop it: fanmill cancel ", batch.batch));
+    const std::string left =
+        is_counted ? absl::StrCat(" (tasks left: ", batch.tasks - ended, ")") : "";
+    Say(absl::StrCat("batch ", batch.batch, " continues", left, "; to drop it: fanmill cancel ",
+                     batch.batch));
   }
   if (count > kBatchesNamed) {
     Say(absl::StrCat("further batches that continue: ", count - kBatchesNamed));
@@ -168,7 +182,7 @@ void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
           : absl::StrCat(" --controller ", controller,
                          plan.key_file.empty() ? "" : " --key " + ShellQuote(plan.key_file));
   // Tasks run in the directory of this command, which other hosts may lack.
-  const std::string place = has_hosts ? " --cwd /" : "";
+  const std::string place = has_hosts || plan.allocates ? " --cwd /" : "";
   // Also those of an earlier `fanmill up`. Each host has had a line of its own.
   const auto here = std::ranges::count_if(
       record.Running(), [](const auto& process) { return process.name.starts_with("worker-"); });
@@ -183,10 +197,14 @@ void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
   Say(absl::StrCat("to stop it: fanmill down", state));
 }
 
-int ShowPlan(const UpOptions& options, const std::vector<fleet::Host>& hosts) {
+int ShowPlan(const UpOptions& options, const std::vector<fleet::Host>& named) {
+  const std::vector<fleet::Host> on_record = fleet::RecordedHosts(options.state);
+  const std::vector<fleet::Host> hosts = WithRecorded(named, on_record);
   fleet::Plan plan = options.plan;
+  if (!hosts.empty()) plan.workers = options.workers.value_or(0);
   if (!options.no_key) plan.key_file = options.state + "/cluster.key";
-  if (plan.listen.empty() && hosts.empty() && !options.slurm.slurm && options.address.empty() &&
+  const bool gets_first_hosts = (!hosts.empty() && on_record.empty()) || options.slurm.slurm;
+  if (plan.listen.empty() && !gets_first_hosts && options.address.empty() &&
       !options.port.has_value()) {
     std::ifstream kept(options.state + "/address");
     std::getline(kept, plan.listen);
@@ -221,14 +239,14 @@ int Up(UpOptions options) {
   plan.state = options.state;
   plan.slots = options.hosts.slots;
   plan.allocates = options.slurm.slurm || RecordedSlurm(options.state).has_value();
-  plan.workers = options.workers.value_or(named->empty() && !plan.allocates ? 1 : 0);
+  plan.workers = options.workers.value_or(plan.allocates ? 0 : 1);
   if (options.dry_run) return ShowPlan(options, *named);
 
-  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(options.state);
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
   if (!record.ok()) return Complain(record.status());
   const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), patience);
   if (!ended.ok()) return Complain(ended);
-  const std::vector<fleet::Host> hosts = WithRecorded(*named, *record);
+  const std::vector<fleet::Host> hosts = WithRecorded(*named, record->hosts());
   const fleet::SshOptions ssh = options.hosts.Ssh(*record);
   if (!hosts.empty()) {
     plan.workers = options.workers.value_or(0);
@@ -237,6 +255,7 @@ int Up(UpOptions options) {
   absl::StatusOr<std::string> listen = ChooseListen(options, *record, hosts, ssh);
   if (!listen.ok()) return Complain(listen.status());
   plan.listen = *std::move(listen);
+  if (absl::Status usable = CheckListen(plan.listen); !usable.ok()) return Complain(usable);
   if (absl::Status key = ChooseKey(*record, options.no_key, plan.key_file); !key.ok()) {
     return Complain(key);
   }
@@ -305,7 +324,8 @@ void AddUp(CLI::App& app, CommandLine& line) {
   up->add_flag("--dry-run", options->dry_run, "show the commands, and start nothing");
   up->add_flag("--json", options->json, "with --dry-run: as JSON")->needs("--dry-run");
   BeginGroup(*up, kTimeOptions);
-  up->add_option("--timeout", options->timeout, "give up on what is not ready by then")
+  up->add_option("--timeout", options->timeout,
+                 "give up on a login or a process that takes longer to get ready")
       ->check(NotEmpty)
       ->capture_default_str()
       ->type_name("DURATION");

@@ -68,8 +68,8 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(
     std::function<bool()> over = nullptr);
 
 // Asks for the shutdown until all have left, and shows the receipts. `timeout` empty: no limit.
-// `silent` receives the members that did not confirm, for the caller to show. `command`: what the
-// user types for a shutdown.
+// `silent` receives the members that did not confirm, for the caller to show; that caller also
+// waits for the controller's end. `command`: what the user types for a shutdown.
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
              std::vector<client::MemberStatus>* silent = nullptr,
              const std::string& command = "fanmill shutdown");

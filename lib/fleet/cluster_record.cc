@@ -22,6 +22,7 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr char kProcessFile[] = "/pids";
+constexpr char kHostFile[] = "/hosts";
 
 std::string FirstLine(const std::string& path) {
   std::string line;
@@ -68,7 +69,8 @@ absl::Status DropFrom(std::vector<Host>& hosts, const std::string& name, const s
 
 }  // namespace
 
-absl::StatusOr<ClusterRecord> ClusterRecord::Open(const std::string& state) {
+absl::StatusOr<ClusterRecord> ClusterRecord::Open(const std::string& state,
+                                                  const std::function<bool()>& wait) {
   // `fanmill run` makes the usual directory as well, and deploy/local.sh made the logs'.
   const MadeFor made_for = state == UsualState() ? MadeFor::kFanmill : MadeFor::kAnything;
   if (absl::Status own = MakeOwnDirectory(state, made_for); !own.ok()) return own;
@@ -79,16 +81,19 @@ absl::StatusOr<ClusterRecord> ClusterRecord::Open(const std::string& state) {
   if (lock.get() < 0) {
     return absl::UnavailableError(absl::StrCat("cannot open ", name, ": ", ErrorText(errno)));
   }
-  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+  while (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno == EWOULDBLOCK && wait && wait()) continue;
     return absl::UnavailableError(absl::StrCat("another fanmill up or down is at work in ", state,
                                                "; wait until it is done"));
   }
   ClusterRecord record(state, std::move(lock));
   record.processes_ = RecordedProcesses(state);
-  record.hosts_ = ReadHosts(record.HostFile());
+  record.hosts_ = RecordedHosts(state);
   record.reached_hosts_ = ReadHosts(record.ReachedHostFile());
   return record;
 }
+
+std::string ClusterRecord::HostFile() const { return state_ + kHostFile; }
 
 std::string ClusterRecord::ProcessFile() const { return state_ + kProcessFile; }
 
@@ -186,5 +191,7 @@ std::vector<RecordedProcess> RecordedProcesses(const std::string& state) {
   }
   return processes;
 }
+
+std::vector<Host> RecordedHosts(const std::string& state) { return ReadHosts(state + kHostFile); }
 
 }  // namespace fanmill::fleet

@@ -12,6 +12,7 @@
 #ifndef FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
 #define FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -26,8 +27,10 @@ namespace fanmill::fleet {
 class ClusterRecord {
  public:
   // Makes the directory if it is missing. Refuses one that others can write to: they could
-  // run programs as its owner. Only one process has a record open.
-  static absl::StatusOr<ClusterRecord> Open(const std::string& state);
+  // run programs as its owner. Only one process has a record open: while another one has, this
+  // function calls `wait`, and tries again if that returns true.
+  static absl::StatusOr<ClusterRecord> Open(const std::string& state,
+                                            const std::function<bool()>& wait = {});
 
   // All that were started, also those that have ended.
   const std::vector<RecordedProcess>& processes() const { return processes_; }
@@ -69,7 +72,7 @@ class ClusterRecord {
  private:
   ClusterRecord(std::string state, FileDescriptor lock)
       : state_(std::move(state)), lock_(std::move(lock)) {}
-  std::string HostFile() const { return state_ + "/hosts"; }
+  std::string HostFile() const;
   std::string EndedWorkerFile() const { return state_ + "/ended_workers"; }
   std::string ProcessFile() const;
   absl::Status Write() const;
@@ -83,6 +86,8 @@ class ClusterRecord {
 
 // The processes on record, also while another process has the record open.
 std::vector<RecordedProcess> RecordedProcesses(const std::string& state);
+// Likewise, the hosts on which `fanmill up` starts workers.
+std::vector<Host> RecordedHosts(const std::string& state);
 
 }  // namespace fanmill::fleet
 

@@ -124,6 +124,7 @@ start_worker() {
   fi
   end_worker # from an earlier start of this cluster, which had another key
   attempt "cannot write to ~/.cache/fanmill" mv -f "$here/key.new" "$here/key"
+  [ -w /var/tmp ] || set -- "$@" --spill-dir "$here" # for large outputs; a container may lack the default
   begin_worker "$@" </dev/null >>"$here/log" 2>&1 &
   answer "started $!"
 }

@@ -22,9 +22,10 @@ namespace {
 
 constexpr Duration kAnswerWait = Millis(50);
 constexpr Duration kExplainAfter = Seconds(5);
-constexpr Duration kLoginPatience = Seconds(25);  // two attempts, one after the other
 constexpr Duration kOldWorkerPatience = Seconds(2);
 constexpr size_t kAnswerBytesShown = 300;
+// A list of hosts may name this machine, but not this often. The other hosts then need no login.
+constexpr size_t kLoopbackHostsMax = 8;
 
 using Variables = std::vector<std::pair<std::string, std::string>>;
 
@@ -63,20 +64,17 @@ std::string FailureOf(const RemoteAnswer& answer) {
   return word == "failed" ? rest : "";
 }
 
-// `each`: how long one host may take.
-Instant DeadlineOf(const std::vector<Host>& hosts, const SshOptions& ssh, Duration each) {
-  return Now() + each * static_cast<int64_t>(1 + hosts.size() / ssh.fanout);
-}
-
 std::string Processor() {
   utsname name = {};
   uname(&name);
   return name.machine;
 }
 
-std::string PortsText(uint16_t port) {
-  if (port % kPortsOfCluster != 0) return absl::StrCat("port ", port);
-  return absl::StrCat("ports ", port, " to ", port + kPortsOfCluster - 1);
+std::string FirewallAdvice(uint16_t port) {
+  if (!HasOwnPorts(port)) {
+    return "this cluster uses random ports too; for a firewall, pass a multiple of 1000 to --port";
+  }
+  return absl::StrCat("allow ports ", port, " to ", port + kPortsOfCluster - 1, " in the firewall");
 }
 
 std::string WhyEnded(const std::string& last_line) {
@@ -94,25 +92,26 @@ HostStart::HostStart(const HostPlan& plan, client::Cluster& cluster, LaunchHooks
     : plan_(plan), cluster_(cluster), hooks_(std::move(hooks)), calls_(plan.ssh) {}
 
 absl::StatusOr<size_t> HostStart::Run(const std::vector<Host>& hosts, Duration patience) {
-  const Instant deadline = After(Now(), patience);
+  patience_ = patience;
   for (const Host& host : hosts) {
     pending_[host.name].host = host;
     Start(host, Program::kExpected);
   }
-  while (!pending_.empty() && Now() < deadline) {
+  while (!pending_.empty()) {
     if (hooks_.interrupted()) return absl::CancelledError("interrupted");
     if (const auto answer = calls_.Next(kAnswerWait)) OnAnswer(*answer);
     if (Now() >= look_due_) LookForWorkers();
-  }
-  while (!pending_.empty()) {
-    Fail(pending_.begin(), WhyLate(pending_.begin()->second));
+    CheckLateWorkers();
   }
   return failed_;
 }
 
 std::string HostStart::WhyLate(const Pending& pending) const {
-  if (pending.pid == 0) return "it did not answer in time";
-  if (!pending.doubt.empty()) return "its worker was not ready in time: " + pending.doubt;
+  if (!pending.doubt.empty()) {
+    const bool may_be_blocked = pending.doubt.starts_with("connecting to");
+    return absl::StrCat("its worker was not ready in time: ", pending.doubt,
+                        may_be_blocked ? "; " + FirewallAdvice(plan_.controller.port) : "");
+  }
   return absl::StrCat("its worker did not join in time; its log there is ~/.cache/fanmill/",
                       FolderOn(plan_.cluster, pending.host), "/log");
 }
@@ -130,6 +129,7 @@ void HostStart::Start(const Host& host, Program program) {
                             {"machine", Processor()}},
                            worker.argv);
   call.input = plan_.key;
+  call.patience = patience_;
   if (sends) call.archive = plan_.program.archive;
   calls_.Add(std::move(call));
 }
@@ -153,15 +153,16 @@ void HostStart::OnAnswer(const RemoteAnswer& answer) {
   if (answer.host == first_ && word != "program") OnProgramSent();
   if (word == "program") {
     OnMissingProgram(found->second.host);
-  } else if (word == "started" && absl::SimpleAtoi(rest, &found->second.pid)) {
+  } else if (word == "started" && absl::SimpleAtoi(rest, &found->second.pid) &&
+             found->second.pid != 0) {
     found->second.started = Now();
   } else if (word == "ended") {
     Fail(found, WhyEnded(rest));
   } else if (word == "blocked") {
-    Fail(found, absl::StrCat("its worker cannot connect to the controller at ",
-                             plan_.controller.ForPeople(), "; allow ",
-                             PortsText(plan_.controller.port), " in the firewall"));
-  } else if (word != "running") {
+    Fail(found,
+         absl::StrCat("its worker cannot connect to the controller at ",
+                      plan_.controller.ForPeople(), "; ", FirewallAdvice(plan_.controller.port)));
+  } else if (word != "running" || found->second.pid == 0) {
     Fail(found, failure.empty() ? "unexpected answer: " + word : failure);
   }
 }
@@ -197,9 +198,18 @@ void HostStart::LookForWorkers() {
     hooks_.say(absl::StrCat(member.name, ": ready (", CountText(member.slots, "slot"), ")"));
     pending_.erase(found);
   }
-  for (auto& [name, pending] : pending_) {
-    const bool is_late = pending.pid != 0 && Now() >= pending.started + kExplainAfter;
-    if (is_late && !pending.is_explained) Explain(pending);
+}
+
+void HostStart::CheckLateWorkers() {
+  for (auto next = pending_.begin(); next != pending_.end();) {
+    const auto each = next++;
+    Pending& pending = each->second;
+    if (pending.pid == 0) continue;
+    if (Now() >= After(pending.started, patience_)) {
+      Fail(each, WhyLate(pending));
+    } else if (Now() >= pending.started + kExplainAfter && !pending.is_explained) {
+      Explain(pending);
+    }
   }
 }
 
@@ -214,13 +224,14 @@ absl::Status StopHosts(const SshOptions& ssh, const std::string& cluster,
                        const std::function<void(const Host&)>& on_stopped) {
   RemoteCalls calls(ssh);
   for (const Host& host : hosts) {
-    calls.Add(CallOf(host.name, "stop",
-                     {{"folder", FolderOn(cluster, host)}, {"patience", SecondsText(patience)}}));
+    RemoteCall call =
+        CallOf(host.name, "stop",
+               {{"folder", FolderOn(cluster, host)}, {"patience", SecondsText(patience)}});
+    call.patience += patience;
+    calls.Add(std::move(call));
   }
-  const Instant deadline = DeadlineOf(hosts, ssh, patience + kLoginPatience);
   while (!calls.Done()) {
     if (hooks.interrupted()) return absl::CancelledError("interrupted");
-    if (Now() >= deadline) return absl::OkStatus();
     const std::optional<RemoteAnswer> answer = calls.Next(kAnswerWait);
     if (!answer.has_value()) continue;
     if (const std::string failure = FailureOf(*answer); !failure.empty()) {
@@ -237,20 +248,25 @@ absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const 
   RemoteCalls calls(ssh);
   std::vector<std::string> failures;  // of no interest as soon as one host answers
   for (const Host& host : hosts) calls.Add(CallOf(host.name, "client", {{"folder", ""}}));
-  const Instant deadline = DeadlineOf(hosts, ssh, kLoginPatience);
-  while (!calls.Done() && Now() < deadline) {
+  std::vector<std::string> loopbacks;
+  while (!calls.Done() && loopbacks.size() < kLoopbackHostsMax) {
     if (hooks.interrupted()) return absl::CancelledError("interrupted");
     const std::optional<RemoteAnswer> answer = calls.Next(kAnswerWait);
     if (!answer.has_value()) continue;
     std::string failure = FailureOf(*answer);
     if (failure.empty()) {
       std::string address = SplitAnswer(*answer).second;
-      if (!address.empty() && IsOwnHost(address)) return address;
+      if (!address.empty() && IsOwnHost(address)) {
+        if (!IsLocal(Address{address, 0, ""})) return address;
+        loopbacks.push_back(std::move(address));
+        continue;
+      }
       failure = absl::StrCat("it is reached through another machine, and sees the address '",
                              address, "'; pass this machine's address with --address");
     }
     failures.push_back(absl::StrCat(answer->host, ": ", failure));
   }
+  if (!loopbacks.empty()) return loopbacks.front();
   for (const std::string& failure : failures) hooks.say(failure);
   return absl::UnavailableError(
       "no worker was started: none of the hosts reported an address of this machine");

@@ -34,8 +34,9 @@ class HostStart {
   // `plan` and `cluster` outlive it.
   HostStart(const HostPlan& plan, client::Cluster& cluster, LaunchHooks hooks);
 
-  // Returns the number of hosts whose worker did not become ready within `patience`. A worker that
-  // is running already stays.
+  // Returns the number of hosts whose worker did not become ready. Each login has `patience`, and
+  // so has each worker, however long its host waited for its turn. A worker that is running already
+  // stays.
   absl::StatusOr<size_t> Run(const std::vector<Host>& hosts, Duration patience);
   // The hosts on which nothing ran, because the login failed.
   const std::vector<std::string>& unreached() const { return unreached_; }
@@ -57,6 +58,7 @@ class HostStart {
   void OnMissingProgram(const Host& host);
   void OnProgramSent();
   void LookForWorkers();
+  void CheckLateWorkers();
   std::string WhyLate(const Pending& pending) const;
   void Fail(Pendings::iterator pending, const std::string& why);
 
@@ -64,6 +66,7 @@ class HostStart {
   client::Cluster& cluster_;
   LaunchHooks hooks_;
   RemoteCalls calls_;
+  Duration patience_{0};
   Pendings pending_;
   size_t failed_ = 0;
   std::vector<std::string> unreached_;
@@ -80,7 +83,8 @@ absl::Status StopHosts(const SshOptions& ssh, const std::string& cluster,
                        const std::vector<Host>& hosts, Duration patience, const LaunchHooks& hooks,
                        const std::function<void(const Host&)>& on_stopped);
 
-// Returns the address of this machine from which ssh reaches these hosts.
+// Returns the address of this machine from which ssh reaches these hosts. It is a loopback address
+// only if no host sees another one.
 absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const SshOptions& ssh,
                                           const LaunchHooks& hooks);
 

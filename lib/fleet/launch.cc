@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -96,7 +97,7 @@ absl::Status Launch::Run(Duration patience) {
                          [this](const Part& part) { return !Runs(part.name); });
     status = Start(missing);
   }
-  if (status.ok()) status = AwaitWorkers();
+  if (status.ok()) status = AwaitParts();
   is_ready_ = status.ok();
   return status;
 }
@@ -166,18 +167,34 @@ absl::Status Launch::EndLastShutdown() {
   return StartController();
 }
 
-absl::Status Launch::AwaitWorkers() {
+// Only the processes on record count. The controller also lists workers of other hosts, and for a
+// few seconds the parts that were killed.
+absl::Status Launch::AwaitParts() {
+  std::map<std::string, uint64_t> pids;
+  for (const RecordedProcess& process : record_.processes()) {
+    pids[process.name] = static_cast<uint64_t>(process.pid);
+  }
   while (true) {
     const absl::StatusOr<client::ClusterStatus> status = cluster_->Status();
     if (!status.ok()) return status.status();
-    const auto ready = static_cast<uint64_t>(
-        std::ranges::count_if(status->members, [](const client::MemberStatus& member) {
-          return member.role == "worker" && member.ready && !member.gone;
-        }));
-    if (ready >= plan_.workers) return absl::OkStatus();
-    absl::Status waits = StillWaiting(
-        absl::StrCat("only ", ready, " of ", CountText(plan_.workers, "worker"), " are ready"));
-    if (!waits.ok()) return waits;
+    std::map<std::string, uint64_t> ready;  // how many of each role
+    for (const client::MemberStatus& member : status->members) {
+      const auto own = pids.find(member.role == "worker" ? member.name : member.role);
+      const bool is_own = own != pids.end() && own->second == member.pid;
+      if (is_own && member.ready && !member.gone) ++ready[member.role];
+    }
+    std::string missing;
+    if (ready["ventilator"] == 0) {
+      missing = "the ventilator is not ready";
+    } else if (ready["sink"] == 0) {
+      missing = "the sink is not ready";
+    } else if (ready["worker"] < plan_.workers) {
+      missing = absl::StrCat("only ", ready["worker"], " of ", CountText(plan_.workers, "worker"),
+                             " are ready");
+    } else {
+      return absl::OkStatus();
+    }
+    if (absl::Status waits = StillWaiting(missing); !waits.ok()) return waits;
   }
 }
 

@@ -49,7 +49,7 @@ class Launch {
   absl::Status StartController();
   absl::Status EndLastShutdown();
   absl::Status Connect();
-  absl::Status AwaitWorkers();
+  absl::Status AwaitParts();
   absl::Status StillWaiting(const std::string& for_what) const;
 
   ClusterRecord& record_;

@@ -44,7 +44,7 @@ std::vector<std::string> ListenOf(const std::string& role, const std::string& li
   if (!has_port || (absl::SimpleAtoi(listen.substr(colon + 1), &port) && port == kControlPort)) {
     return {"--listen", host};  // the usual ports
   }
-  if (port == 0 || port % kPortsOfCluster != 0) return {"--listen", host + ":0"};
+  if (!HasOwnPorts(port)) return {"--listen", host + ":0"};
   if (role == "sink") return {"--listen", absl::StrCat(host, ":", port + kSinkOffset)};
   return {"--listen", absl::StrCat(host, ":", port + kVentilatorOffset), "--lane-ports",
           absl::StrCat(port + kLanesOffset, "-", port + kPortsOfCluster - 1)};

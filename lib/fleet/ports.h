@@ -22,6 +22,12 @@ bool IsOwnHost(const std::string& host);
 // Returns the first free port of a cluster at this numeric address: 21000, 22000 and so on.
 absl::StatusOr<uint16_t> FreePort(const std::string& host);
 
+// Returns whether a cluster with its controller at `port` uses only the thousand from there on.
+// Beside any other port, the parts take free ports.
+constexpr bool HasOwnPorts(uint32_t port) {
+  return port != 0 && port % kPortsOfCluster == 0 && port + kPortsOfCluster - 1 <= UINT16_MAX;
+}
+
 }  // namespace fanmill::fleet
 
 #endif  // FANMILL_LIB_FLEET_PORTS_H_

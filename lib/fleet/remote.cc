@@ -18,13 +18,17 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/check.h"
+#include "lib/core/duration_text.h"
 #include "lib/fleet/ssh_error.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::fleet {
 namespace {
 
 constexpr char kMark[] = "@fanmill ";
+constexpr char kSshFlags[] =
+    " -T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 --";
 constexpr size_t kOutputBytesMax = 1 << 20;  // a greeting may be long
 
 // A file without a name, in memory.
@@ -68,22 +72,18 @@ std::string RemoteCommand(const std::string& script) {
   return absl::StrCat("sh -c 'eval \"$(dd bs=1 count=", script.size(), " 2>/dev/null)\"'");
 }
 
+// Returns whether ssh is a word of the command, as in "sshpass -e /usr/bin/ssh -F my_config".
+bool CallsSsh(const std::string& command) {
+  const std::vector<std::string> words = absl::StrSplit(command, absl::ByAnyChar(" \t'\""));
+  return std::ranges::any_of(
+      words, [](const std::string& word) { return word == "ssh" || word.ends_with("/ssh"); });
+}
+
 // The user's command is for a shell to read; the host and what runs there are words of their own.
 std::vector<std::string> LocalCommand(const SshOptions& options, const RemoteCall& call) {
-  return {"/bin/sh",
-          "-c",
-          absl::StrCat("exec ", options.command, " \"$@\""),
-          "ssh",
-          "-T",
-          "-o",
-          "BatchMode=yes",
-          "-o",
-          "ConnectTimeout=10",
-          "-o",
-          "ServerAliveInterval=5",
-          "--",
-          call.host,
-          RemoteCommand(call.script)};
+  const char* const flags = CallsSsh(options.command) ? kSshFlags : "";
+  return {"/bin/sh", "-c",      absl::StrCat("exec ", options.command, flags, " \"$@\""),
+          "ssh",     call.host, RemoteCommand(call.script)};
 }
 
 // Returns the errno of a failure.
@@ -151,6 +151,7 @@ std::optional<RemoteAnswer> RemoteCalls::Next(Duration timeout) {
   ends.reserve(running_.size());
   for (const Attempt& attempt : running_) ends.push_back({attempt.ended.get(), POLLIN, 0});
   if (poll(ends.data(), ends.size(), static_cast<int>(timeout / Millis(1))) <= 0) {
+    KillLateCalls();
     return std::nullopt;
   }
   const auto ended = std::ranges::find_if(ends, [](const pollfd& end) { return end.revents != 0; });
@@ -170,11 +171,20 @@ absl::Status RemoteCalls::Start(Attempt& attempt) const {
   const int error = Spawn(LocalCommand(options_, attempt.call), input->get(), output->get(),
                           errors->get(), attempt.pid);
   if (error != 0) return absl::UnavailableError("cannot start ssh: " + ErrorText(error));
+  attempt.deadline = After(Now(), attempt.call.patience);
   attempt.output = *std::move(output);
   attempt.errors = *std::move(errors);
   attempt.ended = FileDescriptor(static_cast<int>(syscall(SYS_pidfd_open, attempt.pid, 0)));
   FANMILL_CHECK(attempt.ended.get() >= 0, "the kernel has no pidfd_open");
   return absl::OkStatus();
+}
+
+void RemoteCalls::KillLateCalls() {
+  for (Attempt& attempt : running_) {
+    if (Now() < attempt.deadline) continue;
+    attempt.is_late = true;
+    kill(attempt.pid, SIGKILL);
+  }
 }
 
 // Returns nothing if the call is repeated.
@@ -186,6 +196,10 @@ std::optional<RemoteAnswer> RemoteCalls::Finish(Attempt attempt) {
     if (text.starts_with(kMark)) answer.lines.push_back(text.substr(sizeof kMark - 1));
   }
   if (!answer.lines.empty()) return answer;
+  if (attempt.is_late) {
+    answer.error = "it did not answer within " + FormatDuration(attempt.call.patience);
+    return answer;
+  }
   const std::string errors = TextOf(attempt.errors);
   if (IsCutOff(errors) && !attempt.is_last) {
     waiting_.push_back({std::move(attempt.call), true});

@@ -19,7 +19,9 @@
 namespace fanmill::fleet {
 
 struct SshOptions {
-  std::string command = "ssh";  // a shell splits it into words: "ssh -F my_config"
+  // A shell splits it into words: "ssh -F my_config". Any other program than ssh gets no options,
+  // only the host and the command for it.
+  std::string command = "ssh";
   // The number of logins at a time. sshd refuses some from 10 on (MaxStartups in sshd_config(5)).
   uint32_t fanout = 8;
 };
@@ -27,11 +29,15 @@ struct SshOptions {
 // Refuses a command that this machine does not have.
 absl::Status CheckSsh(const SshOptions& options);
 
+inline constexpr Duration kLoginPatience = Seconds(25);
+
 struct RemoteCall {
   std::string host;
   std::string script;        // for a POSIX shell
   std::string input = {};    // what the script can read from its stdin
   std::string archive = {};  // a file whose content follows there; empty: none
+  Duration patience =
+      kLoginPatience;  // from the start of ssh; the wait for its turn does not count
 };
 
 struct RemoteAnswer {
@@ -59,11 +65,14 @@ class RemoteCalls {
     RemoteCall call;
     bool is_last = false;
     pid_t pid = 0;
+    Instant deadline = kNever;
+    bool is_late = false;                     // ssh was killed at the deadline
     FileDescriptor ended = FileDescriptor();  // readable once ssh has ended
     FileDescriptor output = FileDescriptor();
     FileDescriptor errors = FileDescriptor();
   };
   absl::Status Start(Attempt& attempt) const;
+  void KillLateCalls();
   std::optional<RemoteAnswer> Finish(Attempt attempt);
 
   SshOptions options_;

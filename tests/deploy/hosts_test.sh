@@ -64,6 +64,8 @@ check "an unknown host is named" says "unknown: no host has this name"
 check "so is an unknown host key" says "stranger: its host key is not known here; to check and accept it: ssh stranger"
 check "so is a missing key for the login" says "a@password: it does not accept a login without a password"
 check "so is a machine in between" says "pass this machine's address with --address"
+check "every address is no address" code_of 5 fanmill up --address 0.0.0.0 --port 0
+check "with what to pass instead" says "name one address of this machine"
 check "nothing was started" test ! -e "$FANMILL_STATE/pids"
 fanmill up --dry-run --json --address "$own" n1 >"$work/plan"
 check "a dry run shows all command lines" test "$(grep -c '"argv"' "$work/plan")" = 4
@@ -78,6 +80,9 @@ check "all others are ready" test "$(ready)" = "$count"
 workers >"$work/before"
 check "other commands need neither address nor key" test \
   "$(seq 10 | fanmill submit --wait echo {} | sort -n | tr '\n' ' ')" = "1 2 3 4 5 6 7 8 9 10 "
+fanmill up --dry-run --json >"$work/plan"
+check "a dry run shows the hosts on record" test "$(grep -c '"host"' "$work/plan")" = $((count + 1))
+check "and no worker on this machine" test "$(grep -c worker-1 "$work/plan")" = 0
 check "typed again, it tries the missing host" code_of 6 fanmill up
 check "and starts nothing twice" cmp "$work/before" <(workers)
 
@@ -88,6 +93,16 @@ while [ "$(ready)" = "$count" ]; do sleep 0.05; done
 check "a host that was restarted is added" code_of 0 fanmill add n1
 check "typed again, all that is missing starts" code_of 0 fanmill up
 check "also the host that was off" test "$(ready)" = $((count + 1))
+
+check "a misspelled host is missing" code_of 6 fanmill add n1 unknown
+check "drain refuses a name that is not on record" code_of 2 fanmill drain unknown n9
+check "and changes nothing" code_of 6 fanmill up
+check "drain drops a host that has no worker" code_of 0 fanmill drain unknown
+check "so that none is missing" code_of 0 fanmill up
+
+check "workers start on this machine too" code_of 0 fanmill up --workers 2
+check "and are ready when up returns" test "$(ready)" = $((count + 3))
+check "they leave" code_of 0 fanmill drain worker-1 worker-2
 
 # Without a key a cluster is for this machine alone.
 export FANMILL_STATE=$work/keyless
@@ -109,10 +124,11 @@ export FANMILL_STATE=$work/state
 check "the first cluster has all its workers" test "$(ready)" = $((count + 1))
 
 # This machine is restarted, and a host is off again.
-awk '{print $1}' "$FANMILL_STATE/pids" | xargs kill -9
+awk '{print $1}' "$FANMILL_STATE/pids" | xargs kill -9 2>/dev/null || : # the drained workers have ended
 mapfile -t left < <(workers | cut -d' ' -f1)
 rm "$MOCK_HOMES/off.on"
 check "down ends the workers without a controller" code_of 6 fanmill down
+check "and reports that" says "no controller is running"
 check "but for the host that is off" test "$(alive "${left[@]}")" = 1
 check "which is named" says "workers may still be running on: off"
 check "a cluster without it comes up" code_of 0 fanmill up
@@ -126,6 +142,15 @@ check "nor a key" test -z "$(find "$MOCK_HOMES" -name key)"
 export MOCK_HOME=shared
 check "hosts may share a home" code_of 0 fanmill up "${mock[@]}" n1 n2 n3
 check "each has a worker" test "$(ready)" = 3
-check "they go down" code_of 0 fanmill down
+fanmill submit -- sh -c ": >'$work/begun'; exec sleep 1000" ::: 1 >/dev/null
+until [ -e "$work/begun" ]; do sleep 0.01; done
+fanmill down 2>"$work/first" &
+first=$!
+until grep -q 'to stop it now: fanmill down' "$work/first"; do sleep 0.01; done
+check "down --now stops the task that another down waits for" code_of 0 fanmill down --now
+wait "$first" || { cat "$work/first"; echo "FAILED: the first down"; failed=1; }
 check "the program came once" test "$(find "$MOCK_HOMES/shared/.cache/fanmill" -name start | wc -l)" = 1
+check "the cluster starts without workers" code_of 0 fanmill up --workers 0 --address "$own"
+check "and names the batch, which no part has counted yet" says " continues; to drop it"
+check "it ends" code_of 0 fanmill down
 exit $failed

@@ -152,6 +152,8 @@ printf '#!/bin/sh\necho "there is no disk" >&2\nexit 5\n' >"$work/tree/build/bin
 chmod +x "$work/tree/build/bin/fanmill-sink"
 check "up fails where a part does not stay up" code_of 5 "${up[@]}"
 check "it says which, and why" grep -q 'sink exited unexpectedly; .* The last line is: there is no disk$' "$work/said"
+check "also if no worker waits for that part" code_of 5 "$work/tree/build/bin/fanmill" up --workers 0 \
+  --listen 127.0.0.1:0 --state "$state"
 check "what was started before is stopped" none_left
 check "no record of it is left" test ! -e "$state/pids"
 check "there is nothing to go down" code_of 5 "${down[@]}"

@@ -1,9 +1,8 @@
 #!/bin/bash
-# ssh-mock.sh [OPTION...] -- HOST COMMAND: stands in for ssh. It runs COMMAND on this machine as the login shell
+# ssh-mock.sh HOST COMMAND: stands in for ssh. It runs COMMAND on this machine as the login shell
 # of HOST would: in a home of its own, $MOCK_HOMES/HOST, and after a greeting. A host named tcsh1 or fish1 has that
 # login shell. Names below fail as ssh does.
-while [ "$1" != -- ]; do shift; done
-host=$2 command=$3
+host=$1 command=$2
 fail() {
   printf '%s\r\n' "$@" >&2
   exit 255

@@ -56,7 +56,12 @@ Host new-key
   HostName h1
   StrictHostKeyChecking yes
   UserKnownHostsFile /dev/null
-Host h* v6-*
+Host self
+  HostName 127.0.0.1
+Host slow-h1
+  HostName h1
+  ProxyCommand bash -c 'sleep 1; exec 3<>/dev/tcp/h1/22; cat <&3 & cat >&3; kill \$!'
+Host h* v6-* self slow-h1
   IdentityFile $work/id
 Host *
   User root
@@ -101,11 +106,11 @@ on() {
     mount --bind $work/passwd$n /etc/passwd && hostname h$n && exec \"\$@\"" sh "$@"
 }
 
-# The hosts lack what Fanmill needs: its folder and libzmq.
+# The hosts lack what Fanmill needs: its folder, libzmq, and a /var/tmp that they can write to.
 zmq=$(ldd "$bin/fanmill-worker" | awk '/libzmq/ {print $3}')
 for i in 1 2 3 4; do
-  on "$i" sh -c "mount --bind /dev/null $zmq; mount -t tmpfs none $root; exec $sshd -D -f $work/sshd_config \
-    -E $work/sshd$i.log" &
+  on "$i" sh -c "mount --bind /dev/null $zmq; mount -t tmpfs none $root; mount -t tmpfs -o ro none /var/tmp
+    exec $sshd -D -f $work/sshd_config -E $work/sshd$i.log" &
   disown
 done
 # await_sshd N: until it answers.
@@ -191,6 +196,13 @@ ip -n "$id-h0" addr add 10.98.0.10/32 dev lo
 check "a host that cannot connect back is named" code_of 6 fanmill up --address 10.98.0.10 h1
 check "with the ports" says 'h1: its worker cannot connect to the controller at 10.98.0.10:21000; allow ports 21000 to 21999'
 check "and stopped by down" code_of 0 fanmill down
+
+# This machine is one of the hosts, and the first to answer.
+on 0 "$sshd" -D -f "$work/sshd_config" -E "$work/sshd0.log" &
+disown
+await_sshd 0
+check "a list of hosts may name this machine" code_of 0 fanmill up self slow-h1
+check "both go down" code_of 0 fanmill down
 
 # The disk of h1 is full, as its sshd sees it.
 on_disk_of_h1=(nsenter -m -t "$(inside 1 | head -n 1)")

@@ -108,6 +108,17 @@ TEST(ClusterRecord, IsOpenInOneProcessAtATime) {
   EXPECT_THAT(WhyNot(dir / "s"), HasSubstr("another fanmill up or down is at work"));
 }
 
+TEST(ClusterRecord, OpensOnceTheOtherProcessHasClosedIt) {
+  const TempDir dir;
+  std::optional<ClusterRecord> other = OpenRecord(dir / "s");
+  EXPECT_FALSE(ClusterRecord::Open(dir / "s", [] { return false; }).ok());
+  const auto close_other = [&other] {
+    other.reset();
+    return true;
+  };
+  EXPECT_TRUE(ClusterRecord::Open(dir / "s", close_other).ok());
+}
+
 TEST(ClusterRecord, RefusesADirectoryThatOthersCanWriteTo) {
   const TempDir dir;
   std::filesystem::create_directories(dir / "s");

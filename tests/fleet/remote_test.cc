@@ -77,6 +77,34 @@ TEST_F(RemoteTest, TriesALoginThatWasCutOffOnceMore) {
   EXPECT_EQ(ReadFile(dir_ / "tries-n1"), "x\nx\n");
 }
 
+TEST_F(RemoteTest, PassesOptionsOnlyToSsh) {
+  for (const char* const name : {"ssh", "ssh-like"}) {
+    WriteFile(dir_ / name, "echo \"@fanmill $1\"");
+    SshOptions options;
+    options.command = "sh '" + dir_ / name + "'";
+    RemoteCalls calls(options);
+    calls.Add({"n1", "true"});
+    EXPECT_THAT(AnswersOf(calls).at(0).lines,
+                ElementsAre(name == std::string("ssh") ? "-T" : "n1"));
+  }
+}
+
+TEST_F(RemoteTest, GivesEachHostItsOwnTime) {
+  SshOptions options = Ssh("[ \"$host\" = n3 ] || exec sleep 1000; echo @fanmill yes");
+  options.fanout = 1;
+  RemoteCalls calls(options);
+  for (const char* const host : {"n1", "n2"}) {
+    calls.Add({.host = host, .script = "true", .patience = Millis(1)});
+  }
+  calls.Add({"n3", "true"});
+  std::vector<std::string> errors;
+  while (!calls.Done()) {
+    if (const auto answer = calls.Next(Millis(10))) errors.push_back(answer->error);
+  }
+  EXPECT_THAT(errors,
+              ElementsAre("it did not answer within 1ms", "it did not answer within 1ms", ""));
+}
+
 TEST_F(RemoteTest, EndsCallsThatNobodyWaitsFor) {
   {
     RemoteCalls calls(Ssh(": >begun; exec sleep 1000"));
@@ -94,6 +122,12 @@ TEST_F(RemoteTest, NeedsAnSshOnThisMachine) {
   options.command = "no-such-ssh -F x";
   EXPECT_THAT(std::string(CheckSsh(options).message()),
               HasSubstr("cannot run 'no-such-ssh -F x' on this machine; install ssh"));
+}
+
+TEST(Ports, AreAClustersOwnOnlyInAWholeThousand) {
+  EXPECT_TRUE(HasOwnPorts(22000));
+  EXPECT_TRUE(HasOwnPorts(64000));
+  for (const uint32_t port : {0u, 22500u, 65000u}) EXPECT_FALSE(HasOwnPorts(port)) << port;
 }
 
 TEST(Ports, AreAFreeThousandAtAnAddressOfThisMachine) {
