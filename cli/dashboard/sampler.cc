@@ -57,10 +57,13 @@ dashboard::Sample Sampler::Next(const dashboard::Watch& watch) {
     cluster_.reset();  // the next `fanmill up` makes a new key
     return sample;
   }
+  const pb::CommandReply& status = *sample.status;
+  const dashboard::Questions questions = watch.QuestionsFor(status);
+  const absl::Status ventilator = CheckPresent(status, pb::VENTILATOR);
+  const absl::Status sink = CheckPresent(status, pb::SINK);
   // In this order, a task that the ventilator no longer lists is in the details.
-  const dashboard::Questions questions = watch.QuestionsFor(*sample.status);
-  note(pb::VENTILATOR, AskActivity(sample));
-  note(pb::SINK, AskDetails(questions, sample));
+  note(pb::VENTILATOR, ventilator.ok() ? AskActivity(sample) : ventilator);
+  note(pb::SINK, sink.ok() ? AskDetails(questions, sample) : sink);
   AskReports(questions, sample);
   return sample;
 }
@@ -70,12 +73,12 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
     if (absl::Status opened = Open(); !opened.ok()) return opened;
   }
   absl::StatusOr<pb::CommandReply> reply = cluster_->connection().Command(pb::Command::STATUS, 0);
-  if (reply.ok()) sample.status = *std::move(reply);
-  return reply.status();
+  if (!reply.ok()) return reply.status();
+  sample.status = *std::move(reply);
+  return absl::OkStatus();
 }
 
 absl::Status Sampler::AskActivity(dashboard::Sample& sample) {  // R146
-  if (absl::Status part = CheckPresent(*sample.status, pb::VENTILATOR); !part.ok()) return part;
   const uint64_t request = cluster_->connection().NextRequest();
   pb::Envelope envelope;
   envelope.mutable_activity_request()->set_request(request);
@@ -90,7 +93,6 @@ absl::Status Sampler::AskActivity(dashboard::Sample& sample) {  // R146
 }
 
 absl::Status Sampler::AskDetails(const dashboard::Questions& questions, dashboard::Sample& sample) {
-  if (absl::Status part = CheckPresent(*sample.status, pb::SINK); !part.ok()) return part;
   for (const uint32_t batch : questions.details) {
     absl::StatusOr<pb::BatchDetails> details =
         client::ReadDetails(*cluster_, batch, pb::DetailsRequest::LIVE);
