@@ -162,4 +162,5 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace fanmill::relay
 
+// NOLINTNEXTLINE(bugprone-exception-escape): PrepareLastWords reports it
 int main(int argc, char** argv) { return fanmill::relay::Main(argc, argv); }

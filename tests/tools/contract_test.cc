@@ -246,7 +246,7 @@ TEST_F(ToolContract, ADrainFinishesTheRunningTaskAndGivesBackTheRest) {
   times_.drain = Duration{0};
   Give({"touch 'runs'; await 'go'; 1", "hang", "3"});
   ASSERT_TRUE(Appears("runs"));
-  rig_->executor.value().Deliver(DrainSlots());  // NOLINT(bugprone-unchecked-optional-access)
+  rig_->executor.value().Deliver(DrainSlots());
   Give({"4"}, 1);
   ASSERT_TRUE(rig_->Await([this] { return rig_->busy == 1; }));
   WriteFile(folder_ / "go", "");

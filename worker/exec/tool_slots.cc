@@ -40,7 +40,6 @@ void ToolSlots::Advance(uint32_t slot) {
 }
 
 void ToolSlots::AdvanceDue(Instant now) {
-  // NOLINTNEXTLINE(bugprone-unchecked-optional-access): the condition checks it
   while (const auto slot = timers_.TakeDue(now)) Advance(*slot);
 }
 
