@@ -23,7 +23,7 @@ ENVIRONMENT = {"HOME": "/h", "PATH": os.environ["PATH"], "FANMILL_STATE": "/none
 
 # An example of each kind of value. 08 is not a number for a parser that reads octal ones.
 VALUES = {
-    "ADDRESS": ENVIRONMENT["FANMILL_CONTROLLER"], "DIR": "/tmp", "DURATION": "1s",
+    "ADDRESS": ENVIRONMENT["FANMILL_CONTROLLER"], "DIR": "/tmp", "DURATION": "5s",
     "DURATION[,MAX]": "1s,2s", "FILE": "/dev/null", "FIRST-LAST": "2000-2001", "HOST": "127.0.0.1",
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
