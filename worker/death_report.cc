@@ -29,10 +29,11 @@ v1::Envelope MakeDeathReport(const WorkerIdentity& worker, const SlotTable& tabl
   return envelope;
 }
 
-v1::Envelope MakeLastHeartbeat(const WorkerIdentity& worker, bool nothing_runs) {
+v1::Envelope MakeLastHeartbeat(const WorkerIdentity& worker, int status, bool nothing_runs) {
   v1::Envelope envelope =
       NewEnvelope({.role = v1::GUARDIAN, .epoch = worker.incarnation, .cluster = worker.cluster});
   envelope.mutable_heartbeat()->set_leaving(true);
+  envelope.mutable_heartbeat()->set_death(CauseOfDeath(status));
   if (nothing_runs) envelope.mutable_heartbeat()->add_receipts();  // of the whole, generation 0
   return envelope;
 }
@@ -47,11 +48,11 @@ absl::Status TellVentilator(SlotTable& table, int status, const KeyPair* key) {
                   kDeathReportPatience);
 }
 
-absl::Status TellController(SlotTable& table, bool nothing_runs, const KeyPair* key) {
+absl::Status TellController(SlotTable& table, int status, bool nothing_runs, const KeyPair* key) {
   const WorkerIdentity worker = table.identity().Get();
   if (worker.cluster == 0) return absl::NotFoundError("the worker had not joined a cluster");
   return SendOnce(Channel::kControl, worker.controller, key,
-                  MakeLastHeartbeat(worker, nothing_runs), kDeathReportPatience);
+                  MakeLastHeartbeat(worker, status, nothing_runs), kDeathReportPatience);
 }
 
 }  // namespace fanmill

@@ -23,11 +23,11 @@ std::string CauseOfDeath(int status);
 v1::Envelope MakeDeathReport(const WorkerIdentity& worker, const SlotTable& table, int status);
 
 // R104
-v1::Envelope MakeLastHeartbeat(const WorkerIdentity& worker, bool nothing_runs);
+v1::Envelope MakeLastHeartbeat(const WorkerIdentity& worker, int status, bool nothing_runs);
 
 // Each sends its message, `key` is null without CURVE. NotFound: the worker never met them.
 absl::Status TellVentilator(SlotTable& table, int status, const KeyPair* key);
-absl::Status TellController(SlotTable& table, bool nothing_runs, const KeyPair* key);
+absl::Status TellController(SlotTable& table, int status, bool nothing_runs, const KeyPair* key);
 
 }  // namespace fanmill
 

@@ -226,7 +226,7 @@ void OnDeath(const WorkerFlags& flags, SlotTable& table, const Death& death) {
   StartLogging(flags.common);
   const KeyPair* const key = flags.common.key.has_value() ? &*flags.common.key : nullptr;
   const absl::Status ventilator = TellVentilator(table, death.status, key);
-  const absl::Status controller = TellController(table, death.left_over == 0, key);
+  const absl::Status controller = TellController(table, death.status, death.left_over == 0, key);
   const auto told = [](const absl::Status& status) {
     return Quoted(status.ok() ? "reported" : std::string(status.message()));
   };

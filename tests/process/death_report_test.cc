@@ -83,14 +83,15 @@ TEST(DeathReport, NamesTheWorkerTheCauseAndWhatItHadStarted) {
 TEST(DeathReport, TellsTheControllerWhetherNothingRunsAnyMore) {
   Listener control(Channel::kControl, std::nullopt);
   SlotTable table(1);
-  EXPECT_EQ(TellController(table, true, nullptr).code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(TellController(table, SIGKILL, true, nullptr).code(), absl::StatusCode::kNotFound);
   Introduce(table, control.endpoint);
   for (const bool nothing_runs : {true, false}) {
-    ASSERT_EQ(TellController(table, nothing_runs, nullptr), absl::OkStatus());
+    ASSERT_EQ(TellController(table, SIGKILL, nothing_runs, nullptr), absl::OkStatus());
     const auto envelope = control.Receive(10'000);
     ASSERT_TRUE(envelope.has_value());
     EXPECT_EQ(envelope->role(), v1::GUARDIAN);
     EXPECT_EQ(envelope->epoch(), 8u);
+    EXPECT_EQ(envelope->heartbeat().death(), "signal 9");
     EXPECT_TRUE(envelope->heartbeat().leaving());
     ASSERT_EQ(envelope->heartbeat().receipts_size(), nothing_runs ? 1 : 0);
     if (nothing_runs) {
