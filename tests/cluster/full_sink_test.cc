@@ -63,8 +63,8 @@ TEST(DroppedResults, AreFirstThoseThatAClientHasRead) {
   EXPECT_EQ(cluster.Fanmill({"wait", "3"}).exit_code, 1);
   EXPECT_EQ(cluster.Fanmill({"results", "2"}).exit_code, 5);
   EXPECT_EQ(cluster.Fanmill({"results", "1"}).out.size(), 6'000'000u);
-  const std::string why = "because the results of the batch were deleted\n";
-  EXPECT_TRUE(WaitUntil([&] { return cluster.Fanmill({"wait", "2"}).err.ends_with(why); }));
+  EXPECT_THAT(cluster.Fanmill({"wait", "2"}).err, HasSubstr("task 7: exit code 1"))
+      << "the causes of failures outlive the results";
 }
 
 // R68, R109: as in `fanmill results 1 | less`.
