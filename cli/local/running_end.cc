@@ -133,6 +133,9 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
     facts.stopped = !ended;
     facts.resumed = resumed_;
     said = HtmlReport(control, batch_, std::move(facts));
+  } else if (resumed_) {
+    Say("the report has the run times of all parts of this run, but the elapsed time of the last "
+        "one, so its ratios are too high");
   }
   if (!said.ok()) return Complain(said.status());
   if (report_file_.has_value()) {
