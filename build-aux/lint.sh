@@ -56,11 +56,11 @@ if [ -n "$cc" ]; then
   find "$build" -name 'unity_*.cxx' -delete
   cmake -S "$root" -B "$build" -G Ninja -DCMAKE_UNITY_BUILD=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DCCACHE=OFF \
     -DCMAKE_CXX_FLAGS=-Wno-unknown-warning-option >"$build/build.log"
-  printf '%s\n' proto/*.proto | sed 's/proto$/pb.h/' | xargs cmake --build "$build" --target >>"$build/build.log"
+  protoc --cpp_out="lite:$build" -I. proto/*.proto
   lines=$(echo "$cc" | sed 's/.*/{"name": "&"},/')
   # The analyzer would take as long again.
   # shellcheck disable=SC2086  # the words are files
-  units $cc | lint clang-tidy clang-tidy-16 -p "$build" --quiet --checks='-clang-analyzer-*' \
+  units $cc | lint clang-tidy build-aux/tidy.sh -p "$build" --quiet --checks='-clang-analyzer-*' \
     --extra-arg="-I$root/include" --warnings-as-errors='*' --header-filter='.*' --line-filter="[${lines%,}]"
 fi
 
