@@ -90,8 +90,8 @@ class HttpServer::Service {
     state_ = std::move(state);
     metrics_ = std::move(metrics);
     // The library's own timeout would spare a client that sends one byte now and then.
-    for (const auto& [fd, since] : connections_) {
-      if (Now() - since > kHttpConnectionTimeMax) shutdown(fd, SHUT_RDWR);
+    for (const auto& [fd, deadline] : deadlines_) {
+      if (Now() > deadline) shutdown(fd, SHUT_RDWR);
     }
     if (daemon_ == nullptr) Start();
   }
@@ -116,14 +116,12 @@ class HttpServer::Service {
   static void OnConnection(void* self, MHD_Connection* connection, void** /*context*/,
                            MHD_ConnectionNotificationCode code) {
     Service& service = *static_cast<Service*>(self);
-    const int fd =
-        service.library_.get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-            ->connect_fd;
+    const int fd = service.SocketOf(connection);
     const std::lock_guard lock(service.mutex_);
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-      service.connections_[fd] = Now();
+      service.deadlines_[fd] = Now() + kHttpRequestTimeMax;
     } else {
-      service.connections_.erase(fd);
+      service.deadlines_.erase(fd);
     }
   }
 
@@ -132,6 +130,7 @@ class HttpServer::Service {
                               const char* method, const char* /*version*/, const char* /*body*/,
                               size_t* /*body_size*/, void** /*context*/) {
     Service& service = *static_cast<Service*>(self);
+    service.ExtendDeadline(connection);
     const HttpLibrary& library = service.library_;
     const auto header = [&](const char* name) -> std::string_view {
       const char* const value = library.lookup_connection_value(connection, MHD_HEADER_KIND, name);
@@ -155,6 +154,16 @@ class HttpServer::Service {
     return result;
   }
 
+  int SocketOf(MHD_Connection* connection) const {
+    return library_.get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+  }
+
+  // Each reply closes its connection, so this happens only once.
+  void ExtendDeadline(MHD_Connection* connection) {
+    const std::lock_guard lock(mutex_);
+    deadlines_[SocketOf(connection)] += kHttpConnectionTimeMax - kHttpRequestTimeMax;
+  }
+
   std::string BodyOf(const dashboard::Reply& reply) {
     if (reply.content == dashboard::Reply::kRefusal) return reply.refusal;
     if (reply.content == dashboard::Reply::kPage) return dashboard::LivePage();
@@ -170,7 +179,7 @@ class HttpServer::Service {
   std::mutex mutex_;  // for all that follows
   std::string state_;
   std::string metrics_;
-  std::map<int, Instant> connections_;  // by socket: when it was accepted
+  std::map<int, Instant> deadlines_;  // of the connections, by socket
 };
 
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(uint16_t port, std::string key) {

@@ -17,6 +17,7 @@ namespace fanmill::cli {
 inline constexpr unsigned kHttpConnectionsMax = 64;
 inline constexpr size_t kHttpRequestBytesMax = 32 << 10;  // with the cookies of other local servers
 inline constexpr Duration kHttpConnectionTimeMax = Seconds(10);
+inline constexpr Duration kHttpRequestTimeMax = Seconds(1);  // until the headers have arrived
 
 class HttpServer {
  public:
@@ -25,7 +26,7 @@ class HttpServer {
   ~HttpServer();
 
   uint16_t port() const { return port_; }
-  // Also ends the connections that are older than kHttpConnectionTimeMax, so call it regularly.
+  // Also ends the connections that have exceeded their time, so call it regularly.
   void Publish(std::string state, std::string metrics);
 
  private:

@@ -130,6 +130,7 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
   if (options_.report == "html") {
     page::PageFacts facts;
     if (words_.number) facts.number = words_.number;
+    facts.start_delay_s = std::chrono::duration<double>(options_.StartGap()).count();
     facts.stopped = !ended;
     facts.resumed = resumed_;
     said = HtmlReport(control, batch_, std::move(facts));

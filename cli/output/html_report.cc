@@ -5,7 +5,9 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/base/command.h"
 #include "cli/output/task_words.h"
 #include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
@@ -74,7 +76,9 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
   if (details.ok()) {
     facts.details = *std::move(details);
   } else if (facts.report.summary().opened()) {
-    facts.no_details = std::string(details.status().message());
+    // The error can name addresses and the key file, which do not belong on a page for others.
+    Say(absl::StrCat("the page lacks the details of the tasks: ", details.status().message()));
+    facts.sink_failed = true;
   }
   AddValues(cluster, batch, facts);
   return page::ReportPage(facts);

@@ -158,7 +158,7 @@
       if (step.ok) ok += `M${from} 100v${-below}h${width}V100z`;
       if (step.failed) failed += `M${from} ${100 - below}v${-above}h${width}v${above}z`;
     }
-    into('rate', rate ? `${perSecond(rate)} tasks a second` : 'No task has ended lately');
+    into('rate', rate ? `${perSecond(rate)} attempts a second` : 'No attempt has ended lately');
     into('throughput', make('div.chart', {},
       picture(MINUTE, 100, 'Ended attempts in each second', path('blue', ok), path('bad', failed))),
     make('small', {}, 'the last minute' + (most ? `; at most ${perSecond(most)} a second` : '')));

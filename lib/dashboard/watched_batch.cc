@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
 #include "lib/core/sketch.h"
+#include "lib/report/figures.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -21,21 +22,6 @@ std::string EndText(const pb::BatchReport& report) {
   if (report.phase() == pb::BATCH_CANCELLED) return "was cancelled";
   if (report.summary().failed() == 0) return "ended without a failed task";
   return "ended with " + CountText(report.summary().failed(), "failed task");
-}
-
-std::string WorkerEventText(const pb::WorkerEvent& event) {
-  switch (event.kind()) {
-    case pb::WorkerEvent::JOINED:
-      return "joined";
-    case pb::WorkerEvent::LEFT:
-      return "left";
-    case pb::WorkerEvent::DIED:
-      return event.death().empty() ? "died" : absl::StrCat("died (", event.death(), ")");
-    case pb::WorkerEvent::FELL_SILENT:
-      return "stopped replying";
-    default:
-      return "";
-  }
 }
 
 }  // namespace

@@ -25,6 +25,14 @@ std::string_view TakeUnmarked(std::string_view& rest) {
   return text;
 }
 
+// Removes a word, or else one byte, from `rest`, and returns it. REQUIRES: `rest` is not empty.
+std::string_view TakeWord(std::string_view& rest) {
+  const auto bytes = static_cast<size_t>(std::ranges::find_if_not(rest, IsWordByte) - rest.begin());
+  const std::string_view word = rest.substr(0, std::max<size_t>(bytes, 1));
+  rest.remove_prefix(word.size());
+  return word;
+}
+
 bool TakeByte(std::string_view& rest, char byte) {
   if (!rest.starts_with(byte)) return false;
   rest.remove_prefix(1);
@@ -57,10 +65,7 @@ LinePattern::LinePattern(std::string_view marked) {
 
 void LinePattern::AddText(std::string_view text) {
   while (!text.empty()) {
-    const auto word_bytes =
-        static_cast<size_t>(std::ranges::find_if_not(text, IsWordByte) - text.begin());
-    const std::string_view word = text.substr(0, std::max<size_t>(word_bytes, 1));
-    text.remove_prefix(word.size());
+    const std::string_view word = TakeWord(text);
     if (word.find_first_of("0123456789") != std::string_view::npos) {
       parts_.push_back({Kind::kNumber, std::string(word), kNumberName});
     } else if (!parts_.empty() && parts_.back().kind == Kind::kText) {
@@ -111,8 +116,14 @@ bool LinePattern::Covers(const LinePattern& other) const {
     const bool may_be_number =
         part.kind == Kind::kNumber || (part.kind == Kind::kValue && !part.text.empty());
     if (may_be_number && TakeByte(rest, kAnyNumber)) continue;
-    if (part.text.empty() || !rest.starts_with(part.text)) return false;
-    rest.remove_prefix(part.text.size());
+    if (part.text.empty()) return false;
+    for (std::string_view text = part.text; !text.empty();) {
+      const std::string_view word = TakeWord(text);
+      // A random name may lack a digit by chance.
+      if (IsWordByte(word.front()) && TakeByte(rest, kAnyNumber)) continue;
+      if (!rest.starts_with(word)) return false;
+      rest.remove_prefix(word.size());
+    }
   }
   return rest.empty();
 }

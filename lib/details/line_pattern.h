@@ -21,7 +21,8 @@ class LinePattern {
   std::string LooseKey() const;
   // Opens each value and number that differs in `other`. REQUIRES: both have the same loose key.
   void Generalise(const LinePattern& other);
-  // Returns true if each line of `other` is also a line of this pattern.
+  // Returns true if each line of `other` is also a line of this pattern. An open number covers
+  // any one word.
   bool Covers(const LinePattern& other) const;
   size_t OpenPieces() const;
   bool HasOpenNumber() const;

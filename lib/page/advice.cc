@@ -26,7 +26,8 @@ Section StarvedSection(const BatchView& batch) {
   const std::pair<double, const char*> remedies[] = {
       {lost_s(Cause::kWaiting), "A faster supply of tasks would have helped"},
       {lost_s(Cause::kTransferring) + lost_s(Cause::kHandling),
-       "More work in each task would have helped"},
+       batch.was_delayed ? "A shorter <code>--delay</code> would have helped"
+                         : "More work in each task would have helped"},
       {lost_s(Cause::kBackingOff), "A shorter delay before retries would have helped"},
       {lost_s(Cause::kOtherBatch), "Slots of its own would have helped"}};
   const auto& [most_s, remedy] = *std::ranges::max_element(
@@ -96,7 +97,12 @@ Section ReplaySection(const BatchView& batch) {
   if (!CanAdvise(batch)) return {};
   if (Section starved = StarvedSection(batch); !starved.title.empty()) return starved;
   const std::vector<Estimate> estimates = Estimates(batch);
-  if (estimates.empty()) return {};
+  if (estimates.empty()) {
+    return {"There are no estimates of what would have helped",
+            "<p>A replay of the tasks misses the measured time of the batch by more than "
+            "5%, so it cannot predict the effect of a change.</p>",
+            150};
+  }
   Section section{{}, {}, 250};
   Html rows;
   Html useless;

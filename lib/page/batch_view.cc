@@ -16,6 +16,7 @@ using WorkersByNumber = std::map<uint32_t, WorkerView>;
 
 constexpr double kSlowFrom = 1.25;
 constexpr uint64_t kTasksToCompareMin = 10;
+constexpr double kAbsenceToCompareMax = 0.1;  // of the elapsed time
 
 // Several incarnations can share a number. They become one worker.
 void AddReports(const pb::BatchReport& report, WorkersByNumber& workers) {
@@ -73,6 +74,22 @@ void AddRows(const pb::BatchDetails& details, WorkersByNumber& workers) {
   }
 }
 
+uint64_t PeakSlots(const std::vector<WorkerView>& workers) {
+  std::map<double, int64_t> added;  // by time
+  int64_t peak = 0;
+  for (const WorkerView& worker : workers) {
+    added[worker.joined_s] += worker.slots;
+    if (worker.gone_s.has_value()) added[*worker.gone_s] -= worker.slots;
+    peak = std::max<int64_t>(peak, worker.slots);
+  }
+  int64_t slots = 0;
+  for (const auto& [at_s, change] : added) {
+    slots += change;
+    peak = std::max(peak, slots);
+  }
+  return static_cast<uint64_t>(peak);
+}
+
 // The true median lies between the results for -2 and +2 with a probability of 95 %.
 double MedianOf(const WorkerView& worker, double deviations = 0) {
   const double deviation = 0.5 / std::sqrt(static_cast<double>(worker.speed.count()));
@@ -83,7 +100,8 @@ double MedianOf(const WorkerView& worker, double deviations = 0) {
 void FindSlowWorkers(std::vector<WorkerView>& workers) {
   std::vector<std::pair<double, WorkerView*>> medians;
   for (WorkerView& worker : workers) {
-    if (worker.speed.count() >= kTasksToCompareMin) medians.emplace_back(MedianOf(worker), &worker);
+    if (!worker.is_comparable || worker.speed.count() < kTasksToCompareMin) continue;
+    medians.emplace_back(MedianOf(worker), &worker);
   }
   if (medians.size() < 2) return;
   std::ranges::sort(medians);
@@ -113,7 +131,10 @@ BatchView::BatchView(const PageFacts& page_facts)
     worker.timing.number = number;
     worker.slots = std::clamp<uint32_t>(worker.slots, 1, kSlotsPerWorkerMax);
     if (worker.name.empty()) worker.name = absl::StrCat("worker ", number);
-    slots += worker.slots;
+    // With sorted input, the tasks of one part of the batch are longer than those of another.
+    const double absent_s =
+        worker.joined_s + std::max(0.0, elapsed_s - worker.gone_s.value_or(elapsed_s));
+    worker.is_comparable = compares_costs || absent_s <= kAbsenceToCompareMax * elapsed_s;
     workers.push_back(std::move(worker));
   }
   // Shorter names come first, so that node9 precedes node10.
@@ -121,6 +142,9 @@ BatchView::BatchView(const PageFacts& page_facts)
     return std::pair<size_t, std::string_view>(worker.name.size(), worker.name);
   });
   FindSlowWorkers(workers);
+  slots = PeakSlots(workers);
+  const double delays_s = facts.start_delay_s * static_cast<double>(timing.tasks * slots);
+  was_delayed = 2 * delays_s > InSeconds(timing.lost_us[static_cast<size_t>(Cause::kTransferring)]);
   for (const pb::WorkerDetails& worker : details.workers()) {
     failed_run_s += InSeconds(worker.failed_run_us());
   }

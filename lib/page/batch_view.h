@@ -34,7 +34,8 @@ struct WorkerView {
   // Of its successful tasks: run time / declared cost if BatchView::compares_costs, otherwise the
   // run time. Both in millionths.
   Sketch speed;
-  double slowness = 1;  // above 1 if it needed clearly longer than the other workers
+  bool is_comparable = true;  // false: its tasks may differ from those of the other workers
+  double slowness = 1;        // above 1 if it needed clearly longer than the other workers
 
   Html Name() const { return UserText(name, 40); }
 };
@@ -54,7 +55,8 @@ struct BatchView {
   bool ran_to_end = false;          // it has ended, and no task was cancelled
   bool has_every_attempt = false;   // with its slot and its start
   bool compares_costs = false;      // most tasks have a declared cost
-  uint64_t slots = 0;               // of all workers
+  bool was_delayed = false;         // --delay can explain the time in which tasks waited to start
+  uint64_t slots = 0;               // the most that were there at one time
   double failed_run_s = 0;          // the part of timing.run_us in which tasks failed for good
   std::vector<WorkerView> workers;  // by name
 };

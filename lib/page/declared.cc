@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <vector>
 
 #include "lib/details/limits.h"
 #include "lib/page/sections.h"
@@ -95,8 +96,10 @@ Html CostChart(const BatchView& batch) {
                    100 - up.scale().Percent(tick), RoundTime(tick));
   }
   Html axis;
-  for (const double tick : across.scale().Ticks()) {
-    axis += AxisLabel(across.scale().Percent(tick), RoundTime(tick));
+  const std::vector<double> ticks = across.scale().Ticks();
+  for (size_t i = 0; i < ticks.size(); ++i) {
+    axis += AxisLabel(across.scale().Percent(ticks[i]), RoundTime(ticks[i]),
+                      ticks.size() > 3 && i % 2 == 1);
   }
   return Fill(
       "<div class=costs aria-hidden=true><div class=chart><svg viewBox='0 0 {} {}' "
@@ -107,6 +110,16 @@ Html CostChart(const BatchView& batch) {
       "the dashed lines.</p>",
       across.size(), up.size(), Cells(batch.details.declared(), across, up),
       Diagonal(across, up, 1), Diagonal(across, up, 2), Diagonal(across, up, 0.5), labels, axis);
+}
+
+// Continues "the successful tasks".
+Html Deviation(double run_s, double cost_s) {
+  if (run_s == 0) return "took no measurable time";
+  if (std::abs(run_s - cost_s) < 0.03 * cost_s) return "took as long as declared";
+  if (run_s > 2 * cost_s) return Fill("took {} as long as declared", Times(run_s / cost_s));
+  if (cost_s > 2 * run_s) return Fill("were {} as fast as declared", Times(cost_s / run_s));
+  return Fill("took {} {} than declared", Share(std::abs(run_s - cost_s), cost_s),
+              run_s > cost_s ? "longer" : "less time");
 }
 
 }  // namespace
@@ -121,15 +134,9 @@ Section DeclaredSection(const BatchView& batch) {
   }
   const pb::DeclaredCosts& declared = batch.details.declared();
   if (declared.cells().empty() || declared.ok_cost_us() == 0) return {};
-  const double cost_s = InSeconds(declared.ok_cost_us());
-  const double run_s = InSeconds(declared.ok_run_us());
-  Html title =
-      Fill("In sum, the tasks took {} {} than declared", Share(std::abs(run_s - cost_s), cost_s),
-           run_s > cost_s ? "longer" : "less time");
-  if (std::abs(run_s - cost_s) < 0.03 * cost_s) title = "In sum, the declared costs were right";
-  if (run_s > 2 * cost_s) {
-    title = Fill("In sum, the tasks took {} as long as declared", Times(run_s / cost_s));
-  }
+  const Html title =
+      Fill("In sum, the successful tasks {}",
+           Deviation(InSeconds(declared.ok_run_us()), InSeconds(declared.ok_cost_us())));
   const Sketch ratios = Sketch::Unpack(declared.ratio());
   Html text =
       Fill("9 in 10 tasks took between {} and {} times their declared cost.",

@@ -17,7 +17,7 @@ struct Part {
   bool is_lost = true;
 };
 
-Part LostPart(Cause cause, double slot_s) {
+Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
   const auto part = [&](const char* colour, const char* hint) {
     return Part{colour, CauseWords(cause), hint, slot_s};
   };
@@ -29,7 +29,8 @@ Part LostPart(Cause cause, double slot_s) {
     case Cause::kBackingOff:
       return part("backing-off", "<code>--retry-delay</code> sets this time");
     case Cause::kTransferring:
-      return part("idle", "this share falls if each task does more work");
+      return part("idle", batch.was_delayed ? "the tasks waited for <code>--delay</code>"
+                                            : "this share falls if each task does more work");
     case Cause::kHandling:
       return part("handling", "between two tasks, or in attempts without a result");
     case Cause::kStopped:
@@ -55,7 +56,7 @@ std::vector<Part> PartsOf(const BatchView& batch) {
     parts.push_back({"bad", "failed tasks", "", batch.failed_run_s, false});
   for (size_t i = 0; i < kCauses; ++i) {
     if (batch.timing.lost_us[i] == 0) continue;
-    parts.push_back(LostPart(static_cast<Cause>(i), InSeconds(batch.timing.lost_us[i])));
+    parts.push_back(LostPart(batch, static_cast<Cause>(i), InSeconds(batch.timing.lost_us[i])));
   }
   std::ranges::stable_sort(parts.begin() + 1, parts.end(), std::greater(), &Part::slot_s);
   return parts;

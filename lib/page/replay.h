@@ -1,8 +1,9 @@
 // The replay: how long a batch would have taken with one thing changed.
 //
 // If the details have every attempt, the replay gives the attempts in their order to the slot that
-// is free first, with their measured run times. Otherwise it spreads the sum of the work over the
-// slots, and adds the measured tail.
+// is free first, with their measured run times. A retry waits for the end of the previous attempt,
+// and for its delay. Otherwise the replay spreads the sum of the work over the slots, and adds the
+// measured tail.
 //
 // It assumes that tasks are available from the start, and that their run time does not depend on
 // how many of them run at once.

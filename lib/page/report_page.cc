@@ -69,9 +69,8 @@ Html Lead(const BatchView& batch) {
 }
 
 Html MissingDetails(const BatchView& batch) {
-  if (!batch.facts.no_details.empty()) {
-    return Fill("<p class=soft>The details of the tasks are missing: {}</p>",
-                UserText(batch.facts.no_details, 300));
+  if (batch.facts.sink_failed) {
+    return "<p class=soft>The details of the tasks are missing: the sink did not send them.</p>";
   }
   uint64_t covered = 0;
   for (const pb::WorkerDetails& worker : batch.details.workers()) covered += worker.ok();
@@ -159,14 +158,17 @@ std::string ReportPage(const PageFacts& facts) {
       "<p class=lead>{}</p>{}</header>\n",
       TopLine(batch), verdict.sign, verdict.path, verdict.headline, Lead(batch),
       MissingDetails(batch));
-  page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch), 0),
-               Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
-                        MoreSlotsSection(batch), WorkerSection(batch), DeclaredSection(batch),
-                        TaskTimeSection(batch), SlowestSection(batch)}));
+  const Html columns =
+      Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
+               MoreSlotsSection(batch), WorkerSection(batch), DeclaredSection(batch),
+               TaskTimeSection(batch), SlowestSection(batch)});
+  const Html script = batch.has_every_attempt ? Fill("<script>{}</script>", kReportJs) : Html();
+  const size_t other_bytes = page.text().size() + columns.text().size() + script.text().size();
+  page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch, other_bytes), 0), columns);
   page +=
       "<footer><div>Fanmill wrote this page. It is one file, which loads nothing and sends "
       "nothing.</div></footer>\n";
-  if (batch.has_every_attempt) page += Fill("<script>{}</script>", kReportJs);
+  page += script;
   page += "</body></html>\n";
   return page.text();
 }

@@ -18,14 +18,15 @@ namespace fanmill::page {
 struct PageFacts {
   v1::BatchReport report;
   v1::BatchDetails details;  // of the extent ALL; empty if the sink sent none
-  std::string no_details;    // why the sink sent none
+  bool sink_failed = false;  // the request for the details failed
   std::string command;       // empty: unknown
   // The input values of TasksNamedOnPage(). A task that is missing here appears by its number.
   std::map<uint64_t, std::string> values;
   // Returns the number under which the user knows a task.
   std::function<uint64_t(uint64_t task)> number = [](uint64_t task) { return task + 1; };
-  bool stopped = false;  // the batch has not ended, but nothing runs it any more
-  bool resumed = false;  // its times count from several starts, so they share no axis
+  double start_delay_s = 0;  // `fanmill run --delay`
+  bool stopped = false;      // the batch has not ended, but nothing runs it any more
+  bool resumed = false;      // its times count from several starts, so they share no axis
 };
 
 // Returns the few tasks whose input values the page can show.

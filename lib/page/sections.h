@@ -19,7 +19,8 @@ struct Section {
   size_t height = 0;  // an estimate in pixels, to balance two columns
 };
 
-Section TimelineSection(const BatchView& batch);  // timeline.cc
+// timeline.cc. `other_bytes`: the size of the rest of the page.
+Section TimelineSection(const BatchView& batch, size_t other_bytes);
 
 // lost_time.cc
 Section LostTimeSection(const BatchView& batch);

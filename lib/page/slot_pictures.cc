@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kWidthUnits = 1'000'000;
 constexpr int64_t kRowUnits = 13;
 constexpr int64_t kUnseenUnits = kWidthUnits / 4000;  // less than half a pixel
+constexpr int64_t kSeenUnits = kWidthUnits / 250;     // more than a pixel, also on a phone
 
 // Horizontal strokes in one path, with short relative steps.
 class Strokes {
@@ -22,7 +23,11 @@ class Strokes {
     y_ = y;
   }
   // A vertical stroke across the row.
-  void AddTick(int64_t y, int64_t x) { path_ += Fill("M{} {}v12", x, y - 6); }
+  void AddTick(int64_t y, int64_t x) {
+    path_ += Fill("m{} {}v12", x - x_, y - 6 - y_);
+    x_ = x;
+    y_ = y + 6;
+  }
   Html Element(const char* style) const {
     return path_.empty() ? Html() : Fill("<path class='{}' d='{}'/>", style, path_);
   }
@@ -60,13 +65,11 @@ std::vector<Bar> BarsOf(const BatchView& batch, const Attempts& row) {
 
 // Returns where the last bar ends, or `idle_from` if there is none.
 int64_t DrawBars(const std::vector<Bar>& bars, int64_t y, int64_t idle_from, Layers& layers) {
+  if (!bars.empty()) layers.idle.Add(y, idle_from, bars.back().from);  // the bars cover it
   int64_t busy_from = 0;
   for (size_t i = 0; i < bars.size(); ++i) {
     const Bar& bar = bars[i];
-    if (i == 0 || bar.from - idle_from >= kUnseenUnits) {
-      layers.idle.Add(y, idle_from, bar.from);
-      busy_from = bar.from;
-    }
+    if (i == 0 || bar.from - idle_from >= kUnseenUnits) busy_from = bar.from;
     if (i + 1 == bars.size() || bars[i + 1].from - bar.to >= kUnseenUnits) {
       layers.busy.Add(y, busy_from, bar.to);
     }
@@ -77,6 +80,7 @@ int64_t DrawBars(const std::vector<Bar>& bars, int64_t y, int64_t idle_from, Lay
     }
     const bool retried = bar.attempt->fate() == pb::Attempt::REPEATED;
     (retried ? layers.retried : layers.failed).Add(y, bar.from, bar.to);
+    if (bar.to - bar.from >= kSeenUnits) continue;  // it is visible without a tick
     (retried ? layers.retried_ticks : layers.failed_ticks).AddTick(y, bar.to);
   }
   return idle_from;

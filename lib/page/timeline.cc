@@ -6,6 +6,7 @@
 #include "lib/page/sections.h"
 #include "lib/page/slot_pictures.h"
 #include "lib/page/words.h"
+#include "lib/report/figures.h"
 
 namespace fanmill::page {
 namespace {
@@ -14,6 +15,10 @@ constexpr size_t kWorkersDrawnMax = 20;  // above this: their sum, and those tha
 constexpr size_t kLeastBusyDrawn = 10;
 constexpr uint64_t kRowsDrawnMax = 256;      // above this, slots become bands
 constexpr size_t kFilmStepsDrawnMax = 1200;  // in all bands; it bounds the size of the page
+// If bars would make the page larger than both of these limits, they become bands.
+constexpr uint64_t kPageBytesMax = 200'000;
+constexpr uint64_t kPageBytesPerTaskMax = 40;
+constexpr uint64_t kBytesAroundBarsMax = 7000;  // the legend, the axis, the events, the footer
 constexpr size_t kEventsShownMax = 8;
 constexpr int kTimelinePixels = 320;
 
@@ -23,21 +28,6 @@ struct Event {
   Html text;
   Html finding;  // empty: the event is too small for a heading
 };
-
-Html Happened(const pb::WorkerEvent& event) {
-  switch (event.kind()) {
-    case pb::WorkerEvent::JOINED:
-      return "joined";
-    case pb::WorkerEvent::LEFT:
-      return "left";
-    case pb::WorkerEvent::DIED:
-      return event.death().empty() ? "died" : Fill("died ({})", UserText(event.death(), 40));
-    case pb::WorkerEvent::FELL_SILENT:
-      return "lost contact";
-    default:
-      return {};
-  }
-}
 
 // Equal events that are too close for separate marks become one.
 std::vector<Event> WorkerEvents(const BatchView& batch) {
@@ -52,8 +42,11 @@ std::vector<Event> WorkerEvents(const BatchView& batch) {
          ++to) {
       names.push_back(batch.WorkerName(all[to].worker()));
     }
-    if (Happened(first).empty()) continue;
-    const Html text = Fill("{} {}", Enumerate(names), Happened(first));
+    const std::string happened = WorkerEventText(first);
+    // The worker of a local run leaves because the run stops.
+    if (happened.empty() || (batch.facts.stopped && first.kind() == pb::WorkerEvent::LEFT))
+      continue;
+    const Html text = Fill("{} {}", Enumerate(names), UserText(happened, 48));
     const bool is_loss = first.kind() >= pb::WorkerEvent::DIED;
     events.push_back({at_s, is_loss ? 1 : 2, Fill("{}.", text),
                       is_loss ? Fill("{} after {}", text, Span(at_s)) : Html()});
@@ -70,9 +63,13 @@ std::optional<Event> Straggler(const BatchView& batch) {
   uint64_t slots = 0;
   for (const WorkerView& worker : batch.workers) slots += worker.gone_s ? 0 : worker.slots;
   if (slots < 2 || alone_s < 0.03 * batch.elapsed_s) return std::nullopt;
+  // A bare value such as 30 would read as a count.
+  const auto value = batch.facts.values.find(last.task());
+  const bool has_value = value != batch.facts.values.end() && !value->second.empty();
+  const Html name = batch.TaskName(last.task());
   return Event{
       alone_from_s, 0,
-      Fill("Only one task was left: {}. It {} {}{}.", batch.TaskName(last.task()),
+      Fill("Only {} was left. It {} {}{}.", has_value ? Fill("the task “{}”", name) : name,
            last.status() == pb::TIMED_OUT ? "timed out after" : "ran for",
            Span(InSeconds(last.run_us())),
            last.cost_us() == 0
@@ -89,6 +86,7 @@ Html TimelineTitle(const BatchView& batch, const std::vector<Event>& events) {
   if (!timing.ended) {
     return Fill("The tasks that have ended ran for {} in all", Span(InSeconds(timing.run_us)));
   }
+  if (timing.tasks == 1) return "The batch had only one task";
   const double capacity_s = InSeconds(timing.capacity_us);
   if (InSeconds(timing.lost_us[static_cast<size_t>(Cause::kTail)]) > 0.05 * capacity_s) {
     return "Towards the end, the slots ran out of tasks";
@@ -126,12 +124,21 @@ Html WorkerStrip(const BatchView& batch, const WorkerView& worker, Html picture)
                picture += Absences(batch, worker));
 }
 
-Html AttemptStrips(const BatchView& batch) {
-  const int row_pixels = std::clamp(kTimelinePixels / static_cast<int>(batch.slots), 4, 24);
+// Returns nothing if the batch is too large for a bar for each attempt.
+Html AttemptStrips(const BatchView& batch, size_t other_bytes) {
+  uint64_t rows = 0;
+  for (const WorkerView& worker : batch.workers) rows += worker.slots;
+  if (!batch.has_every_attempt || rows == 0 || rows > kRowsDrawnMax ||
+      batch.workers.size() > kWorkersDrawnMax) {
+    return {};
+  }
+  const int row_pixels = std::clamp(kTimelinePixels / static_cast<int>(rows), 4, 24);
   Html strips;
   for (const WorkerView& worker : batch.workers) {
     strips += WorkerStrip(batch, worker, AttemptPicture(batch, worker, row_pixels));
   }
+  const uint64_t page_bytes = other_bytes + kBytesAroundBarsMax + strips.text().size();
+  if (page_bytes > std::max(kPageBytesMax, batch.timing.tasks * kPageBytesPerTaskMax)) return {};
   return strips;
 }
 
@@ -201,7 +208,7 @@ Html Legend(const BatchView& batch, bool of_attempts) {
 
 }  // namespace
 
-Section TimelineSection(const BatchView& batch) {
+Section TimelineSection(const BatchView& batch, size_t other_bytes) {
   if (batch.elapsed_s == 0 || batch.timing.ok + batch.timing.failed == 0) return {};
   std::vector<Event> events = WorkerEvents(batch);
   if (std::optional<Event> straggler = Straggler(batch)) events.push_back(*std::move(straggler));
@@ -219,8 +226,8 @@ Section TimelineSection(const BatchView& batch) {
   }
   if (omits) list += "<li class=soft>More workers joined or left.</li>";
 
-  const bool of_attempts = batch.has_every_attempt && batch.slots <= kRowsDrawnMax &&
-                           batch.workers.size() <= kWorkersDrawnMax;
+  const Html bars = AttemptStrips(batch, other_bytes);
+  const bool of_attempts = !bars.empty();
   const bool of_film =
       batch.details.film_step_us() > 0 && std::ranges::any_of(batch.details.workers(), HasFilm);
   Html body;
@@ -228,8 +235,8 @@ Section TimelineSection(const BatchView& batch) {
     body = Fill(
         "{}<div id=plot data-us={}>{}<div class=axis aria-hidden=true>{}</div>"
         "<div class=over aria-hidden=true>{}</div></div><output id=read hidden></output>",
-        Legend(batch, of_attempts), batch.timing.elapsed_us,
-        of_attempts ? AttemptStrips(batch) : FilmStrips(batch), TimeAxis(batch.elapsed_s), marks);
+        Legend(batch, of_attempts), batch.timing.elapsed_us, of_attempts ? bars : FilmStrips(batch),
+        TimeAxis(batch.elapsed_s), marks);
   }
   body += SortedTime(batch);
   if (!list.empty()) body += Fill("<ol class=events>{}</ol>", list);

@@ -45,6 +45,16 @@ Html WorkerTitle(const BatchView& batch, const std::vector<const WorkerView*>& w
               batch.compares_costs ? "the same work" : "a task");
 }
 
+Html Unjudged(const BatchView& batch) {
+  std::vector<Html> names;
+  for (const WorkerView& worker : batch.workers) {
+    if (!worker.is_comparable) names.push_back(worker.Name());
+  }
+  if (names.empty()) return {};
+  return Fill(" {} missed a part of the batch. Without declared costs, {} speed is not comparable.",
+              Enumerate(names), names.size() == 1 ? "its" : "their");
+}
+
 }  // namespace
 
 Section WorkerSection(const BatchView& batch) {
@@ -71,12 +81,14 @@ Section WorkerSection(const BatchView& batch) {
   const size_t omitted = batch.workers.size() - workers.size();
   return {
       title,
-      Fill("<table class=speeds><thead><tr><th scope=col>worker</th><th scope=col>{}</th>"
-           "<th class=n scope=col>median</th><th class=n scope=col>failed<br>attempts</th></tr>"
-           "</thead><tbody>{}</tbody></table><p class=cap>The thick part of a bar covers half of "
-           "the worker's tasks, and the whole bar covers 8 in 10. The scale is logarithmic.{}</p>",
-           batch.compares_costs ? "run time / declared cost" : "run time of a task", rows,
-           omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker"))),
+      Fill(
+          "<table class=speeds><thead><tr><th scope=col>worker</th><th scope=col>{}</th>"
+          "<th class=n scope=col>median</th><th class=n scope=col>failed<br>attempts</th></tr>"
+          "</thead><tbody>{}</tbody></table><p class=cap>The thick part of a bar covers half of "
+          "the worker's tasks, and the whole bar covers 8 in 10. The scale is logarithmic.{}{}</p>",
+          batch.compares_costs ? "run time / declared cost" : "run time of a task", rows,
+          omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker")),
+          Unjudged(batch)),
       230 + 36 * workers.size()};
 }
 

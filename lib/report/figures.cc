@@ -53,6 +53,21 @@ const char* CauseWords(Cause cause) {
   return "";
 }
 
+std::string WorkerEventText(const v1::WorkerEvent& event) {
+  switch (event.kind()) {
+    case v1::WorkerEvent::JOINED:
+      return "joined";
+    case v1::WorkerEvent::LEFT:
+      return "left";
+    case v1::WorkerEvent::DIED:
+      return event.death().empty() ? "died" : "died (" + event.death() + ")";
+    case v1::WorkerEvent::FELL_SILENT:
+      return "stopped replying";
+    default:
+      return "";
+  }
+}
+
 std::string ExpectedLine(const TimingReport& report) {
   return absl::StrCat(
       "Total expected cost: ",

@@ -18,6 +18,9 @@ std::string Short(uint64_t us);
 // "waiting for tasks"
 const char* CauseWords(Cause cause);
 
+// "joined", "died (signal 9)". May contain user data. Empty for an unknown kind of event.
+std::string WorkerEventText(const v1::WorkerEvent& event);
+
 // Two lines, as the ZeroMQ Guide prints them: "Total elapsed time: 1000 msec".
 std::string ExpectedLine(const TimingReport& report);
 std::string ElapsedLine(const TimingReport& report);

@@ -66,6 +66,17 @@ TEST_F(Causes, KeepAFewDifferentNumbersApart) {
   EXPECT_THAT(Lines(), ElementsAre("20 exit code 22: HTTP 404", "10 exit code 22: HTTP 503"));
 }
 
+TEST_F(Causes, MergeRandomNamesWithoutADigitIntoTheOthers) {
+  for (uint64_t task = 0; task < 40; ++task) {
+    const std::string name =
+        task % 4 == 0 ? std::string(1 + task, 'q') : "x" + std::to_string(100 + task);
+    Fail(task, 1, "cannot open /tmp/job_" + name + ": disk full");
+  }
+  Fail(40, 1, "cannot open /tmp/job_two words: disk full");
+  EXPECT_THAT(Lines(), ElementsAre("40 exit code 1: cannot open /tmp/job_{*}: disk full",
+                                   "1 exit code 1: cannot open /tmp/job_two words: disk full"));
+}
+
 TEST_F(Causes, CountEachHostAndPutRepeatedAttemptsLast) {
   for (int i = 0; i < 9; ++i) groups_.AddAttempt(groups_.GroupOf(pb::TIMED_OUT, 0, ""), 4, "");
   for (const uint32_t worker : {1, 2, 2}) Fail(100 + worker, 3, "no", worker);

@@ -40,7 +40,7 @@ class MadeRun {
   }
 
   void RunAttempt(uint64_t task, uint32_t attempt) {
-    AttemptSpan span = Place(task);
+    AttemptSpan span = Place(task, attempt > 1 && plan_.retry_follows);
     const auto index = static_cast<int>(span.worker - 1);
     pb::WorkerReport& worker = *facts_.report.mutable_workers(index);
     pb::SlotAccount& account = *worker.mutable_account();
@@ -89,9 +89,10 @@ class MadeRun {
  private:
   pb::BatchSummary& summary() { return *facts_.report.mutable_summary(); }
 
-  AttemptSpan Place(uint64_t task) {
-    while (true) {
-      const auto [free_us, number, slot] = free_.extract(free_.begin()).value();
+  AttemptSpan Place(uint64_t task, bool follows) {
+    for (;; follows = false) {
+      const auto [free_us, number, slot] =
+          free_.extract(follows ? free_.find(latest_) : free_.begin()).value();
       const double slowness = number == 1 ? plan_.first_worker_slowness : 1;
       const AttemptSpan span{
           .task = task,
@@ -105,7 +106,7 @@ class MadeRun {
       const uint64_t end_us = span.start_us + span.run_us * span.tasks;
       const bool is_mortal = number == plan_.workers && plan_.last_worker_dies_us != 0;
       if (is_mortal && end_us > plan_.last_worker_dies_us) continue;
-      free_.emplace(end_us, number, slot);
+      latest_ = *free_.emplace(end_us, number, slot).first;
       return span;
     }
   }
@@ -141,6 +142,7 @@ class MadeRun {
   DetailsFold fold_;
   Sketch task_us_;
   std::set<std::tuple<uint64_t, uint32_t, uint32_t>> free_;  // time, worker, slot
+  std::tuple<uint64_t, uint32_t, uint32_t> latest_;          // the slot of the latest attempt
 };
 
 }  // namespace

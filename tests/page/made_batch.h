@@ -22,6 +22,7 @@ struct Plan {
   ByTask exit_code = [](uint64_t) { return 0; };  // a task that fails has two attempts
   uint32_t span = 1;                              // this many equal tasks go to a slot at once
   uint64_t gap_us = 200;                          // between two attempts in a slot
+  bool retry_follows = false;  // in the same slot; otherwise the two attempts can overlap
   double first_worker_slowness = 1;
   uint64_t last_worker_dies_us = 0;  // 0: it stays
   std::string text;                  // is appended to all user text

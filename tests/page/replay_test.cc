@@ -27,6 +27,7 @@ class ReplayTest : public testing::TestWithParam<uint64_t> {
     plan_.tasks = GetParam();
     plan_.run_us = plan_.cost_us;
     plan_.exit_code = [](uint64_t task) { return task % 10 == 3; };
+    plan_.retry_follows = true;
     changed_ = plan_;
   }
   void ExpectPrediction(Change change, double error) {
@@ -79,6 +80,32 @@ TEST(Replay, DoesNotRunTwoAttemptsOfOneTaskAtOnce) {
   plan.tasks = plan.workers = plan.slots = 1;
   plan.exit_code = [](uint64_t) { return 1; };
   EXPECT_NEAR(ReplayOf(plan, Change::kTwiceTheSlots), 0.2, 0.001);
+}
+
+TEST(Replay, StartsARetryInTheTailAfterThePreviousAttemptAndItsDelay) {
+  Plan plan;
+  plan.tasks = 60;
+  plan.run_us = [](uint64_t task) { return task == 59 ? 1'000'000 : 400'000; };
+  plan.exit_code = [](uint64_t task) { return task == 59; };
+  PageFacts facts = MakeBatch(plan);
+  pb::Attempt& retry = *facts.details.mutable_attempts(60);
+  retry.set_start_us(facts.details.attempts(59).start_us() + 1'500'000);
+  facts.report.mutable_summary()->set_elapsed_us(retry.start_us() + retry.run_us());
+  const BatchView batch(facts);
+  EXPECT_NEAR(Replay(batch, Change::kNone).value_or(0), 5.6 + 2.5, 0.01);
+  EXPECT_NEAR(Replay(batch, Change::kTwiceTheSlots).value_or(0), 2.8 + 2.5, 0.01);
+  EXPECT_NEAR(Replay(batch, Change::kNoFailures).value_or(0), 6, 0.01);
+  EXPECT_LT(Replay(batch, Change::kLongestFirst).value_or(99), 6.7);
+  EXPECT_EQ(Estimates(batch).size(), 3u);
+}
+
+TEST(Replay, DropsTheTailOfAFailedTaskFromTheTotals) {
+  Plan plan;
+  plan.tasks = 10'200;
+  plan.slots = 4;
+  plan.run_us = [](uint64_t task) { return task == 10'199 ? 8'000'000 : 4000; };
+  plan.exit_code = [](uint64_t task) { return task == 10'199; };
+  EXPECT_NEAR(ReplayOf(plan, Change::kNoFailures), 10'200 * 0.0042 / 8, 0.05);
 }
 
 TEST(Replay, GivesNoEstimatesIfItCannotReproduceTheBatch) {

@@ -53,18 +53,19 @@ std::vector<std::string> Headings(const PageFacts& facts) {
 }
 
 TEST(ReportPage, TheHeadingsOfAnEventfulBatchAreItsFindings) {
-  EXPECT_THAT(Headings(MakeBatch(EventfulPlan())),
-              UnorderedElementsAre(
-                  "29 of 5,000 tasks failed. The batch took 2 min 27 s",
-                  "For the last 30.1 s, 17 slots waited for one task",
-                  "27.4 s of 2 min 27 s were lost, most to “tail: no tasks left”",
-                  "29 tasks failed, for 2 causes",
-                  "The batch would have ended 29.2 s sooner if the longest tasks had started first",
-                  "Up to 69 slots can help. Then the longest task, 34.0 s, is the limit",
-                  "node1 needed 1.7 times as long as the others for the same work",
-                  "In sum, the tasks took 19% longer than declared",
-                  "Half of the tasks took at most 331 ms, the longest 34.0 s",
-                  "The slowest successful task took 103 times as long as the median"));
+  EXPECT_THAT(
+      Headings(MakeBatch(EventfulPlan())),
+      UnorderedElementsAre(
+          "29 of 5,000 tasks failed. The batch took 2 min 27 s",
+          "For the last 30.1 s, 17 slots waited for one task",
+          "27.4 s of 2 min 27 s were lost, most to “tail: no tasks left”",
+          "29 tasks failed, for 2 causes",
+          "The batch would have ended 29.1 s sooner if node1 had been as fast as the others",
+          "Up to 69 slots can help. Then the longest task, 34.0 s, is the limit",
+          "node1 needed 1.7 times as long as the others for the same work",
+          "In sum, the successful tasks took 19% longer than declared",
+          "Half of the tasks took at most 331 ms, the longest 34.0 s",
+          "The slowest successful task took 103 times as long as the median"));
 }
 
 TEST(ReportPage, TheHeadingsOfAPlainBatchFindNoFault) {
@@ -81,11 +82,11 @@ TEST(ReportPage, TheHeadingsOfAPlainBatchFindNoFault) {
 
 TEST(ReportPage, NamesTasksByTheirValuesOrElseByTheirNumbers) {
   PageFacts facts = MakeBatch(EventfulPlan());
-  EXPECT_THAT(TextOf(facts), HasSubstr("Only one task was left: IMG_4900.jpg."));
+  EXPECT_THAT(TextOf(facts), HasSubstr("Only the task “IMG_4900.jpg” was left."));
   EXPECT_THAT(TextOf(facts), HasSubstr("IMG_7.jpg, IMG_218.jpg and 22 more"));
   facts.values.clear();
   facts.number = [](uint64_t task) { return 2 * task; };
-  EXPECT_THAT(TextOf(facts), HasSubstr("Only one task was left: task 9800."));
+  EXPECT_THAT(TextOf(facts), HasSubstr("Only task 9800 was left."));
 }
 
 TEST(ReportPage, DoesNotCallAWorkerSlowIfChanceExplainsIt) {
@@ -95,6 +96,59 @@ TEST(ReportPage, DoesNotCallAWorkerSlowIfChanceExplainsIt) {
   plan.first_worker_slowness = 1.3;
   plan.last_worker_dies_us = 0;
   EXPECT_THAT(Headings(MakeBatch(plan)), Contains("No worker was clearly slower than the others"));
+}
+
+TEST(ReportPage, JudgesAWorkerThatJoinedLateOnlyWithDeclaredCosts) {
+  Plan plan;
+  plan.first_worker_slowness = 2;
+  const auto text = [&](uint64_t joined_us) {
+    PageFacts facts = MakeBatch(plan);
+    facts.report.mutable_workers(0)->set_joined_us(joined_us);
+    return TextOf(facts);
+  };
+  EXPECT_THAT(text(0), HasSubstr("node1 needed 2.0 times"));
+  EXPECT_THAT(text(1'000'000), Not(HasSubstr("node1 needed")));
+  EXPECT_THAT(text(1'000'000), HasSubstr("node1 missed a part of the batch"));
+  plan.cost_us = plan.run_us;
+  EXPECT_THAT(text(1'000'000), HasSubstr("node1 needed"));
+}
+
+TEST(ReportPage, DoesNotAddUpTheSlotsOfWorkersThatReplaceEachOther) {
+  Plan plan;
+  plan.last_worker_dies_us = 1'000'000;
+  PageFacts facts = MakeBatch(plan);
+  EXPECT_THAT(TextOf(facts), HasSubstr("4 slots on 2 workers"));
+  facts.report.mutable_workers(0)->set_joined_us(1'000'000);
+  EXPECT_THAT(TextOf(facts), HasSubstr("2 slots on 2 workers"));
+}
+
+TEST(ReportPage, SaysThatItHasNoEstimatesIfTheReplayMisses) {
+  PageFacts facts = MakeBatch({});
+  pb::Attempt& last = *facts.details.mutable_attempts()->rbegin();
+  last.set_start_us(last.start_us() + 400'000);
+  facts.report.mutable_summary()->set_elapsed_us(last.start_us() + last.run_us());
+  EXPECT_THAT(Headings(facts), Contains("There are no estimates of what would have helped"));
+}
+
+TEST(ReportPage, NamesTheDelayBetweenStartsIfItExplainsTheIdleSlots) {
+  Plan plan;
+  plan.gap_us = 700'000;
+  PageFacts facts = MakeBatch(plan);
+  facts.start_delay_s = 0.001;
+  EXPECT_THAT(Headings(facts), Contains("More work in each task would have helped"));
+  facts.start_delay_s = 0.2;
+  EXPECT_THAT(Headings(facts), Contains("A shorter --delay would have helped"));
+  EXPECT_THAT(TextOf(facts), Not(HasSubstr("more work")));
+}
+
+TEST(ReportPage, HasFittingHeadingsForOneTaskThatIsFarFasterThanDeclared) {
+  Plan plan;
+  plan.tasks = 1;
+  plan.cost_us = [](uint64_t) { return 500'000'000; };
+  EXPECT_THAT(
+      Headings(MakeBatch(plan)),
+      testing::IsSupersetOf({"The batch had only one task",
+                             "In sum, the successful tasks were 5,000 times as fast as declared"}));
 }
 
 TEST(ReportPage, WarnsIfTheEstimatesDependOnWhichWorkerGetsTheLongestTask) {
@@ -139,9 +193,7 @@ TEST(ReportPage, JoinsEventsThatAreCloseAndListsAtMostEight) {
 TEST(ReportPage, UserTextNeverBecomesMarkup) {
   Plan plan = EventfulPlan();
   plan.text = kHostileText;
-  PageFacts facts = MakeBatch(plan);
-  facts.no_details = kHostileText;
-  const std::string page = ReportPage(facts);
+  const std::string page = ReportPage(MakeBatch(plan));
   EXPECT_THAT(page, HasSubstr("thumbnails&lt;/script&gt;"));
   EXPECT_EQ(page.find("</script>"), page.rfind("</script>"));
   for (const char* raw : {"<img", "'broken'", "\xe2\x80\xae", "\x1b", "\xff"}) {
@@ -180,6 +232,19 @@ TEST(ReportPage, StaysSmall) {
   }
 }
 
+TEST(ReportPage, StaysSmallWithManyFailuresByDrawingBands) {
+  Plan plan = EventfulPlan();
+  plan.slots = 16;
+  plan.last_worker_dies_us = 0;
+  for (const uint64_t every : {10, 3, 1}) {
+    plan.exit_code = [every](uint64_t task) { return task % every == 0; };
+    const std::string page = ReportPage(MakeBatch(plan));
+    EXPECT_LT(page.size(), 200'000u) << every;
+    if (every == 3) continue;
+    EXPECT_EQ(page.find("<svg class=film") != std::string::npos, every == 1) << every;
+  }
+}
+
 TEST(ReportPage, DrawsAThousandWorkersAsOneBand) {
   const std::string text = TextOf(MakeBatch(HugePlan(1000)));
   EXPECT_THAT(text, HasSubstr("all 1,000 workers100,000,000 tasks"));
@@ -205,6 +270,10 @@ TEST(ReportPage, DoesNotCallAStoppedRunRunning) {
   facts.report.mutable_summary()->set_tasks(300);
   facts.report.mutable_summary()->set_closed(false);
   facts.stopped = true;
+  pb::WorkerEvent& event = *facts.report.add_events();
+  event.set_kind(pb::WorkerEvent::LEFT);
+  event.set_worker(1);
+  EXPECT_THAT(TextOf(facts), Not(HasSubstr("node1 left")));
   EXPECT_EQ(Headings(facts)[0], "Stopped after 2.50 s: 100 of 300 tasks succeeded");
 }
 
@@ -223,8 +292,8 @@ TEST(ReportPage, ExplainsMissingDetailsAndKeepsTheTotals) {
   EXPECT_THAT(TextOf(facts), HasSubstr("the results were deleted"));
   EXPECT_THAT(Headings(facts), Contains(StartsWith("Half of the tasks took at most")));
   EXPECT_THAT(Headings(facts), Contains("Only more slots would have made the batch faster"));
-  facts.no_details = "the sink is of an older version";
-  EXPECT_THAT(TextOf(facts), HasSubstr("missing: the sink is of an older version"));
+  facts.sink_failed = true;
+  EXPECT_THAT(TextOf(facts), HasSubstr("missing: the sink did not send them."));
 }
 
 TEST(ReportPage, DrawsTheOtherWorkersIfOneReportsNoStarts) {
