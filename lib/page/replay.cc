@@ -32,7 +32,7 @@ std::vector<Offer> Offers(const BatchView& batch, Change change) {
     const double until_s =
         change == Change::kWorkersStay ? kForever : worker.gone_s.value_or(kForever);
     offers.push_back(
-        {from_s, until_s, worker.slots * (change == Change::kTwiceTheSlots ? 2u : 1u)});
+        {from_s, until_s, uint64_t{worker.slots} * (change == Change::kTwiceTheSlots ? 2u : 1u)});
   }
   return offers;
 }

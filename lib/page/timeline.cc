@@ -149,6 +149,7 @@ bool HasFilm(const pb::WorkerDetails& worker) {
 Html FilmStrips(const BatchView& batch) {
   Html strips;
   std::vector<const WorkerView*> drawn;
+  drawn.reserve(batch.workers.size());
   for (const WorkerView& worker : batch.workers) drawn.push_back(&worker);
   if (drawn.size() > kWorkersDrawnMax) {
     Film all{.workers = {}, .slots = batch.slots, .pixels = 140};

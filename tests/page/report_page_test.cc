@@ -185,7 +185,7 @@ TEST(ReportPage, JoinsEventsThatAreCloseAndListsAtMostEight) {
   for (uint32_t i = 0; i < 20; ++i) {
     pb::WorkerEvent& event = *facts.report.add_events();
     event.set_worker(1 + i % 2);
-    event.set_at_us(100'000 * (1 + i / 2));
+    event.set_at_us(uint64_t{100'000} * (1 + i / 2));
   }
   EXPECT_THAT(TextOf(facts), HasSubstr("8 800 ms: node1 and node2 joined.More workers joined"));
 }
