@@ -71,7 +71,8 @@ def idle_share(args: argparse.Namespace) -> float:
         cluster = Cluster(args.bin, stack, args.idle_workers, True)
         before = cluster.relay_cpu_s()
         time.sleep(seconds)
-        return (cluster.relay_cpu_s() - before) / seconds
+        used = cluster.relay_cpu_s() - before
+    return used / seconds
 
 
 def main() -> None:
