@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -160,8 +161,18 @@ TEST(Leaving, ASigtermToEachProcessFailsNoTask) {
   const std::string batch = Submit(cluster, {"--array", "1-2", "--shell", "--",
                                              "echo {} >> " + begun + "; test $(wc -l < " + begun +
                                                  ") -gt 2 || exec sleep 1000"});
-  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 2; }));
-  for (const pid_t pid : hit.Bearers()) kill(pid, SIGTERM);
+  // During its exec, a process shows no environment and would miss the signal.
+  const auto sleeps = [](pid_t pid) {
+    std::string name;
+    std::ifstream("/proc/" + std::to_string(pid) + "/comm") >> name;
+    return name == "sleep";
+  };
+  std::vector<pid_t> all;
+  ASSERT_TRUE(WaitUntil([&] {
+    all = hit.Bearers();
+    return std::ranges::count_if(all, sleeps) == 2;
+  }));
+  for (const pid_t pid : all) kill(pid, SIGTERM);
   ASSERT_TRUE(worker.WaitUntilEnded(Seconds(20)));
   EXPECT_EQ(worker.exit_code(), 0) << worker.LastLines(20);
   cluster.StartWorker();
