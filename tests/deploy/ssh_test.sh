@@ -110,7 +110,7 @@ on() {
 zmq=$(ldd "$bin/fanmill-worker" | awk '/libzmq/ {print $3}')
 for i in 1 2 3 4; do
   on "$i" sh -c "mount --bind /dev/null $zmq; mount -t tmpfs none $root; mount -t tmpfs -o ro none /var/tmp
-    exec $sshd -D -f $work/sshd_config -E $work/sshd$i.log" &
+    exec $sshd -D -f $work/sshd_config -o PidFile=$work/sshd$i.pid -E $work/sshd$i.log" &
   disown
 done
 # await_sshd N: until it answers.
@@ -205,7 +205,7 @@ check "a list of hosts may name this machine" code_of 0 fanmill up self slow-h1
 check "both go down" code_of 0 fanmill down
 
 # The disk of h1 is full, as its sshd sees it.
-on_disk_of_h1=(nsenter -m -t "$(inside 1 | head -n 1)")
+on_disk_of_h1=(nsenter -m -t "$(cat "$work/sshd1.pid")")
 "${on_disk_of_h1[@]}" sh -c 'rm -r ~root/.cache; mkdir ~root/.cache; mount -t tmpfs -o size=1m none ~root/.cache'
 check "a full disk is named" code_of 6 fanmill up h1
 check "with the reason" says 'h1: cannot unpack the worker program in ~/.cache/fanmill \([0-9]+ KiB are free\): tar: '
