@@ -314,9 +314,12 @@ TEST_F(SmallDisk, IsNamedWhereItCannotHoldWhatIsUnderWay) {
   const Finished run = OnDisk("rw,size=300m", "FANMILL_STATE=$PWD/disk exec \"$@\" > /dev/null",
                               {"-j2", "--shell", "head -c 125000000 /dev/zero #", ":::", "1", "2"});
   EXPECT_EQ(run.exit_code, 5);
-  EXPECT_THAT(run.err,
-              AllOf(HasSubstr("the disk is full, and part of the output is not stored yet"),
-                    HasSubstr("to resume: ")));
+  // The tasks fill the disk before the ledger takes their outputs, or while it writes them.
+  EXPECT_THAT(
+      run.err,
+      AllOf(testing::AnyOf(HasSubstr("the disk is full, and part of the output is not stored yet"),
+                           HasSubstr("no space left on device; free some space")),
+            HasSubstr("to resume: ")));
 }
 
 TEST_F(SmallDisk, MakesRoomByGoingOnWhenTheTaskForWhichAllWaitHasToRunAgain) {
