@@ -1,8 +1,5 @@
 #include "lib/fleet/recorded_process.h"
 
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -10,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "lib/os/file.h"
+#include "lib/os/held_process.h"
 #include "lib/os/process.h"
 #include "lib/os/process_stat.h"
 
@@ -35,12 +32,9 @@ bool RecordedProcess::Runs() const {
 
 bool RecordedProcess::IsBeforeReboot() const { return boot != 0 && boot != BootId(); }
 
-// The descriptor refers to the process even if another one has its pid by now.
 void RecordedProcess::Signal(int number) const {
-  const FileDescriptor held(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
-  if (held.get() >= 0 && Runs()) {
-    syscall(SYS_pidfd_send_signal, held.get(), number, nullptr, 0);
-  }
+  if (!Runs()) return;
+  if (const auto held = HeldProcess::IfBegan(pid, start)) held->Signal(number);
 }
 
 std::string RecordedProcess::Line() const {

@@ -2,11 +2,9 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,11 +15,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "lib/core/check.h"
 #include "lib/core/duration_text.h"
 #include "lib/fleet/ssh_error.h"
+#include "lib/fleet/start_program.h"
 #include "lib/os/clock.h"
+#include "lib/os/clone_child.h"
 #include "lib/os/process.h"
+#include "lib/os/system_calls.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -86,35 +86,55 @@ std::vector<std::string> LocalCommand(const SshOptions& options, const RemoteCal
           "ssh",     call.host, RemoteCommand(call.script)};
 }
 
-// Returns the errno of a failure.
-int Spawn(const std::vector<std::string>& words, int input, int output, int errors, pid_t& pid) {
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
-  argv.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  posix_spawnattr_t attributes;
-  FANMILL_CHECK(posix_spawn_file_actions_init(&files) == 0 &&
-                posix_spawnattr_init(&attributes) == 0);
-  posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
-  sigset_t usual;
-  sigemptyset(&usual);
-  sigaddset(&usual, SIGPIPE);  // the command ignores it
-  posix_spawnattr_setsigdefault(&attributes, &usual);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-  const int error = posix_spawn(&pid, argv[0], &files, &attributes, argv.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&files);
-  return error;
-}
-
 // Returns the exit code, as a shell has it.
 int AwaitExit(pid_t pid) {
   int status = 0;
   while (waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+struct ShellPlan {
+  char* const* argv;
+  int streams[3];  // become stdin, stdout and stderr
+  sigset_t blocked = {};
+  int error = 0;  // set by the child
+};
+
+// Runs in the child of CloneChild. The kernel's sigaction begins with the handler.
+__attribute__((no_sanitize("address", "thread", "undefined"))) int BecomeShell(void* argument) {
+  ShellPlan* const plan = static_cast<ShellPlan*>(argument);
+  constexpr unsigned long kIgnored = 1;
+  static constexpr unsigned long kDefaultAction[8] = {};
+  for (int number = 1; number < _NSIG; ++number) {
+    unsigned long action[8] = {};
+    syscall(SYS_rt_sigaction, number, nullptr, action, _NSIG / 8);
+    // The command itself ignores SIGPIPE. Other ignored signals are the user's choice.
+    if (action[0] == kIgnored && number != SIGPIPE) continue;
+    syscall(SYS_rt_sigaction, number, kDefaultAction, nullptr, _NSIG / 8);
+  }
+  syscall(SYS_rt_sigprocmask, SIG_SETMASK, &plan->blocked, nullptr, _NSIG / 8);
+  long result = 0;
+  for (int fd = 0; fd < 3 && result >= 0; ++fd) {
+    const int from = plan->streams[fd];
+    result = from == fd ? syscall(SYS_fcntl, fd, F_SETFD, 0) : syscall(SYS_dup3, from, fd, 0);
+  }
+  if (result >= 0) syscall(SYS_execve, plan->argv[0], plan->argv, environ);
+  plan->error = errno;
+  return 127;
+}
+
+// Returns the errno of a failure. `ended` becomes readable when the process ends.
+int Spawn(const std::vector<std::string>& words, int input, int output, int errors, pid_t& pid,
+          FileDescriptor& ended) {
+  const std::vector<char*> argv = Pointers(words);
+  ShellPlan plan{argv.data(), {input, output, errors}};
+  pthread_sigmask(SIG_BLOCK, nullptr, &plan.blocked);
+  int pidfd = -1;
+  pid = CloneChild(BecomeShell, &plan, &pidfd);
+  if (pid < 0) return errno;
+  ended = FileDescriptor(pidfd);
+  if (plan.error != 0) AwaitExit(pid);
+  return plan.error;
 }
 
 }  // namespace
@@ -124,8 +144,9 @@ absl::Status CheckSsh(const SshOptions& options) {
   const std::string look =
       absl::StrCat("set -- ", options.command, "\ncommand -v \"$1\" || exit 1");
   pid_t pid = 0;
+  FileDescriptor ended;
   const int error =
-      Spawn({"/bin/sh", "-c", look}, nothing.get(), nothing.get(), nothing.get(), pid);
+      Spawn({"/bin/sh", "-c", look}, nothing.get(), nothing.get(), nothing.get(), pid, ended);
   if (error == 0 && AwaitExit(pid) == 0) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("cannot run '", options.command,
@@ -169,13 +190,11 @@ absl::Status RemoteCalls::Start(Attempt& attempt) const {
   absl::StatusOr<FileDescriptor> errors = NamelessFile();
   if (!errors.ok()) return errors.status();
   const int error = Spawn(LocalCommand(options_, attempt.call), input->get(), output->get(),
-                          errors->get(), attempt.pid);
+                          errors->get(), attempt.pid, attempt.ended);
   if (error != 0) return absl::UnavailableError("cannot start ssh: " + ErrorText(error));
   attempt.deadline = After(Now(), attempt.call.patience);
   attempt.output = *std::move(output);
   attempt.errors = *std::move(errors);
-  attempt.ended = FileDescriptor(static_cast<int>(syscall(SYS_pidfd_open, attempt.pid, 0)));
-  FANMILL_CHECK(attempt.ended.get() >= 0, "the kernel has no pidfd_open");
   return absl::OkStatus();
 }
 

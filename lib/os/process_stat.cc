@@ -1,7 +1,6 @@
 #include "lib/os/process_stat.h"
 
 #include <fcntl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,18 +21,16 @@ constexpr size_t kStatBytesMax = 2048;
 constexpr int kStateField = 3;
 constexpr int kParentField = 4;
 constexpr int kFlagsField = 9;
+constexpr int kThreadsField = 20;
 constexpr int kBeganField = 22;
 constexpr int kPendingSignalsField = 31;
 
 // PF_EXITING and PF_SIGNALED of the kernel's sched.h.
 constexpr uint64_t kEndingFlags = 0x4 | 0x400;
 
-}  // namespace
-
 // The name, which may hold anything, ends at the last parenthesis.
-ProcessStat StatOf(pid_t pid) {
-  const std::string path = "/proc/" + std::to_string(pid) + "/stat";
-  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+ProcessStat ReadStat(int folder, const char* path) {
+  const FileDescriptor file(openat(folder, path, O_RDONLY | O_CLOEXEC));
   char bytes[kStatBytesMax];
   const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
   if (size <= 0) return {};
@@ -49,6 +46,7 @@ ProcessStat StatOf(pid_t pid) {
   for (int field = kStateField; at < end && field <= kPendingSignalsField; ++field) {
     if (field == kParentField) std::from_chars(at, end, stat.parent);
     if (field == kFlagsField) std::from_chars(at, end, flags);
+    if (field == kThreadsField) std::from_chars(at, end, stat.threads);
     if (field == kBeganField) std::from_chars(at, end, stat.began);
     if (field == kPendingSignalsField) std::from_chars(at, end, signals);
     at = std::find(at, end, ' ') + 1;
@@ -57,12 +55,12 @@ ProcessStat StatOf(pid_t pid) {
   return stat;
 }
 
-// In this order: the descriptor holds on to its process, whatever becomes of the pid.
-int OpenProcess(pid_t pid, uint64_t began) {
-  const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
-  if (pidfd < 0 || StatOf(pid).began == began) return pidfd;
-  close(pidfd);
-  return -1;
+}  // namespace
+
+ProcessStat StatOf(pid_t pid) {
+  return ReadStat(AT_FDCWD, ("/proc/" + std::to_string(pid) + "/stat").c_str());
 }
+
+ProcessStat StatIn(int folder) { return ReadStat(folder, "stat"); }
 
 }  // namespace fanmill

@@ -11,6 +11,7 @@ namespace fanmill {
 struct ProcessStat {
   char state = 'X';  // as in ps; X: gone
   pid_t parent = 0;
+  int threads = 0;         // includes a main thread that has exited
   uint64_t began = 0;      // with the pid, this names a process for good
   bool is_ending = false;  // it exits, or has received a SIGKILL, and is still there for a moment
 
@@ -20,9 +21,8 @@ struct ProcessStat {
 
 ProcessStat StatOf(pid_t pid);
 
-// Returns a pidfd (to be closed) of the process that has this pid and began then; -1 if it is gone,
-// also if another process has its pid by now.
-int OpenProcess(pid_t pid, uint64_t began);
+// Reads the state through an open /proc/PID, which never refers to a later process with that pid.
+ProcessStat StatIn(int folder);
 
 }  // namespace fanmill
 

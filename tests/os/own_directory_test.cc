@@ -12,7 +12,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/file.h"
-#include "lib/os/process_stat.h"
 #include "lib/os/user.h"
 #include "tests/os/temp_dir.h"
 
@@ -124,14 +123,6 @@ TEST(ReplaceFile, WritesNothingIntoAFileThatWasThere) {
   EXPECT_TRUE(ReadAllAt(theirs.get(), seen, 0));
   EXPECT_EQ(seen, "theirs");
   EXPECT_FALSE(std::filesystem::exists(dir / "address.new"));
-}
-
-TEST(OpenProcess, TakesNoStrangerWhoHasThePidByNow) {
-  const uint64_t began = StatOf(getpid()).began;
-  const FileDescriptor self(OpenProcess(getpid(), began));
-  EXPECT_GE(self.get(), 0);
-  EXPECT_EQ(OpenProcess(getpid(), began - 1), -1);
-  EXPECT_EQ(OpenProcess(0, 0), -1) << "there is none yet";
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,10 +18,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-void KillKin(const Kin& kin) {
-  const FileDescriptor pidfd = HoldKin(kin);
-  if (pidfd.get() >= 0) syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
-}
+void KillKin(const Kin& kin) { SignalKin(kin, SIGKILL); }
 
 // Takes in all that are dead now. False when there is no child left at all, dead or alive.
 bool ReapDead(const std::function<void(pid_t, int)>& reaped) {
@@ -87,24 +83,21 @@ int KillAllDescendants(const std::function<void(pid_t, int)>& reaped,
 
 void HeldProcesses::AddDescendants(pid_t root) {
   WalkKin(root, [this](const Kin& kin) {
-    if (pidfds_.size() >= kHeldMax) return;
-    FileDescriptor pidfd = HoldKin(kin);
-    if (pidfd.get() >= 0) pidfds_.push_back(std::move(pidfd));
+    if (processes_.size() >= kHeldMax) return;
+    if (auto held = HeldProcess::IfChildOf(kin.pid, kin.parent)) {
+      processes_.push_back(*std::move(held));
+    }
   });
 }
 
 void HeldProcesses::Add(HeldProcesses other) {
-  for (FileDescriptor& pidfd : other.pidfds_) pidfds_.push_back(std::move(pidfd));
+  for (HeldProcess& process : other.processes_) processes_.push_back(std::move(process));
 }
 
 int HeldProcesses::KillLiving() {
-  std::erase_if(pidfds_, [](const FileDescriptor& pidfd) {
-    pollfd dead{pidfd.get(), POLLIN, 0};
-    if (poll(&dead, 1, 0) > 0) return true;
-    syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
-    return false;
-  });
-  return static_cast<int>(pidfds_.size());
+  std::erase_if(processes_, [](const HeldProcess& process) { return process.HasEnded(); });
+  for (const HeldProcess& process : processes_) process.Signal(SIGKILL);
+  return static_cast<int>(processes_.size());
 }
 
 Sweep::Sweep(std::vector<std::string> marks) : marks_(std::move(marks)) {}

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "lib/os/file.h"
+#include "lib/os/held_process.h"
 
 namespace fanmill {
 
@@ -36,7 +36,7 @@ std::vector<pid_t> Descendants(pid_t root);
 int KillAllDescendants(const std::function<void(pid_t, int status)>& reaped = {},
                        const std::function<void()>& before = {});
 
-// Processes known by pidfd, so that no stranger that got the number of one is ever killed.
+// A set of processes to kill. A later process with the pid of one of them is never killed.
 class HeldProcesses {
  public:
   HeldProcesses() = default;
@@ -51,7 +51,7 @@ class HeldProcesses {
   static constexpr size_t kHeldMax = 256;
 
  private:
-  std::vector<FileDescriptor> pidfds_;
+  std::vector<HeldProcess> processes_;
 };
 
 // SIGKILLs descendants pass by pass, a millisecond or so apart, for who must not wait meanwhile.

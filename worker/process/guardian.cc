@@ -5,12 +5,12 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -18,6 +18,7 @@
 #include <thread>
 
 #include "lib/core/check.h"
+#include "lib/os/held_process.h"
 #include "lib/os/pause_hook.h"
 #include "lib/os/process_stat.h"
 #include "lib/os/stop_signals.h"
@@ -196,17 +197,42 @@ bool HearStill(int still, PauseRelay& pauses) {
   return n != 0;
 }
 
+// Blocks SIGCHLD, and returns a descriptor that is readable after a child has ended, stopped or
+// continued. Earlier changes are not reported. REQUIRES: the process has one thread.
+FileDescriptor WatchChildren() {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, SIGCHLD);
+  FANMILL_CHECK(pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0);
+  FileDescriptor changes(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
+  FANMILL_CHECK(changes.get() >= 0);
+  return changes;
+}
+
+void DiscardChanges(int changes) {
+  signalfd_siginfo change;
+  while (read(changes, &change, sizeof change) > 0) continue;
+}
+
+bool IsReapable(pid_t child) {
+  siginfo_t dead{};
+  FANMILL_CHECK(waitid(P_PID, static_cast<id_t>(child), &dead, WEXITED | WNOHANG | WNOWAIT) == 0);
+  return dead.si_pid != 0;
+}
+
 // Returns at the first death. The child stays unreaped.
-Died AwaitDeath(int child_pidfd, const SignalSource& signals, const Below& child,
+Died AwaitDeath(int changes, const SignalSource& signals, const Below& child,
                 const GuardianHooks& hooks, PauseRelay& pauses) {
+  if (IsReapable(child.pid)) return Died::kChild;
   int still = child.still;  // -1: ended, since the child is ending; poll passes over it
   while (true) {
-    pollfd wanted[] = {{child_pidfd, POLLIN, 0}, {signals.fd, POLLIN, 0}, {still, POLLIN, 0}};
+    pollfd wanted[] = {{changes, POLLIN, 0}, {signals.fd, POLLIN, 0}, {still, POLLIN, 0}};
     if (poll(wanted, 3, pauses.WaitMillis()) < 0) {
       FANMILL_CHECK(errno == EINTR);
       continue;
     }
-    if (wanted[0].revents != 0) return Died::kChild;
+    DiscardChanges(changes);
+    if (IsReapable(child.pid)) return Died::kChild;
     if (wanted[1].revents != 0 && !PassSignalsOn(signals, child, hooks, pauses)) {
       return Died::kGuardianAbove;
     }
@@ -232,33 +258,41 @@ Death ReapAll(pid_t child, const std::function<void()>& before_kill) {
 }
 
 // How long the working child is left alone to end what it started, once it knows that it must.
-constexpr int kOwnEndMillisMax = 4000;
+constexpr std::chrono::seconds kOwnEndTimeMax{4};
 
 // It does so itself, and goes on when the guardians are killed meanwhile; were it killed first, and
 // the killer next, nobody would be left to go on.
-void AwaitOwnEnd(const Guarded& guarded) {
-  const int pidfd = OpenProcess(guarded.working_child.load(), guarded.child_began.load());
-  if (pidfd < 0) return;                                       // it is gone
-  syscall(SYS_pidfd_send_signal, pidfd, SIGCONT, nullptr, 0);  // it may be stopped
-  pollfd wanted{pidfd, POLLIN, 0};
-  poll(&wanted, 1, kOwnEndMillisMax);
-  close(pidfd);
+// The working child is the caller's own child here: if the inner guardian died, the outer one has
+// adopted it.
+void AwaitOwnEnd(const Guarded& guarded, int changes) {
+  const pid_t pid = guarded.working_child.load();
+  const auto child = HeldProcess::IfBegan(pid, guarded.child_began.load());
+  if (!child.has_value()) return;
+  child->Signal(SIGCONT);  // it may be stopped
+  const auto give_up = std::chrono::steady_clock::now() + kOwnEndTimeMax;
+  while (!child->HasEnded()) {
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(give_up - std::chrono::steady_clock::now());
+    if (left.count() <= 0) return;
+    pollfd wanted{changes, POLLIN, 0};
+    poll(&wanted, 1, static_cast<int>(left.count()));
+    DiscardChanges(changes);
+  }
 }
 
 int BeGuardian(const Below& child, const Guarded& guarded, const SignalSource& signals,
                PauseRelay pauses, const std::atomic<bool>& returned) {
-  const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, child.pid, 0));
-  FANMILL_CHECK(pidfd >= 0);
-  const Died died = AwaitDeath(pidfd, signals, child, guarded.hooks, pauses);
+  const FileDescriptor changes =
+      WatchChildren();  // after the fork, so the child's mask is as before
+  const Died died = AwaitDeath(changes.get(), signals, child, guarded.hooks, pauses);
   close(child.words);  // whoever is below sees it
   const bool orderly = died == Died::kChild && returned.load();
-  if (!orderly) AwaitOwnEnd(guarded);
+  if (!orderly) AwaitOwnEnd(guarded, changes.get());
   const Death death = ReapAll(child.pid, [&] {
     if (!orderly || !guarded.hooks.on_leftovers) return;
     const std::vector<Leftover> leftovers = FindLeftovers();
     if (!leftovers.empty()) guarded.hooks.on_leftovers(leftovers);
   });
-  close(pidfd);
   const bool untold = !returned.load() && !guarded.reported.load();
   if (untold && guarded.hooks.on_child_death) guarded.hooks.on_child_death(death);
   if (died == Died::kGuardianAbove) return kGuardianDiedCode;

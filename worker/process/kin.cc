@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,8 @@
 #include <set>
 #include <string_view>
 #include <vector>
+
+#include "lib/os/held_process.h"
 
 namespace fanmill {
 namespace {
@@ -125,12 +126,8 @@ void WalkKin(pid_t root, const std::function<void(const Kin&)>& visit) {
   }
 }
 
-FileDescriptor HoldKin(const Kin& kin) {
-  FileDescriptor pidfd(static_cast<int>(syscall(SYS_pidfd_open, kin.pid, 0)));
-  if (pidfd.get() < 0) return FileDescriptor();
-  const pid_t parent = StatOf(kin.pid).parent;
-  if (parent != kin.parent && parent != getpid()) return FileDescriptor();
-  return pidfd;
+void SignalKin(const Kin& kin, int signal) {
+  if (const auto held = HeldProcess::IfChildOf(kin.pid, kin.parent)) held->Signal(signal);
 }
 
 }  // namespace fanmill

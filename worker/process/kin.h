@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "lib/os/file.h"
 #include "lib/os/process_stat.h"
 
 namespace fanmill {
@@ -30,9 +29,8 @@ std::vector<std::string> ArgumentsOf(pid_t pid);
 // is visited itself, so that a visit which kills loses sight of nobody.
 void WalkKin(pid_t root, const std::function<void(const Kin&)>& visit);
 
-// The pid may have died and be another process by now: asks whose child it is while holding it, so
-// that no stranger is ever signalled. Invalid when it is gone.
-FileDescriptor HoldKin(const Kin& kin);
+// Does nothing if the process has ended, even if another process has its pid by now.
+void SignalKin(const Kin& kin, int signal);
 
 }  // namespace fanmill
 

@@ -2,34 +2,25 @@
 
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/wait.h>
-#include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
-#include <memory>
 
 #include "lib/core/check.h"
+#include "lib/os/clone_child.h"
 #include "lib/os/file.h"
-
-#ifdef __SANITIZE_THREAD__
-// ThreadSanitizer takes clone for a fork, and in its memory, which is ours, ignores from then on
-// whatever lock this thread takes. It does not know libc's other name for it.
-extern "C" int __clone(int (*run)(void*), void* stack, int flags, void* argument, ...);
-#define clone __clone
-#endif
+#include "lib/os/system_calls.h"
 
 namespace fanmill {
 namespace {
 
-constexpr size_t kChildStackBytes = 32 << 10;    // the child makes a few system calls, no more
 constexpr size_t kArgumentBytesMax = 128 << 10;  // the kernel's MAX_ARG_STRLEN, with the final NUL
 
 std::atomic<bool> spawning_stopped{false};
@@ -130,23 +121,6 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
   return pointers;
 }
 
-// Clones with all signals blocked: no handler may run in the child while it shares our memory.
-// Returns when the child has ended, or runs another program. Fails with an errno and no pid.
-Child CloneChild(int (*run)(void*), void* argument) {
-  static thread_local const std::unique_ptr<char[]> stack(new char[kChildStackBytes]);
-  const auto top = reinterpret_cast<uintptr_t>(stack.get() + kChildStackBytes) & ~uintptr_t{15};
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  Child child;
-  child.pid = clone(run, reinterpret_cast<void*>(top),
-                    CLONE_VM | CLONE_VFORK | CLONE_PIDFD | SIGCHLD, argument, &child.pidfd);
-  const int error = errno;
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  errno = error;
-  return child;
-}
-
 std::string TooLongText(const Command& command) {
   const auto is_long = [](const std::string& text) { return text.size() >= kArgumentBytesMax; };
   size_t total = 0;
@@ -217,7 +191,7 @@ SpawnFailure Explain(const Command& command, const Plan& plan) {
 int WaitForChild(const Child& child, int flags, siginfo_t* info, rusage* usage) {
   long got;
   do {
-    got = syscall(SYS_waitid, P_PIDFD, child.pidfd, info, WEXITED | flags, usage);
+    got = syscall(SYS_waitid, kWaitByPidfd, child.pidfd, info, WEXITED | flags, usage);
   } while (got < 0 && errno == EINTR);
   return static_cast<int>(got);
 }
@@ -245,10 +219,10 @@ bool MayCallSetsid(const Command& command) {
 Child Start(const Command& command, Plan& plan) {
   Child leader, child;
   const bool is_led = MayCallSetsid(command);
-  if (is_led) leader = CloneChild(LeadGroup, nullptr);
+  if (is_led) leader.pid = CloneChild(LeadGroup, nullptr, &leader.pidfd);
   if (!is_led || leader.pid > 0) {
     plan.group = std::max(leader.pid, 0);
-    child = CloneChild(RunInChild, &plan);
+    child.pid = CloneChild(RunInChild, &plan, &child.pidfd);
   }
   if (child.pid < 0) {
     plan.failed_step = Step::kClone;

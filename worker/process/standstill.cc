@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,11 +15,6 @@ using Clock = std::chrono::steady_clock;
 // One that sleeps in the kernel (D) stops before it runs again.
 bool StandsStill(const ProcessStat& stat) {
   return stat.IsStopped() || stat.IsDead() || stat.state == 'D';
-}
-
-void Signal(const Kin& kin, int signal) {
-  const FileDescriptor pidfd = HoldKin(kin);
-  if (pidfd.get() >= 0) syscall(SYS_pidfd_send_signal, pidfd.get(), signal, nullptr, 0);
 }
 
 }  // namespace
@@ -45,7 +39,7 @@ bool Standstill::Pass() {
       stood_.insert(name);
     } else {
       stopped_.insert(name);
-      Signal(kin, SIGSTOP);
+      SignalKin(kin, SIGSTOP);
       all_stand = false;
     }
   });
@@ -58,7 +52,7 @@ void Standstill::End() {
   WalkKin(getpid(), [&](const Kin& each) { kin.push_back(each); });
   std::reverse(kin.begin(), kin.end());
   for (const Kin& each : kin) {
-    if (stopped_.contains({each.pid, StatOf(each.pid).began})) Signal(each, SIGCONT);
+    if (stopped_.contains({each.pid, StatOf(each.pid).began})) SignalKin(each, SIGCONT);
   }
   stopped_.clear();
   stood_.clear();
