@@ -26,6 +26,7 @@
 #include "lib/daemon/help.h"
 #include "lib/daemon/man_page.h"
 #include "lib/daemon/option_text.h"
+#include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/process.h"
 
@@ -144,6 +145,10 @@ int Main(int argc, char** argv) {
     app.parse(std::move(words));
   } catch (const CLI::ParseError& error) {
     return Explain(app, error);
+  }
+  if (const absl::Status kernel = CheckKernel(); !kernel.ok()) {
+    Say(std::string(kernel.message()));
+    return kExitUnable;
   }
   const int code = line.chosen();
   return code == kExitSignalBase + SIGINT ? DieOfInterrupt() : code;

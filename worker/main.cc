@@ -28,6 +28,7 @@
 #include "lib/net/loop.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
+#include "lib/os/kernel_check.h"
 #include "lib/os/person.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"
@@ -251,7 +252,8 @@ int Main(int argc, char** argv) {
   AddWorkerFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
   IgnoreHangupWithoutTerminal();
-  absl::Status status = flags.handlers.Fill(flags.executor);
+  absl::Status status = CheckKernel();
+  if (status.ok()) status = flags.handlers.Fill(flags.executor);
   if (status.ok()) status = OpenLog(flags.common.log_file);
   // Here, before there are guardians: they need the key as well.
   if (status.ok()) status = FindCluster(flags.common);

@@ -22,6 +22,7 @@
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/user.h"
 
@@ -269,6 +270,7 @@ int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
   BlockStopSignals();
   AddCommonFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  if (const absl::Status kernel = CheckKernel(); !kernel.ok()) return Complain(flags, kernel);
   if (const absl::Status log = OpenLog(flags.log_file); !log.ok()) {
     return Complain(flags, log);
   }

@@ -65,16 +65,10 @@ end_worker() {
   done
 }
 
+# The worker checks the kernel itself, and `explain` reports its last line.
 check_machine() {
   [ "$(uname -m)" = "$machine" ] ||
     fail "its processor is $(uname -m), and this Fanmill was built for $machine"
-  release=$(uname -r)
-  major=${release%%.*}
-  minor=${release#*.}
-  minor=${minor%%[!0-9]*}
-  case $major$minor in '' | *[!0-9]*) return 0 ;; esac
-  [ "$major" -gt 5 ] || { [ "$major" -eq 5 ] && [ "$minor" -ge 4 ]; } ||
-    fail "its kernel is Linux $release, and workers need Linux 5.4 or newer"
 }
 
 take_key() { dd bs=1 count="$key_bytes" >"$here/key.new"; }
