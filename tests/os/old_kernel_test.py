@@ -112,6 +112,12 @@ class WithoutPidfdOpen(Case):
     def test_run_works(self):
         self.assertEqual(self.fanmill("run", "-k", "echo", ":::", "a", "b").stdout, "a\nb\n")
 
+    def test_a_task_inherits_no_other_descriptor(self):
+        opens_many = 'for fd in {3..400}; do eval "exec $fd</dev/null"; done; exec "$@"'
+        done = self.call(["bash", "-c", opens_many, "bash", *without(NOT_NEEDED)], "fanmill",
+                         "run", "ls", ":::", "/proc/self/fd")
+        self.assertEqual(done.stdout.split(), ["0", "1", "2", "3"])  # ls opens the last one
+
     def test_the_demo_works(self):
         self.fanmill("demo")
 

@@ -1,5 +1,6 @@
 #include "worker/process/spawn.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
@@ -86,6 +87,23 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) void ResetSignals
   syscall(SYS_rt_sigprocmask, SIG_SETMASK, &none, nullptr, _NSIG / 8);
 }
 
+// Closes all descriptors above stderr. Kernels before 5.9 have no close_range.
+__attribute__((no_sanitize("address", "thread", "undefined"))) void CloseOtherDescriptors() {
+  if (syscall(SYS_close_range, 3u, ~0u, 0u) == 0) return;
+  const long folder = syscall(SYS_openat, AT_FDCWD, "/proc/self/fd", O_RDONLY | O_CLOEXEC, 0);
+  alignas(dirent64) char entries[4096];
+  long size;
+  while ((size = syscall(SYS_getdents64, folder, entries, sizeof entries)) > 0) {
+    for (long at = 0; at < size;) {
+      const auto* const entry = reinterpret_cast<const dirent64*>(entries + at);
+      long fd = 0;  // stays 0 for "." and ".."
+      for (const char* digit = entry->d_name; *digit >= '0'; ++digit) fd = 10 * fd + (*digit - '0');
+      if (fd > STDERR_FILENO && fd != folder) syscall(SYS_close, fd);
+      at += entry->d_reclen;
+    }
+  }
+}
+
 __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(void* argument) {
   Plan* const plan = static_cast<Plan*>(argument);
   syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
@@ -97,7 +115,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   if (stdin_fd != 0 && syscall(SYS_dup3, stdin_fd, 0, 0) < 0) Fail(plan, Step::kStdin);
   if (syscall(SYS_dup3, plan->stdout_fd, 1, 0) < 0) Fail(plan, Step::kOutput);
   if (syscall(SYS_dup3, plan->stderr_fd, 2, 0) < 0) Fail(plan, Step::kOutput);
-  syscall(SYS_close_range, 3u, ~0u, 0u);  // a kernel without it: all were made close-on-exec
+  CloseOtherDescriptors();
   if (plan->cwd[0] != '\0' && syscall(SYS_chdir, plan->cwd) < 0) Fail(plan, Step::kCwd);
   ResetSignals(plan->changed_signals);
   if (plan->file_limit != nullptr) {
