@@ -3,7 +3,6 @@
 touch, how long a file may be, and that every rule of PROTOCOL.md is cited by a test."""
 import os
 import re
-import subprocess
 import sys
 import unittest
 
@@ -38,11 +37,20 @@ def read(path):
         return file.read()
 
 
+def is_source_folder(path):
+    """Returns false for hidden folders and for the output of builds."""
+    name = os.path.relpath(path, ROOT)
+    is_output = re.fullmatch(r"build|build-(?!aux$)[^/]*", name)
+    return not (name.startswith(".") or is_output or os.path.exists(path + "/CMakeCache.txt"))
+
+
 def tracked(*suffixes):
-    names = subprocess.run(["git", "-C", ROOT, "ls-files", "--cached", "--others",
-                            "--exclude-standard"], check=True, capture_output=True,
-                           text=True).stdout.split()
-    return [n for n in names if n.endswith(suffixes) and os.path.exists(os.path.join(ROOT, n))]
+    """Lists the project's files without git, which a source archive lacks."""
+    found = []
+    for folder, below, names in os.walk(ROOT):
+        below[:] = [name for name in below if is_source_folder(os.path.join(folder, name))]
+        found += [os.path.join(folder, name) for name in names if name.endswith(suffixes)]
+    return sorted(os.path.relpath(path, ROOT) for path in found)
 
 
 def includes(path):

@@ -42,6 +42,7 @@ echo "== the address and the key from the environment"
 FANMILL_STATE=$work/none FANMILL_CONTROLLER=$(cat state/address) FANMILL_KEY=$work/state/cluster.key runs found
 
 echo "== FetchContent, from a repository with the files of the working tree"
+command -v git >/dev/null || { echo "skipped: there is no git"; exit 0; }
 git init -q --bare -b main repository
 git=(git --git-dir="$work/repository" --work-tree="$root" -c user.name=test -c user.email=test@localhost)
 GIT_CONFIG_GLOBAL=/dev/null "${git[@]}" -C "$root" add CMakeLists.txt build-aux include lib proto

@@ -1,7 +1,8 @@
 #!/bin/sh
-# The version that build-aux/version.cmake reads from git.
+# The version that build-aux/version.cmake reads from git. Exits with 77 (skipped) without git.
 #   version_test.sh
 set -eu
+command -v git >/dev/null || { echo "skipped: there is no git"; exit 77; }
 script=$(cd "$(dirname "$0")/../.." && pwd)/build-aux/version.cmake
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
