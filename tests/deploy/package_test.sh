@@ -5,24 +5,14 @@
 set -euo pipefail
 deb=$(realpath "$1")
 
-skip() {
-  echo "skipped: $*"
-  exit 77
-}
-[ "$(id -u)" = 0 ] || skip "only root can make a Debian in a folder"
-command -v debootstrap >/dev/null || skip "there is no debootstrap"
-unshare -nmp true 2>/dev/null || skip "namespaces cannot be made here"
+# shellcheck source=tests/deploy/system.sh
+. "$(dirname "$0")/system.sh"
 
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap 'rm -rf --one-file-system "$work"' EXIT
 root=$work/root
 
-# in_root COMMAND...: runs it in there, with a network that is only a loopback, and ends all that it leaves.
-in_root() {
-  # shellcheck disable=SC2016  # the inner shell expands it
-  unshare -nmpf --kill-child sh -c 'ip link set lo up && mount -t proc proc "$0/proc" && exec chroot "$0" "$@"' \
-    "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
-}
+in_root() { enter --offline "$root" "$@"; }
 as_user() { in_root runuser -u alice -- env HOME=/home/alice "$@"; }
 files() { (cd "$root" && find . -path ./var/lib/dpkg -prune -o -path ./var/log -prune -o -print | sort); }
 
@@ -33,16 +23,10 @@ check() { # check WHAT CONDITION...
   if "$@"; then echo "ok: $what"; else echo "FAILED: $what"; failed=1; fi
 }
 
-# From the mirror of this machine, with nothing but what the package says that it needs.
-# shellcheck disable=SC2016  # apt expands it
-read -r mirror suite < <(apt-get indextargets --format '$(REPO_URI) $(RELEASE)' 'Created-By: Packages') ||
-  skip "apt has no sources"
-depends=$(dpkg-deb -f "$deb" Depends | sed 's/([^)]*)//g; s/ //g')
-if ! debootstrap --variant=minbase --include="$depends" "$suite" "$root" "$mirror" >"$work/log" 2>&1; then
-  unreachable=$(grep 'Failed getting release' "$work/log") && skip "$unreachable"
-  tail -n 5 "$work/log"
-  exit 1
-fi
+# The system has the release of this machine, and only the packages that Fanmill depends on.
+make_debian "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$root"
+read -ra depends < <(dpkg-deb -f "$deb" Depends | sed 's/([^)]*)//g; s/,/ /g')
+install_in "$root" "${depends[@]}"
 in_root useradd --create-home alice
 files >"$work/before"
 
@@ -68,15 +52,11 @@ check "it can be removed" in_root dpkg --purge fanmill
 files >"$work/after"
 check "nothing is left of it" diff "$work/before" "$work/after"
 
-# apt adds what the libraries depend on. It needs the network of this machine.
+# apt adds what the libraries depend on.
 mkdir "$root/debs"
 cp "$deb" "${deb%/*}"/{libfanmill-dev_*,python3-fanmill_*_all}.deb "$root/debs"
-cp /etc/hosts "$root/etc"
-if ! DEBIAN_FRONTEND=noninteractive unshare -mpf --kill-child chroot "$root" sh -ec 'mount -t proc proc /proc
-  apt-get update; apt-get install -y --no-install-recommends /debs/*.deb g++ pkgconf' >"$work/log" 2>&1; then
-  tail -n 15 "$work/log"
-  exit 1
-fi
+debs=("$root"/debs/*)
+install_in "$root" "${debs[@]#"$root"}" g++ pkgconf
 rm -r "$root/debs"
 # shellcheck disable=SC2016  # the inner shell expands it
 check "a C++ tool and client run" as_user sh -ec 'HOME=$(mktemp -d); cd
