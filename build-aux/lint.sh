@@ -1,24 +1,34 @@
 #!/bin/sh
-# Lints the files that are new since a commit: C++, Python and shell scripts. Every finding is an error.
-# A file that was moved, or split off another one, is not new.
-# Exits with 77 (skipped) in a clone without that commit.
-#   build-aux/lint.sh [COMMIT]
+# Lints C++, Python and shell scripts. Every finding is an error. The linters cover the files that are new
+# since the commit $since; a file that was moved, or split off another one, is not new.
+# Exits with 77 (skipped) in a clone without the history.
+#   build-aux/lint.sh        lints those that have changed since the commit $passed, at which all of them passed
+#   build-aux/lint.sh --all  lints all of them
 set -eu
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
 . build-aux/prepare.sh
-since=${1:-f03827e}
+since=f03827e
+# If this script has become slow, move this commit forward to one at which --all passes.
+passed=5212fcc
 build="build-lint"
 
-if ! git cat-file -e "$since^{commit}" 2>/dev/null; then
-  say "skipped: this clone lacks commit $since, so the linters cannot tell which files are new."
-  say "To get the whole history: git fetch --unshallow"
+case $* in
+  '') ;;
+  --all) passed=$since ;;
+  *) say "Usage: $0 [--all]"; exit 2 ;;
+esac
+for commit in $since $passed; do
+  git cat-file -e "$commit^{commit}" 2>/dev/null && continue
+  say "skipped: this copy lacks commit $commit, so the linters cannot tell which files are new."
+  say "To get the whole history of a clone: git fetch --unshallow"
   exit 77
-fi
+done
 
-# new PATTERN...: prints the new files. Git follows a file best from commit to commit.
+# new PATTERN...: prints the files to lint. Git follows a file best from commit to commit.
 new() {
-  git diff --name-only --diff-filter=A "$since" -- "$@" | while read -r file; do
+  git diff --name-only "$passed" -- "$@" >"$build/changed"
+  git diff --name-only --diff-filter=A "$since" -- "$@" | grep -Fxf "$build/changed" | while read -r file; do
     added=$(git log --follow -M40% --diff-filter=A --format=%H -- "$file" | tail -n 1)
     [ -n "$added" ] && git merge-base --is-ancestor "$added" "$since" || echo "$file"
   done
@@ -52,9 +62,10 @@ mkdir -p "$build"
 cc=$(new '*.cc' '*.h')
 if [ -n "$cc" ]; then
   # shellcheck disable=SC2086  # the words are packages
-  need $build_packages $test_packages clang-tidy-16
+  need $build_packages $test_packages clang-tidy$clang_suffix
   find "$build" -name 'unity_*.cxx' -delete
   cmake -S "$root" -B "$build" -G Ninja -DCMAKE_UNITY_BUILD=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DCCACHE=OFF \
+    -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DFANMILL_BUILD_TESTS=ON -DFANMILL_BUILD_BENCH=ON \
     -DCMAKE_CXX_FLAGS=-Wno-unknown-warning-option >"$build/build.log"
   protoc --cpp_out="lite:$build" -I. proto/*.proto
   lines=$(echo "$cc" | sed 's/.*/{"name": "&"},/')
