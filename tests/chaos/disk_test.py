@@ -249,7 +249,7 @@ class Disks(DiskTest):
         done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none",
                                self.state(role)], capture_output=True, check=False)
         if done.returncode != 0:
-            self.skipTest("may not mount: " + done.stderr.decode().strip())
+            self.skipTest("this user may not mount a file system")
 
     def unmount(self):
         for role in JOURNALS:
@@ -440,4 +440,4 @@ class Bits(DiskTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # prints the reason of a skip

@@ -338,4 +338,4 @@ class Hosts(DoctorTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # prints the reason of a skip

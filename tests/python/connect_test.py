@@ -103,4 +103,4 @@ class Connect(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # prints the reason of a skip
