@@ -69,6 +69,8 @@ class Process(rig.LocalTest):
     def test_a_forked_child_works_and_leaves_its_parents_map_alone(self):
         done = rig.run(*self.script("""
             import os, sys, fanmill
+            import warnings
+            warnings.filterwarnings("ignore", ".*use of fork")  # Python warns since 3.12
             with fanmill.local(1) as cluster:
                 values = cluster.map(abs, range(100), ahead=1)
                 next(values)
