@@ -20,6 +20,7 @@
 #include "cli/local/running.h"
 #include "cli/local/sudden_death.h"
 #include "lib/core/printable.h"
+#include "lib/core/signal_name.h"
 #include "lib/journal/disk.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -168,7 +169,7 @@ std::string WhyStopped(int code) {
       break;
   }
   if (code <= kExitSignalBase || code == kGuardianDiedCode) return "killed";
-  const char* name = sigabbrev_np(code - kExitSignalBase);
+  const char* name = SignalName(code - kExitSignalBase);
   return absl::StrCat("interrupted by ", name == nullptr
                                              ? absl::StrCat("signal ", code - kExitSignalBase)
                                              : absl::StrCat("SIG", name));

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "lib/core/signal_name.h"
 
 namespace fanmill::cli {
 namespace {
@@ -17,7 +18,7 @@ constexpr size_t kTasksNamedMax = 10;
 
 std::string CauseOf(int status) {
   if (!WIFSIGNALED(status)) return "a Fanmill process was killed";
-  const char* name = sigabbrev_np(WTERMSIG(status));
+  const char* name = SignalName(WTERMSIG(status));
   return absl::StrCat("killed by signal ", WTERMSIG(status),
                       name == nullptr ? "" : absl::StrCat(" (SIG", name, ")"));
 }

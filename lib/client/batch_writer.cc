@@ -233,9 +233,9 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
                                                    ". Put large data into a file"));
   }
   absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kIntake, envelope, [&open](const v1::Envelope& answer) {
-        const v1::BatchOpened& opened = answer.batch_opened();
-        return answer.has_batch_opened() && opened.token_high() == open.token_high() &&
+      connection.Ask(Channel::kIntake, envelope, [&open](const v1::Envelope& reply) {
+        const v1::BatchOpened& opened = reply.batch_opened();
+        return reply.has_batch_opened() && opened.token_high() == open.token_high() &&
                opened.token_low() == open.token_low();
       });
   if (!answer.ok()) return answer.status();

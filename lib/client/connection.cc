@@ -237,7 +237,7 @@ absl::Status Connection::Listen() {
   v1::Envelope envelope;
   envelope.mutable_hello();
   absl::StatusOr<v1::Envelope> answer = Ask(
-      Channel::kControl, envelope, [](const v1::Envelope& answer) { return answer.has_welcome(); });
+      Channel::kControl, envelope, [](const v1::Envelope& reply) { return reply.has_welcome(); });
   if (!answer.ok()) return answer.status();
   const v1::Welcome& welcome = answer->welcome();
   shutdown_heard_ = welcome.state().wish() != v1::RUN;
@@ -273,8 +273,8 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
   v1::Envelope envelope;
   *envelope.mutable_command() = std::move(command);
   absl::StatusOr<v1::Envelope> answer =
-      AskFor(patience, Channel::kControl, envelope, [request](const v1::Envelope& answer) {
-        return answer.has_command_reply() && answer.command_reply().request() == request;
+      AskFor(patience, Channel::kControl, envelope, [request](const v1::Envelope& reply) {
+        return reply.has_command_reply() && reply.command_reply().request() == request;
       });
   if (!answer.ok()) return answer.status();
   self_.cluster = answer->cluster();

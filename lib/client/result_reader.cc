@@ -89,8 +89,8 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_release(connection.options().only_reader && may_go_);
   read.set_failed(only_failed_);
   absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kFacts, envelope, [request](const v1::Envelope& answer) {
-        return answer.has_read_reply() && answer.read_reply().request() == request;
+      connection.Ask(Channel::kFacts, envelope, [request](const v1::Envelope& reply) {
+        return reply.has_read_reply() && reply.read_reply().request() == request;
       });
   if (!answer.ok()) return answer.status();
   asked_ = 0;

@@ -81,8 +81,8 @@ absl::Status ValueReader::Fetch() {
   envelope.mutable_values_request()->set_cursor(cursor_);
   envelope.mutable_values_request()->set_request(asked_);
   absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kIntake, envelope, [this](const v1::Envelope& answer) {
-        return answer.has_values_reply() && answer.values_reply().request() == asked_;
+      connection.Ask(Channel::kIntake, envelope, [this](const v1::Envelope& reply) {
+        return reply.has_values_reply() && reply.values_reply().request() == asked_;
       });
   if (!answer.ok()) return answer.status();
   asked_ = 0;

@@ -6,6 +6,7 @@
 
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/signal_name.h"
 
 namespace fanmill {
 namespace {
@@ -24,7 +25,7 @@ std::optional<uint32_t> SignalNumber(std::string_view text) {
   if (const std::optional<uint32_t> number = Number(text)) return number;
   if (text.starts_with("SIG")) text.remove_prefix(3);
   for (uint32_t number = 1; number <= kSignalNumberMax; ++number) {
-    const char* name = sigabbrev_np(static_cast<int>(number));
+    const char* name = SignalName(static_cast<int>(number));
     if (name != nullptr && text == name) return number;
   }
   return std::nullopt;

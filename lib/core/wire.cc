@@ -1,19 +1,32 @@
 #include "lib/core/wire.h"
 
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/stubs/logging.h>
+#include <google/protobuf/stubs/common.h>
 #include <google/protobuf/wire_format_lite.h>
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 #include "lib/core/validate.h"
 
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+#include <google/protobuf/stubs/logging.h>
+#else
+#include "absl/log/globals.h"
+#endif
+
 namespace fanmill {
 namespace {
 
 // What does not parse is ours to count and to name; protobuf would let every stranger write lines
 // on stderr.
-[[maybe_unused]] const auto kProtobufsOwnLog = google::protobuf::SetLogHandler(nullptr);
+[[maybe_unused]] const bool kProtobufIsSilent = [] {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+  google::protobuf::SetLogHandler(nullptr);
+#else
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#endif
+  return true;
+}();
 
 // The protocol version in a frame that may be nothing else that we know; 0 when there is none.
 uint32_t PeekProtocol(std::string_view bytes) {

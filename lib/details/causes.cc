@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/core/names.h"
+#include "lib/core/signal_name.h"
 #include "lib/details/limits.h"
 #include "lib/details/line_pattern.h"
 
@@ -102,7 +103,7 @@ std::string WhyFailed(std::string_view status, int32_t code) {
     return "exit code " + number + (killed ? " (SIGKILL), perhaps because memory ran out" : "");
   }
   if (status == "signalled") {
-    const char* name = sigabbrev_np(code);
+    const char* name = SignalName(code);
     return "killed by signal " + number +
            (name == nullptr ? "" : std::string(" (SIG") + name + ")") +
            (code == SIGKILL ? ", probably because memory ran out" : "");

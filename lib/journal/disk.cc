@@ -9,9 +9,12 @@
 namespace fanmill {
 namespace {
 
-// These are not in linux/magic.h.
+// These are not in linux/magic.h, or only in its newer versions.
 constexpr int64_t kBcachefsMagic = 0xCA451A4E;
+constexpr int64_t kCifsMagic = 0xFF534D42;
+constexpr int64_t kExfatMagic = 0x2011BAB0;
 constexpr int64_t kJfsMagic = 0x3153464A;
+constexpr int64_t kSmb2Magic = 0xFE534D42;
 constexpr int64_t kZfsMagic = 0x2FC12FC1;
 
 }  // namespace
@@ -21,7 +24,6 @@ DiskKind DiskKindOf(int64_t type) {
     case BTRFS_SUPER_MAGIC:
     case ECRYPTFS_SUPER_MAGIC:
     case EXT4_SUPER_MAGIC:  // and ext2, ext3
-    case EXFAT_SUPER_MAGIC:
     case F2FS_SUPER_MAGIC:
     case MSDOS_SUPER_MAGIC:
     case NILFS_SUPER_MAGIC:
@@ -31,15 +33,16 @@ DiskKind DiskKindOf(int64_t type) {
     case TMPFS_MAGIC:
     case XFS_SUPER_MAGIC:
     case kBcachefsMagic:
+    case kExfatMagic:
     case kJfsMagic:
     case kZfsMagic:
       return DiskKind::kLocal;
     case AFS_SUPER_MAGIC:
-    case CIFS_SUPER_MAGIC:
     case CODA_SUPER_MAGIC:
     case NFS_SUPER_MAGIC:
-    case SMB2_SUPER_MAGIC:
     case SMB_SUPER_MAGIC:
+    case kCifsMagic:
+    case kSmb2Magic:
       return DiskKind::kNetwork;
     default:
       return DiskKind::kUnknown;

@@ -34,7 +34,6 @@ std::vector<std::string> Samples() {
 }
 
 bool Holds(std::string_view input) {
-  google::protobuf::SetLogHandler(nullptr);
   doctor::Evidence evidence;
   if (!evidence.status.ParseFromArray(input.data(), static_cast<int>(input.size()))) return false;
   evidence.probes[0].set_sink_us(1);

@@ -13,6 +13,8 @@ namespace fanmill {
 namespace {
 
 constexpr uint64_t kMiB = 1 << 20;
+// Older kernel headers lack these.
+constexpr int64_t kSmb2 = 0xFE534D42, kCifs = 0xFF534D42, kCeph = 0x00C36400, kFuse = 0x65735546;
 
 TEST(Disk, IsLocalOnlyWithAKnownFileSystem) {
   for (const int64_t type :
@@ -20,15 +22,13 @@ TEST(Disk, IsLocalOnlyWithAKnownFileSystem) {
                                       OVERLAYFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC}) {
     EXPECT_EQ(DiskKindOf(type), DiskKind::kLocal) << type;
   }
-  for (const int64_t type :
-       std::initializer_list<int64_t>{NFS_SUPER_MAGIC, SMB_SUPER_MAGIC, SMB2_SUPER_MAGIC,
-                                      CIFS_SUPER_MAGIC, AFS_SUPER_MAGIC, CODA_SUPER_MAGIC}) {
+  for (const int64_t type : std::initializer_list<int64_t>{
+           NFS_SUPER_MAGIC, SMB_SUPER_MAGIC, kSmb2, kCifs, AFS_SUPER_MAGIC, CODA_SUPER_MAGIC}) {
     EXPECT_EQ(DiskKindOf(type), DiskKind::kNetwork) << type;
   }
   constexpr int64_t kLustre = 0x0BD00BD0, kBeeGfs = 0x19830326, kGpfs = 0x47504653;
-  for (const int64_t type :
-       std::initializer_list<int64_t>{kLustre, kBeeGfs, kGpfs, CEPH_SUPER_MAGIC, V9FS_MAGIC,
-                                      FUSE_SUPER_MAGIC, AFS_FS_MAGIC, 1}) {
+  for (const int64_t type : std::initializer_list<int64_t>{kLustre, kBeeGfs, kGpfs, kCeph,
+                                                           V9FS_MAGIC, kFuse, AFS_FS_MAGIC, 1}) {
     EXPECT_EQ(DiskKindOf(type), DiskKind::kUnknown) << type;
   }
 }

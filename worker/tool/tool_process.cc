@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
+#include "lib/core/signal_name.h"
 
 namespace fanmill {
 namespace {
@@ -21,7 +22,7 @@ constexpr Duration kToolSweepEvery = Millis(1);
 
 std::string EndingText(const Ending& ending) {
   if (!ending.signaled) return absl::StrCat("exited with code ", ending.code);
-  const char* const name = sigabbrev_np(ending.code);
+  const char* const name = SignalName(ending.code);
   return name == nullptr ? absl::StrCat("died of signal ", ending.code)
                          : absl::StrCat("died of SIG", name);
 }
