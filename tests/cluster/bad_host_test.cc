@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
 #include "tests/cluster/local_cluster.h"
+#include "tests/os/namespaces.h"
 
 namespace fanmill {
 namespace {
@@ -28,8 +29,11 @@ int CountOf(const std::string& text, const std::string& what) {
 
 class BadHost : public ::testing::Test {
  protected:
+  BadHost() : cluster_({.workers = 1}), tools_(cluster_.folder() + "/tools") {}
+
   // Both hosts have the folder `tools`; on the second one it is empty.
-  BadHost() : cluster_({.workers = 1}), tools_(cluster_.folder() + "/tools") {
+  void SetUp() override {
+    if (!MayMakeNamespaces()) GTEST_SKIP() << kNoNamespaces;
     std::filesystem::create_directories(tools_ + "/data");
     std::ofstream(tools_ + "/mytool") << "#!/bin/sh\nsleep 0.01; echo $1\n";
     std::filesystem::permissions(tools_ + "/mytool", std::filesystem::perms::owner_all);

@@ -22,6 +22,7 @@ set_tests_properties(units_test PROPERTIES TIMEOUT 180 LABELS cluster)
 
 # What a program knows of its commit. For the packages there is package_test.sh, which .ci/run starts.
 add_test(NAME version_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh)
+set_tests_properties(version_test PROPERTIES SKIP_RETURN_CODE 77)
 
 # The C++ library and its examples, in the projects of a user.
 if(PROJECT_IS_TOP_LEVEL)

@@ -363,7 +363,8 @@ TEST(DurableJournal, WaitsForAFullDiskAndGoesOn) {
     const TempDir dir;
     const std::string small = dir / "small";
     std::filesystem::create_directory(small);
-    if (mount("none", small.c_str(), "tmpfs", 0, "size=1m") != 0) GTEST_SKIP() << "not root";
+    if (mount("none", small.c_str(), "tmpfs", 0, "size=1m") != 0)
+      GTEST_SKIP() << "only root can mount a file system";
     {
       Talk talk(small + "/x.db");
       talk.Write(1, 1, "fits");

@@ -48,7 +48,8 @@ TEST(JournalSpace, OfADeletedBatchIsRoomForTheNextAtOnce) {
     const TempDir dir;
     const std::string small = dir / "small";
     std::filesystem::create_directory(small);
-    if (mount("none", small.c_str(), "tmpfs", 0, "size=40m") != 0) GTEST_SKIP() << "not root";
+    if (mount("none", small.c_str(), "tmpfs", 0, "size=40m") != 0)
+      GTEST_SKIP() << "only root can mount a file system";
     {
       Talk talk(small + "/x.db", "ledger", Durability::kOs, alone);
       for (uint32_t batch = 1; batch <= 4; ++batch) {

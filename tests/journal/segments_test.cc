@@ -185,7 +185,8 @@ TEST(Segments, RemoveWhatNobodyKnowsAndMissWhatIsGone) {
 TEST(Segments, KeepWhatTheyHadWhenTheDiskIsFull) {
   const TempDir dir;
   std::filesystem::create_directory(dir / "small");
-  if (mount("none", (dir / "small").c_str(), "tmpfs", 0, "size=1m") != 0) GTEST_SKIP();
+  if (mount("none", (dir / "small").c_str(), "tmpfs", 0, "size=1m") != 0)
+    GTEST_SKIP() << "only root can mount a file system";
   {
     Segments segments(dir / "small/s");
     const SegmentSpan fits = Put(segments, "fits");

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "lib/net/sockets.h"
+#include "tests/os/namespaces.h"
 #include "tests/os/own_loopback.h"
 
 namespace fanmill {
@@ -34,6 +35,7 @@ TEST(ListenerOwner, IsTheUserWhoseProcessListens) {
 }
 
 TEST(ListenerOwner, IsFoundIfTheSocketListensAtAllAddresses) {
+  if (!MayMakeNamespaces()) GTEST_SKIP() << kNoNamespaces;
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto found = [] {
     const int own_network = CLONE_NEWNET | (geteuid() == 0 ? 0 : CLONE_NEWUSER);

@@ -14,6 +14,7 @@
 
 #include "lib/daemon/flags.h"
 #include "lib/os/last_words.h"
+#include "tests/os/namespaces.h"
 
 namespace fanmill {
 namespace {
@@ -69,6 +70,7 @@ TEST(Logging, MayBeStartedByManyThreadsAtOnce) {
 }
 
 TEST(HostName, IsUtf8BecauseMessagesCarryIt) {
+  if (!MayMakeNamespaces()) GTEST_SKIP() << kNoNamespaces;
   EXPECT_EXIT(
       {
         const int own_name = CLONE_NEWUTS | (geteuid() == 0 ? 0 : CLONE_NEWUSER);

@@ -189,7 +189,7 @@ TEST(RowFile, SaysWhatToDoWhereItMayNotWrite) {
   const TempDir dir;
   std::filesystem::create_directory(dir / "read-only");
   if (mount("none", (dir / "read-only").c_str(), "tmpfs", 0, "size=16m") != 0) {
-    GTEST_SKIP() << "not root";
+    GTEST_SKIP() << "only root can mount a file system";
   }
   {
     RowStore store = Store(dir / "x.db");
