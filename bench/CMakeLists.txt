@@ -22,7 +22,7 @@ target_link_libraries(round_trip PRIVATE fanmill_client)
 
 # The ventilator and thousands of workers under a virtual clock.
 add_executable(scale_sim scale_sim.cc virtual_cluster.cc workload.cc)
-target_link_libraries(scale_sim PRIVATE ventilator_core worker_core CLI11::CLI11)
+target_link_libraries(scale_sim PRIVATE ventilator_core worker_core fanmill_flags)
 
 # Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
 add_executable(forecast_tape forecast_tape.cc)
@@ -34,6 +34,15 @@ if(benchmark_FOUND)
   add_executable(nodes_bench nodes_bench.cc)
   target_link_libraries(nodes_bench PRIVATE ventilator_core worker_core sink_core benchmark::benchmark)
 endif()
+
+# No test runs these, so they are built only on demand: cmake --build build --target benchmarks
+add_custom_target(benchmarks)
+foreach(name forecast_tape nodes_bench recovery_bench spawn_bench)
+  if(TARGET ${name})
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(benchmarks ${name})
+  endif()
+endforeach()
 
 # That it still runs and adds up; how fast is judged by hand, on a machine that has nothing else to do.
 if(FANMILL_BUILD_TESTS)

@@ -3,12 +3,12 @@
 // same rows, but for processor times.
 //
 //   scale_sim [--workers N] [--slots N] [--tasks N] [--only TEXT] [--seed N]
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <string>
 
 #include "bench/virtual_cluster.h"
 #include "bench/workload.h"
+#include "lib/flags/parse.h"
 
 namespace fanmill::bench {
 namespace {
@@ -68,14 +68,16 @@ void Print(const Row& row, const Workload& workload, const Outcome& outcome) {
 
 int Main(int argc, char** argv) {
   Options options;
-  CLI::App app("Simulates large clusters, and prints a table of how busy they are.");
-  app.add_option("--workers", options.workers, "how many there are")->check(CLI::PositiveNumber);
-  app.add_option("--slots", options.slots, "of each, where machines are even")
-      ->check(CLI::Range(1, 4096));
-  app.add_option("--tasks", options.tasks, "of each batch; 0: 50 for each slot");
-  app.add_option("--seed", options.seed, "of lengths and machines");
-  app.add_option("--only", options.only, "rows whose name has this text");
-  CLI11_PARSE(app, argc, argv);
+  CommandSpec app("scale_sim",
+                  "Simulates large clusters, and prints a table of how busy they are.");
+  AddHelp(app);
+  app.AddOption("--workers", options.workers, "how many there are")->Range(1, UINT32_MAX);
+  app.AddOption("--slots", options.slots, "of each, where machines are even")->Range(1, 4096);
+  app.AddOption("--tasks", options.tasks, "of each batch; 0: 50 for each slot")
+      ->Range(0, UINT64_MAX);
+  app.AddOption("--seed", options.seed, "of lengths and machines")->Range(0, UINT64_MAX);
+  app.AddOption("--only", options.only, "rows whose name has this text");
+  if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
   std::printf(
       "| tasks | makespan, s | of the bound | without delays | messages a task | us a task | "
       "core | core when idle |\n|---|---|---|---|---|---|---|---|\n");

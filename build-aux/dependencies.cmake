@@ -2,20 +2,33 @@
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(fanmill_zmq REQUIRED IMPORTED_TARGET libzmq)
-if(PROJECT_IS_TOP_LEVEL)
-  set(Protobuf_USE_STATIC_LIBS ON)
+# zmq.h needs no other headers. CMake reorders their folders at its second run, and compiles again.
+set_target_properties(PkgConfig::fanmill_zmq PROPERTIES INTERFACE_COMPILE_OPTIONS ""
+                      INTERFACE_INCLUDE_DIRECTORIES "${fanmill_zmq_INCLUDEDIR}")
+# Protobuf needs Abseil from version 22 on, and only its own CMake files name those libraries.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_library(fanmill_protobuf_archive libprotobuf-lite.a)
+  if(PROJECT_IS_TOP_LEVEL AND fanmill_protobuf_archive)
+    set(Protobuf_USE_STATIC_LIBS ON)
+  endif()
+  find_package(Protobuf REQUIRED)
 endif()
-find_package(Protobuf REQUIRED)
 find_package(absl REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
 if(FANMILL_BUILD_PROGRAMS)
   find_package(CLI11 REQUIRED)
   find_package(SQLite3 REQUIRED)
+  set(fanmill_sqlite SQLite::SQLite3)
+  if(TARGET SQLite3::SQLite3)  # its name from CMake 4.3 on
+    set(fanmill_sqlite SQLite3::SQLite3)
+  endif()
 endif()
 
-# A parent project may use the same libraries, so they stay as they were found.
-if(NOT PROJECT_IS_TOP_LEVEL)
+# The libraries stay as they were found if a parent project may use them too, or if protobuf has no
+# archive.
+if(NOT PROJECT_IS_TOP_LEVEL OR NOT Protobuf_USE_STATIC_LIBS)
   add_library(fanmill_spdlog INTERFACE)
   target_link_libraries(fanmill_spdlog INTERFACE spdlog::spdlog)
   return()
@@ -38,10 +51,11 @@ endforeach()
 
 find_library(sqlite_archive libsqlite3.a)
 if(sqlite_archive)
-  set_target_properties(SQLite::SQLite3 PROPERTIES IMPORTED_LOCATION "${sqlite_archive}"
+  set_target_properties(${fanmill_sqlite} PROPERTIES IMPORTED_LOCATION "${sqlite_archive}"
                         INTERFACE_LINK_LIBRARIES m)
 endif()
 
 add_library(fanmill_spdlog STATIC ${CMAKE_CURRENT_LIST_DIR}/spdlog.cc)
 target_compile_definitions(fanmill_spdlog PUBLIC SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
 target_link_libraries(fanmill_spdlog PUBLIC fmt::fmt-header-only Threads::Threads)
+fanmill_cold(fanmill_spdlog)

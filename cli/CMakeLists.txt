@@ -15,7 +15,7 @@ target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmil
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_version libzmq_on_demand)
-if(NOT FANMILL_SANITIZE)
+if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
@@ -24,3 +24,4 @@ fanmill_man_pages(fanmill demo run continue up add drain down submit start cance
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)
+fanmill_cold(fanmill fanmill_cli)

@@ -11,7 +11,6 @@
 #include "cli/fleet_hosts.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -56,32 +55,32 @@ int Add(const AddOptions& options) {
 
 }  // namespace
 
-void AddAdd(CLI::App& app, CommandLine& line) {
+void AddAdd(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<AddOptions>();
-  CLI::App* add = app.add_subcommand(
+  CommandSpec* add = app.AddSubcommand(
       "add",
       "Start workers of a running cluster on further hosts.\n\n"
       "Use it for a new host, or for one that was restarted. A worker that is running already "
       "stays.");
-  BeginGroup(*add, kExecutionOptions);
+  add->option_group = kExecutionOptions;
   options->hosts.AddTo(*add);
-  add->add_option("--slots", options->hosts.slots, "run N tasks at once on each worker")
-      ->transform(Number(1, kSlotsPerWorkerMax))
-      ->default_str("one per CPU")
-      ->type_name("N");
-  BeginGroup(*add, kTimeOptions);
-  add->add_option("--timeout", options->timeout,
-                  "give up on a login or a worker that takes longer to get ready")
-      ->check(NotEmpty)
-      ->capture_default_str()
-      ->type_name("DURATION");
-  BeginGroup(*add, kGeneralOptions);
+  add->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->Default("one per CPU")
+      ->ValueName("N");
+  add->option_group = kTimeOptions;
+  add->AddOption("--timeout", options->timeout,
+                 "give up on a login or a worker that takes longer to get ready")
+      ->Check(NotEmpty)
+      ->ShowDefault()
+      ->ValueName("DURATION");
+  add->option_group = kGeneralOptions;
   AddStateOption(*add, options->state);
-  add->footer(
+  add->footer =
       "  fanmill add node17\n\n"
       "Exit codes: 0 the workers are ready, 2 wrong usage, 5 no cluster is running, 6 hosts are "
-      "missing, 128+N ended by signal N.");
-  add->callback([&line, options] { line.chosen = [options] { return Add(*options); }; });
+      "missing, 128+N ended by signal N.";
+  add->run = [options] { return Add(*options); };
 }
 
 }  // namespace fanmill::cli

@@ -16,7 +16,6 @@
 #include "cli/fleet_slurm.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/fleet/allocation.h"
 #include "lib/fleet/parts.h"
 #include "lib/fleet/slurm.h"
@@ -174,20 +173,18 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
 
 }  // namespace
 
-void AddAllocate(CLI::App& app, CommandLine& line) {
+void AddAllocate(CommandSpec& app, CommandLine& line) {
   auto state = std::make_shared<std::string>();
-  CLI::App* allocate =
-      app.add_subcommand("allocate",
-                         "Request Slurm jobs for workers while tasks wait.\n\n"
-                         "fanmill up --slurm starts this command and records its options.");
-  allocate->group("");
-  BeginGroup(*allocate, kExecutionOptions);
-  const std::string what = "use Slurm";
-  allocate->add_flag("--slurm", what)->required();
-  BeginGroup(*allocate, kGeneralOptions);
+  CommandSpec* allocate =
+      app.AddSubcommand("allocate",
+                        "Request Slurm jobs for workers while tasks wait.\n\n"
+                        "fanmill up --slurm starts this command and records its options.");
+  allocate->heading = kUnlisted;
+  allocate->option_group = kExecutionOptions;
+  allocate->Add("--slurm", Option::Takes::kNothing, "use Slurm")->Required();
+  allocate->option_group = kGeneralOptions;
   AddStateOption(*allocate, *state);
-  allocate->callback(
-      [&line, state] { line.chosen = [&line, state] { return Allocate(*state, line.cluster); }; });
+  allocate->run = [&line, state] { return Allocate(*state, line.cluster); };
 }
 
 }  // namespace fanmill::cli

@@ -5,7 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/command_words.h"
 #include "cli/completion.h"
-#include "lib/daemon/option_text.h"
+#include "lib/flags/option_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -110,33 +110,32 @@ complete -F _fanmill fanmill
 )sh";
 
 // What of a value is known before it is typed: its few words, or that it is a file.
-std::string ValueWords(const CLI::Option& option) {
-  const std::string value = option.get_positional() ? option.get_name() : ValueOf(option);
+std::string ValueWords(const Option& option) {
+  const std::string value = option.IsPositional() ? option.Name() : option.value_name;
   if (value == "FILE" || value == "DIR" || value == kCommandName) return value;
   return absl::StrJoin(ChoicesOf(option), " ");
 }
 
-std::string Entry(const CLI::App& command) {
+std::string Entry(const CommandSpec& command) {
   std::vector<std::string> names;
   std::string takes;
-  for (const CLI::Option* option : OptionsOf(command)) {
-    for (const std::string& each : NamesOf(*option)) {
+  for (const Option* option : OptionsOf(command)) {
+    for (const std::string& each : option->names) {
       names.push_back(each);
-      if (ValueOf(*option).empty()) continue;
+      if (option->value_name.empty()) continue;
       absl::StrAppend(&takes, " [", each, "]='", ValueWords(*option), "'");
     }
   }
-  const std::string name = command.get_parent() == nullptr ? "''" : command.get_name();
+  const std::string name = command.parent == nullptr ? "''" : command.name;
   std::string entry =
       absl::StrCat("    ", name, ")\n      options='", absl::StrJoin(names, " "), "'\n");
   std::vector<std::string> commands;
-  for (const CLI::App* each : command.get_subcommands(IsListed))
-    commands.push_back(each->get_name());
+  for (const CommandSpec* each : ListedCommandsOf(command)) commands.push_back(each->name);
   if (!commands.empty()) {
     absl::StrAppend(&entry, "      commands='", absl::StrJoin(commands, " "), "'\n");
   }
   if (!takes.empty()) absl::StrAppend(&entry, "      takes=(", takes.substr(1), ")\n");
-  for (const CLI::Option* operand : PositionalsOf(command)) {
+  for (const Option* operand : PositionalsOf(command)) {
     absl::StrAppend(&entry, "      operand='", ValueWords(*operand), "'\n");
   }
   return absl::StrCat(entry, "      ;;\n");
@@ -144,7 +143,7 @@ std::string Entry(const CLI::App& command) {
 
 }  // namespace
 
-std::string BashCompletion(const CLI::App& app) {
+std::string BashCompletion(const CommandSpec& app) {
   std::string script =
       "# Completion of fanmill in bash, made by: fanmill --completion bash\n"
       "\n"
@@ -154,7 +153,7 @@ std::string BashCompletion(const CLI::App& app) {
       "  options='' commands='' operand='' takes=()\n"
       "  case $1 in\n";
   absl::StrAppend(&script, Entry(app));
-  for (const CLI::App* command : app.get_subcommands(IsListed)) {
+  for (const CommandSpec* command : ListedCommandsOf(app)) {
     absl::StrAppend(&script, Entry(*command));
   }
   absl::StrAppend(&script, "  esac\n}\n", kFunction);

@@ -4,18 +4,19 @@
 #ifndef FANMILL_CLI_COMPLETION_H_
 #define FANMILL_CLI_COMPLETION_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
+
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
 // Scripts that can be sourced, or installed where the shell looks for completions.
-std::string BashCompletion(const CLI::App& app);
-std::string ZshCompletion(const CLI::App& app);
+std::string BashCompletion(const CommandSpec& app);
+std::string ZshCompletion(const CommandSpec& app);
 
 // --completion bash|zsh prints the script and ends like --help.
-void AddCompletionFlag(CLI::App& app);
+void AddCompletionFlag(CommandSpec& app);
 
 }  // namespace fanmill::cli
 

@@ -176,16 +176,16 @@ int Demo() {
 
 }  // namespace
 
-void AddDemo(CLI::App& app, CommandLine& line) {
-  CLI::App* demo = app.add_subcommand(
+void AddDemo(CommandSpec& app, CommandLine& line) {
+  CommandSpec* demo = app.AddSubcommand(
       "demo",
       "Show a small cluster at work.\n\n"
       "The command starts a controller, a ventilator, a sink and two workers on free ports of this "
       "machine and in a temporary folder. They run the batch of the ZeroMQ Guide: 100 tasks that "
       "sleep from 1 to 100 ms. The command then prints where the time went, stops the cluster and "
       "deletes the folder.");
-  demo->footer("  fanmill demo");
-  demo->callback([&line] { line.chosen = [] { return Demo(); }; });
+  demo->footer = "  fanmill demo";
+  demo->run = [] { return Demo(); };
 }
 
 }  // namespace fanmill::cli

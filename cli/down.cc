@@ -15,7 +15,6 @@
 #include "cli/fleet_slurm.h"
 #include "cli/receipts.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/fleet/host_workers.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -170,28 +169,28 @@ int Down(const DownOptions& options) {
 
 }  // namespace
 
-void AddDown(CLI::App& app, CommandLine& line) {
+void AddDown(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<DownOptions>();
-  CLI::App* down = app.add_subcommand(
+  CommandSpec* down = app.AddSubcommand(
       "down",
       "Stop the cluster that fanmill up started.\n\n"
       "Running tasks finish first. Batches that have tasks left continue at the next fanmill up; "
       "the command lists them. Workers on other hosts that do not hear of it are stopped over ssh. "
       "If a host cannot be reached, run the command again later.");
-  BeginGroup(*down, kExecutionOptions);
-  down->add_flag("--now", options->now, "also stop the running tasks");
-  down->add_option("--ssh", options->ssh, "ssh command")
-      ->check(NotEmpty)
-      ->default_str("that of fanmill up")
-      ->type_name("COMMAND");
-  BeginGroup(*down, kGeneralOptions);
+  down->option_group = kExecutionOptions;
+  down->AddFlag("--now", options->now, "also stop the running tasks");
+  down->AddOption("--ssh", options->ssh, "ssh command")
+      ->Check(NotEmpty)
+      ->Default("that of fanmill up")
+      ->ValueName("COMMAND");
+  down->option_group = kGeneralOptions;
   AddStateOption(*down, options->state);
-  down->footer(
+  down->footer =
       "  fanmill down\n"
       "  fanmill down --now\n\n"
       "Exit codes: 0 all processes stopped, 2 wrong usage, 5 Fanmill itself failed, 6 a process "
-      "did not confirm or a host was not reached, 128+N ended by signal N.");
-  down->callback([&line, options] { line.chosen = [options] { return Down(*options); }; });
+      "did not confirm or a host was not reached, 128+N ended by signal N.";
+  down->run = [options] { return Down(*options); };
 }
 
 }  // namespace fanmill::cli

@@ -16,7 +16,6 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/fleet/cluster_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
@@ -183,36 +182,34 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
 
 }  // namespace
 
-void AddDrain(CLI::App& app, CommandLine& line) {
+void AddDrain(CommandSpec& app, CommandLine& line) {
   struct Options {
     std::vector<std::string> names;
     bool now = false;
   };
   auto options = std::make_shared<Options>();
-  CLI::App* drain = app.add_subcommand(
+  CommandSpec* drain = app.AddSubcommand(
       "drain",
       "Take workers out of the cluster.\n\n"
       "The workers take no more tasks, finish their running tasks, and exit. The command returns "
       "when they have confirmed that they have stopped. fanmill up no longer starts a worker on a "
       "host that you name here, even if that host has no worker now.");
   drain
-      ->add_option("NAME", options->names,
-                   "workers: the number, name or host of each, as status shows them; a host stands "
-                   "for all its workers")
-      ->check(NotEmpty)
-      ->required()
-      ->type_name("");
-  BeginGroup(*drain, kExecutionOptions);
-  drain->add_flag("--now", options->now,
-                  "also stop the running tasks; they run again on other workers");
-  drain->footer(
+      ->AddOption("NAME", options->names,
+                  "workers: the number, name or host of each, as status shows them; a host stands "
+                  "for all its workers")
+      ->Check(NotEmpty)
+      ->Required()
+      ->ValueName("");
+  drain->option_group = kExecutionOptions;
+  drain->AddFlag("--now", options->now,
+                 "also stop the running tasks; they run again on other workers");
+  drain->footer =
       "  fanmill drain node3\n"
       "  fanmill drain 4 5 --now\n\n"
       "Exit codes: 0 the workers have stopped, 2 wrong usage or no such worker, 5 Fanmill itself "
-      "failed, 6 a worker did not confirm, 128+N ended by signal N.");
-  drain->callback([&line, options] {
-    line.chosen = [&line, options] { return Drain(line.cluster, options->names, options->now); };
-  });
+      "failed, 6 a worker did not confirm, 128+N ended by signal N.";
+  drain->run = [&line, options] { return Drain(line.cluster, options->names, options->now); };
 }
 
 }  // namespace fanmill::cli

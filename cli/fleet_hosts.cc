@@ -15,7 +15,6 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/fleet/host_workers.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
@@ -79,22 +78,22 @@ absl::Status CheckReach(const Address& controller, const std::vector<fleet::Host
 
 }  // namespace
 
-void HostOptions::AddTo(CLI::App& app) {
-  app.add_option("HOST", words, "other machines that run a worker, as ssh names them")
-      ->type_name("");
-  app.add_option("--hosts", file,
-                 "read further hosts from FILE (-: stdin): HOST [slots=N] on each line, # begins a "
-                 "comment")
-      ->check(NotEmpty)
-      ->type_name("FILE");
-  app.add_option("--ssh", ssh, "ssh command, for example 'ssh -F my_config'")
-      ->check(NotEmpty)
-      ->default_str("the last one of this cluster, or ssh")
-      ->type_name("COMMAND");
-  app.add_option("--fanout", fanout, "log in to N hosts at once")
-      ->transform(Number(1, kFanoutMax))
-      ->capture_default_str()
-      ->type_name("N");
+void HostOptions::AddTo(CommandSpec& app) {
+  app.AddOption("HOST", words, "other machines that run a worker, as ssh names them")
+      ->ValueName("");
+  app.AddOption("--hosts", file,
+                "read further hosts from FILE (-: stdin): HOST [slots=N] on each line, # begins a "
+                "comment")
+      ->Check(NotEmpty)
+      ->ValueName("FILE");
+  app.AddOption("--ssh", ssh, "ssh command, for example 'ssh -F my_config'")
+      ->Check(NotEmpty)
+      ->Default("the last one of this cluster, or ssh")
+      ->ValueName("COMMAND");
+  app.AddOption("--fanout", fanout, "log in to N hosts at once")
+      ->Range(1, kFanoutMax)
+      ->ShowDefault()
+      ->ValueName("N");
 }
 
 absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
@@ -126,14 +125,14 @@ fleet::SshOptions HostOptions::Ssh(const fleet::ClusterRecord& record) const {
   return options;
 }
 
-void AddStateOption(CLI::App& app, std::string& state) {
+void AddStateOption(CommandSpec& app, std::string& state) {
   state = UsualState();
-  auto* option = app.add_option("--state", state, "directory of the cluster")
-                     ->envname("FANMILL_STATE")
-                     ->capture_default_str()
-                     ->check(NotEmpty)
-                     ->type_name("DIR");
-  if (state.empty()) option->required();
+  auto* option = app.AddOption("--state", state, "directory of the cluster")
+                     ->Variable("FANMILL_STATE")
+                     ->ShowDefault()
+                     ->Check(NotEmpty)
+                     ->ValueName("DIR");
+  if (state.empty()) option->Required();
 }
 
 std::string StateWords(const std::string& state) {

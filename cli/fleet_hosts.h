@@ -2,7 +2,6 @@
 #ifndef FANMILL_CLI_FLEET_HOSTS_H_
 #define FANMILL_CLI_FLEET_HOSTS_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -11,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
+#include "lib/flags/command_spec.h"
 #include "lib/fleet/cluster_record.h"
 #include "lib/fleet/host.h"
 #include "lib/fleet/launch.h"
@@ -26,14 +26,14 @@ struct HostOptions {
   uint32_t fanout = fleet::SshOptions().fanout;
 
   // HOST..., --hosts, --ssh and --fanout, in the group that `app` is at.
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // An error names the line at fault.
   absl::StatusOr<std::vector<fleet::Host>> Read() const;
   fleet::SshOptions Ssh(const fleet::ClusterRecord& record) const;
 };
 
 // --state. A cluster is a directory.
-void AddStateOption(CLI::App& app, std::string& state);
+void AddStateOption(CommandSpec& app, std::string& state);
 
 // " --state DIR", if the other commands would not find the cluster without it.
 std::string StateWords(const std::string& state);

@@ -70,34 +70,33 @@ void StopAllocate(const fleet::ClusterRecord& record) {
 
 }  // namespace
 
-void SlurmOptions::AddTo(CLI::App& app) {
-  auto* const flag = app.add_flag(
+void SlurmOptions::AddTo(CommandSpec& app) {
+  auto* const flag = app.AddFlag(
       "--slurm", slurm,
       "run workers as Slurm jobs, which are submitted while tasks wait. Options behind -- go to "
       "sbatch");
   AddDuration(app, "--time", job_time, Seconds(1),
               "time limit of each Slurm job, at least 5m; required with --slurm")
-      ->needs(flag);
-  app.add_option("--max-workers", workers_max, "run at most N workers as Slurm jobs")
-      ->transform(Number(1, kSlurmWorkersMax))
-      ->capture_default_str()
-      ->needs(flag)
-      ->type_name("N");
+      ->Needs(flag);
+  app.AddOption("--max-workers", workers_max, "run at most N workers as Slurm jobs")
+      ->Range(1, kSlurmWorkersMax)
+      ->ShowDefault()
+      ->Needs(flag)
+      ->ValueName("N");
   AddDuration(app, "--idle-timeout", idle_time, Seconds(1),
               "a Slurm job ends after this time without a task")
-      ->needs(flag)
-      ->default_str(FormatDuration(idle_time));
-  app.add_option("--shared", shared,
-                 "directory that this machine and Slurm's nodes share, for the worker program, the "
-                 "key and the logs")
-      ->check(NotEmpty)
-      ->needs(flag)
-      ->default_str("~/.cache/fanmill")
-      ->type_name("DIR");
+      ->Needs(flag)
+      ->Default(FormatDuration(idle_time));
+  app.AddOption("--shared", shared,
+                "directory that this machine and Slurm's nodes share, for the worker program, the "
+                "key and the logs")
+      ->Check(NotEmpty)
+      ->Needs(flag)
+      ->Default("~/.cache/fanmill")
+      ->ValueName("DIR");
   // HOST takes all other words; these are taken out before.
-  app.add_option(kPassedOn, sbatch, "options for sbatch, with --slurm")
-      ->expected(0, 1)
-      ->option_text("[-- SBATCH_OPTION...]");
+  app.Add(kPassedOn, Option::Takes::kOneValue, "options for sbatch, with --slurm")
+      ->Usage("[-- SBATCH_OPTION...]");
 }
 
 absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(uint32_t slots) const {

@@ -3,7 +3,6 @@
 #ifndef FANMILL_CLI_FLEET_SLURM_H_
 #define FANMILL_CLI_FLEET_SLURM_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/core/instant.h"
+#include "lib/flags/command_spec.h"
 #include "lib/fleet/cluster_record.h"
 #include "lib/fleet/slurm_plan.h"
 
@@ -26,7 +26,7 @@ struct SlurmOptions {
   std::vector<std::string> sbatch;  // the words behind --
 
   // --slurm and the options that need it, in the group that `app` is at.
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // Returns nothing without --slurm. `slots`: of each worker; 0: as the options for sbatch say.
   absl::StatusOr<std::optional<fleet::SlurmPlan>> Read(uint32_t slots) const;
 };

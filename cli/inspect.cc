@@ -15,7 +15,6 @@
 #include "cli/status_json.h"
 #include "cli/tables.h"
 #include "lib/client/await.h"
-#include "lib/daemon/option_text.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -184,84 +183,75 @@ struct InspectOptions {
   std::string html;
 };
 
-void AddReport(CLI::App& app, CommandLine& line, const std::shared_ptr<InspectOptions>& options) {
-  CLI::App* report = app.add_subcommand(
+void AddReport(CommandSpec& app, CommandLine& line,
+               const std::shared_ptr<InspectOptions>& options) {
+  CommandSpec* report = app.AddSubcommand(
       "report",
       "Show where the time of a batch went.\n\n"
       "Run time and the causes of lost time add up to the time for which the slots were available. "
       "For a batch that is still running, the report covers the time so far.");
-  AddBatchNumber(*report, options->batch)->required();
-  report->footer(
+  AddBatchNumber(*report, options->batch)->Required();
+  report->footer =
       "  fanmill report 3\n"
       "  fanmill report 3 --html report.html\n"
-      "  fanmill report 3 --json | jq .efficiency");
-  BeginGroup(*report, kOutputOptions);
-  CLI::Option* json = report->add_flag("--json", options->json, "print the report as JSON");
+      "  fanmill report 3 --json | jq .efficiency";
+  report->option_group = kOutputOptions;
+  Option* json = report->AddFlag("--json", options->json, "print the report as JSON");
   report
-      ->add_option("--html", options->html,
-                   "write the report to FILE as a web page. Only you can read the file, because it "
-                   "contains commands, values and error messages")
-      ->check(NamesFile)
-      ->type_name("FILE")
-      ->excludes(json);
-  report->callback([&line, options] {
-    line.chosen = [&line, options] {
-      return Report(line.cluster, options->batch, options->json, options->html);
-    };
-  });
+      ->AddOption("--html", options->html,
+                  "write the report to FILE as a web page. Only you can read the file, because it "
+                  "contains commands, values and error messages")
+      ->Check(NamesFile)
+      ->ValueName("FILE")
+      ->Excludes(json);
+  report->run = [&line, options] {
+    return Report(line.cluster, options->batch, options->json, options->html);
+  };
 }
 
 }  // namespace
 
-void AddInspect(CLI::App& app, CommandLine& line) {
+void AddInspect(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<InspectOptions>();
-  CLI::App* status =
-      app.add_subcommand("status",
-                         "Show the processes and batches of the cluster.\n\n"
-                         "If a batch makes no progress, the command shows what it is waiting for.");
-  AddBatchNumber(*status, options->batch)
-      ->description("show only the batch with this number, and the causes of its failures");
-  BeginGroup(*status, kOutputOptions);
-  status->add_flag("--json", options->json, "print the status as JSON");
-  status->footer(
+  CommandSpec* status =
+      app.AddSubcommand("status",
+                        "Show the processes and batches of the cluster.\n\n"
+                        "If a batch makes no progress, the command shows what it is waiting for.");
+  AddBatchNumber(*status, options->batch)->text =
+      "show only the batch with this number, and the causes of its failures";
+  status->option_group = kOutputOptions;
+  status->AddFlag("--json", options->json, "print the status as JSON");
+  status->footer =
       "  fanmill status\n"
-      "  fanmill status 3");
-  status->callback([&line, options] {
-    line.chosen = [&line, options] {
-      return options->batch == 0 ? Status(line.cluster, options->json)
-                                 : StatusOfBatch(line.cluster, options->batch, options->json);
-    };
-  });
-  CLI::App* list = app.add_subcommand(
+      "  fanmill status 3";
+  status->run = [&line, options] {
+    return options->batch == 0 ? Status(line.cluster, options->json)
+                               : StatusOfBatch(line.cluster, options->batch, options->json);
+  };
+  CommandSpec* list = app.AddSubcommand(
       "list",
       "List the batches.\n\n"
       "The list contains the running batches and the newest of those that have ended.");
-  BeginGroup(*list, kOutputOptions);
-  list->add_flag("--json", options->json, "print a JSON object for each batch");
-  list->footer(
+  list->option_group = kOutputOptions;
+  list->AddFlag("--json", options->json, "print a JSON object for each batch");
+  list->footer =
       "  fanmill list\n"
       "  fanmill list | awk '$2 == \"running\" {print $1}'\n"
-      "  fanmill list --json | jq 'select(.ended | not) | .batch'");
-  list->callback([&line, options] {
-    line.chosen = [&line, options] { return List(line.cluster, options->json); };
-  });
-  CLI::App* wait = app.add_subcommand(
+      "  fanmill list --json | jq 'select(.ended | not) | .batch'";
+  list->run = [&line, options] { return List(line.cluster, options->json); };
+  CommandSpec* wait = app.AddSubcommand(
       "wait",
       "Wait until batches end.\n\n"
       "The command also waits through a restart of the controller. With several batches, the exit "
       "code is that of the first one that did not succeed.");
-  AddBatchNumbers(*wait, options->batches)->required();
+  AddBatchNumbers(*wait, options->batches)->Required();
   AddTimeout(*wait, options->timeout, "stop waiting after this long, with exit code 4");
-  wait->footer(
+  wait->footer =
       "  fanmill wait 3 --timeout 1h && fanmill results 3 > all.txt\n\n"
       "Exit codes: 0 all tasks succeeded, 1 a task failed, 2 wrong usage, 3 a batch was cancelled, "
       "4 the timeout expired, 5 the cluster was shut down or does not answer, 128+N ended by "
-      "signal N.");
-  wait->callback([&line, options] {
-    line.chosen = [&line, options] {
-      return Wait(line.cluster, options->batches, options->timeout);
-    };
-  });
+      "signal N.";
+  wait->run = [&line, options] { return Wait(line.cluster, options->batches, options->timeout); };
   AddResults(app, line);
   AddReport(app, line, options);
 }

@@ -6,31 +6,29 @@
 
 namespace fanmill::cli {
 
-void AddKeygen(CLI::App& app, CommandLine& line) {
+void AddKeygen(CommandSpec& app, CommandLine& line) {
   auto file = std::make_shared<std::string>();
-  CLI::App* keygen = app.add_subcommand(
+  CommandSpec* keygen = app.AddSubcommand(
       "keygen",
       "Create the key file of a cluster.\n\n"
       "With a key, all connections of the cluster are encrypted, and only processes that have the "
       "key can connect. The key gives the right to run code on every worker, so copy it only to "
       "the machines of the cluster.");
-  keygen->add_option("FILE", *file, "where to write the key; the file must not exist yet")
-      ->required()
-      ->check(NotEmpty)
-      ->type_name("");
-  keygen->footer(
+  keygen->AddOption("FILE", *file, "where to write the key; the file must not exist yet")
+      ->Required()
+      ->Check(NotEmpty)
+      ->ValueName("");
+  keygen->footer =
       "  fanmill keygen cluster.key\n"
       "  scp cluster.key node1:\n\n"
-      "Start each process of the cluster with --key cluster.key.");
-  keygen->callback([&line, file] {
-    line.chosen = [file] {
-      if (absl::Status made = MakeKeyFile(*file); !made.ok()) return Complain(made);
-      Say(absl::StrCat("wrote ", *file,
-                       " (readable only by you); start every process of the cluster with --key ",
-                       *file));
-      return static_cast<int>(kExitOk);
-    };
-  });
+      "Start each process of the cluster with --key cluster.key.";
+  keygen->run = [file] {
+    if (absl::Status made = MakeKeyFile(*file); !made.ok()) return Complain(made);
+    Say(absl::StrCat("wrote ", *file,
+                     " (readable only by you); start every process of the cluster with --key ",
+                     *file));
+    return static_cast<int>(kExitOk);
+  };
 }
 
 }  // namespace fanmill::cli

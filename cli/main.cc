@@ -2,13 +2,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
-#include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <iostream>
-#include <memory>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -22,10 +17,9 @@
 #include "cli/local/continue.h"
 #include "cli/run.h"
 #include "lib/core/printable.h"
-#include "lib/daemon/flags.h"
-#include "lib/daemon/help.h"
-#include "lib/daemon/man_page.h"
-#include "lib/daemon/option_text.h"
+#include "lib/flags/help.h"
+#include "lib/flags/man_page.h"
+#include "lib/flags/parse.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/process.h"
@@ -50,24 +44,11 @@ constexpr char kFooter[] =
     "Fanmill itself failed (no controller, port in use, disk full), 6 a process did not confirm "
     "that it stopped, 128+N ended by signal N.";
 
-// The parser's own words, but for the mistake that it words badly.
-int Explain(const CLI::App& app, const CLI::ParseError& error) {
-  const std::vector<std::string> unknown = app.remaining();
-  if (app.get_subcommands().empty() && !unknown.empty() && unknown[0][0] != '-') {
-    Say("unknown command '" + Printable(unknown[0], kTypedBytesShown) + "'; see fanmill --help");
-    return kExitUsage;
-  }
-  if (error.get_exit_code() == 0) {  // --help and --version
-    std::ostringstream text;
-    app.exit(error, text, std::cerr);
-    return PrintOut(text.str());
-  }
-  const CLI::App& command = app.get_subcommands().empty() ? app : *app.get_subcommands().back();
-  const std::string foreign = UnknownOption(error, app);
-  const bool runs_tasks = command.get_option_no_throw(kCommandName) != nullptr;
-  const std::string instead = runs_tasks ? InsteadOf(foreign) : "";
-  Say(Printable(Explained(error), kMessageBytesMax) + "; " +
-      (instead.empty() ? WhatToDo(command, foreign) : instead));
+int Refuse(const Parsed& parsed) {
+  const bool runs_tasks = parsed.chosen->FindOption(kCommandName) != nullptr;
+  const std::string instead = runs_tasks ? InsteadOf(parsed.unknown_word) : "";
+  Say(Printable(parsed.error, kMessageBytesMax) + "; " +
+      (instead.empty() ? WhatToDo(*parsed.chosen, parsed.unknown_word) : instead));
   return kExitUsage;
 }
 
@@ -93,26 +74,26 @@ void LetOutputWait() {
 }
 
 // In the order of --help, where the newcomer begins at the top.
-void AddCommands(CLI::App& app, CommandLine& line) {
-  app.group("On this machine");
+void AddCommands(CommandSpec& app, CommandLine& line) {
+  app.heading = "On this machine";
   AddRun(app, line);
   AddContinue(app, line);
   AddDemo(app, line);
-  app.group("On a cluster");
+  app.heading = "On a cluster";
   AddUp(app, line);
   AddAdd(app, line);
   AddDown(app, line);
-  UseClusterOptions(app, true);
+  app.lists_cluster_options = true;
   AddAllocate(app, line);
   AddSubmit(app, line);
   AddInspect(app, line);
   AddDashboard(app, line);
   AddSteer(app, line);
-  UseClusterOptions(app, false);
-  app.group("Cluster maintenance");
+  app.lists_cluster_options = false;
+  app.heading = "Cluster maintenance";
   AddKeygen(app, line);
   AddVerify(app, line);
-  UseClusterOptions(app, true);
+  app.lists_cluster_options = true;
   AddDoctor(app, line);
   AddPrune(app, line);
   AddDrain(app, line);
@@ -121,36 +102,30 @@ void AddCommands(CLI::App& app, CommandLine& line) {
 
 int Main(int argc, char** argv) {
   // Nobody needs what destructors would tidy up, and they take longer than a short task.
-  CLI::App& app = *new CLI::App(kAbout, "fanmill");
-  app.footer(kFooter);
-  app.require_subcommand(1);
-  app.fallthrough();
+  CommandSpec& app = *new CommandSpec("fanmill", kAbout);
+  app.footer = kFooter;
   AddHelp(app);
-  app.set_version_flag("--version", "fanmill " + Version(), "show the version");
+  AddVersionFlag(app);
   AddCompletionFlag(app);
   AddManPageFlag(app);
   CommandLine line;
   AddClusterOptions(app, line.cluster);
   AddCommands(app, line);
-  RefuseValuesOfFlags(app);
   if (argc == 1) {
-    std::fputs(app.help().c_str(), stderr);
+    std::fputs(HelpOf(app).c_str(), stderr);
     return kExitUsage;
   }
   line.words.assign(argv + 1, argv + argc);
   line.options = line.words;
   line.command = TakeCommandWords(app, line.options);
-  std::vector<std::string> words(line.options.rbegin(), line.options.rend());  // as it wants them
-  try {
-    app.parse(std::move(words));
-  } catch (const CLI::ParseError& error) {
-    return Explain(app, error);
-  }
+  const Parsed parsed = Parse(app, line.options);
+  if (!parsed.error.empty()) return Refuse(parsed);
+  if (!parsed.reply.empty()) return PrintOut(parsed.reply);
   if (const absl::Status kernel = CheckKernel(); !kernel.ok()) {
     Say(std::string(kernel.message()));
     return kExitUnable;
   }
-  const int code = line.chosen();
+  const int code = parsed.chosen->run();
   return code == kExitSignalBase + SIGINT ? DieOfInterrupt() : code;
 }
 

@@ -8,7 +8,6 @@
 #include "lib/core/count_text.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -59,29 +58,27 @@ int Prune(const ClusterOptions& options, std::vector<uint32_t> batches,
 
 }  // namespace
 
-void AddPrune(CLI::App& app, CommandLine& line) {
+void AddPrune(CommandSpec& app, CommandLine& line) {
   struct Options {
     std::vector<uint32_t> batches;
     std::optional<uint64_t> keep;
   };
   auto options = std::make_shared<Options>();
-  CLI::App* prune = app.add_subcommand(
+  CommandSpec* prune = app.AddSubcommand(
       "prune",
       "Delete the results of batches that have ended.\n\n"
       "The reports of the batches stay available. fanmill-sink --keep N deletes old results "
       "automatically.");
-  prune->footer(
+  prune->footer =
       "  fanmill prune 3 4 5\n"
-      "  fanmill prune --keep 10");
-  CLI::Option* batches = AddBatchNumbers(*prune, options->batches);
-  BeginGroup(*prune, kOutputOptions);
-  prune->add_option("--keep", options->keep, "delete the results of all but the newest N batches")
-      ->transform(Number(0, UINT32_MAX))
-      ->type_name("N")
-      ->excludes(batches);
-  prune->callback([&line, options] {
-    line.chosen = [&line, options] { return Prune(line.cluster, options->batches, options->keep); };
-  });
+      "  fanmill prune --keep 10";
+  Option* batches = AddBatchNumbers(*prune, options->batches);
+  prune->option_group = kOutputOptions;
+  prune->AddOption("--keep", options->keep, "delete the results of all but the newest N batches")
+      ->Range(0, UINT32_MAX)
+      ->ValueName("N")
+      ->Excludes(batches);
+  prune->run = [&line, options] { return Prune(line.cluster, options->batches, options->keep); };
 }
 
 }  // namespace fanmill::cli

@@ -144,21 +144,20 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
 
 }  // namespace
 
-void AddResults(CLI::App& app, CommandLine& line) {
+void AddResults(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<ResultsOptions>();
-  CLI::App* results = app.add_subcommand("results", kAboutResults);
-  results->footer(kResultsExamples);
-  AddBatchNumber(*results, options->batch)->required();
+  CommandSpec* results = app.AddSubcommand("results", kAboutResults);
+  results->footer = kResultsExamples;
+  AddBatchNumber(*results, options->batch)->Required();
   options->output.AddTo(*results);
   results
-      ->add_flag("--json", options->json,
-                 "print a JSON object for each task; --output jsonl adds its input values. Bytes "
-                 "that are not UTF-8 become U+FFFD, and "
-                 "\"stdout_is_exact\" is then false")
-      ->excludes("--output", "--tag");
-  results->callback([&line, options] {
-    line.chosen = [&line, options] { return Results(line.cluster, *options); };
-  });
+      ->AddFlag("--json", options->json,
+                "print a JSON object for each task; --output jsonl adds its input values. Bytes "
+                "that are not UTF-8 become U+FFFD, and "
+                "\"stdout_is_exact\" is then false")
+      ->Excludes(results->FindOption("--output"))
+      ->Excludes(results->FindOption("--tag"));
+  results->run = [&line, options] { return Results(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

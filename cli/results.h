@@ -6,7 +6,7 @@
 
 namespace fanmill::cli {
 
-void AddResults(CLI::App& app, CommandLine& line);
+void AddResults(CommandSpec& app, CommandLine& line);
 
 }  // namespace fanmill::cli
 

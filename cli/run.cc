@@ -16,7 +16,6 @@
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"
 #include "cli/submit.h"
-#include "lib/daemon/option_text.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -85,37 +84,30 @@ int RunOnCluster(const CommandLine& line, const RunOptions& options, bool names_
 }
 
 // The option of all commands, with a text and a default of its own.
-void AddController(CLI::App& run, CLI::Option& common) {
-  const auto pass_on = [&common](const CLI::results_t& values) {
-    common.add_result(values);
-    return true;
-  };
-  run.add_option("--controller", pass_on,
-                 "run the tasks on the cluster of this controller, as fanmill submit --wait does")
-      ->trigger_on_parse()
-      ->type_name("ADDRESS")
-      ->default_str("on this machine")
-      ->group(kClusterOptions);
+void AddController(CommandSpec& run, const Option& common) {
+  run.AddAlias("--controller", common,
+               "run the tasks on the cluster of this controller, as fanmill submit --wait does")
+      ->Default("on this machine")
+      ->Group(kClusterOptions);
 }
 
 }  // namespace
 
-void AddRun(CLI::App& app, CommandLine& line) {
+void AddRun(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<RunOptions>();
-  CLI::App* run = app.add_subcommand("run", kAboutRun);
-  run->footer(absl::StrCat(kPlaceholders, "\n", kRunExamples));
+  CommandSpec* run = app.AddSubcommand("run", kAboutRun);
+  run->footer = absl::StrCat(kPlaceholders, "\n", kRunExamples);
   options->AddTo(*run);
-  UseClusterOptions(*run, true);
-  AddController(*run, *app.get_option("--controller"));
-  run->callback([&line, options, run] {
-    line.chosen = [&line, options, run] {
-      options->batch.command = line.command;
-      const absl::Status meant = RefuseOtherMeaning(*run, line, options->batch);
-      if (!meant.ok()) return Complain(meant);
-      return line.Names("--controller") ? RunOnCluster(line, *options, run->count("--slots") > 0)
-                                        : Run(line, *options);
-    };
-  });
+  run->lists_cluster_options = true;
+  AddController(*run, *app.FindOption("--controller"));
+  run->run = [&line, options, run] {
+    options->batch.command = line.command;
+    const absl::Status meant = RefuseOtherMeaning(*run, line, options->batch);
+    if (!meant.ok()) return Complain(meant);
+    return line.Names("--controller")
+               ? RunOnCluster(line, *options, run->FindOption("--slots")->is_given)
+               : Run(line, *options);
+  };
 }
 
 }  // namespace fanmill::cli

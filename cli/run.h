@@ -6,7 +6,7 @@
 
 namespace fanmill::cli {
 
-void AddRun(CLI::App& app, CommandLine& line);
+void AddRun(CommandSpec& app, CommandLine& line);
 
 }  // namespace fanmill::cli
 

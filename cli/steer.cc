@@ -9,7 +9,6 @@
 #include "lib/client/ever_longer.h"
 #include "lib/core/count_text.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/net/address.h"
 #include "lib/net/listener.h"
 #include "lib/net/own_cluster.h"
@@ -143,63 +142,57 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
   return kExitSignalBase + SignalSeen();
 }
 
-void AddSteer(CLI::App& app, CommandLine& line) {
+void AddSteer(CommandSpec& app, CommandLine& line) {
   struct Options {
     uint32_t batch = 0;
     std::vector<uint32_t> batches;
   };
   auto options = std::make_shared<Options>();
-  CLI::App* start = app.add_subcommand("start", "Start a batch that was submitted with --hold.");
-  AddBatchNumber(*start, options->batch)->required();
-  start->footer(
+  CommandSpec* start = app.AddSubcommand("start", "Start a batch that was submitted with --hold.");
+  AddBatchNumber(*start, options->batch)->Required();
+  start->footer =
       "  batch=$(fanmill submit --hold -a jobs.txt -- ./job {})\n"
-      "  fanmill start $batch");
-  start->callback([&line, options] {
-    line.chosen = [&line, options] { return Start(line.cluster, options->batch); };
-  });
-  CLI::App* cancel = app.add_subcommand(
+      "  fanmill start $batch";
+  start->run = [&line, options] { return Start(line.cluster, options->batch); };
+  CommandSpec* cancel = app.AddSubcommand(
       "cancel",
       "Stop batches.\n\n"
       "Running tasks are stopped, and waiting tasks do not start. Existing results stay available "
       "until the sink needs their space. The command returns when every worker has confirmed that "
       "it no longer runs any of the tasks.");
-  AddBatchNumbers(*cancel, options->batches)->required();
-  cancel->footer(
+  AddBatchNumbers(*cancel, options->batches)->Required();
+  cancel->footer =
       "  fanmill cancel 3 4\n\n"
       "Exit codes: 0 cancelled, 2 wrong usage or no such batch, 5 Fanmill itself failed, 6 a "
-      "worker did not confirm, 128+N ended by signal N.");
-  cancel->callback([&line, options] {
-    line.chosen = [&line, options] { return Cancel(line.cluster, options->batches); };
-  });
+      "worker did not confirm, 128+N ended by signal N.";
+  cancel->run = [&line, options] { return Cancel(line.cluster, options->batches); };
 }
 
-void AddShutdown(CLI::App& app, CommandLine& line) {
+void AddShutdown(CommandSpec& app, CommandLine& line) {
   struct Options {
     bool now = false;
     std::string timeout;
   };
   auto options = std::make_shared<Options>();
-  CLI::App* shutdown =
-      app.add_subcommand("shutdown",
-                         "Stop the whole cluster.\n\n"
-                         "Running tasks finish first. Batches that have tasks left continue when "
-                         "the cluster starts again, also with tasks that --now stopped; the "
-                         "command lists these batches. It returns when every process of the "
-                         "cluster has confirmed that it has stopped.");
-  BeginGroup(*shutdown, kExecutionOptions);
-  shutdown->add_flag("--now", options->now, "also stop the running tasks");
+  CommandSpec* shutdown =
+      app.AddSubcommand("shutdown",
+                        "Stop the whole cluster.\n\n"
+                        "Running tasks finish first. Batches that have tasks left continue when "
+                        "the cluster starts again, also with tasks that --now stopped; the "
+                        "command lists these batches. It returns when every process of the "
+                        "cluster has confirmed that it has stopped.");
+  shutdown->option_group = kExecutionOptions;
+  shutdown->AddFlag("--now", options->now, "also stop the running tasks");
   AddTimeout(*shutdown, options->timeout,
              "return after this long in any case; the shutdown continues");
-  shutdown->footer(
+  shutdown->footer =
       "  fanmill shutdown\n"
       "  fanmill shutdown --now --timeout 30s\n\n"
       "Exit codes: 0 all processes stopped, 2 wrong usage, 5 Fanmill itself failed, 6 a process "
-      "did not confirm, 128+N ended by signal N.");
-  shutdown->callback([&line, options] {
-    line.chosen = [&line, options] {
-      return ShutDown(line.cluster, options->now, options->timeout);
-    };
-  });
+      "did not confirm, 128+N ended by signal N.";
+  shutdown->run = [&line, options] {
+    return ShutDown(line.cluster, options->now, options->timeout);
+  };
 }
 
 }  // namespace fanmill::cli

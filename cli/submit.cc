@@ -20,7 +20,6 @@
 #include "lib/client/connection.h"
 #include "lib/core/handlers.h"
 #include "lib/core/names.h"
-#include "lib/daemon/option_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -217,27 +216,25 @@ int SubmitAndWait(const ClusterOptions& cluster, const BatchOptions& batch,
   return Submit(cluster, {batch, output, true});
 }
 
-void AddSubmit(CLI::App& app, CommandLine& line) {
+void AddSubmit(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<SubmitOptions>();
-  CLI::App* submit = app.add_subcommand("submit", kAboutSubmit);
-  submit->footer(absl::StrCat(kPlaceholders, "\n", kSubmitExamples));
+  CommandSpec* submit = app.AddSubcommand("submit", kAboutSubmit);
+  submit->footer = absl::StrCat(kPlaceholders, "\n", kSubmitExamples);
   submit
-      ->add_flag(
+      ->AddFlag(
           "--wait", options->wait,
           "wait for the batch and print the outputs; the options below need this one. Ctrl-C stops "
           "only the waiting")
-      ->group(kOutputOptions);
+      ->Group(kOutputOptions);
   options->batch.AddTo(*submit);
   options->output.AddTo(*submit);
   AddForeignNames(*submit);
-  submit->callback([&line, options, submit] {
-    line.chosen = [&line, options, submit] {
-      options->batch.command = line.command;
-      const absl::Status meant = RefuseOtherMeaning(*submit, line, options->batch);
-      if (!meant.ok()) return Complain(meant);
-      return Submit(line.cluster, *options);
-    };
-  });
+  submit->run = [&line, options, submit] {
+    options->batch.command = line.command;
+    const absl::Status meant = RefuseOtherMeaning(*submit, line, options->batch);
+    if (!meant.ok()) return Complain(meant);
+    return Submit(line.cluster, *options);
+  };
 }
 
 }  // namespace fanmill::cli

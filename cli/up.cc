@@ -19,7 +19,6 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/fleet/host_workers.h"
 #include "lib/fleet/ports.h"
 #include "lib/net/address.h"
@@ -276,32 +275,32 @@ int Up(UpOptions options) {
   return code;
 }
 
-void AddPlaceOptions(CLI::App& up, UpOptions& options) {
+void AddPlaceOptions(CommandSpec& up, UpOptions& options) {
   auto* const listen =
-      up.add_option("--listen", options.plan.listen,
-                    "address of the controller: HOST[:PORT]; port 0 takes a free port")
-          ->check(NotEmpty)
-          ->type_name("ADDRESS")
-          ->default_str("as --address and --port say");
-  up.add_option("--address", options.address, "address of this machine that the hosts connect to")
-      ->check(NotEmpty)
-      ->excludes(listen)
-      ->type_name("HOST")
-      ->default_str("the one that they see, or 127.0.0.1 without any");
-  up.add_option("--port", options.port,
-                "port of the controller. A cluster at a multiple of 1000 uses that thousand alone")
-      ->transform(Number(0, UINT16_MAX))
-      ->excludes(listen)
-      ->type_name("N")
-      ->default_str("21000, or the next free thousand");
+      up.AddOption("--listen", options.plan.listen,
+                   "address of the controller: HOST[:PORT]; port 0 takes a free port")
+          ->Check(NotEmpty)
+          ->ValueName("ADDRESS")
+          ->Default("as --address and --port say");
+  up.AddOption("--address", options.address, "address of this machine that the hosts connect to")
+      ->Check(NotEmpty)
+      ->Excludes(listen)
+      ->ValueName("HOST")
+      ->Default("the one that they see, or 127.0.0.1 without any");
+  up.AddOption("--port", options.port,
+               "port of the controller. A cluster at a multiple of 1000 uses that thousand alone")
+      ->Range(0, UINT16_MAX)
+      ->Excludes(listen)
+      ->ValueName("N")
+      ->Default("21000, or the next free thousand");
 }
 
 }  // namespace
 
-void AddUp(CLI::App& app, CommandLine& line) {
+void AddUp(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<UpOptions>();
   options->plan.listen.clear();
-  CLI::App* up = app.add_subcommand(
+  CommandSpec* up = app.AddSubcommand(
       "up",
       "Start a cluster on this machine and other hosts.\n\n"
       "The command starts a controller, a ventilator and a sink here, and a worker on each HOST, "
@@ -310,40 +309,41 @@ void AddUp(CLI::App& app, CommandLine& line) {
       "A HOST needs a login without a password, and no installation. If a part of the cluster is "
       "missing, the same command starts it again; further hosts join the cluster. Unfinished "
       "batches continue.");
-  BeginGroup(*up, kExecutionOptions);
+  up->option_group = kExecutionOptions;
   options->hosts.AddTo(*up);
-  up->add_option("-w,--workers", options->workers, "start N workers on this machine")
-      ->transform(Number(0, kWorkersMax))
-      ->default_str("1, or 0 with a HOST or --slurm")
-      ->type_name("N");
+  up->AddOption("-w,--workers", options->workers, "start N workers on this machine")
+      ->Range(0, kWorkersMax)
+      ->Default("1, or 0 with a HOST or --slurm")
+      ->ValueName("N");
   options->slurm.AddTo(*up);
-  up->add_option("--slots", options->hosts.slots, "run N tasks at once on each worker")
-      ->transform(Number(1, kSlotsPerWorkerMax))
-      ->default_str("one per CPU")
-      ->type_name("N");
-  up->add_flag("--dry-run", options->dry_run, "show the commands, and start nothing");
-  up->add_flag("--json", options->json, "with --dry-run: as JSON")->needs("--dry-run");
-  BeginGroup(*up, kTimeOptions);
-  up->add_option("--timeout", options->timeout,
-                 "give up on a login or a process that takes longer to get ready")
-      ->check(NotEmpty)
-      ->capture_default_str()
-      ->type_name("DURATION");
-  BeginGroup(*up, kClusterOptions);
+  up->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->Default("one per CPU")
+      ->ValueName("N");
+  up->AddFlag("--dry-run", options->dry_run, "show the commands, and start nothing");
+  up->AddFlag("--json", options->json, "with --dry-run: as JSON")
+      ->Needs(up->FindOption("--dry-run"));
+  up->option_group = kTimeOptions;
+  up->AddOption("--timeout", options->timeout,
+                "give up on a login or a process that takes longer to get ready")
+      ->Check(NotEmpty)
+      ->ShowDefault()
+      ->ValueName("DURATION");
+  up->option_group = kClusterOptions;
   AddPlaceOptions(*up, *options);
-  up->add_flag("--no-key", options->no_key,
-               "use no key; every user of this machine can then run commands as you")
-      ->excludes("HOST")
-      ->excludes("--slurm")
-      ->excludes("--hosts");
-  BeginGroup(*up, kGeneralOptions);
+  up->AddFlag("--no-key", options->no_key,
+              "use no key; every user of this machine can then run commands as you")
+      ->Excludes(up->FindOption("HOST"))
+      ->Excludes(up->FindOption("--slurm"))
+      ->Excludes(up->FindOption("--hosts"));
+  up->option_group = kGeneralOptions;
   AddStateOption(*up, options->state);
-  OneOf(up->add_option("--durability", options->plan.durability,
-                       "full: acknowledged data survives a crash of the machine; os: only a crash "
-                       "of a process, which is faster on a slow disk"),
+  OneOf(up->AddOption("--durability", options->plan.durability,
+                      "full: acknowledged data survives a crash of the machine; os: only a crash "
+                      "of a process, which is faster on a slow disk"),
         {"full", "os"})
-      ->capture_default_str();
-  up->footer(
+      ->ShowDefault();
+  up->footer =
       "  fanmill up --workers 2 --slots 4\n"
       "  fanmill up node1 alice@node2\n"
       "  fanmill up --hosts hosts.txt           # lines such as: node3 slots=8\n"
@@ -351,13 +351,11 @@ void AddUp(CLI::App& app, CommandLine& line) {
       "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
       "  fanmill down\n\n"
       "Exit codes: 0 all workers are ready, 2 wrong usage, 5 no cluster is running, 6 the cluster "
-      "is running, but hosts are missing, 128+N ended by signal N.");
-  up->callback([&line, options] {
-    line.chosen = [&line, options] {
-      options->slurm.sbatch = line.command;
-      return Up(*options);
-    };
-  });
+      "is running, but hosts are missing, 128+N ended by signal N.";
+  up->run = [&line, options] {
+    options->slurm.sbatch = line.command;
+    return Up(*options);
+  };
 }
 
 }  // namespace fanmill::cli

@@ -7,7 +7,6 @@
 #include "cli/base/stdout.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/user.h"
 #include "lib/verify/prove.h"
@@ -59,15 +58,15 @@ int Verify(const VerifyOptions& options) {
   return proofs->findings.empty() ? kExitOk : kExitTaskFailed;
 }
 
-void AddState(CLI::App& command, const char* name, std::string& state, const char* what) {
-  command.add_option(name, state, what)->check(NotEmpty)->type_name("DIR");
+void AddState(CommandSpec& command, const char* name, std::string& state, const char* what) {
+  command.AddOption(name, state, what)->Check(NotEmpty)->ValueName("DIR");
 }
 
 }  // namespace
 
-void AddVerify(CLI::App& app, CommandLine& line) {
+void AddVerify(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<VerifyOptions>();
-  CLI::App* verify = app.add_subcommand(
+  CommandSpec* verify = app.AddSubcommand(
       "verify",
       "Check the files on disk for lost or damaged results.\n\n"
       "The command reads the files of the controller, the ventilator and the sink, while they run "
@@ -75,31 +74,30 @@ void AddVerify(CLI::App& app, CommandLine& line) {
       "damaged, that every task has exactly one result, that every result belongs to a task, and "
       "that the three sets of files agree. It does not contact the cluster.");
   verify
-      ->add_option("BATCH", options->batches,
-                   "numbers of the batches to check, or all (default: all)")
-      ->check(WhyNoBatch)
-      ->type_name("")
-      ->expected(0, -1);
-  BeginGroup(*verify, kInputOptions);
-  verify->add_option("--state", options->state, "the --state directory of the cluster's processes")
-      ->envname("FANMILL_STATE")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->type_name("DIR");
+      ->AddOption("BATCH", options->batches,
+                  "numbers of the batches to check, or all (default: all)")
+      ->Check(WhyNoBatch)
+      ->ValueName("");
+  verify->option_group = kInputOptions;
+  verify->AddOption("--state", options->state, "the --state directory of the cluster's processes")
+      ->Variable("FANMILL_STATE")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
   AddState(*verify, "--controller-state", options->states.controller,
            "the --state directory of the controller, if it differs");
   AddState(*verify, "--ventilator-state", options->states.ventilator,
            "the --state directory of the ventilator, if it differs");
   AddState(*verify, "--sink-state", options->states.sink,
            "the --state directory of the sink, if it differs");
-  BeginGroup(*verify, kOutputOptions);
-  verify->add_flag("--json", options->json, "print the findings as JSON");
-  verify->footer(
+  verify->option_group = kOutputOptions;
+  verify->AddFlag("--json", options->json, "print the findings as JSON");
+  verify->footer =
       "  fanmill verify 3\n"
       "  fanmill verify --state /var/lib/fanmill all --json | jq .sound\n\n"
       "Exit codes: 0 no problem found, 1 problems found: the output names the file, the row and "
-      "the task of each, 2 no such batch or file, 5 a file cannot be read.");
-  verify->callback([&line, options] { line.chosen = [options] { return Verify(*options); }; });
+      "the task of each, 2 no such batch or file, 5 a file cannot be read.";
+  verify->run = [options] { return Verify(*options); };
 }
 
 }  // namespace fanmill::cli

@@ -4,7 +4,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/base/command_words.h"
 #include "cli/completion.h"
-#include "lib/daemon/option_text.h"
+#include "lib/flags/option_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -19,8 +19,8 @@ std::string Escaped(const std::string& text) {
 }
 
 // ":what it is:how it is completed"
-std::string Value(const CLI::Option& option) {
-  const std::string value = option.get_positional() ? option.get_name() : ValueOf(option);
+std::string Value(const Option& option) {
+  const std::string value = option.IsPositional() ? option.Name() : option.value_name;
   std::string how;
   if (value == "FILE") how = "_files";
   if (value == "DIR") how = "_files -/";
@@ -31,57 +31,56 @@ std::string Value(const CLI::Option& option) {
 }
 
 // What this option makes pointless: itself once more, and what it excludes.
-std::string Against(const CLI::Option& option) {
+std::string Against(const Option& option) {
   std::vector<std::string> names;
-  if (!Repeats(option)) names = NamesOf(option);
-  for (const CLI::Option* excluded : ExcludedBy(option)) {
-    for (const std::string& name : NamesOf(*excluded)) names.push_back(name);
+  if (!Repeats(option)) names = option.names;
+  for (const Option* excluded : ExcludedBy(option)) {
+    for (const std::string& name : excluded->names) names.push_back(name);
   }
   return names.empty() ? "" : absl::StrCat("(", absl::StrJoin(names, " "), ")");
 }
 
-std::vector<std::string> SpecificationsOf(const CLI::Option& option) {
-  const std::string value = ValueOf(option).empty() ? "" : Value(option);
+std::vector<std::string> SpecificationsOf(const Option& option) {
+  const std::string value = option.value_name.empty() ? "" : Value(option);
   std::vector<std::string> specifications;
-  for (const std::string& name : NamesOf(option)) {
+  for (const std::string& name : option.names) {
     const char* joined = value.empty() ? "" : name.starts_with("--") ? "=" : "+";
-    specifications.push_back(
-        Quoted(absl::StrCat(Against(option), Repeats(option) ? "*" : "", name, joined, "[",
-                            Escaped(option.get_description()), "]", value)));
+    specifications.push_back(Quoted(absl::StrCat(Against(option), Repeats(option) ? "*" : "", name,
+                                                 joined, "[", Escaped(option.text), "]", value)));
   }
   return specifications;
 }
 
-std::vector<std::string> SpecificationsOfPositional(const CLI::Option& option) {
-  if (option.get_name() == kCommandName) {  // behind it no option is ours
+std::vector<std::string> SpecificationsOfPositional(const Option& option) {
+  if (option.Name() == kCommandName) {  // behind it no option is ours
     return {"'(-):command: _command_names -e'", "'(-)*::arguments: _normal'"};
   }
-  return {Quoted(absl::StrCat(option.get_required() ? "" : ":", Value(option)))};
+  return {Quoted(absl::StrCat(option.is_required ? "" : ":", Value(option)))};
 }
 
 // "_arguments -s -S OPTIONS...", each on a line of its own.
-std::string Arguments(const CLI::App& command, const std::string& flags,
+std::string Arguments(const CommandSpec& command, const std::string& flags,
                       const std::string& indent) {
   std::vector<std::string> all;
   const auto add = [&all](const std::vector<std::string>& specifications) {
     all.insert(all.end(), specifications.begin(), specifications.end());
   };
-  for (const CLI::Option* option : OptionsOf(command)) add(SpecificationsOf(*option));
-  for (const CLI::Option* operand : PositionalsOf(command)) {
+  for (const Option* option : OptionsOf(command)) add(SpecificationsOf(*option));
+  for (const Option* operand : PositionalsOf(command)) {
     add(SpecificationsOfPositional(*operand));
   }
-  if (command.get_parent() == nullptr) add({"'(-): :->command'", "'(-)*:: :->words'"});
+  if (command.parent == nullptr) add({"'(-): :->command'", "'(-)*:: :->words'"});
   const std::string next = absl::StrCat(" \\\n", indent, "  ");
   return absl::StrCat(indent, "_arguments ", flags, " :", next, absl::StrJoin(all, next));
 }
 
 }  // namespace
 
-std::string ZshCompletion(const CLI::App& app) {
+std::string ZshCompletion(const CommandSpec& app) {
   std::string names;
   std::string cases;
-  for (const CLI::App* command : app.get_subcommands(IsListed)) {
-    const std::string& name = command->get_name();
+  for (const CommandSpec* command : ListedCommandsOf(app)) {
+    const std::string& name = command->name;
     absl::StrAppend(&names, "    ", Quoted(absl::StrCat(name, ":", Escaped(BriefOf(*command)))),
                     "\n");
     absl::StrAppend(&cases, "        ", name, ")\n", Arguments(*command, "-s -S", "          "),

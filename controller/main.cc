@@ -46,8 +46,8 @@ int Main(int argc, char** argv) {
   flags.role = "controller";
   flags.journal = "book";
   flags.port = kControlPort;
-  CLI::App app(kAbout, flags.common.program);
-  app.footer(kExamples);
+  CommandSpec app(flags.common.program, kAbout);
+  app.footer = kExamples;
   AddDaemonFlags(app, flags);
   return RunDaemon(app, flags.common, argc, argv, [&flags] { return Serve(flags); });
 }

@@ -141,21 +141,21 @@ absl::StatusOr<int> Serve(const RelayFlags& flags) {
 int Main(int argc, char** argv) {
   RelayFlags flags;
   flags.common.program = "fanmill-relay";
-  CLI::App app(kAbout, flags.common.program);
-  app.footer(kExamples);
+  CommandSpec app(flags.common.program, kAbout);
+  app.footer = kExamples;
   AddControllerFlag(app, flags.common);
-  app.add_option("--listen", flags.listen,
-                 "address for the workers and clients behind the relay: HOST[:PORT] or [IPV6]:PORT")
-      ->required()
-      ->check(NotEmpty)
-      ->type_name("ADDRESS");
+  app.AddOption("--listen", flags.listen,
+                "address for the workers and clients behind the relay: HOST[:PORT] or [IPV6]:PORT")
+      ->Required()
+      ->Check(NotEmpty)
+      ->ValueName("ADDRESS");
   AddAdvertiseFlags(app, flags.advertise, flags.address_file);
-  AddLanePortsFlag(app, flags.lane_ports)->default_str("100 to 999 above the port of --listen");
-  app.add_option("--name", flags.name, "name of this relay in fanmill status")
-      ->check(NotEmpty)
-      ->check(FitsName)
-      ->type_name("NAME")
-      ->default_str("the host name");
+  AddLanePortsFlag(app, flags.lane_ports)->Default("100 to 999 above the port of --listen");
+  app.AddOption("--name", flags.name, "name of this relay in fanmill status")
+      ->Check(NotEmpty)
+      ->Check(FitsName)
+      ->ValueName("NAME")
+      ->Default("the host name");
   return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags); });
 }
 

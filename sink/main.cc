@@ -3,7 +3,6 @@
 #include <string>
 
 #include "lib/daemon/daemon.h"
-#include "lib/daemon/option_text.h"
 #include "sink/ledger.h"
 
 namespace fanmill {
@@ -60,29 +59,29 @@ int Main(int argc, char** argv) {
   flags.disk_free_min = kDiskFreeMin;
   flags.port = kSinkPort;
   uint64_t keep_batches = LedgerOptions().keep_batches;
-  CLI::App app(kAbout, flags.common.program);
-  app.footer(kExamples);
+  CommandSpec app(flags.common.program, kAbout);
+  app.footer = kExamples;
   AddControllerFlag(app, flags.common);
   AddDaemonFlags(app, flags);
-  BeginGroup(app, kOutputOptions);
+  app.option_group = kOutputOptions;
   auto* disk =
-      app.add_option(
+      app.AddOption(
              "--disk", flags.journal_bytes,
              "disk space for results, such as 200G. When it is used up, results of ended "
              "batches are deleted: first those that a client has read, then the oldest. Without "
              "--disk, results that no client has read stay")
-          ->transform(Bytes(kDiskMin, kDiskMax))
-          ->type_name("SIZE")
-          ->default_str("the whole disk of --state");
-  app.add_option(
+          ->Check(Bytes(kDiskMin, kDiskMax))
+          ->ValueName("SIZE")
+          ->Default("the whole disk of --state");
+  app.AddOption(
          "--keep", keep_batches,
          "keep results of the newest N ended batches; fanmill prune deletes those of a single "
          "batch")
-      ->transform(Number(1, LedgerOptions().batches_max))
-      ->type_name("N")
-      ->default_str("all that fit on disk");
+      ->Range(1, LedgerOptions().batches_max)
+      ->ValueName("N")
+      ->Default("all that fit on disk");
   return RunDaemon(app, flags.common, argc, argv, [&] {
-    return Serve(flags, disk->empty() ? 0 : flags.journal_bytes, keep_batches);
+    return Serve(flags, disk->is_given ? flags.journal_bytes : 0, keep_batches);
   });
 }
 

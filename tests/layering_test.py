@@ -150,7 +150,7 @@ class LayeringTest(unittest.TestCase):
         for path in tracked(".cc", ".h"):
             if path.startswith("tests/sim/"):
                 for name in includes(path):
-                    if name.startswith(("tests/sim/", "proto/", "CLI/", "absl/", "gtest/")):
+                    if name.startswith(("tests/sim/", "proto/", "lib/flags/", "absl/", "gtest/")):
                         continue
                     with self.subTest(path=path, include=name):
                         self.assertIn(name, pure)

@@ -60,11 +60,11 @@ int Main(int argc, char** argv) {
   flags.journal = "manifest";
   flags.port = kVentilatorPort;
   std::string lane_ports;
-  CLI::App app(kAbout, flags.common.program);
-  app.footer(kExamples);
+  CommandSpec app(flags.common.program, kAbout);
+  app.footer = kExamples;
   AddControllerFlag(app, flags.common);
   AddDaemonFlags(app, flags);
-  AddLanePortsFlag(app, lane_ports)->default_str("21100-21999, or any if --listen has port 0");
+  AddLanePortsFlag(app, lane_ports)->Default("21100-21999, or any if --listen has port 0");
   return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags, lane_ports); });
 }
 

@@ -10,7 +10,6 @@
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/net/trace.h"
 
 namespace fanmill {
@@ -46,22 +45,20 @@ void LogToolLine(const ToolLine& line) {
 
 }  // namespace
 
-void HandlerFlags::AddTo(CLI::App& app) {
-  app.add_option(
+void HandlerFlags::AddTo(CommandSpec& app) {
+  app.AddOption(
          "--handler", handlers_,
          "offer only this handler, and those of --tool: exec runs commands, tool runs the tools "
          "that batches bring; sleep and noop are for tests and run nothing")
-      ->type_name("exec|tool|sleep|noop|NAME")
-      ->allow_extra_args(false)
-      ->default_str("all");
-  app.add_option("--tool", tools_,
-                 "offer a program that stays running and reads tasks from its stdin (see "
-                 "docs/TOOLS.md). Batches use it with --handler NAME")
-      ->type_name("NAME=COMMAND")
-      ->allow_extra_args(false);
+      ->ValueName("exec|tool|sleep|noop|NAME")
+      ->Default("all");
+  app.AddOption("--tool", tools_,
+                "offer a program that stays running and reads tasks from its stdin (see "
+                "docs/TOOLS.md). Batches use it with --handler NAME")
+      ->ValueName("NAME=COMMAND");
   AddDuration(app, "--tool-start-timeout", times_.start, Millis(1),
               "give a tool this time to get ready")
-      ->default_str("60s");
+      ->Default("60s");
 }
 
 absl::Status HandlerFlags::Fill(ExecutorOptions& options) const {

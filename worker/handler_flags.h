@@ -2,18 +2,18 @@
 #ifndef FANMILL_WORKER_HANDLER_FLAGS_H_
 #define FANMILL_WORKER_HANDLER_FLAGS_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "lib/flags/command_spec.h"
 #include "worker/exec/executor.h"
 
 namespace fanmill {
 
 class HandlerFlags {
  public:
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // Sets the handlers and the tools. An error names the option.
   absl::Status Fill(ExecutorOptions& options) const;
 

@@ -21,8 +21,8 @@
 #include "lib/daemon/flags.h"
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/log_file.h"
-#include "lib/daemon/option_text.h"
 #include "lib/daemon/own_controller.h"
+#include "lib/flags/option_text.h"
 #include "lib/net/address.h"
 #include "lib/net/keys.h"
 #include "lib/net/loop.h"
@@ -77,53 +77,52 @@ struct WorkerFlags {
   worker::DepartureOptions departure;
 };
 
-void AddTimeFlags(CLI::App& app, worker::DepartureOptions& times) {
-  BeginGroup(app, kTimeOptions);
+void AddTimeFlags(CommandSpec& app, worker::DepartureOptions& times) {
+  app.option_group = kTimeOptions;
   AddDuration(app, "--controller-timeout", times.controller_timeout, Seconds(1),
               "stop the running tasks and leave if neither the controller nor the ventilator sends "
               "a message for this time. Other workers run these tasks again")
-      ->default_str("never");
+      ->Default("never");
   AddDuration(app, "--idle-timeout", times.idle_timeout, Millis(1),
               "leave after this time without a task")
-      ->default_str("never");
+      ->Default("never");
   AddDuration(app, "--lifetime", times.lifetime, Millis(1),
               "after this time, take no more tasks, and leave when the running ones have ended; in "
               "a Slurm job, at the latest a minute before the job ends")
-      ->default_str("no limit");
+      ->Default("no limit");
   AddDuration(app, "--drain-timeout", times.drain_timeout, Duration{0},
               "after Ctrl-C or SIGTERM, give the running tasks this time. Then stop them; other "
               "workers run them again")
-      ->default_str("no limit");
+      ->Default("no limit");
 }
 
-void AddWorkerFlags(CLI::App& app, WorkerFlags& flags) {
+void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
   flags.slots = std::min<uint32_t>(static_cast<uint32_t>(UsableCpus()), kSlotsPerWorkerMax);
   flags.name = absl::StrCat(HostName(), ":", flags.pid);
-  app.footer(kExamples);
+  app.footer = kExamples;
   AddControllerFlag(app, flags.common);
-  BeginGroup(app, kExecutionOptions);
-  app.add_option("--slots", flags.slots, "run N tasks at once")
-      ->transform(Number(1, kSlotsPerWorkerMax))
-      ->type_name("N")
-      ->default_str("one per CPU");
-  app.add_option("--name", flags.name, "name of the worker in status and reports")
-      ->check(FitsName)
-      ->type_name("NAME")
-      ->default_str("HOST:PID");
+  app.option_group = kExecutionOptions;
+  app.AddOption("--slots", flags.slots, "run N tasks at once")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->ValueName("N")
+      ->Default("one per CPU");
+  app.AddOption("--name", flags.name, "name of the worker in status and reports")
+      ->Check(FitsName)
+      ->ValueName("NAME")
+      ->Default("HOST:PID");
   flags.handlers.AddTo(app);
-  BeginGroup(app, kOutputOptions);
-  app.add_option(
-         "--spool-bytes", flags.spool_bytes,
-         "space for results that the sink does not have yet; when full, no more tasks start")
-      ->transform(Bytes(1, kSpoolBytesMax))
-      ->type_name("SIZE")
-      ->default_str(absl::StrCat(flags.spool_bytes >> 20, "M"));
-  app.add_option("--spill-dir", flags.spill_dir,
-                 absl::StrCat("directory for the temporary files of outputs above ",
-                              kInlineOutputBytesMax >> 10, " KiB"))
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->type_name("DIR");
+  app.option_group = kOutputOptions;
+  app.AddOption("--spool-bytes", flags.spool_bytes,
+                "space for results that the sink does not have yet; when full, no more tasks start")
+      ->Check(Bytes(1, kSpoolBytesMax))
+      ->ValueName("SIZE")
+      ->Default(absl::StrCat(flags.spool_bytes >> 20, "M"));
+  app.AddOption("--spill-dir", flags.spill_dir,
+                absl::StrCat("directory for the temporary files of outputs above ",
+                             kInlineOutputBytesMax >> 10, " KiB"))
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
   AddTimeFlags(app, flags.departure);
   AddCommonFlags(app, flags.common);
 }
@@ -248,7 +247,7 @@ int Main(int argc, char** argv) {
   WorkerFlags flags;
   flags.common.program = "fanmill-worker";
   prctl(PR_SET_NAME, "fanmill-worker");  // else ps and top show the loader that started it
-  CLI::App app(kAbout, flags.common.program);
+  CommandSpec app(flags.common.program, kAbout);
   AddWorkerFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
   IgnoreHangupWithoutTerminal();

@@ -3,3 +3,4 @@ add_library(fanmill_cli_base STATIC batch_options.cc command.cc command_words.cc
             handler_options.cc
             progress.cc progress_line.cc shell_script.cc stdout.cc value_lists.cc)
 target_link_libraries(fanmill_cli_base PUBLIC fanmill_client fanmill_daemon absl::str_format)
+fanmill_cold(fanmill_cli_base)

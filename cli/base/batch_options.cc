@@ -20,7 +20,6 @@
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -206,129 +205,126 @@ absl::StatusOr<std::optional<Duration>> DurationOption(const char* option,
                             " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h)"));
 }
 
-void BatchOptions::AddTo(CLI::App& app) {
-  app.add_option(
+void BatchOptions::AddTo(CommandSpec& app) {
+  app.AddOption(
          kCommandName, command,
          "the program to run for each value, and its arguments. Without COMMAND, each value is "
          "itself a command for /bin/sh")
-      ->option_text("[--] [COMMAND [ARGS...]] [::: VALUES...]");
+      ->Usage("[--] [COMMAND [ARGS...]] [::: VALUES...]");
   AddInputTo(app);
   AddExecutionTo(app);
   AddFailuresTo(app);
   AddTimesTo(app);
 }
 
-void BatchOptions::AddInputTo(CLI::App& app) {
-  BeginGroup(app, kInputOptions);
-  auto* from_file = app.add_option("-a,--arg-file", file, "read values from FILE")
-                        ->check(NotEmpty)
-                        ->type_name("FILE")
-                        ->default_str("stdin");
-  auto* nul_ended = app.add_flag("-0,--null", nul, "values end in NUL, as from find -print0");
-  app.add_flag("-r,--no-run-if-empty", skip_blank, "skip blank lines");
-  auto* comma = app.add_flag("--csv", csv, "lines are rows of CSV, with the columns {1}, {2} ...");
-  auto* separated = app.add_option("-C,--colsep", colsep,
-                                   "split lines into columns at TEXT, such as ';' or '\\t'")
-                        ->check(NotEmpty)
-                        ->type_name("TEXT");
-  auto* named = app.add_flag("--header", header,
-                             "the first line, or the first value after each :::, contains names "
-                             "for {NAME}");
-  auto* json = app.add_flag("--jsonl", jsonl,
-                            "lines are JSON: an object with {KEY}, or an array with {1}, {2} ...");
-  auto* from_array =
-      app.add_option("--array", array, "the values are the numbers FIRST-LAST[:STEP]")
-          ->check(NotEmpty)
-          ->type_name("RANGE");
-  auto* together =
-      app.add_option("-n,--max-args", per_task, "give each task N values: {1}, {2} ...")
-          ->transform(Number(1, kValuesPerTaskMax))
-          ->transform(CLI::Validator(WhyNotWithoutValues, ""))
-          ->type_name("N")
-          ->capture_default_str();
-  app.add_option("-I,--replace", replace,
-                 "use TEXT instead of {} as the placeholder; if COMMAND does not contain it, no "
-                 "value is added")
-      ->check(NotEmpty)
-      ->type_name("TEXT");
+void BatchOptions::AddInputTo(CommandSpec& app) {
+  app.option_group = kInputOptions;
+  auto* from_file = app.AddOption("-a,--arg-file", file, "read values from FILE")
+                        ->Check(NotEmpty)
+                        ->ValueName("FILE")
+                        ->Default("stdin");
+  auto* nul_ended = app.AddFlag("-0,--null", nul, "values end in NUL, as from find -print0");
+  app.AddFlag("-r,--no-run-if-empty", skip_blank, "skip blank lines");
+  auto* comma = app.AddFlag("--csv", csv, "lines are rows of CSV, with the columns {1}, {2} ...");
+  auto* separated =
+      app.AddOption("-C,--colsep", colsep, "split lines into columns at TEXT, such as ';' or '\\t'")
+          ->Check(NotEmpty)
+          ->ValueName("TEXT");
+  auto* named = app.AddFlag("--header", header,
+                            "the first line, or the first value after each :::, contains names "
+                            "for {NAME}");
+  auto* json = app.AddFlag("--jsonl", jsonl,
+                           "lines are JSON: an object with {KEY}, or an array with {1}, {2} ...");
+  auto* from_array = app.AddOption("--array", array, "the values are the numbers FIRST-LAST[:STEP]")
+                         ->Check(NotEmpty)
+                         ->ValueName("RANGE");
+  auto* together = app.AddOption("-n,--max-args", per_task, "give each task N values: {1}, {2} ...")
+                       ->Check(WhyNotWithoutValues)
+                       ->Range(1, kValuesPerTaskMax)
+                       ->ValueName("N")
+                       ->ShowDefault();
+  app.AddOption("-I,--replace", replace,
+                "use TEXT instead of {} as the placeholder; if COMMAND does not contain it, no "
+                "value is added")
+      ->Check(NotEmpty)
+      ->ValueName("TEXT");
   for (auto* other : {from_file, nul_ended, json, comma, separated, named}) {
-    from_array->excludes(other);
+    from_array->Excludes(other);
   }
-  for (auto* other : {nul_ended, comma, separated, named, together}) json->excludes(other);
-  for (auto* other : {comma, separated}) other->excludes(nul_ended)->excludes(together);
-  named->excludes(together);
+  for (auto* other : {nul_ended, comma, separated, named, together}) json->Excludes(other);
+  for (auto* other : {comma, separated}) other->Excludes(nul_ended)->Excludes(together);
+  named->Excludes(together);
 }
 
-void BatchOptions::AddExecutionTo(CLI::App& app) {
-  BeginGroup(app, kExecutionOptions);
-  app.add_flag("--shell", shell,
-               "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
-  app.add_flag("--dry-run", dry_run,
-               "print the command of each task, or its value for a tool, and run nothing");
-  app.add_option("--cwd", cwd, "run the tasks in DIR")
-      ->check(NotEmpty)
-      ->type_name("DIR")
-      ->default_str("this directory");
-  app.add_option("--env", env, "set a variable for the tasks; NAME alone copies its current value")
-      ->type_name("NAME[=VALUE]")
-      ->allow_extra_args(false);
-  app.add_flag("--hold", hold, "do not start the batch before: fanmill start BATCH");
-  app.add_option("--min-workers", min_workers, "start when N workers are ready")
-      ->capture_default_str()
-      ->transform(Number(1, kMinWorkersMax))
-      ->type_name("N");
-  app.add_option("--name", name, "name of the batch in lists and reports")
-      ->check(FitsName)
-      ->type_name("NAME")
-      ->default_str("the name of the program");
+void BatchOptions::AddExecutionTo(CommandSpec& app) {
+  app.option_group = kExecutionOptions;
+  app.AddFlag("--shell", shell,
+              "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
+  app.AddFlag("--dry-run", dry_run,
+              "print the command of each task, or its value for a tool, and run nothing");
+  app.AddOption("--cwd", cwd, "run the tasks in DIR")
+      ->Check(NotEmpty)
+      ->ValueName("DIR")
+      ->Default("this directory");
+  app.AddOption("--env", env, "set a variable for the tasks; NAME alone copies its current value")
+      ->ValueName("NAME[=VALUE]");
+  app.AddFlag("--hold", hold, "do not start the batch before: fanmill start BATCH");
+  app.AddOption("--min-workers", min_workers, "start when N workers are ready")
+      ->ShowDefault()
+      ->Range(1, kMinWorkersMax)
+      ->ValueName("N");
+  app.AddOption("--name", name, "name of the batch in lists and reports")
+      ->Check(FitsName)
+      ->ValueName("NAME")
+      ->Default("the name of the program");
   AddHandlerOptions(app, *this);
 }
 
-void BatchOptions::AddFailuresTo(CLI::App& app) {
-  BeginGroup(app, kFailureOptions);
-  auto* further = app.add_option("--retries", retries, "retry a failed task up to N times")
-                      ->capture_default_str()
-                      ->transform(Number(0, kRetriesMax))
-                      ->type_name("N");
-  app.add_option("--retry-on", retry_on,
-                 "with --retries, retry only these failures: exit codes such as 75,100-110, "
-                 "timeout, signal or signal:9, not-started")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->needs(further)
-      ->type_name("LIST");
-  app.add_option("--retry-delay", retry_delay,
-                 "with --retries, wait before a retry; with MAX, twice as long each time, up to "
-                 "MAX. A random part of up to 50% is added")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->needs(further)
-      ->type_name("DURATION[,MAX]");
+void BatchOptions::AddFailuresTo(CommandSpec& app) {
+  app.option_group = kFailureOptions;
+  auto* further = app.AddOption("--retries", retries, "retry a failed task up to N times")
+                      ->ShowDefault()
+                      ->Range(0, kRetriesMax)
+                      ->ValueName("N");
+  app.AddOption("--retry-on", retry_on,
+                "with --retries, retry only these failures: exit codes such as 75,100-110, "
+                "timeout, signal or signal:9, not-started")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->Needs(further)
+      ->ValueName("LIST");
+  app.AddOption("--retry-delay", retry_delay,
+                "with --retries, wait before a retry; with MAX, twice as long each time, up to "
+                "MAX. A random part of up to 50% is added")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->Needs(further)
+      ->ValueName("DURATION[,MAX]");
 }
 
-void BatchOptions::AddTimesTo(CLI::App& app) {
-  BeginGroup(app, kTimeOptions);
-  app.add_option("--timeout", timeout,
-                 "stop an attempt that takes longer, such as 30s or 10m; 200% is twice the median "
-                 "run time")
-      ->check(NotEmpty)
-      ->type_name("DURATION");
-  app.add_option("--grace", grace,
-                 "time from SIGTERM to SIGKILL when a task is stopped; also how long background "
-                 "processes may outlive their task")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->type_name("DURATION");
-  app.add_option(
+void BatchOptions::AddTimesTo(CommandSpec& app) {
+  app.option_group = kTimeOptions;
+  app.AddOption("--timeout", timeout,
+                "stop an attempt that takes longer, such as 30s or 10m; 200% is twice the median "
+                "run time")
+      ->Check(NotEmpty)
+      ->ValueName("DURATION");
+  app.AddOption("--grace", grace,
+                "time from SIGTERM to SIGKILL when a task is stopped; also how long background "
+                "processes may outlive their task")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DURATION");
+  app.AddOption(
          "--expect", expect,
          "expected run time of a task, such as 50ms, or the placeholder of the value that contains "
          "it, such as {cost}. Long tasks start first, and the report shows the total")
-      ->check(NotEmpty)
-      ->type_name("DURATION");
-  app.add_option("--start-timeout", start_timeout,
-                 "after this long, start with as few as one worker")
-      ->check(NotEmpty)
-      ->type_name("DURATION");
+      ->Check(NotEmpty)
+      ->ValueName("DURATION");
+  app.AddOption("--start-timeout", start_timeout,
+                "after this long, start with as few as one worker")
+      ->Check(NotEmpty)
+      ->ValueName("DURATION");
 }
 
 absl::StatusOr<client::BatchSpec> BatchOptions::ToSpec() const {

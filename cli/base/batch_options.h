@@ -2,7 +2,6 @@
 #ifndef FANMILL_CLI_BASE_BATCH_OPTIONS_H_
 #define FANMILL_CLI_BASE_BATCH_OPTIONS_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/client/options.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
@@ -54,17 +54,17 @@ struct BatchOptions {
   bool dry_run = false;
   std::vector<std::string> command;  // with ::: and all that follows it
 
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<client::BatchSpec> ToSpec() const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;
 
  private:
-  void AddInputTo(CLI::App& app);
-  void AddExecutionTo(CLI::App& app);
-  void AddFailuresTo(CLI::App& app);
-  void AddTimesTo(CLI::App& app);
+  void AddInputTo(CommandSpec& app);
+  void AddExecutionTo(CommandSpec& app);
+  void AddFailuresTo(CommandSpec& app);
+  void AddTimesTo(CommandSpec& app);
 };
 
 // Nothing when the text is empty; an error that names the option when it is no duration.

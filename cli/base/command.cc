@@ -10,7 +10,6 @@
 #include "cli/base/progress.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
 
@@ -26,13 +25,10 @@ static_assert(std::atomic<int>::is_always_lock_free);
 
 void OnStopSignal(int number) { signal_seen = number; }
 
-CLI::Validator BatchNumber() {
-  const auto read = [](std::string& text) {
-    if (ReadNumber(text, 1, UINT32_MAX)) return std::string();
-    return absl::StrCat("'", Printable(text, kTypedBytesShown),
-                        "' is not the number of a batch; fanmill list shows the numbers");
-  };
-  return CLI::Validator(read, "");
+std::string ReadBatchNumber(std::string& text) {
+  if (ReadNumber(text, 1, UINT32_MAX)) return std::string();
+  return absl::StrCat("'", Printable(text, kTypedBytesShown),
+                      "' is not the number of a batch; fanmill list shows the numbers");
 }
 
 }  // namespace
@@ -43,36 +39,36 @@ bool CommandLine::Names(const std::string& option) const {
   });
 }
 
-void AddClusterOptions(CLI::App& app, ClusterOptions& cluster) {
-  BeginGroup(app, kClusterOptions);
+void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster) {
+  app.option_group = kClusterOptions;
   AddControllerOption(app, cluster.controller);
-  app.add_option("--key", cluster.key, "key file of the cluster")
-      ->envname("FANMILL_KEY")
-      ->check(NotEmpty)
-      ->type_name("FILE");
-  app.add_flag("--insecure-network", cluster.insecure_network,
-               "connect to another machine without a key; any host on that network can then run "
-               "code on the cluster");
+  app.AddOption("--key", cluster.key, "key file of the cluster")
+      ->Variable("FANMILL_KEY")
+      ->Check(NotEmpty)
+      ->ValueName("FILE");
+  app.AddFlag("--insecure-network", cluster.insecure_network,
+              "connect to another machine without a key; any host on that network can then run "
+              "code on the cluster");
 }
 
-CLI::Option* AddBatchNumber(CLI::App& command, uint32_t& batch) {
-  return command.add_option("BATCH", batch, "number of the batch, as submit and list print it")
-      ->transform(BatchNumber())
-      ->type_name("");
+Option* AddBatchNumber(CommandSpec& command, uint32_t& batch) {
+  return command.AddOption("BATCH", batch, "number of the batch, as submit and list print it")
+      ->Check(ReadBatchNumber)
+      ->ValueName("");
 }
 
-CLI::Option* AddBatchNumbers(CLI::App& command, std::vector<uint32_t>& batches) {
+Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches) {
   return command
-      .add_option("BATCH", batches, "numbers of the batches, as submit and list print them")
-      ->transform(BatchNumber())
-      ->type_name("");
+      .AddOption("BATCH", batches, "numbers of the batches, as submit and list print them")
+      ->Check(ReadBatchNumber)
+      ->ValueName("");
 }
 
-void AddTimeout(CLI::App& command, std::string& timeout, const std::string& what) {
-  command.add_option("--timeout", timeout, what)
-      ->check(NotEmpty)
-      ->type_name("DURATION")
-      ->group(kTimeOptions);
+void AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what) {
+  command.AddOption("--timeout", timeout, what)
+      ->Check(NotEmpty)
+      ->ValueName("DURATION")
+      ->Group(kTimeOptions);
 }
 
 absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& options,

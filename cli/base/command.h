@@ -3,7 +3,6 @@
 #ifndef FANMILL_CLI_BASE_COMMAND_H_
 #define FANMILL_CLI_BASE_COMMAND_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "cli/base/exit_code.h"
 #include "lib/client/cluster.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
@@ -30,35 +30,34 @@ struct CommandLine {
   std::vector<std::string> words;    // all of them, without the program's name
   std::vector<std::string> options;  // of these, Fanmill's own
   std::vector<std::string> command;  // and the words of a person's own COMMAND
-  std::function<int()> chosen;       // runs the subcommand and returns the exit code
 
   // Whether the option was typed; the environment does not count.
   bool Names(const std::string& option) const;
 };
 
 // --controller, --key, --insecure-network.
-void AddClusterOptions(CLI::App& app, ClusterOptions& cluster);
+void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster);
 
-// Each registers its subcommands; the one that is typed sets `line.chosen`.
-void AddSubmit(CLI::App& app, CommandLine& line);
-void AddInspect(CLI::App& app, CommandLine& line);  // status, list, wait, results, report
-void AddSteer(CLI::App& app, CommandLine& line);    // start, cancel
-void AddShutdown(CLI::App& app, CommandLine& line);
-void AddUp(CLI::App& app, CommandLine& line);
-void AddAdd(CLI::App& app, CommandLine& line);
-void AddDown(CLI::App& app, CommandLine& line);
-void AddAllocate(CLI::App& app, CommandLine& line);
-void AddDrain(CLI::App& app, CommandLine& line);
-void AddPrune(CLI::App& app, CommandLine& line);
-void AddKeygen(CLI::App& app, CommandLine& line);
-void AddVerify(CLI::App& app, CommandLine& line);
-void AddDemo(CLI::App& app, CommandLine& line);
+// Each registers its subcommands.
+void AddSubmit(CommandSpec& app, CommandLine& line);
+void AddInspect(CommandSpec& app, CommandLine& line);  // status, list, wait, results, report
+void AddSteer(CommandSpec& app, CommandLine& line);    // start, cancel
+void AddShutdown(CommandSpec& app, CommandLine& line);
+void AddUp(CommandSpec& app, CommandLine& line);
+void AddAdd(CommandSpec& app, CommandLine& line);
+void AddDown(CommandSpec& app, CommandLine& line);
+void AddAllocate(CommandSpec& app, CommandLine& line);
+void AddDrain(CommandSpec& app, CommandLine& line);
+void AddPrune(CommandSpec& app, CommandLine& line);
+void AddKeygen(CommandSpec& app, CommandLine& line);
+void AddVerify(CommandSpec& app, CommandLine& line);
+void AddDemo(CommandSpec& app, CommandLine& line);
 
 // The positional BATCH: the number of one.
-CLI::Option* AddBatchNumber(CLI::App& command, uint32_t& batch);
-CLI::Option* AddBatchNumbers(CLI::App& command, std::vector<uint32_t>& batches);
+Option* AddBatchNumber(CommandSpec& command, uint32_t& batch);
+Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches);
 // --timeout, a duration.
-void AddTimeout(CLI::App& command, std::string& timeout, const std::string& what);
+void AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what);
 
 // What a stop signal does to calls that wait for the cluster.
 enum class OnSignal { kStopWaiting, kGoOn };

@@ -3,9 +3,10 @@
 #ifndef FANMILL_CLI_BASE_COMMAND_WORDS_H_
 #define FANMILL_CLI_BASE_COMMAND_WORDS_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
+
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
@@ -20,7 +21,7 @@ inline constexpr char kPassedOn[] = "SBATCH_OPTION";
 // on that is neither an option nor an option's value. The parser itself would split "[a,b]" there.
 // A "--" with nothing after it, as of a shell variable that is not set, gives one empty word.
 // With a positional kPassedOn, only the words after "--" are taken.
-std::vector<std::string> TakeCommandWords(const CLI::App& app, std::vector<std::string>& words);
+std::vector<std::string> TakeCommandWords(const CommandSpec& app, std::vector<std::string>& words);
 
 }  // namespace fanmill::cli
 

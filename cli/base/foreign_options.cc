@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "lib/core/printable.h"
-#include "lib/daemon/option_text.h"
+#include "lib/flags/option_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -115,27 +115,21 @@ constexpr struct {
 
 }  // namespace
 
-void AddForeignNames(CLI::App& command) {
+void AddForeignNames(CommandSpec& command) {
   for (const auto& [foreign, own] : kNames) {
-    CLI::Option* option = command.get_option_no_throw(own);
-    if (option == nullptr) continue;
-    const auto pass_on = [option](const CLI::results_t& values) {
-      option->add_result(values);
-      return true;
-    };
-    command.add_option(foreign, pass_on)
-        ->expected(option->get_items_expected_min())
-        ->trigger_on_parse()
-        ->group(kUnlisted);
+    const Option* option = command.FindOption(own);
+    if (option != nullptr) command.AddAlias(foreign, *option)->Group(kUnlisted);
   }
-  for (const char* names : kNeedless) command.add_flag(names)->group(kUnlisted);
+  for (const char* names : kNeedless) command.Add(names, Option::Takes::kNothing)->Group(kUnlisted);
 }
 
-absl::Status RefuseOtherMeaning(const CLI::App& command, const CommandLine& line,
+absl::Status RefuseOtherMeaning(const CommandSpec& command, const CommandLine& line,
                                 const BatchOptions& options) {
   const std::vector<std::string>& words = line.command;
   const bool is_missing = words.empty() || words[0].starts_with(":::");
-  const char* option = command.count("--max-args") > 0 ? "-n" : options.skip_blank ? "-r" : nullptr;
+  const char* option = command.FindOption("--max-args")->is_given ? "-n"
+                       : options.skip_blank                       ? "-r"
+                                                                  : nullptr;
   if (is_missing && options.handler == "exec" && option != nullptr) {
     return absl::InvalidArgumentError(absl::StrCat(
         option, " needs COMMAND. Without COMMAND, each value runs as a command itself: to print ",

@@ -2,22 +2,22 @@
 #ifndef FANMILL_CLI_BASE_FOREIGN_OPTIONS_H_
 #define FANMILL_CLI_BASE_FOREIGN_OPTIONS_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 
 #include "absl/status/status.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
 // Lets the command accept foreign options that mean exactly what one of its own means, or what it
 // does anyway. Its help does not list them. REQUIRES: the command has its own options.
-void AddForeignNames(CLI::App& command);
+void AddForeignNames(CommandSpec& command);
 
 // Returns an error if the words of `line` would do harm because xargs and parallel read them in
 // another way. Not for a kept run, which goes on as it began.
-absl::Status RefuseOtherMeaning(const CLI::App& command, const CommandLine& line,
+absl::Status RefuseOtherMeaning(const CommandSpec& command, const CommandLine& line,
                                 const BatchOptions& options);
 
 // Returns how to do here what the foreign option does there, or "" if it is unknown. `word` is as

@@ -40,22 +40,23 @@ absl::Status CheckWorkersTool(const BatchOptions& options) {
 
 }  // namespace
 
-void AddHandlerOptions(CLI::App& app, BatchOptions& options) {
-  auto* const tool = app.add_flag_callback(
-      "--tool", [&options] { options.handler = kToolHandler; },
+void AddHandlerOptions(CommandSpec& app, BatchOptions& options) {
+  auto* const tool = app.Add(
+      "--tool", Option::Takes::kNothing,
       "start COMMAND once for each slot, and send it the tasks on its stdin (see docs/TOOLS.md). "
       "Several values of a task arrive as JSON");
+  tool->store = [&options](const Option::Values& values) { options.handler = kToolHandler; };
   AddDuration(app, "--tool-start-timeout", options.tool_start_timeout, Millis(1),
               "with --tool, give COMMAND this time to get ready")
-      ->default_str("60s")
-      ->needs(tool);
-  app.add_option("--handler", options.handler,
-                 "exec runs COMMAND. On a cluster, NAME may be a tool that workers offer. For "
-                 "tests, sleep waits for each value, such as 50ms or 1500 "
-                 "(microseconds), and noop does nothing")
-      ->capture_default_str()
-      ->excludes(tool)
-      ->type_name("exec|sleep|noop|NAME");
+      ->Default("60s")
+      ->Needs(tool);
+  app.AddOption("--handler", options.handler,
+                "exec runs COMMAND. On a cluster, NAME may be a tool that workers offer. For "
+                "tests, sleep waits for each value, such as 50ms or 1500 "
+                "(microseconds), and noop does nothing")
+      ->ShowDefault()
+      ->Excludes(tool)
+      ->ValueName("exec|sleep|noop|NAME");
 }
 
 absl::Status CheckHandlerWith(const BatchOptions& options,

@@ -2,16 +2,16 @@
 #ifndef FANMILL_CLI_BASE_HANDLER_OPTIONS_H_
 #define FANMILL_CLI_BASE_HANDLER_OPTIONS_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "cli/base/batch_options.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
-void AddHandlerOptions(CLI::App& app, BatchOptions& options);
+void AddHandlerOptions(CommandSpec& app, BatchOptions& options);
 
 // Returns an error if the handler cannot use an option, or the words of COMMAND.
 absl::Status CheckHandlerWith(const BatchOptions& options, const std::vector<std::string>& command);

@@ -3,4 +3,5 @@
 pkg_check_modules(fanmill_microhttpd REQUIRED libmicrohttpd)
 add_library(fanmill_cli_dashboard STATIC dashboard.cc http_server.cc sampler.cc)
 target_include_directories(fanmill_cli_dashboard SYSTEM PRIVATE ${fanmill_microhttpd_INCLUDE_DIRS})
-target_link_libraries(fanmill_cli_dashboard PUBLIC fanmill_cli_base fanmill_dashboard)
+target_link_libraries(fanmill_cli_dashboard PUBLIC fanmill_cli_base fanmill_dashboard PRIVATE ${CMAKE_DL_LIBS})
+fanmill_cold(fanmill_cli_dashboard)

@@ -13,7 +13,6 @@
 #include "cli/dashboard/http_server.h"
 #include "cli/dashboard/sampler.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/dashboard/metrics.h"
 #include "lib/dashboard/state_json.h"
 #include "lib/net/key_file.h"
@@ -78,9 +77,9 @@ int ServeDashboard(const ClusterOptions& cluster, const DashboardOptions& option
 
 }  // namespace
 
-void AddDashboard(CLI::App& app, CommandLine& line) {
+void AddDashboard(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<DashboardOptions>();
-  CLI::App* command = app.add_subcommand(
+  CommandSpec* command = app.AddSubcommand(
       "dashboard",
       "Serve a live page of the cluster.\n\n"
       "The command prints the address of the page, and runs until it is stopped. The page shows "
@@ -89,23 +88,21 @@ void AddDashboard(CLI::App& app, CommandLine& line) {
       "The dashboard listens only on 127.0.0.1, and changes nothing in the cluster. The address "
       "contains a key, without which other users of this machine see nothing. From another "
       "machine, use ssh -L 8787:127.0.0.1:8787 HOST.");
-  command->footer(
+  command->footer =
       "  fanmill dashboard\n"
-      "  fanmill dashboard --port 9787 --page-key ~/dashboard.key");
-  BeginGroup(*command, kOutputOptions);
-  command->add_option("--port", options->port, "port of the page; 0 chooses a free one")
-      ->transform(Number(0, UINT16_MAX))
-      ->type_name("PORT")
-      ->capture_default_str();
+      "  fanmill dashboard --port 9787 --page-key ~/dashboard.key";
+  command->option_group = kOutputOptions;
+  command->AddOption("--port", options->port, "port of the page; 0 chooses a free one")
+      ->Range(0, UINT16_MAX)
+      ->ValueName("PORT")
+      ->ShowDefault();
   command
-      ->add_option("--page-key", options->page_key_file,
-                   "keep the key of the page in this file, which is created if it is missing "
-                   "(default: a new key at each start)")
-      ->check(NotEmpty)
-      ->type_name("FILE");
-  command->callback([&line, options] {
-    line.chosen = [&line, options] { return ServeDashboard(line.cluster, *options); };
-  });
+      ->AddOption("--page-key", options->page_key_file,
+                  "keep the key of the page in this file, which is created if it is missing "
+                  "(default: a new key at each start)")
+      ->Check(NotEmpty)
+      ->ValueName("FILE");
+  command->run = [&line, options] { return ServeDashboard(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

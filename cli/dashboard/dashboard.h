@@ -6,7 +6,7 @@
 
 namespace fanmill::cli {
 
-void AddDashboard(CLI::App& app, CommandLine& line);
+void AddDashboard(CommandSpec& app, CommandLine& line);
 
 }  // namespace fanmill::cli
 

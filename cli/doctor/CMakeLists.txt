@@ -7,3 +7,4 @@ target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_docto
 # The command: gets into the cluster, runs the examination, and prints the findings.
 add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc)
 target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli_base fanmill_doctor_checks)
+fanmill_cold(fanmill_doctor_checks fanmill_cli_doctor)

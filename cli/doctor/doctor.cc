@@ -15,7 +15,6 @@
 #include "cli/doctor/entrance.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/doctor/examination.h"
 #include "lib/net/loop.h"
 #include "lib/os/clock.h"
@@ -102,9 +101,9 @@ int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
 
 }  // namespace
 
-void AddDoctor(CLI::App& app, CommandLine& line) {
+void AddDoctor(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<DoctorOptions>();
-  CLI::App* command = app.add_subcommand(
+  CommandSpec* command = app.AddSubcommand(
       "doctor",
       "Find out why a cluster or a worker does not answer.\n\n"
       "The command checks the way from this machine to the cluster and back: address, ports, key, "
@@ -113,32 +112,30 @@ void AddDoctor(CLI::App& app, CommandLine& line) {
       "each "
       "problem. It runs no task and changes no batch. Run it on the machine that has the trouble.");
   command
-      ->add_option("WORKER", options->worker,
-                   "check only the workers with this number, name or host, and show the round trip "
-                   "of each leg")
-      ->check(NotEmpty)
-      ->type_name("");
-  BeginGroup(*command, kOutputOptions);
-  command->add_flag("--json", options->json, "print the checks as JSON");
+      ->AddOption("WORKER", options->worker,
+                  "check only the workers with this number, name or host, and show the round trip "
+                  "of each leg")
+      ->Check(NotEmpty)
+      ->ValueName("");
+  command->option_group = kOutputOptions;
+  command->AddFlag("--json", options->json, "print the checks as JSON");
   command
-      ->add_option("--bundle", options->bundle,
-                   "also write a file for a bug report, without keys, commands, environment, task "
-                   "values or outputs")
-      ->check(NamesFile)
-      ->type_name("FILE");
-  BeginGroup(*command, kTimeOptions);
+      ->AddOption("--bundle", options->bundle,
+                  "also write a file for a bug report, without keys, commands, environment, task "
+                  "values or outputs")
+      ->Check(NamesFile)
+      ->ValueName("FILE");
+  command->option_group = kTimeOptions;
   AddDuration(*command, "--timeout", options->timeout, Seconds(3), "wait this long for replies")
-      ->default_str("5s");
-  command->footer(
+      ->Default("5s");
+  command->footer =
       "  fanmill doctor\n"
       "  fanmill doctor node3\n"
       "  fanmill doctor --controller head --key cluster.key --bundle bug.json\n\n"
       "Exit codes: 0 no problem found, 1 a problem found, 2 wrong usage or no such worker, 5 not "
       "all "
-      "checks could run.");
-  command->callback([&line, options] {
-    line.chosen = [&line, options] { return Doctor(line.cluster, *options); };
-  });
+      "checks could run.";
+  command->run = [&line, options] { return Doctor(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

@@ -6,7 +6,7 @@
 
 namespace fanmill::cli {
 
-void AddDoctor(CLI::App& app, CommandLine& line);
+void AddDoctor(CommandSpec& app, CommandLine& line);
 
 }  // namespace fanmill::cli
 

@@ -7,3 +7,4 @@ add_library(fanmill_run STATIC continue.cc earlier_outputs.cc embedded_cluster.c
 target_link_libraries(fanmill_run PUBLIC fanmill_cli_output controller_core ventilator_core sink_core
                       worker_core worker_exec
                       PRIVATE nlohmann_json::nlohmann_json absl::time)
+fanmill_cold(fanmill_run)

@@ -21,7 +21,6 @@
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
 
@@ -157,43 +156,42 @@ int Continue(const CommandLine& line, const ContinueOptions& options) {
 
 }  // namespace
 
-void AddContinue(CLI::App& app, CommandLine& line) {
+void AddContinue(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<ContinueOptions>();
-  CLI::App* command = app.add_subcommand("continue", kAboutContinue);
-  command->footer(kContinueExamples);
-  command->add_option("RUN", options->run, "number of the run, as run and --list print it, or last")
-      ->check(WhyNoRun)
-      ->capture_default_str()
-      ->type_name("");
-  BeginGroup(*command, kExecutionOptions);
+  CommandSpec* command = app.AddSubcommand("continue", kAboutContinue);
+  command->footer = kContinueExamples;
+  command->AddOption("RUN", options->run, "number of the run, as run and --list print it, or last")
+      ->Check(WhyNoRun)
+      ->ShowDefault()
+      ->ValueName("");
+  command->option_group = kExecutionOptions;
   auto* failed =
-      command->add_flag("--failed", options->failed,
-                        "run the failed tasks again, once all tasks of the run have ended");
+      command->AddFlag("--failed", options->failed,
+                       "run the failed tasks again, once all tasks of the run have ended");
   AddSlots(*command, options->slots, "as before");
-  BeginGroup(*command, kOutputOptions);
-  auto* all = command->add_flag("--all-output", options->all_output,
-                                "print the outputs of all tasks, also those that the run printed "
-                                "before. Up to 1 GiB of them is stored; tasks with more run again");
-  command->add_flag("--list", options->list, "list the runs that can be resumed")
-      ->excludes(failed)
-      ->excludes(all);
-  command->add_flag("--progress", options->progress,
-                    "show progress even where it is off by default");
+  command->option_group = kOutputOptions;
+  auto* all = command->AddFlag("--all-output", options->all_output,
+                               "print the outputs of all tasks, also those that the run printed "
+                               "before. Up to 1 GiB of them is stored; tasks with more run again");
+  command->AddFlag("--list", options->list, "list the runs that can be resumed")
+      ->Excludes(failed)
+      ->Excludes(all);
+  command->AddFlag("--progress", options->progress,
+                   "show progress even where it is off by default");
   options->state = DefaultState();
-  BeginGroup(*command, kInputOptions);
+  command->option_group = kInputOptions;
   command
-      ->add_option("-a,--arg-file", options->file,
-                   "read the values from FILE, for example if they came from <( )")
-      ->check(NotEmpty)
-      ->type_name("FILE")
-      ->default_str("as before");
-  command->add_option("--state", options->state, "the --state directory of the run")
-      ->envname("FANMILL_STATE")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->type_name("DIR");
-  command->callback(
-      [&line, options] { line.chosen = [&line, options] { return Continue(line, *options); }; });
+      ->AddOption("-a,--arg-file", options->file,
+                  "read the values from FILE, for example if they came from <( )")
+      ->Check(NotEmpty)
+      ->ValueName("FILE")
+      ->Default("as before");
+  command->AddOption("--state", options->state, "the --state directory of the run")
+      ->Variable("FANMILL_STATE")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
+  command->run = [&line, options] { return Continue(line, *options); };
 }
 
 }  // namespace fanmill::cli

@@ -6,7 +6,7 @@
 
 namespace fanmill::cli {
 
-void AddContinue(CLI::App& app, CommandLine& line);
+void AddContinue(CommandSpec& app, CommandLine& line);
 
 }  // namespace fanmill::cli
 

@@ -18,7 +18,6 @@
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/user.h"
 #include "worker/process/usable_cpus.h"
@@ -55,77 +54,73 @@ absl::Status CheckOwnHandler(const BatchOptions& batch) {
 
 }  // namespace
 
-CLI::Option* AddSlots(CLI::App& app, uint32_t& slots, const char* by_default) {
+Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default) {
   return app
-      .add_option("-j,-P,--slots", slots,
-                  "run N tasks at once; +N, -N and 50% are relative to the number of CPUs")
-      ->transform(CLI::Validator(ReadSlots, ""))
-      ->type_name("N")
-      ->default_str(by_default)
-      ->group(kExecutionOptions);
+      .AddOption("-j,-P,--slots", slots,
+                 "run N tasks at once; +N, -N and 50% are relative to the number of CPUs")
+      ->Check(ReadSlots)
+      ->ValueName("N")
+      ->Default(by_default)
+      ->Group(kExecutionOptions);
 }
 
-void RunOptions::AddTo(CLI::App& app) {
+void RunOptions::AddTo(CommandSpec& app) {
   slots = std::min<uint32_t>(static_cast<uint32_t>(UsableCpus()), kSlotsPerWorkerMax);
   AddSlots(app, slots, "one per CPU");
   batch.AddTo(app);
   output.AddTo(app);
-  app.add_flag("--line-buffer", line_buffer, "print each line as soon as it is complete");
-  app.add_flag("-u,--ungroup", ungrouped, "let the tasks write to stdout and stderr directly");
-  app.add_flag("--progress", progress,
-               "show progress even where it is off by default (stdout is a pipe, stderr is no "
-               "terminal, -u, --line-buffer), there as a line every 10 s. NO_COLOR=1 turns colours "
-               "off");
-  OneOf(app.add_option("--report", report,
-                       "at the end, print to stderr where the time went; html needs --report-file"),
+  app.AddFlag("--line-buffer", line_buffer, "print each line as soon as it is complete");
+  app.AddFlag("-u,--ungroup", ungrouped, "let the tasks write to stdout and stderr directly");
+  app.AddFlag("--progress", progress,
+              "show progress even where it is off by default (stdout is a pipe, stderr is no "
+              "terminal, -u, --line-buffer), there as a line every 10 s. NO_COLOR=1 turns colours "
+              "off");
+  OneOf(app.AddOption("--report", report,
+                      "at the end, print to stderr where the time went; html needs --report-file"),
         {"text", "json", "html"});
-  app.add_option("--report-file", report_file,
-                 "write the report to FILE, as JSON unless --report names another format")
-      ->check(NamesFile)
-      ->type_name("FILE");
-  BeginGroup(app, kFailureOptions);
-  app.add_option("--halt", halt,
-                 "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
-                 "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work "
-                 "too")
-      ->check(WhyNoHalt)
-      ->type_name("WHEN,WHY=N");
-  BeginGroup(app, kTimeOptions);
-  app.add_option("--delay", delay,
-                 "start tasks at least this far apart, such as 100ms for 10 tasks per second")
-      ->check(NotEmpty)
-      ->type_name("DURATION");
-  BeginGroup(app, kFailureOptions);
+  app.AddOption("--report-file", report_file,
+                "write the report to FILE, as JSON unless --report names another format")
+      ->Check(NamesFile)
+      ->ValueName("FILE");
+  app.option_group = kFailureOptions;
+  app.AddOption("--halt", halt,
+                "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
+                "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work "
+                "too")
+      ->Check(WhyNoHalt)
+      ->ValueName("WHEN,WHY=N");
+  app.option_group = kTimeOptions;
+  app.AddOption("--delay", delay,
+                "start tasks at least this far apart, such as 100ms for 10 tasks per second")
+      ->Check(NotEmpty)
+      ->ValueName("DURATION");
+  app.option_group = kFailureOptions;
   state = DefaultState();
-  app.add_option("--state", state,
-                 "where to keep the run until it succeeds, for fanmill continue. If given on the "
-                 "command line, the run also survives a crash of the machine, at the cost of "
-                 "syncing to disk")
-      ->envname("FANMILL_STATE")
-      ->capture_default_str()
-      ->check(NotEmpty)
-      ->type_name("DIR");
+  app.AddOption("--state", state,
+                "where to keep the run until it succeeds, for fanmill continue. If given on the "
+                "command line, the run also survives a crash of the machine, at the cost of "
+                "syncing to disk")
+      ->Variable("FANMILL_STATE")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
   for (const char* name : {"--hold", "--min-workers", "--start-timeout"}) {
-    app.get_option(name)->group(kUnlisted);  // they work only with --controller
+    app.FindOption(name)->Group(kUnlisted);  // they work only with --controller
   }
   AddForeignNames(app);
 }
 
 absl::StatusOr<RunOptions> RunOptions::FromWords(std::vector<std::string> words) {
-  CLI::App app;
-  app.fallthrough();
+  CommandSpec app("fanmill", "");
   ClusterOptions cluster;
   AddClusterOptions(app, cluster);
   RunOptions options;
-  options.AddTo(*app.add_subcommand("run"));
+  options.AddTo(*app.AddSubcommand("run"));
   options.batch.command = TakeCommandWords(app, words);
   const std::vector<std::string> command = options.batch.command;
-  std::reverse(words.begin(), words.end());
-  try {
-    app.parse(std::move(words));
-  } catch (const CLI::ParseError& error) {
+  if (const Parsed parsed = Parse(app, std::move(words)); !parsed.error.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "this version of Fanmill does not accept the command line of the run: ", Explained(error)));
+        "this version of Fanmill does not accept the command line of the run: ", parsed.error));
   }
   options.batch.command = command;
   return options;

@@ -2,7 +2,6 @@
 #ifndef FANMILL_CLI_LOCAL_RUN_OPTIONS_H_
 #define FANMILL_CLI_LOCAL_RUN_OPTIONS_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <string>
 
@@ -10,11 +9,12 @@
 #include "absl/status/statusor.h"
 #include "cli/base/batch_options.h"
 #include "cli/output/output_options.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
 // -j. `by_default`: how many tasks run at once without it, for the help.
-CLI::Option* AddSlots(CLI::App& app, uint32_t& slots, const char* by_default);
+Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default);
 
 struct RunOptions {
   BatchOptions batch;
@@ -29,7 +29,7 @@ struct RunOptions {
   std::string report_file;  // empty: to stderr
   std::string state;        // below it the run is kept; empty: the environment does not tell where
 
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // As an earlier command line gave them: `words` are all of it, without the program's name.
   static absl::StatusOr<RunOptions> FromWords(std::vector<std::string> words);
   // kInvalidArgument: they do not go together.

@@ -1,26 +1,25 @@
 #include "cli/output/output_options.h"
 
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 
 namespace fanmill::cli {
 
-void OutputOptions::AddTo(CLI::App& app) {
-  BeginGroup(app, kOutputOptions);
-  app.add_flag("-k,--keep-order", keep_order, "print outputs in the order of the input");
-  app.add_flag("--tag", tag, "start each line with the task's values and a tab");
-  OneOf(app.add_option("--output", format, "print text, or one JSON object for each task"),
+void OutputOptions::AddTo(CommandSpec& app) {
+  app.option_group = kOutputOptions;
+  app.AddFlag("-k,--keep-order", keep_order, "print outputs in the order of the input");
+  app.AddFlag("--tag", tag, "start each line with the task's values and a tab");
+  OneOf(app.AddOption("--output", format, "print text, or one JSON object for each task"),
         {"text", "jsonl"})
-      ->default_str("text");
-  app.add_option(
+      ->Default("text");
+  app.AddOption(
          "--results", results,
          "write outputs to files in DIR (new or empty): 000/000017.out and .err for task 17, and "
          "index.jsonl. They are then printed only with -k, --tag or --output")
-      ->check(NotEmpty)
-      ->type_name("DIR");
-  app.add_option("--joblog", joblog, "log each finished task to FILE, as GNU parallel does")
-      ->check(NamesFile)
-      ->type_name("FILE");
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
+  app.AddOption("--joblog", joblog, "log each finished task to FILE, as GNU parallel does")
+      ->Check(NamesFile)
+      ->ValueName("FILE");
 }
 
 absl::Status OutputOptions::Check() const {

@@ -2,11 +2,11 @@
 #ifndef FANMILL_CLI_OUTPUT_OUTPUT_OPTIONS_H_
 #define FANMILL_CLI_OUTPUT_OUTPUT_OPTIONS_H_
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
+#include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
@@ -26,7 +26,7 @@ struct OutputOptions {
   bool is_live = true;  // results arrive soon after their tasks end
   bool synced = false;  // what is flushed survives a crash of the machine too
 
-  void AddTo(CLI::App& app);
+  void AddTo(CommandSpec& app);
   // kInvalidArgument: they do not go together.
   absl::Status Check() const;
 

@@ -1,4 +1,5 @@
-# The command line of every executable, its manual page, and the start of the daemons.
-add_library(fanmill_daemon STATIC cluster_key.cc daemon.cc flags.cc help.cc host_health.cc listening.cc log_file.cc
-  man_page.cc option_text.cc own_controller.cc text_blocks.cc)
-target_link_libraries(fanmill_daemon PUBLIC fanmill_doctor fanmill_journal fanmill_net CLI11::CLI11)
+# The start of the daemons, and the options that they share.
+add_library(fanmill_daemon STATIC cluster_key.cc daemon.cc flags.cc host_health.cc listening.cc log_file.cc
+  own_controller.cc)
+target_link_libraries(fanmill_daemon PUBLIC fanmill_doctor fanmill_flags fanmill_journal fanmill_net)
+fanmill_cold(fanmill_daemon)

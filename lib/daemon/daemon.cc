@@ -14,7 +14,6 @@
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/listening.h"
 #include "lib/daemon/log_file.h"
-#include "lib/daemon/option_text.h"
 #include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
 #include "lib/journal/durable_journal.h"
@@ -76,36 +75,36 @@ int BeginAgain(const CommonFlags& flags, char** argv) {
 
 }  // namespace
 
-void AddDaemonFlags(CLI::App& app, DaemonFlags& flags) {
-  BeginGroup(app, kClusterOptions);
+void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags) {
+  app.option_group = kClusterOptions;
   const std::string here = fmt::format("127.0.0.1:{}", flags.port);
-  app.add_option("--listen", flags.listen,
-                 "address to listen on: HOST[:PORT], [IPV6]:PORT or ipc:///PATH; port 0 takes free "
-                 "ports")
-      ->check(NotEmpty)
-      ->type_name("ADDRESS")
-      ->default_str(flags.port == kControlPort
-                        ? here
-                        : here + ", or the address that reaches a controller elsewhere");
+  app.AddOption("--listen", flags.listen,
+                "address to listen on: HOST[:PORT], [IPV6]:PORT or ipc:///PATH; port 0 takes free "
+                "ports")
+      ->Check(NotEmpty)
+      ->ValueName("ADDRESS")
+      ->Default(flags.port == kControlPort
+                    ? here
+                    : here + ", or the address that reaches a controller elsewhere");
   AddAdvertiseFlags(app, flags.advertise, flags.address_file);
-  BeginGroup(app, kGeneralOptions);
+  app.option_group = kGeneralOptions;
   flags.state = DefaultState();
   auto* state =
-      app.add_option(
+      app.AddOption(
              "--state", flags.state,
              fmt::format("directory for data that survives a restart; this process uses {}/ in it",
                          flags.role))
-          ->envname("FANMILL_STATE")
-          ->capture_default_str()
-          ->check(NotEmpty)
-          ->type_name("DIR");
-  if (flags.state.empty()) state->required();
-  OneOf(app.add_option(
+          ->Variable("FANMILL_STATE")
+          ->ShowDefault()
+          ->Check(NotEmpty)
+          ->ValueName("DIR");
+  if (flags.state.empty()) state->Required();
+  OneOf(app.AddOption(
             "--durability", flags.durability,
             "full: acknowledged data survives a crash of the machine; os: only a crash of this "
             "process, which is faster on a slow disk"),
         {"full", "os"})
-      ->capture_default_str();
+      ->ShowDefault();
 }
 
 Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory state,
@@ -262,7 +261,7 @@ std::function<void()> HangupOf(const CommonFlags& flags) {
   };
 }
 
-int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
+int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
               const std::function<absl::StatusOr<int>()>& serve) {
   PrepareLastWords(kUnableExitCode);
   IgnoreHangupWithoutTerminal();
@@ -275,7 +274,7 @@ int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
     return Complain(flags, log);
   }
   StartLogging(flags);
-  const bool is_controller = app.get_option_no_throw("--controller") == nullptr;
+  const bool is_controller = app.FindOption("--controller") == nullptr;
   const absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
   if (!found.ok()) return Complain(flags, found);
   const absl::StatusOr<int> code = serve();

@@ -37,7 +37,7 @@ struct DaemonFlags {
 };
 
 // --listen, --advertise, --address-file, --state, --durability.
-void AddDaemonFlags(CLI::App& app, DaemonFlags& flags);
+void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags);
 
 class Daemon {
  public:
@@ -100,7 +100,7 @@ std::function<void()> HangupOf(const CommonFlags& flags);
 // The rest of a daemon's main, once `app` has all options but the common ones: command line,
 // logging, `serve`, errors, exit code. `serve` starts the daemon, binds its sockets and runs its
 // node.
-int RunDaemon(CLI::App& app, CommonFlags& flags, int argc, char** argv,
+int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
               const std::function<absl::StatusOr<int>()>& serve);
 
 }  // namespace fanmill

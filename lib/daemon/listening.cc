@@ -5,19 +5,18 @@
 #include <cstdio>
 
 #include "lib/daemon/flags.h"
-#include "lib/daemon/option_text.h"
 
 namespace fanmill {
 
-void AddAdvertiseFlags(CLI::App& app, std::string& advertise, std::string& address_file) {
-  app.add_option("--advertise", advertise, "host that the other processes connect to")
-      ->check(NotEmpty)
-      ->type_name("HOST")
-      ->default_str("the host of --listen");
-  app.add_option("--address-file", address_file,
-                 "write the address to FILE once the process listens")
-      ->check(NotEmpty)
-      ->type_name("FILE");
+void AddAdvertiseFlags(CommandSpec& app, std::string& advertise, std::string& address_file) {
+  app.AddOption("--advertise", advertise, "host that the other processes connect to")
+      ->Check(NotEmpty)
+      ->ValueName("HOST")
+      ->Default("the host of --listen");
+  app.AddOption("--address-file", address_file,
+                "write the address to FILE once the process listens")
+      ->Check(NotEmpty)
+      ->ValueName("FILE");
 }
 
 absl::StatusOr<std::string> AdvertisedHost(const std::string& advertise, const Address& listen) {
@@ -29,15 +28,15 @@ absl::StatusOr<std::string> AdvertisedHost(const std::string& advertise, const A
                   listen.ForPeople()));
 }
 
-CLI::Option* AddLanePortsFlag(CLI::App& app, std::string& ports) {
+Option* AddLanePortsFlag(CommandSpec& app, std::string& ports) {
   return app
-      .add_option("--lane-ports", ports, "ports for the connections to workers: a range, or any")
-      ->check([](const std::string& text) {
+      .AddOption("--lane-ports", ports, "ports for the connections to workers: a range, or any")
+      ->Check([](const std::string& text) {
         LaneOptions lanes;
         return ReadLanePorts(text, lanes);
       })
-      ->type_name("FIRST-LAST")
-      ->group(kClusterOptions);
+      ->ValueName("FIRST-LAST")
+      ->Group(kClusterOptions);
 }
 
 std::string ReadLanePorts(const std::string& text, LaneOptions& lanes) {

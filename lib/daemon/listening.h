@@ -2,22 +2,22 @@
 #ifndef FANMILL_LIB_DAEMON_LISTENING_H_
 #define FANMILL_LIB_DAEMON_LISTENING_H_
 
-#include <CLI/CLI.hpp>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "lib/flags/command_spec.h"
 #include "lib/net/address.h"
 #include "lib/net/lanes.h"
 
 namespace fanmill {
 
 // Adds --advertise and --address-file.
-void AddAdvertiseFlags(CLI::App& app, std::string& advertise, std::string& address_file);
+void AddAdvertiseFlags(CommandSpec& app, std::string& advertise, std::string& address_file);
 // Returns the numeric host of --advertise, or "" if the others can use the host of `listen`.
 absl::StatusOr<std::string> AdvertisedHost(const std::string& advertise, const Address& listen);
 
 // Adds --lane-ports.
-CLI::Option* AddLanePortsFlag(CLI::App& app, std::string& ports);
+Option* AddLanePortsFlag(CommandSpec& app, std::string& ports);
 // Reads "FIRST-LAST" or "any". Returns what is wrong with the text, or "".
 std::string ReadLanePorts(const std::string& text, LaneOptions& lanes);
 

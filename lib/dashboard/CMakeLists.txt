@@ -4,3 +4,4 @@ add_library(fanmill_dashboard STATIC events.cc forecast.cc live_page.cc metrics.
 target_link_libraries(fanmill_dashboard PUBLIC fanmill_details fanmill_report
                       PRIVATE fanmill_page absl::str_format absl::strings nlohmann_json::nlohmann_json)
 fanmill_embed(fanmill_dashboard fanmill::dashboard kLiveBody live.html kLiveCss live.css kLiveScript live.js)
+fanmill_cold(fanmill_dashboard)

@@ -11,7 +11,6 @@
 namespace fanmill::fleet {
 namespace {
 
-constexpr Duration kMinute = Seconds(60);
 constexpr Duration kQueueEvery = Seconds(30);
 constexpr Duration kPauseMax = 60 * kMinute;
 constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001

@@ -18,6 +18,8 @@
 
 namespace fanmill::fleet {
 
+inline constexpr Duration kMinute = Seconds(60);  // the unit of Slurm's time limits
+
 struct Job {
   std::string id;        // "1234_5"
   bool waiting = false;  // false: it is running

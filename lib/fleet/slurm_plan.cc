@@ -24,7 +24,6 @@
 namespace fanmill::fleet {
 namespace {
 
-constexpr Duration kMinute = Seconds(60);
 // A worker takes no new tasks in the last minutes of its job.
 constexpr Duration kLastMinutes = 2 * kMinute;
 constexpr char kControllerTimeout[] = "10m";

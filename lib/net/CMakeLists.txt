@@ -12,4 +12,6 @@ endif()
 
 # For a program that may never need libzmq: linked to it, this takes its place.
 add_library(libzmq_on_demand OBJECT libzmq_on_demand.cc)
+target_link_libraries(libzmq_on_demand PUBLIC ${CMAKE_DL_LIBS})
 target_link_options(libzmq_on_demand INTERFACE LINKER:--as-needed)
+fanmill_cold(fanmill_address)

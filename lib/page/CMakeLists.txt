@@ -1,9 +1,7 @@
 # The report as one HTML page, and what the dashboard shares with it. Pure: messages in, a string out.
 add_library(fanmill_page STATIC advice.cc batch_view.cc declared.cc failures.cc html.cc lost_time.cc
             replay.cc report_page.cc slot_pictures.cc task_times.cc timeline.cc words.cc workers.cc)
-set_target_properties(fanmill_page PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(fanmill_page PUBLIC fanmill_details fanmill_report
                       PRIVATE absl::str_format absl::strings)
-# A page is written once, and every start of `fanmill` loads this code.
-target_compile_options(fanmill_page PRIVATE -Os)
 fanmill_embed(fanmill_page fanmill::page kBaseCss base.css kReportCss report.css kReportJs report.js)
+fanmill_cold(fanmill_page)

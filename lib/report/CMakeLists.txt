@@ -3,3 +3,4 @@ add_library(fanmill_report STATIC figures.cc report_json.cc report_text.cc run_r
             timing_report.cc)
 target_link_libraries(fanmill_report PUBLIC fanmill_core PRIVATE absl::str_format absl::strings
   nlohmann_json::nlohmann_json)
+fanmill_cold(fanmill_report)

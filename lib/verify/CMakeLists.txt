@@ -8,3 +8,4 @@ target_link_libraries(fanmill_verify PUBLIC fanmill_core PRIVATE absl::strings
 
 add_library(fanmill_verify_files STATIC prove.cc row_file.cc)
 target_link_libraries(fanmill_verify_files PUBLIC fanmill_verify fanmill_journal)
+fanmill_cold(fanmill_verify fanmill_verify_files)

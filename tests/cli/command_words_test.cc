@@ -14,16 +14,16 @@ using Words = std::vector<std::string>;
 class CommandWords : public ::testing::Test {
  protected:
   CommandWords() {
-    app_.add_option("--controller", text_);
-    CLI::App* submit = app_.add_subcommand("submit");
-    submit->add_flag("-w,--wait", flag_);
-    submit->add_option("-a,--arg-file", text_);
-    submit->add_option(kCommandName, command_);
-    app_.add_subcommand("list");
+    app_.AddOption("--controller", text_);
+    CommandSpec* submit = app_.AddSubcommand("submit");
+    submit->AddFlag("-w,--wait", flag_);
+    submit->AddOption("-a,--arg-file", text_);
+    submit->AddOption(kCommandName, command_);
+    app_.AddSubcommand("list");
   }
   Words Take(Words& words) const { return TakeCommandWords(app_, words); }
 
-  CLI::App app_;
+  CommandSpec app_{"test", ""};
   std::string text_;
   bool flag_ = false;
   Words command_;

@@ -2,8 +2,6 @@
 #ifndef FANMILL_TESTS_CLI_MADE_COMMANDS_H_
 #define FANMILL_TESTS_CLI_MADE_COMMANDS_H_
 
-#include <CLI/CLI.hpp>
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,7 +9,8 @@
 #include "cli/base/command_words.h"
 #include "cli/input/task_source.h"
 #include "lib/command/template.h"
-#include "lib/daemon/flags.h"
+#include "lib/flags/command_spec.h"
+#include "lib/flags/parse.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::cli {
@@ -52,19 +51,13 @@ inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
 // What `fanmill submit WORDS...` would run; stdin is not touched.
 inline Made Make(Words words, InputRules rules = kNewestRules) {
   Made made;
-  CLI::App app;
+  CommandSpec app{"test", ""};
   BatchOptions options;
-  options.AddTo(*app.add_subcommand("submit"));
+  options.AddTo(*app.AddSubcommand("submit"));
   words.insert(words.begin(), "submit");
   options.command = TakeCommandWords(app, words);
-  std::reverse(words.begin(), words.end());
-  try {
-    app.parse(words);
-  } catch (const CLI::ParseError& error) {
-    made.error = Explained(error);
-    return made;
-  }
-  MakeAll(options, rules, made);
+  made.error = Parse(app, words).error;
+  if (made.error.empty()) MakeAll(options, rules, made);
   return made;
 }
 

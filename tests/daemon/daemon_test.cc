@@ -122,7 +122,7 @@ TEST(Daemon, IntroducesItsNode) {
 }
 
 int Parse(std::vector<const char*> words, DaemonFlags& flags) {
-  CLI::App app("about");
+  CommandSpec app("fanmill-test", "about");
   AddCommonFlags(app, flags.common);
   AddControllerFlag(app, flags.common);
   AddDaemonFlags(app, flags);

@@ -4,7 +4,7 @@ target_link_libraries(dashboard_test PRIVATE fanmill_dashboard nlohmann_json::nl
   GTest::gtest_main)
 add_test(NAME dashboard_test COMMAND dashboard_test)
 
-if(NOT FANMILL_SANITIZE)
+if(real_clusters)
   foreach(name http outage promtool)
     add_test(NAME dashboard_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
     set_tests_properties(dashboard_${name}_test PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77

@@ -3,10 +3,10 @@ add_library(fanmill_simulator STATIC checker.cc checker_details.cc client.cc clu
             doctor.cc executor.cc faults.cc network.cc plan.cc process.cc roles.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor)
+set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
 
 add_executable(fanmill-sim main.cc)
-target_link_libraries(fanmill-sim PRIVATE fanmill_simulator CLI11::CLI11 Threads::Threads)
-target_compile_definitions(fanmill-sim PRIVATE FANMILL_VERSION="${PROJECT_VERSION}")
+target_link_libraries(fanmill-sim PRIVATE fanmill_simulator fanmill_flags Threads::Threads)
 add_test(NAME sim_version COMMAND fanmill-sim --version)
 set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
                      "^fanmill-sim ${PROJECT_VERSION}\n$")

@@ -1,5 +1,4 @@
 // fanmill-sim: replays one seed with its transcript, or runs many.
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -8,6 +7,8 @@
 #include <mutex>
 #include <thread>
 
+#include "lib/flags/help.h"
+#include "lib/flags/parse.h"
 #include "tests/sim/cluster.h"
 
 namespace fanmill::sim {
@@ -97,31 +98,32 @@ int RunMany(const Wanted& wanted) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app(
+  CommandSpec app(
+      "fanmill-sim",
       "Runs whole Fanmill clusters in simulated time, with faults drawn from a seed.\n"
       "A seed replays exactly, at the same commit: fanmill-sim --seed 42 prints its transcript.");
-  app.set_version_flag("--version", "fanmill-sim " FANMILL_VERSION);
+  AddHelp(app);
+  AddVersionFlag(app);
   uint64_t seed = 0;
   bool quiet = false;
   Wanted wanted;
-  auto* one = app.add_option("--seed", seed, "replay this seed and print every message");
-  auto* many = app.add_option("--seeds", wanted.seeds, "run this many seeds");
-  app.add_option("--from", wanted.from, "first of --seeds")->needs(many)->capture_default_str();
-  app.add_option("--threads", wanted.threads, "run as many at once")->capture_default_str();
-  app.add_flag("--quiet", quiet, "with --seed: only the outcome");
-  app.add_flag("--coverage", wanted.coverage,
-               "with --seeds: how often each fault and rule was met");
-  app.add_option("--require", wanted.required,
-                 "with --seeds: fail when a name in this file, one a line, was never met");
-  one->excludes(many);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
-  }
-  if (one->count() > 0) return Replay(seed, quiet);
-  if (many->count() > 0) return RunMany(wanted);
-  std::printf("%s", app.help().c_str());
+  auto* one = app.AddOption("--seed", seed, "replay this seed and print every message")
+                  ->Range(0, UINT64_MAX);
+  auto* many = app.AddOption("--seeds", wanted.seeds, "run this many seeds")->Range(0, UINT64_MAX);
+  app.AddOption("--from", wanted.from, "first of --seeds")
+      ->Range(0, UINT64_MAX)
+      ->Needs(many)
+      ->ShowDefault();
+  app.AddOption("--threads", wanted.threads, "run as many at once")->Range(1, 4096)->ShowDefault();
+  app.AddFlag("--quiet", quiet, "with --seed: only the outcome");
+  app.AddFlag("--coverage", wanted.coverage, "with --seeds: how often each fault and rule was met");
+  app.AddOption("--require", wanted.required,
+                "with --seeds: fail when a name in this file, one a line, was never met");
+  one->Excludes(many);
+  if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  if (one->is_given) return Replay(seed, quiet);
+  if (many->is_given) return RunMany(wanted);
+  std::printf("%s", HelpOf(app).c_str());
   return 2;
 }
 

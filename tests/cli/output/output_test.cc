@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "absl/strings/str_cat.h"
+#include "lib/flags/parse.h"
 #include "tests/cli/output/results.h"
 #include "tests/os/temp_dir.h"
 
@@ -19,11 +20,14 @@ struct Ran {
 
 Ran RunWith(const std::vector<std::string>& words, const std::vector<client::Result>& results,
             TaskWords task_words = {}) {
-  CLI::App app;
+  CommandSpec app{"test", ""};
   OutputOptions options;
   options.AddTo(app);
-  app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
   Ran ran;
+  if (const Parsed parsed = Parse(app, words); !parsed.error.empty()) {
+    ran.status = absl::InvalidArgumentError(parsed.error);
+    return ran;
+  }
   ran.printed = Caught([&] {
     auto output = Output::Open(options, std::move(task_words));
     ran.status = output.status();
@@ -150,8 +154,10 @@ TEST(Output, SaysOnceWhatWasNotKept) {
 TEST(Output, RefusesWhatDoesNotGoTogether) {
   EXPECT_EQ(RunWith({"--tag", "--output", "jsonl"}, {}).status.code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_THROW(RunWith({"--output", "xml"}, {}), CLI::ValidationError);
-  EXPECT_THROW(RunWith({"--results", ""}, {}), CLI::ValidationError);
+  EXPECT_THAT(RunWith({"--output", "xml"}, {}).status.message(),
+              HasSubstr("--output: 'xml' is not one of"));
+  EXPECT_THAT(RunWith({"--results", ""}, {}).status.message(),
+              HasSubstr("--results: the value is empty"));
 }
 
 TEST(Output, SaysAtOnceWhatCannotBeWritten) {
@@ -169,10 +175,10 @@ TEST(OutputOptions, KnowWhetherAnythingWasAskedFor) {
                                                 {"--output", "text"},
                                                 {"--results", "r"},
                                                 {"--joblog", "l"}}) {
-    CLI::App app;
+    CommandSpec app{"test", ""};
     OutputOptions options;
     options.AddTo(app);
-    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
+    EXPECT_EQ(Parse(app, words).error, "");
     EXPECT_TRUE(options.any()) << words[0];
   }
 }

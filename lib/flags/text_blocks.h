@@ -5,8 +5,8 @@
 //
 //   A heading:
 //     indented lines below it stay as they are
-#ifndef FANMILL_LIB_DAEMON_TEXT_BLOCKS_H_
-#define FANMILL_LIB_DAEMON_TEXT_BLOCKS_H_
+#ifndef FANMILL_LIB_FLAGS_TEXT_BLOCKS_H_
+#define FANMILL_LIB_FLAGS_TEXT_BLOCKS_H_
 
 #include <string>
 #include <vector>
@@ -28,4 +28,4 @@ std::vector<std::string> WrapText(const std::string& text, size_t columns);
 
 }  // namespace fanmill
 
-#endif  // FANMILL_LIB_DAEMON_TEXT_BLOCKS_H_
+#endif  // FANMILL_LIB_FLAGS_TEXT_BLOCKS_H_

@@ -1,5 +1,5 @@
 // What the options of all programs have in common: decimal numbers, names, advice.
-#include "lib/daemon/flags.h"
+#include "lib/flags/checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,8 @@
 #include <vector>
 
 #include "lib/core/limits.h"
-#include "lib/daemon/option_text.h"
+#include "lib/flags/option_text.h"
+#include "lib/flags/parse.h"
 
 namespace fanmill {
 namespace {
@@ -17,13 +18,13 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 TEST(Number, IsDecimalWithZerosInFrontToo) {
-  CLI::App app;
+  CommandSpec app{"test", ""};
   std::vector<uint32_t> numbers;
-  app.add_option("N", numbers)->transform(Number(0, 100));
-  app.parse("010 08 0 100");
+  app.AddOption("N", numbers)->Range(0, 100);
+  EXPECT_EQ(Parse(app, {"010", "08", "0", "100"}).error, "");
   EXPECT_THAT(numbers, ElementsAre(10, 8, 0, 100));
   for (const char* wrong : {"0x10", "101", "-1", "1.5", "x", "99999999999999999999"}) {
-    EXPECT_THROW(app.parse(std::string(wrong)), CLI::ValidationError) << wrong;
+    EXPECT_THAT(Parse(app, {wrong}).error, HasSubstr("is not a number from 0 to 100")) << wrong;
   }
 }
 
@@ -35,9 +36,9 @@ TEST(Name, IsUtf8BecauseMessagesCarryIt) {
 }
 
 TEST(UnknownOption, MayBeTheBeginningOfOneOrLackItsHyphens) {
-  CLI::App app("", "test");
+  CommandSpec app("test", "");
   bool flag = false;
-  for (const char* name : {"--keep-order", "--retry-on", "--retry-delay"}) app.add_flag(name, flag);
+  for (const char* name : {"--keep-order", "--retry-on", "--retry-delay"}) app.AddFlag(name, flag);
   EXPECT_EQ(SimilarOption(app, "--keep"), "--keep-order");
   EXPECT_EQ(SimilarOption(app, "--keeporder=yes"), "--keep-order");
   EXPECT_EQ(SimilarOption(app, "--retry"), "") << "there are two";

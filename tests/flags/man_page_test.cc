@@ -1,11 +1,12 @@
-#include "lib/daemon/man_page.h"
+#include "lib/flags/man_page.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "lib/daemon/flags.h"
+#include "lib/flags/checks.h"
+#include "lib/flags/parse.h"
 
 namespace fanmill {
 namespace {
@@ -14,8 +15,8 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 TEST(ManPage, ShowsEveryCharacterAsItIs) {
-  CLI::App app("Test: it's `a` \\ b ~ c ^ d\n\n.hidden and 'quoted", "test");
-  app.footer("  .first line\n  'second'\n  third \\n");
+  CommandSpec app("test", "Test: it's `a` \\ b ~ c ^ d\n\n.hidden and 'quoted");
+  app.footer = "  .first line\n  'second'\n  third \\n";
   const std::string page = ManPage(app);
   EXPECT_THAT(page, HasSubstr(".SH NAME\ntest \\- test\n"));
   EXPECT_THAT(page, HasSubstr("Test: it\\(aqs \\(gaa\\(ga \\e b \\(ti c \\(ha d\n"));
@@ -24,20 +25,20 @@ TEST(ManPage, ShowsEveryCharacterAsItIs) {
 }
 
 TEST(ManPage, TellsOfAnOptionAllThatItsDefinitionSays) {
-  CLI::App app("Test.", "test");
-  int number = 3;
+  CommandSpec app("test", "Test.");
+  uint32_t number = 3;
   std::string word;
   std::string hidden;
   bool both = false;
-  auto* other = app.add_flag("--other", both, "another");
-  app.add_option("-n,--number", number, "how many")
-      ->transform(Number(1, 9))
-      ->type_name("N")
-      ->capture_default_str()
-      ->envname("TEST_NUMBER")
-      ->excludes(other);
-  OneOf(app.add_option("--word", word, "which")->required(), {"a", "b"});
-  app.add_option("--hidden", hidden)->group("");
+  auto* other = app.AddFlag("--other", both, "another");
+  app.AddOption("-n,--number", number, "how many")
+      ->Range(1, 9)
+      ->ValueName("N")
+      ->ShowDefault()
+      ->Variable("TEST_NUMBER")
+      ->Excludes(other);
+  OneOf(app.AddOption("--word", word, "which")->Required(), {"a", "b"});
+  app.AddOption("--hidden", hidden)->Group(kUnlisted);
   const std::string page = ManPage(app);
   EXPECT_THAT(page, HasSubstr(".TP\n\\fB\\-n\\fR, \\fB\\-\\-number\\fR \\fIN\\fR\n"
                               "how many (1 to 9; default: 3; environment: TEST_NUMBER; "
@@ -47,10 +48,10 @@ TEST(ManPage, TellsOfAnOptionAllThatItsDefinitionSays) {
 }
 
 TEST(ManPage, TakesExamplesAndExitCodesOutOfTheText) {
-  CLI::App app("Test.", "test");
-  app.footer(
+  CommandSpec app("test", "Test.");
+  app.footer =
       "More of\nit.\n  test one         what it shows\n  test two\nAfter.\n"
-      "Exit codes: 0 ok, 5 no, never, 128+N by a signal.");
+      "Exit codes: 0 ok, 5 no, never, 128+N by a signal.";
   const std::string page = ManPage(app);
   EXPECT_THAT(page, HasSubstr(".SH DESCRIPTION\nTest.\n.PP\nMore of it.\n.PP\nAfter.\n.SH"));
   EXPECT_THAT(page, HasSubstr(".SH EXIT STATUS\n.TP\n\\fB0\\fR\nok\n.TP\n\\fB5\\fR\nno, never\n"
@@ -59,21 +60,15 @@ TEST(ManPage, TakesExamplesAndExitCodesOutOfTheText) {
 }
 
 TEST(ManPage, IsPrintedOfTheSubcommandThatIsNamed) {
-  CLI::App app("Test.\n\nMuch.", "test");
-  app.require_subcommand(1);
-  app.fallthrough();
-  app.footer("Exit codes: 0 ok.");
-  CLI::App* command = app.add_subcommand("go", "Go: far.");
+  CommandSpec app("test", "Test.\n\nMuch.");
+  app.footer = "Exit codes: 0 ok.";
+  CommandSpec* command = app.AddSubcommand("go", "Go: far.");
   std::string where;
-  command->add_option("WHERE", where)->required();
+  command->AddOption("WHERE", where)->Required();
   AddManPageFlag(app);
-  try {
-    app.parse("go --man-page");
-    FAIL() << "it went on";
-  } catch (const CLI::CallForVersion& page) {
-    EXPECT_THAT(page.what(), HasSubstr(".SH SYNOPSIS\n\\fBtest go\\fR [OPTIONS] WHERE\n"));
-    EXPECT_THAT(page.what(), HasSubstr(".SH EXIT STATUS\n.TP\n\\fB0\\fR\nok\n"));
-  }
+  const std::string page = Parse(app, {"go", "--man-page"}).reply;
+  EXPECT_THAT(page, HasSubstr(".SH SYNOPSIS\n\\fBtest go\\fR [OPTIONS] WHERE\n"));
+  EXPECT_THAT(page, HasSubstr(".SH EXIT STATUS\n.TP\n\\fB0\\fR\nok\n"));
 }
 
 }  // namespace

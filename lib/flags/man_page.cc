@@ -1,4 +1,4 @@
-#include "lib/daemon/man_page.h"
+#include "lib/flags/man_page.h"
 
 #include <iterator>
 #include <memory>
@@ -11,8 +11,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "lib/daemon/option_text.h"
-#include "lib/daemon/text_blocks.h"
+#include "lib/flags/option_text.h"
+#include "lib/flags/text_blocks.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -78,14 +78,14 @@ std::string Purpose(const std::string& about) {
   return purpose;
 }
 
-std::string Synopsis(const CLI::App& app) {
+std::string Synopsis(const CommandSpec& app) {
   const std::string name = FullNameOf(app, " ");
   return absl::StrCat(Bold(name), Roff(UsageOf(app).substr(name.size())), "\n");
 }
 
-std::string Description(const CLI::App& app) {
+std::string Description(const CommandSpec& app) {
   std::string roff;
-  for (const std::string& text : {app.get_description(), app.get_footer()}) {
+  for (const std::string& text : {app.about, app.footer}) {
     for (const TextBlock& block : BlocksOf(text)) {
       const bool elsewhere = !block.heading.empty() || block.text.starts_with(kExitCodes);
       if (!elsewhere) absl::StrAppend(&roff, Paragraph(block.text));
@@ -94,22 +94,22 @@ std::string Description(const CLI::App& app) {
   return roff;
 }
 
-std::string OptionItem(const CLI::Option& option) {
+std::string OptionItem(const Option& option) {
   const auto bold = [](std::string* out, const std::string& name) { *out += Bold(name); };
-  std::string tag = option.get_positional() ? Italic(option.get_name())
-                                            : absl::StrJoin(NamesOf(option), ", ", bold);
-  const std::string value = ValueOf(option);
-  if (!value.empty() && !option.get_positional()) absl::StrAppend(&tag, " ", Italic(value));
+  std::string tag =
+      option.IsPositional() ? Italic(option.Name()) : absl::StrJoin(option.names, ", ", bold);
+  const std::string& value = option.value_name;
+  if (!value.empty() && !option.IsPositional()) absl::StrAppend(&tag, " ", Italic(value));
   return Item(tag, TextOf(option, Detail::kFull));
 }
 
-std::string OptionItems(const std::vector<const CLI::Option*>& options) {
+std::string OptionItems(const std::vector<const Option*>& options) {
   std::string items;
-  for (const CLI::Option* option : options) absl::StrAppend(&items, OptionItem(*option));
+  for (const Option* option : options) absl::StrAppend(&items, OptionItem(*option));
   return items;
 }
 
-std::string Options(const CLI::App& app) {
+std::string Options(const CommandSpec& app) {
   std::string groups;
   for (const char* group : kOptionGroups) {
     absl::StrAppend(&groups, Subsection(group, OptionItems(OptionsOf(app, group))));
@@ -117,11 +117,11 @@ std::string Options(const CLI::App& app) {
   return groups;
 }
 
-std::string Commands(const CLI::App& app) {
+std::string Commands(const CommandSpec& app) {
   std::string groups;
   for (const CommandGroup& group : CommandsOf(app)) {
     std::string items;
-    for (const CLI::App* command : group.commands) {
+    for (const CommandSpec* command : group.commands) {
       absl::StrAppend(&items, Item(Bold(FullNameOf(*command, "-")) + "(1)", BriefOf(*command)));
     }
     absl::StrAppend(&groups, Subsection(group.heading, items));
@@ -130,9 +130,9 @@ std::string Commands(const CLI::App& app) {
 }
 
 // Lists of the footer, such as "{}  the value". A line with more indentation continues an item.
-std::string Lists(const CLI::App& app) {
+std::string Lists(const CommandSpec& app) {
   std::string roff;
-  for (const TextBlock& block : BlocksOf(app.get_footer())) {
+  for (const TextBlock& block : BlocksOf(app.footer)) {
     if (block.heading.empty() || block.heading == kExamplesHeading) continue;
     std::string items;
     for (const std::string& line : Split(block.text, "\n")) {
@@ -152,9 +152,9 @@ std::string Lists(const CLI::App& app) {
 }
 
 // Those of the command itself, or else those that all commands have.
-std::string ExitCodes(const CLI::App& app) {
-  for (const CLI::App* level = &app; level != nullptr; level = level->get_parent()) {
-    for (const TextBlock& block : BlocksOf(level->get_footer())) {
+std::string ExitCodes(const CommandSpec& app) {
+  for (const CommandSpec* level = &app; level != nullptr; level = level->parent) {
+    for (const TextBlock& block : BlocksOf(level->footer)) {
       if (block.text.starts_with(kExitCodes)) return block.text.substr(sizeof(kExitCodes) - 1);
     }
   }
@@ -162,7 +162,7 @@ std::string ExitCodes(const CLI::App& app) {
 }
 
 // "0 ok, 1 a task failed, ... 128+N killed by signal N, the second one."
-std::string ExitStatus(const CLI::App& app) {
+std::string ExitStatus(const CommandSpec& app) {
   std::string items;
   std::string codes = ExitCodes(app);
   if (codes.ends_with('.')) codes.pop_back();
@@ -181,18 +181,18 @@ std::string ExitStatus(const CLI::App& app) {
   return items;
 }
 
-std::string Examples(const CLI::App& app) {
+std::string Examples(const CommandSpec& app) {
   std::string roff;
-  for (const TextBlock& block : BlocksOf(app.get_footer())) {
+  for (const TextBlock& block : BlocksOf(app.footer)) {
     if (block.heading == kExamplesHeading) absl::StrAppend(&roff, Example(block.text));
   }
   return roff;
 }
 
-std::string SeeAlso(const CLI::App& app) {
-  const CLI::App* top = app.get_parent() == nullptr ? &app : app.get_parent();
+std::string SeeAlso(const CommandSpec& app) {
+  const CommandSpec* top = app.parent == nullptr ? &app : app.parent;
   Words pages = {"fanmill"};
-  for (const CLI::App* command : top->get_subcommands(IsListed)) {
+  for (const CommandSpec* command : ListedCommandsOf(*top)) {
     pages.push_back(FullNameOf(*command, "-"));
   }
   pages.insert(pages.end(), std::begin(kDaemons), std::end(kDaemons));
@@ -207,13 +207,12 @@ std::string SeeAlso(const CLI::App& app) {
 
 // Without a date: the same definitions make the same page. Without hyphenation: what is to be typed
 // stays whole.
-std::string ManPage(const CLI::App& app) {
+std::string ManPage(const CommandSpec& app) {
   const std::string name = FullNameOf(app, "-");
   const std::string page = absl::StrCat(
       ".TH ", absl::AsciiStrToUpper(Roff(name)), " 1 \"\" \"Fanmill ", Version(),
       "\" \"Fanmill\"\n.nh\n.ad l\n",
-      Section("Name",
-              absl::StrCat(Roff(name), " \\- ", Roff(Purpose(app.get_description())), "\n")),
+      Section("Name", absl::StrCat(Roff(name), " \\- ", Roff(Purpose(app.about)), "\n")),
       Section("Synopsis", Synopsis(app)), Section("Description", Description(app)),
       Section("Commands", Commands(app)), Section("Arguments", OptionItems(PositionalsOf(app))),
       Section("Options", Options(app)), Lists(app), Section("Exit status", ExitStatus(app)),
@@ -221,14 +220,9 @@ std::string ManPage(const CLI::App& app) {
   return page;
 }
 
-void AddManPageFlag(CLI::App& app) {
-  const auto print = [&app] {
-    const std::vector<CLI::App*> chosen = app.get_subcommands();
-    std::string page = ManPage(chosen.empty() ? app : *chosen.front());
-    page.pop_back();  // the line's end, which the parser adds
-    throw CLI::CallForVersion(page, 0);
-  };
-  app.add_flag_callback("--man-page", print)->group("");
+void AddManPageFlag(CommandSpec& app) {
+  Option* flag = app.Add("--man-page", Option::Takes::kNothing)->Group(kUnlisted);
+  flag->reply = [](const CommandSpec& chosen, const std::string& value) { return ManPage(chosen); };
 }
 
 }  // namespace fanmill

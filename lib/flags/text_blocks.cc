@@ -1,4 +1,4 @@
-#include "lib/daemon/text_blocks.h"
+#include "lib/flags/text_blocks.h"
 
 #include <algorithm>
 #include <utility>

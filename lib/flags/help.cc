@@ -1,12 +1,13 @@
-#include "lib/daemon/help.h"
+#include "lib/flags/help.h"
 
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "lib/daemon/option_text.h"
-#include "lib/daemon/text_blocks.h"
+#include "lib/flags/option_text.h"
+#include "lib/flags/text_blocks.h"
+#include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
@@ -32,27 +33,27 @@ std::string ItemLines(const std::string& name, const std::string& text, size_t c
   return item;
 }
 
-std::string OptionLines(const CLI::Option& option) {
-  const std::vector<std::string> names = NamesOf(option);
+std::string OptionLines(const Option& option) {
+  const std::vector<std::string>& names = option.names;
   const bool only_long = names.front().starts_with("--");
   const size_t indent = only_long ? kItemIndent + kShortName : kItemIndent;
-  const std::string value = option.get_positional() ? "" : ValueOf(option);
+  const std::string value = option.IsPositional() ? "" : option.value_name;
   return ItemLines(absl::StrCat(std::string(indent, ' '), absl::StrJoin(names, ", "),
                                 value.empty() ? "" : " ", value),
                    TextOf(option, Detail::kBrief), kOptionText);
 }
 
-std::string GroupLines(const std::string& heading, const std::vector<const CLI::Option*>& options) {
+std::string GroupLines(const std::string& heading, const std::vector<const Option*>& options) {
   if (options.empty()) return "";
   std::string section = HeadingLine(heading);
-  for (const CLI::Option* option : options) absl::StrAppend(&section, OptionLines(*option));
+  for (const Option* option : options) absl::StrAppend(&section, OptionLines(*option));
   return section;
 }
 
 std::string CommandLines(const CommandGroup& group) {
   std::string section = HeadingLine(group.heading);
-  for (const CLI::App* command : group.commands) {
-    const std::string name = std::string(kItemIndent, ' ') + command->get_name();
+  for (const CommandSpec* command : group.commands) {
+    const std::string name = std::string(kItemIndent, ' ') + command->name;
     absl::StrAppend(&section, ItemLines(name, BriefOf(*command), kCommandText));
   }
   return section;
@@ -75,21 +76,21 @@ std::string BlockLines(const std::string& text) {
 
 }  // namespace
 
-std::string HelpOf(const CLI::App& app) {
-  std::string help = absl::StrCat("Usage: ", UsageOf(app), "\n", BlockLines(app.get_description()));
+std::string HelpOf(const CommandSpec& app) {
+  std::string help = absl::StrCat("Usage: ", UsageOf(app), "\n", BlockLines(app.about));
   for (const CommandGroup& group : CommandsOf(app)) absl::StrAppend(&help, CommandLines(group));
   absl::StrAppend(&help, GroupLines("Arguments", PositionalsOf(app)));
   for (const char* group : kOptionGroups) {
     absl::StrAppend(&help, GroupLines(group, OptionsOf(app, group)));
   }
-  return absl::StrCat(help, BlockLines(app.get_footer()));
+  return absl::StrCat(help, BlockLines(app.footer));
 }
 
-void AddHelp(CLI::App& app) {
-  app.formatter_fn([](const CLI::App* asked, const std::string& name, CLI::AppFormatMode mode) {
-    return HelpOf(*asked);
-  });
-  app.set_help_flag("-h,--help", "show this help")->group(kGeneralOptions);
+void AddVersionFlag(CommandSpec& app) {
+  Option* flag = app.Add("--version", Option::Takes::kNothing, "show the version");
+  flag->reply = [&app](const CommandSpec& chosen, const std::string& value) {
+    return absl::StrCat(app.name, " ", Version(), "\n");
+  };
 }
 
 }  // namespace fanmill

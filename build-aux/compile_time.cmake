@@ -1,0 +1,77 @@
+# Keeps the build short: the files of a target are compiled together, with a precompiled header, and
+# only code that runs for each task is fully optimised.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 30)
+
+# FANMILL_HEAT is a property of a target, or of a folder for all targets in and below it:
+#   hot    runs for each task or message (the default)
+#   cold   runs once for a command, or waits for a person
+#   test   takes longer to compile than to run
+define_property(DIRECTORY PROPERTY FANMILL_HEAT INHERITED)
+define_property(TARGET PROPERTY FANMILL_HEAT INHERITED)
+set_property(DIRECTORY PROPERTY FANMILL_HEAT hot)
+
+function(fanmill_cold)
+  set_target_properties(${ARGN} PROPERTIES FANMILL_HEAT cold)
+endfunction()
+
+# Sets `result` to the libraries and executables in and below the folder.
+function(fanmill_targets_below folder result)
+  get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
+  get_directory_property(folders DIRECTORY ${folder} SUBDIRECTORIES)
+  foreach(below IN LISTS folders)
+    fanmill_targets_below(${below} more)
+    list(APPEND targets ${more})
+  endforeach()
+  set(${result} ${targets} PARENT_SCOPE)
+endfunction()
+
+# Lets the target use a precompiled header. A compiler accepts one only with the flags that it was
+# made with, so there is one for each heat, with and without GoogleTest.
+function(fanmill_precompile target heat flags)
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  set(own ${libraries})
+  list(FILTER own EXCLUDE REGEX "::|^dl$|NOTFOUND")
+  if(NOT own)
+    return()  # it links none of Fanmill's libraries, and so does not read the protocol's headers
+  endif()
+  # Not nlohmann/json.hpp: each unit would instantiate its parser again.
+  set(headers <algorithm> <chrono> <deque> <filesystem> <fstream> <functional> <map> <mutex> <set>
+      <thread> <variant> <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_format.h>
+      <absl/strings/str_join.h> <absl/strings/str_split.h> <proto/records.pb.h>)
+  set(owner fanmill_${heat}_header)
+  if(libraries MATCHES "GTest::")
+    set(owner fanmill_${heat}_gmock_header)
+    set(gmock GTest::gmock)
+    list(APPEND headers <gmock/gmock.h>)
+  endif()
+  if(NOT TARGET ${owner})
+    file(CONFIGURE OUTPUT ${owner}.cc CONTENT "")
+    add_library(${owner} OBJECT ${PROJECT_BINARY_DIR}/${owner}.cc)
+    target_link_libraries(${owner} PRIVATE fanmill_proto absl::statusor ${gmock})
+    target_compile_options(${owner} PRIVATE ${flags})
+    target_precompile_headers(${owner} PRIVATE ${headers})
+  endif()
+  target_precompile_headers(${target} REUSE_FROM ${owner})
+endfunction()
+
+# Applies the heat of each target. REQUIRES: all targets exist.
+function(fanmill_apply_heat)
+  set(hot_flags "")
+  set(cold_flags $<IF:$<CONFIG:Debug>,-O0,-O1>)
+  set(test_flags -O0)
+  fanmill_targets_below(${PROJECT_SOURCE_DIR} targets)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    if(type MATCHES "UTILITY|INTERFACE")
+      continue()
+    endif()
+    get_target_property(heat ${target} FANMILL_HEAT)
+    target_compile_options(${target} PRIVATE ${${heat}_flags})
+    if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+      fanmill_precompile(${target} ${heat} "${${heat}_flags}")
+    endif()
+  endforeach()
+endfunction()

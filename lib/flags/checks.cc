@@ -1,0 +1,108 @@
+#include "lib/flags/checks.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+
+namespace fanmill {
+namespace {
+
+constexpr std::string_view kUnits = "KMGT";
+
+std::optional<uint64_t> ParseBytes(std::string text) {
+  int shift = 0;
+  if (!text.empty()) {
+    const size_t unit = kUnits.find(absl::ascii_toupper(static_cast<unsigned char>(text.back())));
+    if (unit != kUnits.npos) {
+      shift = 10 * static_cast<int>(unit + 1);
+      text.pop_back();
+    }
+  }
+  uint64_t count = 0;
+  if (!absl::SimpleAtoi(text, &count) || count > (UINT64_MAX >> shift)) return std::nullopt;
+  return count << shift;
+}
+
+// In the largest unit that is exact.
+std::string BytesText(uint64_t bytes) {
+  for (size_t unit = kUnits.size(); unit > 0 && bytes > 0; --unit) {
+    const uint64_t each = uint64_t{1} << (10 * unit);
+    if (bytes % each == 0) return absl::StrCat(bytes / each, std::string(1, kUnits[unit - 1]));
+  }
+  return absl::StrCat(bytes);
+}
+
+}  // namespace
+
+bool ReadNumber(std::string& text, uint64_t least, uint64_t most) {
+  uint64_t number = 0;
+  if (!absl::SimpleAtoi(text, &number) || number < least || number > most) return false;
+  text = absl::StrCat(number);
+  return true;
+}
+
+ValueCheck Bytes(uint64_t least, uint64_t most) {
+  return [least, most](std::string& text) {
+    const std::optional<uint64_t> bytes = ParseBytes(text);
+    if (!bytes.has_value() || *bytes < least || *bytes > most) {
+      return absl::StrCat(
+          "'", Printable(text, kTypedBytesShown),
+          "' is not a size: write a number of bytes, or one with K, M, G or T, such as 64M, from ",
+          BytesText(least), " to ", BytesText(most));
+    }
+    text = absl::StrCat(*bytes);
+    return std::string();
+  };
+}
+
+Option* AddDuration(CommandSpec& app, const std::string& name, Duration& to, Duration least,
+                    const std::string& text) {
+  const auto check = [least](const std::string& typed) {
+    const Duration duration = ParseDuration(typed).value_or(Duration::min());
+    if (duration >= least) return std::string();
+    return absl::StrCat("'", Printable(typed, kTypedBytesShown), "' is not a duration of at least ",
+                        FormatDuration(least), "; write one such as 30s, 10m or 1h");
+  };
+  Option* option = app.Add(name, Option::Takes::kOneValue, text);
+  option->store = [&to](const Option::Values& values) {
+    to = ParseDuration(values[0]).value_or(to);
+  };
+  return option->Check(check)->ValueName("DURATION");
+}
+
+Option* OneOf(Option* option, const std::vector<std::string>& words) {
+  const auto check = [words](const std::string& text) {
+    if (std::find(words.begin(), words.end(), text) != words.end()) return std::string();
+    return absl::StrCat("'", Printable(text, kTypedBytesShown), "' is not one of ",
+                        absl::StrJoin(words, ", "));
+  };
+  return option->Check(check)->ValueName(absl::StrJoin(words, "|"));
+}
+
+std::string NotEmpty(const std::string& text) {
+  return text.empty() ? "the value is empty; is a shell variable unset?" : "";
+}
+
+std::string FitsName(const std::string& text) {
+  if (text.size() > kNameBytesMax) {
+    return absl::StrCat("the name must have at most ", kNameBytesMax, " bytes");
+  }
+  return IsUtf8(text)
+             ? ""
+             : absl::StrCat("the name '", Printable(text, kTypedBytesShown), "' is not UTF-8 text");
+}
+
+std::string NamesFile(const std::string& text) {
+  return text == "-" ? "a file name is needed here; for a stream, use /dev/stdout or /dev/stderr"
+                     : NotEmpty(text);
+}
+
+}  // namespace fanmill
