@@ -239,10 +239,8 @@ class SmallDisk : public BadInput {
   // The script with a disk of 64 KiB at disk/, of which nothing is left afterwards.
   Finished OnDisk(const std::string& mode, const std::string& script, const Words& words) {
     const std::string unshare = geteuid() == 0 ? "unshare -m" : "unshare -rm";
-    return ByShell("mkdir -p disk; exec " + unshare +
-                       " sh -c 'mount -t tmpfs -o size=64k tmpfs disk || exit 125; "
-                       "mount -o remount," +
-                       mode + " disk; " + script + "' sh \"$@\"",
+    return ByShell("mkdir -p disk; exec " + unshare + " sh -c 'mount -t tmpfs -o size=64k," + mode +
+                       " tmpfs disk || exit 125; " + script + "' sh \"$@\"",
                    words);
   }
 };
