@@ -58,6 +58,7 @@ relocate() {
   echo "${1##*/} $(($(readelf -lW "$1" | awk '$1 == "INTERP" {print $2}')))"
 }
 
+command -v patchelf >/dev/null || fail "patchelf is missing. Install it."
 version=$("$build/bin/fanmill" --version)
 name=fanmill-${version#fanmill }-linux-$(uname -m)
 work=$(mktemp -d)

@@ -8,12 +8,14 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$root/build-conda
 command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed" >&2; exit 77; }
 
-# docs/INSTALL.md has the same commands.
+# docs/INSTALL.md names the same packages.
 [ -d "$work/env" ] || micromamba create -q -y -p "$work/env" -c conda-forge gxx_linux-64 \
   sysroot_linux-64=2.28 cmake ninja pkg-config libprotobuf libabseil 'spdlog>=1.15' cli11 \
   nlohmann_json libsqlite zeromq cppzmq libmicrohttpd
 in_env() { micromamba run -p "$work/env" "$@"; }
-in_env cmake -S "$root" -B "$work" -G Ninja -DFANMILL_BUILD_TESTS=OFF -DFANMILL_BUILD_BENCH=OFF
+# Without optimisation, the build takes half as long.
+in_env cmake -S "$root" -B "$work" -G Ninja -DFANMILL_BUILD_TESTS=OFF -DFANMILL_BUILD_BENCH=OFF \
+  -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0
 in_env cmake --build "$work"
 in_env cmake --install "$work" --prefix "$work/installed" >/dev/null
 
