@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include <cerrno>
-#include <cstdint>
 #include <memory>
 
 #include "lib/os/system_calls.h"
@@ -21,12 +20,12 @@ namespace fanmill {
 pid_t CloneChild(int (*run)(void*), void* argument, int* pidfd) {
   constexpr size_t kStackBytes = 32 << 10;
   static thread_local const std::unique_ptr<char[]> stack(new char[kStackBytes]);
-  const auto top = reinterpret_cast<uintptr_t>(stack.get() + kStackBytes) & ~uintptr_t{15};
+  char* const top = stack.get() + kStackBytes;  // new aligns it as a stack needs
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  const pid_t pid = clone(run, reinterpret_cast<void*>(top),
-                          CLONE_VM | CLONE_VFORK | CLONE_PIDFD | SIGCHLD, argument, pidfd);
+  const pid_t pid =
+      clone(run, top, CLONE_VM | CLONE_VFORK | CLONE_PIDFD | SIGCHLD, argument, pidfd);
   const int error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   errno = error;
