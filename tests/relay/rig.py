@@ -34,7 +34,8 @@ def envelope(role=pb.CLIENT, protocol=1, **body):
 class RelayTest(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.env = {"PATH": f"{BUILD.resolve()}/bin:{os.environ['PATH']}", "HOME": str(self.folder)}
+        self.env = {"PATH": f"{BUILD.resolve()}/bin:{os.environ['PATH']}", "HOME": str(self.folder),
+                    "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "")}
         self.head, self.gateway = own_loopback(), own_loopback()
         self.key = self.new_key("key")
         self.parts = {}
