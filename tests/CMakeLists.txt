@@ -16,8 +16,8 @@ function(add_cluster_test target)
   endif()
 endfunction()
 
-# Under AddressSanitizer real clusters are slower than their own leases. ThreadSanitizer needs them,
-# because only whole processes have all threads.
+# Under a sanitizer most real clusters are slower than their own leases. ThreadSanitizer gets those of
+# the relay, the dashboard and the tools, because only whole processes have their threads.
 if(NOT FANMILL_SANITIZE OR FANMILL_SANITIZE STREQUAL "thread")
   set(real_clusters ON)
 endif()
@@ -45,9 +45,9 @@ add_subdirectory(report)
 add_subdirectory(process)
 if(real_clusters)
   add_subdirectory(cluster)
-  add_subdirectory(api)
 endif()
 if(NOT FANMILL_SANITIZE)
+  add_subdirectory(api)
   add_subdirectory(chaos)
   add_subdirectory(deploy)
   add_subdirectory(python)

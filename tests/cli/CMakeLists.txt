@@ -32,7 +32,7 @@ add_test(NAME man_page_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/man_page
 # As long as lib/net/libzmq_on_demand.cc has all that is called.
 add_test(NAME starts_without_libzmq COMMAND sh -c "! ldd $<TARGET_FILE:fanmill> | grep libzmq")
 
-if(NOT TARGET local_cluster)
+if(FANMILL_SANITIZE)
   return()
 endif()
 

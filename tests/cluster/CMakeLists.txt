@@ -3,6 +3,10 @@ add_library(local_cluster STATIC local_cluster.cc)
 target_link_libraries(local_cluster PUBLIC fanmill_cli GTest::gtest)
 target_compile_definitions(local_cluster PRIVATE FANMILL_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
+if(FANMILL_SANITIZE)
+  return()
+endif()
+
 add_executable(local_cluster_test bare_host_test.cc local_cluster_test.cc)
 target_link_libraries(local_cluster_test PRIVATE local_cluster GTest::gtest_main)
 add_dependencies(local_cluster_test fanmill fanmill-controller fanmill-ventilator fanmill-sink

@@ -4,7 +4,7 @@ target_link_libraries(doctor_test PRIVATE fanmill_daemon fanmill_doctor_checks G
                       GTest::gtest_main)
 add_test(NAME doctor_test COMMAND doctor_test)
 
-if(real_clusters)
+if(NOT FANMILL_SANITIZE)
   foreach(group faults_test.py:Healthy faults_test.py:Entrance faults_test.py:Parts faults_test.py:Hosts
                 networks_test.py:Networks networks_test.py:Firewalls)
     string(REPLACE ":" ";" words ${group})

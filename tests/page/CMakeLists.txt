@@ -10,7 +10,7 @@ add_executable(sample_pages sample_pages.cc)
 target_link_libraries(sample_pages PRIVATE made_batch)
 
 # The two commands that write it, with real tasks.
-if(TARGET local_cluster)
+if(NOT FANMILL_SANITIZE)
   add_test(NAME html_report_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/html_report_test.py
            ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   set_tests_properties(html_report_test PROPERTIES TIMEOUT 180 LABELS cluster)

@@ -23,8 +23,7 @@ class PageTest(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.page = self.folder / "page.html"
-        self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "HOME": str(self.folder),
-                    "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "")}
+        self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "HOME": str(self.folder)}
 
     def fanmill(self, *words, code=0):
         done = subprocess.run(["fanmill", *words], env=self.env, cwd=self.folder, input="",

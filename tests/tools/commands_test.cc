@@ -117,14 +117,19 @@ TEST(ClusterTool, TheToolOfABatchEndsWithItsBatch) {
 }
 
 TEST(ClusterTool, AToolThatStartsNowhereFailsAllTasksWithItsLastLines) {
+#ifdef __SANITIZE_THREAD__
+  const std::string tasks = "2000";  // with more, the sink is slower than its lease
+#else
+  const std::string tasks = "50000";
+#endif
   LocalCluster cluster({.workers = 1});
   cluster.StartAll();
   const Finished submit = cluster.Fanmill(
-      {"submit", "--wait", "--array", "1-50000", "--tool", "--shell", "echo no model; exit 3"});
+      {"submit", "--wait", "--array", "1-" + tasks, "--tool", "--shell", "echo no model; exit 3"});
   EXPECT_EQ(submit.exit_code, 1);
   EXPECT_THAT(submit.err,
-              testing::AllOf(HasSubstr("50000 of 50000"), HasSubstr("exited with code 3 before"),
-                             HasSubstr("| no model\n")));
+              testing::AllOf(HasSubstr(tasks + " of " + tasks),
+                             HasSubstr("exited with code 3 before"), HasSubstr("| no model\n")));
 }
 
 TEST(ClusterTool, AKilledWorkerLeavesNoToolAndLosesNoTask) {

@@ -4,7 +4,7 @@ target_link_libraries(verify_test PRIVATE fanmill_verify_files nlohmann_json::nl
   GTest::gmock GTest::gtest_main)
 add_test(NAME verify_test COMMAND verify_test)
 
-if(NOT TARGET local_cluster)
+if(FANMILL_SANITIZE)
   return()
 endif()
 
