@@ -102,7 +102,8 @@ class Streamer(RelayTest):
         for batch in (large, many):
             self.fanmill("wait", batch)
         status = pathlib.Path(f"/proc/{self.parts['relay'].pid}/status").read_text()
-        self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status)[1]), 56_000)
+        if not self.env["TSAN_OPTIONS"]:  # the sanitizer multiplies the memory
+            self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status)[1]), 56_000)
         self.assertTrue(self.fanmill("results", large) == "y\n" * 32_000_000)
         lines = self.fanmill("results", "--json", many).splitlines()
         self.assertEqual(sorted(json.loads(line)["task"] for line in lines), list(range(1, 10001)))
