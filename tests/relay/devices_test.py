@@ -86,6 +86,8 @@ class Forwarder(RelayTest):
 
 class Streamer(RelayTest):
     def test_loses_no_result_and_holds_little(self):
+        if self.env["TSAN_OPTIONS"]:
+            self.skipTest("ThreadSanitizer multiplies the time and the memory of a large output")
         self.start_all()
         go = self.folder / "go"
         large = self.fanmill(
@@ -102,8 +104,7 @@ class Streamer(RelayTest):
         for batch in (large, many):
             self.fanmill("wait", batch)
         status = pathlib.Path(f"/proc/{self.parts['relay'].pid}/status").read_text()
-        if not self.env["TSAN_OPTIONS"]:  # the sanitizer multiplies the memory
-            self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status)[1]), 56_000)
+        self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status)[1]), 56_000)
         self.assertTrue(self.fanmill("results", large) == "y\n" * 32_000_000)
         lines = self.fanmill("results", "--json", many).splitlines()
         self.assertEqual(sorted(json.loads(line)["task"] for line in lines), list(range(1, 10001)))
