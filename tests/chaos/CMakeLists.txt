@@ -6,7 +6,6 @@ set_tests_properties(chaos_test PROPERTIES TIMEOUT 300 LABELS cluster)
 
 # A sanitizer's library wants to be loaded first, and so does this one.
 if(NOT FANMILL_SANITIZE)
-  enable_language(C)
   add_library(diskfault SHARED diskfault.c)
   target_link_libraries(diskfault PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
   set_target_properties(diskfault PROPERTIES
