@@ -31,7 +31,6 @@ endif()
 if(NOT PROJECT_IS_TOP_LEVEL OR NOT Protobuf_USE_STATIC_LIBS)
   add_library(fanmill_spdlog INTERFACE)
   target_link_libraries(fanmill_spdlog INTERFACE spdlog::spdlog)
-  set(fanmill_fmt fmt::fmt)  # a shared spdlog does not link beside the header-only fmt
   return()
 endif()
 
@@ -56,8 +55,7 @@ if(sqlite_archive)
                         INTERFACE_LINK_LIBRARIES m)
 endif()
 
-set(fanmill_fmt fmt::fmt-header-only)
 add_library(fanmill_spdlog STATIC ${CMAKE_CURRENT_LIST_DIR}/spdlog.cc)
 target_compile_definitions(fanmill_spdlog PUBLIC SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
-target_link_libraries(fanmill_spdlog PUBLIC ${fanmill_fmt} Threads::Threads)
+target_link_libraries(fanmill_spdlog PUBLIC fmt::fmt-header-only Threads::Threads)
 fanmill_cold(fanmill_spdlog)

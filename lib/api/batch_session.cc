@@ -1,12 +1,11 @@
 #include "lib/api/batch_session.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
 #include "lib/client/await.h"
@@ -24,7 +23,8 @@ constexpr Duration kReceiptsWait = Seconds(20);
 
 std::string JoinedByTabs(const std::string& packed) {
   const std::optional<std::vector<std::string_view>> values = UnpackValues(packed);
-  return values.has_value() ? fmt::format("{}", fmt::join(*values, "\t")) : packed;
+  const auto append = [](std::string* text, std::string_view value) { text->append(value); };
+  return values.has_value() ? absl::StrJoin(*values, "\t", append) : packed;
 }
 
 }  // namespace

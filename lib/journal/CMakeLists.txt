@@ -2,4 +2,4 @@
 add_library(fanmill_journal STATIC checkpoint_store.cc crc32c.cc database.cc disk.cc disk_room.cc
             durable_journal.cc forgetting.cc last_row.cc memory_journal.cc row_store.cc segments.cc
             spool_file.cc state_directory.cc)
-target_link_libraries(fanmill_journal PUBLIC fanmill_os ${fanmill_sqlite} ${fanmill_fmt} absl::statusor)
+target_link_libraries(fanmill_journal PUBLIC fanmill_os ${fanmill_sqlite} absl::statusor)

@@ -1,10 +1,11 @@
 #include "lib/journal/disk.h"
 
-#include <fmt/format.h>
 #include <linux/magic.h>
 #include <sys/vfs.h>
 
 #include <filesystem>
+
+#include "absl/strings/str_cat.h"
 
 namespace fanmill {
 namespace {
@@ -66,11 +67,10 @@ Disk DiskAt(std::string path) {
 
 std::string DiskWarning(const std::string& directory) {
   if (DiskAt(directory).kind == DiskKind::kLocal) return "";
-  return fmt::format(
-      "{} is not on a known local file system, so its lock may not stop processes on other "
-      "machines. Never use this directory on two machines at once, or choose a local one with "
-      "--state DIR",
-      directory);
+  return absl::StrCat(
+      directory,
+      " is not on a known local file system, so its lock may not stop processes on other machines. "
+      "Never use this directory on two machines at once, or choose a local one with --state DIR");
 }
 
 }  // namespace fanmill

@@ -1,7 +1,6 @@
 #include "lib/journal/segments.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -11,13 +10,14 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
 
 std::string Segments::PathOf(uint64_t segment) const {
-  return fmt::format("{}/{:06}", directory_, segment);
+  return absl::StrCat(directory_, "/", absl::Dec(segment, absl::kZeroPad6));
 }
 
 absl::Status Segments::Failed(const char* what, const std::string& path, int error) const {
@@ -28,7 +28,7 @@ absl::Status Segments::Failed(const char* what, const std::string& path, int err
   const char* advice = full ? "; free some space on that disk"
                             : "; check that the disk works and that the file is writable";
   return absl::Status(code,
-                      fmt::format("cannot {} {}: {}{}", what, path, ErrorText(error), advice));
+                      absl::StrCat("cannot ", what, " ", path, ": ", ErrorText(error), advice));
 }
 
 // ---- Start --------------------------------------------------------------------------------------
@@ -75,7 +75,7 @@ absl::Status Segments::RemoveUnknown() const {
   for (const auto& entry : files) {
     const std::string name = entry.path().filename();
     const bool known = std::any_of(segments_.begin(), segments_.end(), [&](const auto& segment) {
-      return fmt::format("{:06}", segment.first) == name;
+      return absl::StrCat(absl::Dec(segment.first, absl::kZeroPad6)) == name;
     });
     if (!known && unlink(entry.path().c_str()) != 0) return Failed("delete", entry.path(), errno);
   }

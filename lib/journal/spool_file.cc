@@ -1,13 +1,13 @@
 #include "lib/journal/spool_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/os/process.h"
 
@@ -106,8 +106,8 @@ absl::Status SpoolFile::Failed(const char* what, int error) const {
   const char* what_to_do = full             ? "; free some space there"
                            : error == EROFS ? "; choose a writable directory"
                                             : "";
-  return absl::UnavailableError(fmt::format("could not {} a file for buffered output in {}: {}{}",
-                                            what, directory_, ErrorText(error), what_to_do));
+  return absl::UnavailableError(absl::StrCat("could not ", what, " a file for buffered output in ",
+                                             directory_, ": ", ErrorText(error), what_to_do));
 }
 
 }  // namespace fanmill

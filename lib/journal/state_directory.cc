@@ -1,7 +1,6 @@
 #include "lib/journal/state_directory.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -15,6 +14,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/journal/disk.h"
 #include "lib/os/own_directory.h"
@@ -42,7 +42,7 @@ bool HolderRuns(int lock) {
   const long pid = std::strtol(text, nullptr, 10);
   if (pid <= 0 || pid == getpid()) return false;
   std::error_code error;
-  const auto theirs = std::filesystem::read_symlink(fmt::format("/proc/{}/exe", pid), error);
+  const auto theirs = std::filesystem::read_symlink(absl::StrCat("/proc/", pid, "/exe"), error);
   return !error && theirs == std::filesystem::read_symlink("/proc/self/exe", error);
 }
 
@@ -56,7 +56,7 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
         path, Holder(lock.get()) +
                   " is using it; stop that process, or choose another directory with --state DIR");
   }
-  const std::string holder = fmt::format("{}\n", getpid());
+  const std::string holder = absl::StrCat(getpid(), "\n");
   // In this order: a file that is emptied and written anew, ext4 writes to the disk when it is
   // closed, and a short run waits for that at its end.
   if (!WriteAll(lock.get(), holder) ||
@@ -72,7 +72,8 @@ struct Stamp {
 };
 
 std::string Format(const Stamp& stamp) {
-  return fmt::format("fanmill-state 1 id {:016x} epoch {}\n", stamp.id, stamp.epoch);
+  return absl::StrCat("fanmill-state 1 id ", absl::Hex(stamp.id, absl::kZeroPad16), " epoch ",
+                      stamp.epoch, "\n");
 }
 
 std::optional<Stamp> Parse(const std::string& text) {

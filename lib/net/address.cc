@@ -1,6 +1,5 @@
 #include "lib/net/address.h"
 
-#include <fmt/format.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -25,8 +25,8 @@ constexpr size_t kIpcPathBytesMax = sizeof(sockaddr_un::sun_path) - 1;
 
 absl::Status InvalidAddress(std::string_view text, std::string_view why) {
   return absl::InvalidArgumentError(
-      fmt::format("invalid address \"{}\": {} (expected HOST:PORT, [IPV6]:PORT or ipc:///PATH)",
-                  Printable(text, kShownBytesMax), why));
+      absl::StrCat("invalid address \"", Printable(text, kShownBytesMax), "\": ", std::string(why),
+                   " (expected HOST:PORT, [IPV6]:PORT or ipc:///PATH)"));
 }
 
 bool ConsumePrefix(std::string_view& text, std::string_view prefix) {
@@ -102,7 +102,8 @@ absl::StatusOr<HostAndPort> Split(std::string_view text) {
 absl::StatusOr<Address> ParsePath(std::string_view text, std::string_view path) {
   if (!path.starts_with("/")) return InvalidAddress(text, "the path must begin with /");
   if (path.size() > kIpcPathBytesMax) {
-    return InvalidAddress(text, fmt::format("the path is longer than {} bytes", kIpcPathBytesMax));
+    return InvalidAddress(text,
+                          absl::StrCat("the path is longer than ", kIpcPathBytesMax, " bytes"));
   }
   if (path.find('\0') != std::string_view::npos) {
     return InvalidAddress(text, "the path contains a zero byte");
@@ -123,7 +124,7 @@ std::string Address::Endpoint() const {
 std::string Address::ForPeople() const {
   if (!tcp()) return Endpoint();
   const bool v6 = host.find(':') != std::string::npos;
-  return v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
+  return v6 ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
 }
 
 absl::StatusOr<std::string> ResolveHost(std::string_view host) {
@@ -131,9 +132,9 @@ absl::StatusOr<std::string> ResolveHost(std::string_view host) {
   std::string numeric = Resolve(std::string(host), 0, &error);
   if (!numeric.empty()) return numeric;
   const std::string why = error == EAI_SYSTEM ? ErrorText(errno) : gai_strerror(error);
-  return absl::UnavailableError(fmt::format(
-      "could not resolve the host \"{}\": {}; check the spelling, or use its IP address",
-      Printable(host, kShownBytesMax), why));
+  return absl::UnavailableError(absl::StrCat("could not resolve the host \"",
+                                             Printable(host, kShownBytesMax), "\": ", why,
+                                             "; check the spelling, or use its IP address"));
 }
 
 // Connecting a UDP socket only looks up the route and sets the socket's own address (udp(7)).

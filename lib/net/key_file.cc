@@ -1,13 +1,13 @@
 #include "lib/net/key_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
 
+#include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -23,7 +23,7 @@ absl::Status CheckOwnership(const std::string& path, int fd) {
   if (!S_ISREG(file.st_mode))
     return UnusableKeyFile(path, "it is not a regular file", "use a regular file");
   if (file.st_uid != geteuid()) {
-    return UnusableKeyFile(path, fmt::format("it belongs to user {}, not to you", file.st_uid),
+    return UnusableKeyFile(path, absl::StrCat("it belongs to user ", file.st_uid, ", not to you"),
                            "make a copy that belongs to you");
   }
   if ((file.st_mode & 077) != 0) {
@@ -34,7 +34,7 @@ absl::Status CheckOwnership(const std::string& path, int fd) {
 
 absl::Status CouldNotMake(const std::string& path, int error) {
   const std::string why =
-      fmt::format("could not create the key file {}: {}", path, ErrorText(error));
+      absl::StrCat("could not create the key file ", path, ": ", ErrorText(error));
   if (error == EEXIST) {
     return absl::InvalidArgumentError(why + "; choose another name (a key is never overwritten)");
   }
@@ -64,8 +64,8 @@ absl::StatusOr<std::string> ReadKeyText(const std::string& path) {
       return UnusableKeyFile(path, "it is a symbolic link", "use the path of the file itself");
     }
     return absl::InvalidArgumentError(
-        fmt::format("could not read the key file {}: {}{}", path, ErrorText(errno),
-                    errno == ENOENT ? "; create one with fanmill keygen" : ""));
+        absl::StrCat("could not read the key file ", path, ": ", ErrorText(errno),
+                     errno == ENOENT ? "; create one with fanmill keygen" : ""));
   }
   if (absl::Status owned = CheckOwnership(path, file.get()); !owned.ok()) return owned;
   char text[kKeyFileBytesMax];
@@ -75,8 +75,8 @@ absl::StatusOr<std::string> ReadKeyText(const std::string& path) {
 
 absl::Status UnusableKeyFile(const std::string& path, std::string_view why,
                              std::string_view what_to_do) {
-  return absl::InvalidArgumentError(
-      fmt::format("cannot use the key file {}: {}; {}", path, why, what_to_do));
+  return absl::InvalidArgumentError(absl::StrCat("cannot use the key file ", path, ": ",
+                                                 std::string(why), "; ", std::string(what_to_do)));
 }
 
 }  // namespace fanmill

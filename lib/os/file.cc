@@ -1,13 +1,13 @@
 #include "lib/os/file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
 
+#include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -18,7 +18,7 @@ absl::Status CouldNotWrite(const std::string& path, int error) {
                            : error == ENOSPC ? "; free some space on that disk"
                                              : "";
   return absl::UnavailableError(
-      fmt::format("could not write {}: {}{}", path, ErrorText(error), what_to_do));
+      absl::StrCat("could not write ", path, ": ", ErrorText(error), what_to_do));
 }
 
 // Makes a file of our own. Where others can write too, an existing one may be theirs, and would

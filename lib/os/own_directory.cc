@@ -1,6 +1,5 @@
 #include "lib/os/own_directory.h"
 
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -8,6 +7,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "absl/strings/str_cat.h"
 #include "lib/command/shell_quote.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
@@ -16,7 +16,7 @@ namespace fanmill {
 namespace {
 
 std::string Sentence(const std::string& path, std::string_view why) {
-  return fmt::format("could not use the state directory {}: {}", path, why);
+  return absl::StrCat("could not use the state directory ", path, ": ", std::string(why));
 }
 
 const char* WhatToDo(int error) {
@@ -68,9 +68,9 @@ absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for) {
   for (const uid_t owner : {link.st_uid, directory.st_uid}) {
     if (IsTrusted(owner)) continue;
     return absl::InvalidArgumentError(
-        Sentence(path, fmt::format("it belongs to {}, who could run commands as {} there; choose a "
-                                   "directory of your own with --state DIR",
-                                   UserName(owner), UserName(geteuid()))));
+        Sentence(path, absl::StrCat("it belongs to ", UserName(owner),
+                                    ", who could run commands as ", UserName(geteuid()),
+                                    " there; choose a directory of your own with --state DIR")));
   }
   const mode_t others = directory.st_mode & (S_IWGRP | S_IWOTH);
   if (others == 0) return absl::OkStatus();
@@ -79,10 +79,11 @@ absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for) {
     const std::string stranger = EntryOfOthers(path);
     if (stranger.empty()) return absl::OkStatus();
     chmod(path.c_str(), mode);  // so that the next start looks again
-    return absl::InvalidArgumentError(
-        Sentence(path, fmt::format("other users can write to it, and {} belongs to one of them; "
-                                   "remove that, or choose another directory with --state DIR",
-                                   stranger)));
+    return absl::InvalidArgumentError(Sentence(
+        path,
+        absl::StrCat(
+            "other users can write to it, and ", stranger,
+            " belongs to one of them; remove that, or choose another directory with --state DIR")));
   }
   return absl::InvalidArgumentError(Sentence(
       path,

@@ -1,7 +1,6 @@
 #include "lib/verify/row_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -127,8 +126,8 @@ absl::StatusOr<std::string> RowFile::Version() {
     if (stat(file_.c_str(), &status) != 0) {
       return absl::UnavailableError(absl::StrCat("cannot read ", file_, ": ", ErrorText(errno)));
     }
-    return fmt::format("{} {} {}.{:09} {}", status.st_ino, status.st_size, status.st_mtim.tv_sec,
-                       status.st_mtim.tv_nsec, WalBytes(file_));
+    return absl::StrCat(status.st_ino, " ", status.st_size, " ", status.st_mtim.tv_sec, ".",
+                        absl::Dec(status.st_mtim.tv_nsec, absl::kZeroPad9), " ", WalBytes(file_));
   }
   const absl::StatusOr<uint64_t> version = OneNumber(watch_, "PRAGMA data_version");
   if (!version.ok()) return version.status();
@@ -203,7 +202,7 @@ absl::Status RowFile::ReadRows(absl::FunctionRef<void(const Row&)> visit,
 absl::StatusOr<std::string> RowFile::LargeBytes(uint64_t segment, uint64_t offset,
                                                 uint64_t length) {
   if (segment != segment_) {
-    const std::string path = fmt::format("{}-large/{:06}", file_, segment);
+    const std::string path = absl::StrCat(file_, "-large/", absl::Dec(segment, absl::kZeroPad6));
     segment_file_ = FileDescriptor(open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (segment_file_.get() < 0 && errno != ENOENT) {
       return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno)));
