@@ -3,6 +3,13 @@ find_package(GTest REQUIRED)
 
 include(GoogleTest)
 
+# The default linker needs seconds for each test.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=mold fanmill_has_mold)
+if(fanmill_has_mold)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 # Tests with real clusters mostly wait, so each is a test of its own, and they run side by side.
 # MEASURES: filters for those that measure time, which run alone.
 function(add_cluster_test target)
