@@ -5,6 +5,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <thread>
+
 namespace fanmill {
 namespace {
 
@@ -50,6 +52,22 @@ TEST(SlotTableTest, AWriterKilledInMidWriteLeavesAWholeEntry) {
     EXPECT_EQ(entry.chunk, entry.batch);
     EXPECT_EQ(entry.attempt, entry.batch);
     EXPECT_EQ(static_cast<uint32_t>(entry.pid), entry.batch);
+  }
+}
+
+TEST(SlotTableTest, AReaderBesideTheWriterGetsWholeEntries) {
+  constexpr uint32_t kVersions = 2'000'000;
+  SlotTable table(1);
+  const std::jthread writer([&table] {
+    for (uint32_t i = 1; i <= kVersions; ++i) {
+      table.slot(0).Set({SlotState::kRunning, i, i, i, i, static_cast<pid_t>(i)});
+    }
+  });
+  for (SlotEntry entry{}; entry.batch != kVersions;) {
+    entry = table.slot(0).Get();
+    ASSERT_EQ(entry.task, entry.batch);
+    ASSERT_EQ(entry.chunk, entry.batch);
+    ASSERT_EQ(entry.attempt, entry.batch);
   }
 }
 

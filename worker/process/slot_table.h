@@ -1,14 +1,16 @@
 // What a worker's guardian must know when the worker has died: who it was, whom to tell, and which
 // attempts its slots had started. Lives in memory shared across the fork, so it must be made
-// before it. The working child writes, each entry from one thread at a time; the guardian reads
-// after the child's death, however sudden: it sees of each entry the last version set in full.
+// before it. The working child writes, each entry from one thread at a time. A guardian reads it
+// after the child's death. If a guardian dies, the child reads it while its other threads write.
 #ifndef FANMILL_WORKER_PROCESS_SLOT_TABLE_H_
 #define FANMILL_WORKER_PROCESS_SLOT_TABLE_H_
 
 #include <sys/types.h>
 
 #include <atomic>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 #include <type_traits>
 #include <vector>
@@ -17,24 +19,42 @@
 
 namespace fanmill {
 
-// A value of which the last version set in full can be read even if its writer was killed while
-// setting the next: that one goes to the other of two copies. All bytes zero are a valid T.
+// A value with one writer. A reader gets the last version that was set in full, even if the writer
+// is setting the next, or was killed while it did: that version goes to the other of two copies.
+// All bytes zero are a valid T.
 template <class T>
 class Published {
-  static_assert(std::is_trivially_copyable_v<T> && std::atomic<uint32_t>::is_always_lock_free);
+  static_assert(std::is_trivially_copyable_v<T> && sizeof(T) % sizeof(uint64_t) == 0 &&
+                std::atomic<uint64_t>::is_always_lock_free);
 
  public:
   void Set(const T& value) {
-    const uint32_t turn = turn_.load(std::memory_order_relaxed) + 1;
-    copies_[turn & 1] = value;
+    uint64_t words[kWords];
+    std::memcpy(words, &value, sizeof value);
+    const uint64_t turn = turn_.load(std::memory_order_relaxed) + 1;
+    for (size_t i = 0; i < kWords; ++i) {
+      copies_[turn & 1][i].store(words[i], std::memory_order_release);
+    }
     turn_.store(turn, std::memory_order_release);
   }
-  // While a writer is alive only for the writer's own thread.
-  T Get() const { return copies_[turn_.load(std::memory_order_acquire) & 1]; }
+
+  T Get() const {
+    uint64_t words[kWords];
+    uint64_t turn;
+    do {  // The writer reuses this copy only after it has changed the turn.
+      turn = turn_.load(std::memory_order_acquire);
+      for (size_t i = 0; i < kWords; ++i) {
+        words[i] = copies_[turn & 1][i].load(std::memory_order_acquire);
+      }
+    } while (turn_.load(std::memory_order_relaxed) != turn);
+    return std::bit_cast<T>(words);
+  }
 
  private:
-  std::atomic<uint32_t> turn_;
-  T copies_[2];
+  static constexpr size_t kWords = sizeof(T) / sizeof(uint64_t);
+
+  std::atomic<uint64_t> turn_;
+  std::atomic<uint64_t> copies_[2][kWords];
 };
 
 // Text in a place of fixed size, ended by NUL. False, and left empty, when it does not fit.
