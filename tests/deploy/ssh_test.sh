@@ -90,19 +90,22 @@ done
 mkdir -p /run/sshd
 
 # Hosts differ in the login shell. h1 greets in a file that bash reads for ssh too; h3 and h4 share a home.
+# All homes have the same path. It is not root's real home, which may hold this checkout.
+home=$work/root
+mkdir "$home"
 echo 'echo Welcome; hostname' >"$work/home1/.bashrc"
 home_of() { [ "$1" = 4 ] && echo "$work/home3" || echo "$work/home$1"; }
 for i in "${machines[@]}"; do
   case $i in 2) shell=tcsh ;; 3) shell=fish ;; *) shell=bash ;; esac
   path=$(command -v $shell || command -v bash)
-  sed "s|^\(root:.*:\)[^:]*$|\1$path|" /etc/passwd >"$work/passwd$i"
+  sed "s|^\(root:.*:\)[^:]*:[^:]*$|\1$home:$path|" /etc/passwd >"$work/passwd$i"
 done
 
 # on N COMMAND: on machine N, with its own host name, home and login shell.
 on() {
   local n=$1
   shift
-  ip netns exec "$id-h$n" unshare -u sh -c "mount --bind $(home_of "$n") ~root &&
+  HOME=$home ip netns exec "$id-h$n" unshare -u sh -c "mount --bind $(home_of "$n") $home &&
     mount --bind $work/passwd$n /etc/passwd && hostname h$n && exec \"\$@\"" sh "$@"
 }
 
@@ -206,10 +209,10 @@ check "both go down" code_of 0 fanmill down
 
 # The disk of h1 is full, as its sshd sees it.
 on_disk_of_h1=(nsenter -m -t "$(cat "$work/sshd1.pid")")
-"${on_disk_of_h1[@]}" sh -c 'rm -r ~root/.cache; mkdir ~root/.cache; mount -t tmpfs -o size=1m none ~root/.cache'
+"${on_disk_of_h1[@]}" sh -c "rm -r $home/.cache; mkdir $home/.cache; mount -t tmpfs -o size=1m none $home/.cache"
 check "a full disk is named" code_of 6 fanmill up h1
 check "with the reason" says 'h1: cannot unpack the worker program in ~/.cache/fanmill \([0-9]+ KiB are free\): tar: '
-"${on_disk_of_h1[@]}" umount ~root/.cache
+"${on_disk_of_h1[@]}" umount "$home/.cache"
 check "and down works" code_of 0 fanmill down
 
 # Local clusters have no place for hosts.
