@@ -4,19 +4,17 @@ add_test(NAME chaos_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/chaos.py --
   --every 0.7s --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(chaos_test PROPERTIES TIMEOUT 300 LABELS cluster)
 
-# A sanitizer's library wants to be loaded first, and so does this one.
-if(NOT FANMILL_SANITIZE)
-  add_library(diskfault SHARED diskfault.c)
-  target_link_libraries(diskfault PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
-  set_target_properties(diskfault PROPERTIES
-    LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  foreach(group Sweeps Calls Disks Bits)
-    string(TOLOWER disk_${group}_test name)
-    add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/disk_test.py
-      ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${group})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 240 LABELS cluster)
-  endforeach()
-  add_test(NAME state_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py
-    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(state_test PROPERTIES TIMEOUT 120 LABELS cluster)
-endif()
+# This library must be loaded first, so it does not work beside a sanitizer.
+add_library(diskfault SHARED diskfault.c)
+target_link_libraries(diskfault PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
+set_target_properties(diskfault PROPERTIES
+  LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+foreach(group Sweeps Calls Disks Bits)
+  string(TOLOWER disk_${group}_test name)
+  add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/disk_test.py
+    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${group})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 240 LABELS cluster)
+endforeach()
+add_test(NAME state_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py
+  ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(state_test PROPERTIES TIMEOUT 120 LABELS cluster)
