@@ -11,6 +11,7 @@
 #include "lib/core/count_text.h"
 #include "lib/fleet/child_process.h"
 #include "lib/os/clock.h"
+#include "lib/os/kin.h"
 #include "lib/os/process.h"
 
 namespace fanmill::fleet {
@@ -18,22 +19,42 @@ namespace {
 
 constexpr Duration kLookEvery = Millis(10);
 constexpr Duration kStopPatience = Seconds(5);
+constexpr Duration kCleanupPatience = Seconds(15);  // for the children of a killed process
+
+// Returns the processes that still run when `patience` has passed.
+std::vector<RecordedProcess> RunningAfter(std::vector<RecordedProcess> processes,
+                                          Duration patience) {
+  const Instant deadline = After(Now(), patience);
+  std::erase_if(processes, [deadline](const RecordedProcess& process) {
+    while (process.Runs() && Now() < deadline) WaitFor(kLookEvery);
+    return !process.Runs();
+  });
+  return processes;
+}
+
+void StopAndAwait(const std::vector<RecordedProcess>& processes,
+                  std::initializer_list<int> signals) {
+  for (const RecordedProcess& process : processes) {
+    for (const int signal : signals) process.Signal(signal);
+  }
+  AwaitEnds(processes, kStopPatience);
+}
 
 }  // namespace
 
 std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& processes,
                                        Duration patience) {
-  const Instant deadline = After(Now(), patience);
-  std::vector<RecordedProcess> killed;
-  for (const RecordedProcess& process : processes) {
-    while (process.Runs() && Now() < deadline) WaitFor(kLookEvery);
-    if (!process.Runs()) continue;
-    process.Signal(SIGKILL);
-    killed.push_back(process);
-  }
+  std::vector<RecordedProcess> killed = RunningAfter(processes, patience);
+  // The child of a worker's first process outlives it, to kill the tasks and to report the death.
+  std::vector<RecordedProcess> children;
   for (const RecordedProcess& process : killed) {
-    while (process.Runs()) WaitFor(kLookEvery);
+    WalkKin(process.pid, [&](const Kin& kin) {
+      if (kin.parent == process.pid) children.push_back(RecordedProcess::Of(kin.pid, process.name));
+    });
+    process.Signal(SIGKILL);
   }
+  RunningAfter(killed, Duration::max());
+  RunningAfter(children, kCleanupPatience);
   return killed;
 }
 
@@ -68,11 +89,15 @@ absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks
 Launch::~Launch() {
   if (is_ready_ || started_.empty()) return;
   hooks_.say("stopping the processes that were started");
-  // Stops the workers first, so that the sink still receives their results.
-  for (auto process = started_.rbegin(); process != started_.rend(); ++process) {
-    process->Signal(SIGTERM);
+  std::vector<RecordedProcess> workers, others;
+  for (const RecordedProcess& process : started_) {
+    (process.name.starts_with("worker-") ? workers : others).push_back(process);
   }
-  AwaitEnds(started_, kStopPatience);
+  // A worker may already run a task of a batch that continues. The second signal makes it stop and
+  // return that task, and differs from the first because equal signals merge. The servers stay
+  // until then, to receive the results and the returned tasks.
+  StopAndAwait(workers, {SIGTERM, SIGINT});
+  StopAndAwait(others, {SIGTERM});
   if (record_.Running().empty()) {
     record_.Clear();
   } else {

@@ -67,8 +67,8 @@ class Launch {
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
                            Duration patience);
 
-// Waits until all processes on record have ended. Returns those that had to be killed because
-// `patience` had passed.
+// Waits until all processes on record have ended. Kills those that still run after `patience`,
+// waits for their children too, and returns the killed ones.
 std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& processes,
                                        Duration patience);
 

@@ -10,8 +10,8 @@
 #include <optional>
 
 #include "lib/os/file.h"
+#include "lib/os/kin.h"
 #include "tests/cli/run_fixture.h"
-#include "worker/process/kin.h"
 
 namespace fanmill {
 namespace {

@@ -124,6 +124,29 @@ until flock -n "$state/fleet.lock" true; do sleep 0.01; done # until its childre
 check "nor has one that is killed" test ! -e "$state/log/worker-200.log"
 until none_left; do bearers | xargs -r kill -9 2>/dev/null || :; done
 
+# A start is stopped while its first worker runs a task of a batch that continues. The second worker never joins.
+held_up=("$local_sh" up -n 1 -l 127.0.0.1:0 -d "$work/held")
+code_of 0 "$work/tree/build/bin/fanmill" up --no-key --workers 0 --listen 127.0.0.1:0 --state "$work/held"
+"$bin/fanmill" submit --start-timeout 1ms --controller "$(cat "$work/held/address")" \
+  --shell "test -e {} || { echo \$\$ >{}; exec sleep 1000; }" ::: "$work/task" >"$work/batch"
+code_of 0 "$local_sh" down -d "$work/held"
+rm "$work/tree/build/bin/fanmill-worker"
+printf '#!/bin/sh\ncase $* in *worker-2*) exec sleep 1000 ;; esac\nexec "%s" "$@"\n' "$bin/fanmill-worker" \
+  >"$work/tree/build/bin/fanmill-worker"
+chmod +x "$work/tree/build/bin/fanmill-worker"
+"${held_up[@]}" -w 2 >"$work/said" 2>&1 &
+starting=$!
+while kill -0 "$starting" 2>/dev/null && [ ! -s "$work/task" ]; do sleep 0.01; done
+kill "$starting"
+wait "$starting" || :
+check "a start that is stopped leaves no worker that had a task" none_left
+check "and no task" test ! -e "/proc/$(cat "$work/task")"
+check "the worker was not killed" grep -q 'event=left' "$work/held/log/worker-1.log"
+ln -sf "$bin/fanmill-worker" "$work/tree/build/bin/"
+code_of 0 "${held_up[@]}" -w 1
+check "the task runs again at the next start" code_of 0 "$bin/fanmill" wait 1 --controller "$(cat "$work/held/address")"
+code_of 0 "$local_sh" down -d "$work/held" --now
+
 # Programs that are installed, and a port of one's own: a second cluster beside one on the usual ports.
 mkdir "$work/elsewhere"
 cp -r "$root/deploy" "$work/elsewhere/deploy"

@@ -69,5 +69,14 @@ TEST_F(StartFreeTest, AnInterruptionLeavesNoneThatWasNotReported) {
   EXPECT_EQ(getsid(started_[1].pid), session) << "so many share one session";
 }
 
+TEST_F(StartFreeTest, AwaitEndsAlsoWaitsForTheChildOfAKilledProcess) {
+  // The child needs a moment after the death of its parent, as a worker's guardian does.
+  const std::string script = "exec 3> >(cat; sleep 0.3; echo cleaned); echo ready; exec sleep 1000";
+  ASSERT_TRUE(Start({{"a", {"/bin/bash", "-c", script}}}).ok());
+  while (ReadFile(dir_ / "a").empty()) WaitFor(Millis(1));
+  EXPECT_THAT(AwaitEnds(started_, Millis(1)), SizeIs(1));
+  EXPECT_EQ(ReadFile(dir_ / "a"), "ready\ncleaned\n");
+}
+
 }  // namespace
 }  // namespace fanmill::fleet

@@ -4,9 +4,9 @@
 #include <fstream>
 
 #include "lib/os/clock.h"
+#include "lib/os/kin.h"
 #include "lib/os/pause_hook.h"
 #include "tests/process/executor_rig.h"
-#include "worker/process/kin.h"
 
 namespace fanmill {
 namespace {

@@ -16,9 +16,9 @@
 #include <thread>
 #include <vector>
 
+#include "lib/os/kin.h"
 #include "tests/process/marked.h"
 #include "worker/process/capture.h"
-#include "worker/process/kin.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/spawn.h"
 

@@ -16,10 +16,10 @@
 #include <functional>
 #include <new>
 
+#include "lib/os/kin.h"
 #include "lib/os/pause_hook.h"
 #include "tests/process/marked.h"
 #include "worker/process/guardian.h"
-#include "worker/process/kin.h"
 #include "worker/process/spawn.h"
 #include "worker/process/standstill.h"
 

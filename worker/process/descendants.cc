@@ -11,7 +11,7 @@
 #include <string>
 
 #include "lib/core/check.h"
-#include "worker/process/kin.h"
+#include "lib/os/kin.h"
 
 namespace fanmill {
 namespace {

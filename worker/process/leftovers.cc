@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "worker/process/kin.h"
+#include "lib/os/kin.h"
 
 namespace fanmill {
 namespace {

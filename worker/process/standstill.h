@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "worker/process/kin.h"
+#include "lib/os/kin.h"
 
 namespace fanmill {
 

@@ -1,4 +1,4 @@
-#include "worker/process/kin.h"
+#include "lib/os/kin.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 // Who stems from whom, and how they are, as /proc tells it: each word a moment old already.
-#ifndef FANMILL_WORKER_PROCESS_KIN_H_
-#define FANMILL_WORKER_PROCESS_KIN_H_
+#ifndef FANMILL_LIB_OS_KIN_H_
+#define FANMILL_LIB_OS_KIN_H_
 
 #include <sys/types.h>
 
@@ -34,4 +34,4 @@ void SignalKin(const Kin& kin, int signal);
 
 }  // namespace fanmill
 
-#endif  // FANMILL_WORKER_PROCESS_KIN_H_
+#endif  // FANMILL_LIB_OS_KIN_H_
