@@ -33,10 +33,12 @@ class Queue(RelayTest):
         asked = []
 
         def a_reply_is_held():
-            asked.append(len(asked) + 1)
+            # R79: a new number replaces the sink's current read, so it must wait for a reply.
+            trace = self.log("relay")
+            asked.append(trace.count("<- ReadReply"))
             slow.send(envelope(read_request={"batch": 1, "request": asked[-1]}))
-            trace = self.log("relay").partition("-> ReadReply")[2].rpartition("-> ReadReply")[2]
-            return "-> ReadRequest" in trace.partition("<- ReadReply")[2]
+            since_last_passed = trace.rpartition("-> ReadReply")[2]
+            return "-> ReadRequest" in since_last_passed.partition("<- ReadReply")[2]
 
         self.until(a_reply_is_held)
         self.assert_each_once(self.submit_echoes(3), 3)
