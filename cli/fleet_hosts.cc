@@ -76,6 +76,29 @@ absl::Status CheckReach(const Address& controller, const std::vector<fleet::Host
       "HOST...; its batches continue"));
 }
 
+void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
+  app.AddOption("--setup", worker.setup,
+                "run these commands in a login shell before each worker starts, for example "
+                "'module load x; . env/bin/activate'")
+      ->Check(NotEmpty)
+      ->ValueName("COMMANDS");
+  const auto pass_on = [&](const char* name, Option::Takes takes, const char* value,
+                           const char* text) {
+    Option* option = app.Add(name, takes, text)->Check(NotEmpty)->ValueName(value);
+    option->store = [&worker, name](const Option::Values& values) {
+      for (const std::string& each : values) {
+        worker.options.insert(worker.options.end(), {name, each});
+      }
+    };
+  };
+  pass_on("--spill-dir", Option::Takes::kOneValue, "DIR",
+          "directory on each host for the temporary files of large outputs");
+  pass_on("--spool-bytes", Option::Takes::kOneValue, "SIZE",
+          "space in each worker for results that the sink does not have yet");
+  pass_on("--tool", Option::Takes::kManyValues, "NAME=COMMAND",
+          "let each worker offer the handler NAME, which runs this tool");
+}
+
 }  // namespace
 
 void HostOptions::AddTo(CommandSpec& app) {
@@ -94,6 +117,7 @@ void HostOptions::AddTo(CommandSpec& app) {
       ->Range(1, kFanoutMax)
       ->ShowDefault()
       ->ValueName("N");
+  AddWorkerSettings(app, worker);
 }
 
 absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
@@ -193,6 +217,7 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
     if (std::ranges::find(first_time, name) == first_time.end()) continue;
     recorded.Update(record.DropReachedHost(name));
   }
+  recorded.Update(fleet::UpdateHostFailures(record.state(), start.outcomes()));
   if (!failed.ok()) return missing(failed.status());
   if (!recorded.ok()) return missing(recorded);
   if (*failed == 0) return kExitOk;

@@ -15,6 +15,7 @@
 #include "lib/fleet/host.h"
 #include "lib/fleet/launch.h"
 #include "lib/fleet/remote.h"
+#include "lib/fleet/worker_settings.h"
 
 namespace fanmill::cli {
 
@@ -24,8 +25,9 @@ struct HostOptions {
   uint32_t slots = 0;              // for hosts that name none; 0: one per CPU
   std::string ssh;                 // empty: the recorded command, or ssh
   uint32_t fanout = fleet::SshOptions().fanout;
+  fleet::WorkerSettings worker;
 
-  // HOST..., --hosts, --ssh and --fanout, in the group that `app` is at.
+  // Adds HOST..., and the options for ssh and for workers, to the group that `app` is at.
   void AddTo(CommandSpec& app);
   // An error names the line at fault.
   absl::StatusOr<std::vector<fleet::Host>> Read() const;

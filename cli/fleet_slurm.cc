@@ -99,7 +99,8 @@ void SlurmOptions::AddTo(CommandSpec& app) {
       ->Usage("[-- SBATCH_OPTION...]");
 }
 
-absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(uint32_t slots) const {
+absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(
+    uint32_t slots, const fleet::WorkerSettings& worker) const {
   if (!slurm && sbatch.empty()) return std::nullopt;
   if (!slurm) return Refused("the words behind -- are options for sbatch, and need --slurm");
   if (job_time < kJobTimeMin) {

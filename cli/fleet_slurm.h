@@ -14,6 +14,7 @@
 #include "lib/flags/command_spec.h"
 #include "lib/fleet/cluster_record.h"
 #include "lib/fleet/slurm_plan.h"
+#include "lib/fleet/worker_settings.h"
 
 namespace fanmill::cli {
 
@@ -28,7 +29,8 @@ struct SlurmOptions {
   // --slurm and the options that need it, in the group that `app` is at.
   void AddTo(CommandSpec& app);
   // Returns nothing without --slurm. `slots`: of each worker; 0: as the options for sbatch say.
-  absl::StatusOr<std::optional<fleet::SlurmPlan>> Read(uint32_t slots) const;
+  absl::StatusOr<std::optional<fleet::SlurmPlan>> Read(uint32_t slots,
+                                                       const fleet::WorkerSettings& worker) const;
 };
 
 // Returns the request of the last `fanmill up --slurm`, or nullopt if there are no such workers.

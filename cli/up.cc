@@ -232,11 +232,12 @@ int Up(UpOptions options) {
   const absl::StatusOr<std::vector<fleet::Host>> named = options.hosts.Read();
   if (!named.ok()) return Complain(named.status());
   const absl::StatusOr<std::optional<fleet::SlurmPlan>> slurm =
-      options.slurm.Read(options.hosts.slots);
+      options.slurm.Read(options.hosts.slots, options.hosts.worker);
   if (!slurm.ok()) return Complain(slurm.status());
   fleet::Plan& plan = options.plan;
   plan.state = options.state;
   plan.slots = options.hosts.slots;
+  plan.worker = options.hosts.worker;
   plan.allocates = options.slurm.slurm || RecordedSlurm(options.state).has_value();
   plan.workers = options.workers.value_or(plan.allocates ? 0 : 1);
   if (options.dry_run) return ShowPlan(options, *named);

@@ -130,6 +130,7 @@ absl::Status AddDurations(const BatchOptions& options, client::BatchSpec& spec) 
 
 absl::Status AddRetries(const BatchOptions& options, client::BatchSpec& spec) {
   spec.retries = options.retries;
+  spec.no_rerun = options.no_rerun;
   spec.retry_on = options.retry_on;
   std::string why;
   if (!RetryOn::Parse(options.retry_on, &why).has_value()) {
@@ -300,6 +301,10 @@ void BatchOptions::AddFailuresTo(CommandSpec& app) {
       ->Check(NotEmpty)
       ->Needs(further)
       ->ValueName("DURATION[,MAX]");
+  app.AddFlag("--no-rerun", no_rerun,
+              "never start a task twice: if its worker dies, is stopped or stays silent, the task "
+              "ends as lost")
+      ->Excludes(further);
 }
 
 void BatchOptions::AddTimesTo(CommandSpec& app) {

@@ -45,6 +45,7 @@ struct BatchOptions {
   uint32_t retries = 0;
   std::string retry_on = "any";
   std::string retry_delay = "100ms,10s";  // the first, and the longest
+  bool no_rerun = false;
   std::string timeout;
   std::string grace = "5s";
   std::string cwd;

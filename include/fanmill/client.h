@@ -80,6 +80,8 @@ struct Job {
   std::chrono::milliseconds timeout{0};   // of one attempt; 0: none
   std::chrono::milliseconds grace = std::chrono::seconds(5);  // from SIGTERM to SIGKILL
   std::string name = {};                                      // in lists and reports
+  // Never starts a task twice. A task whose worker is lost ends as kLost. Excludes `retries`.
+  bool no_rerun = false;
 };
 
 // The end of one task.

@@ -96,7 +96,9 @@ BatchSpec SpecOf(const Job& job) {
     ThrowInvalid(absl::StrCat("Job::retries must be at most ", kRetriesMax));
   BatchSpec spec;
   spec.name = CheckedName("Job::name", job.name);
+  if (job.no_rerun && job.retries > 0) ThrowInvalid("Job::no_rerun excludes Job::retries");
   spec.retries = job.retries;
+  spec.no_rerun = job.no_rerun;
   spec.timeout = CheckedDuration("Job::timeout", job.timeout);
   spec.grace = CheckedDuration("Job::grace", job.grace);
   if (job.handler.empty()) {

@@ -29,6 +29,7 @@ absl::Status AddRetries(const BatchSpec& from, v1::Spec& spec) {
   if (!on) return absl::InvalidArgumentError(absl::StrCat("retry_on: ", why));
   on->PackInto(spec);
   spec.set_retries(from.retries);
+  spec.set_no_rerun(from.no_rerun);
   spec.set_retry_delay_us(static_cast<uint64_t>(from.retry_delay.count()));
   spec.set_retry_delay_max_us(static_cast<uint64_t>(from.retry_delay_max.count()));
   return absl::OkStatus();

@@ -52,6 +52,7 @@ struct BatchSpec {
   bool packed = false;             // payloads are several values: PackValue of lib/command/values.h
   std::vector<std::string> names;  // packed: what these are called: {name}
   std::string replace;             // exec: what stands for the value in argv; empty: {}
+  bool no_rerun = false;  // a task that may have started ends as lost instead of running again
 };
 
 }  // namespace fanmill::client

@@ -136,6 +136,7 @@ void DescribeLease(const pb::Envelope& e, Line& line) {
     case pb::Envelope::kLeaseReply:
       line.Number("sequence", e.lease_reply().sequence()).Flag("ask", e.lease_reply().ask());
       line.Flag("ready", e.lease_reply().ready()).Flag("unknown", e.lease_reply().unknown());
+      line.Flag("stop", !e.lease_reply().stop().empty());
       DescribeVerdicts(e.lease_reply().verdicts(), line);
       break;
     case pb::Envelope::kFinished:
@@ -200,6 +201,7 @@ void DescribeFacts(const pb::Envelope& e, Line& line) {
       for (const pb::BatchFacts& facts : e.facts_request().batches()) {
         line.Number("batch", facts.batch()).Flag("started", facts.started());
         line.Flag("sealed", facts.sealed()).Flag("cancelled", facts.cancelled());
+        line.Flag("keep_open", facts.keep_open());
         line.Number("finalise", static_cast<uint64_t>(facts.finalise_size()));
       }
       break;
@@ -311,6 +313,7 @@ std::string Describe(const Message& message) {
             line.Number("slot", m.slot).Number("ok", m.ok_count);
             return line.Number("outcomes", m.outcomes.size()).Flag("idle", m.idle).Take();
           },
+          [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
           [](const StopTasks& m) { return Line("StopTasks").Number("batch", m.batch).Take(); },
           [](const DrainSlots&) { return std::string("DrainSlots"); },
           [](const TasksStopped& m) {

@@ -213,6 +213,13 @@ struct StopTasks {
   uint32_t batch;
   bool now;
 };
+// Session -> executor: stop this attempt like one whose time is up, if it still runs in the slot.
+// It is answered with the status CANCELLED.
+struct StopAttempt {
+  uint32_t slot;
+  uint64_t chunk;
+  uint32_t index;
+};
 // Session -> executor, once: no task begins any more. What was handed and has not begun is answered
 // at once, with status CANCELLED.
 struct DrainSlots {};

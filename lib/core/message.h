@@ -26,8 +26,8 @@ using Message =
     std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, CloseLane, Connect, Disconnect,
                  Undeliverable, BadFrame, StopAsked, JournalWrite, JournalDurable,
                  JournalCheckpoint, JournalRecovered, JournalRead, JournalRows, JournalRoom,
-                 JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, DrainSlots,
-                 TasksStopped, ReadOutput, OutputRead, OutputDone>;
+                 JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, StopAttempt,
+                 DrainSlots, TasksStopped, ReadOutput, OutputRead, OutputDone>;
 
 struct Outgoing {
   PeerId to;

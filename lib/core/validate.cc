@@ -201,6 +201,7 @@ const char* WhyInvalid(const v1::LeaseGrant& grant) {
 
 const char* WhyInvalid(const v1::RunningTask& running) {
   if (running.age_us() > kDurationMax) return "age out of range";
+  if (running.task() >= kTasksPerBatchMax) return "task number out of range";
   return running.index() < kTasksPerChunkMax ? nullptr : "task index out of range";
 }
 
@@ -218,6 +219,7 @@ const char* WhyInvalid(const v1::LeaseReply& reply) {
     return "invalid batch ranges";
   }
   if (reply.next_us() > kDurationMax) return "duration above 10 years";
+  if (reply.stop_size() > static_cast<int>(kSlotsPerWorkerMax)) return "too many running tasks";
   return WhyAnyInvalid(reply.verdicts());
 }
 

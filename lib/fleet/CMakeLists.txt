@@ -1,7 +1,24 @@
 # Starts and ends the processes of a cluster. Uses the client library; knows no role from inside.
-add_library(fanmill_fleet STATIC allocation.cc child_process.cc cluster_record.cc host.cc host_workers.cc
-  launch.cc parts.cc ports.cc program_folder.cc recorded_process.cc remote.cc slurm.cc slurm_plan.cc
-  ssh_error.cc start_free.cc start_program.cc)
+add_library(fanmill_fleet STATIC
+  allocation.cc
+  child_process.cc
+  cluster_record.cc
+  host.cc
+  host_failures.cc
+  host_workers.cc
+  launch.cc
+  parts.cc
+  ports.cc
+  program_folder.cc
+  recorded_process.cc
+  remote.cc
+  slurm.cc
+  slurm_plan.cc
+  ssh_error.cc
+  start_free.cc
+  start_program.cc
+  worker_settings.cc
+)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
 
 # host.sh becomes a part of the executable. Its comments are not for the hosts.

@@ -196,6 +196,7 @@ void HostStart::LookForWorkers() {
     found->second.doubt = member.waiting;
     if (!member.ready) continue;
     hooks_.say(absl::StrCat(member.name, ": ready (", CountText(member.slots, "slot"), ")"));
+    outcomes_[member.name] = "";
     pending_.erase(found);
   }
 }
@@ -215,6 +216,7 @@ void HostStart::CheckLateWorkers() {
 
 void HostStart::Fail(Pendings::iterator pending, const std::string& why) {
   hooks_.say(absl::StrCat(pending->first, ": ", why));
+  outcomes_[pending->first] = why;
   pending_.erase(pending);
   ++failed_;
 }

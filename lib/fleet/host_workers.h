@@ -14,6 +14,7 @@
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
 #include "lib/fleet/host.h"
+#include "lib/fleet/host_failures.h"
 #include "lib/fleet/launch.h"
 #include "lib/fleet/program_folder.h"
 #include "lib/fleet/remote.h"
@@ -40,6 +41,8 @@ class HostStart {
   absl::StatusOr<size_t> Run(const std::vector<Host>& hosts, Duration patience);
   // The hosts on which nothing ran, because the login failed.
   const std::vector<std::string>& unreached() const { return unreached_; }
+  // Returns why each host failed. The reason is empty for a host whose worker became ready.
+  const HostFailures& outcomes() const { return outcomes_; }
 
  private:
   struct Pending {
@@ -70,6 +73,7 @@ class HostStart {
   Pendings pending_;
   size_t failed_ = 0;
   std::vector<std::string> unreached_;
+  HostFailures outcomes_;
   Instant look_due_;
   // Hosts may share a home: the first host gets the program alone, and the others wait for it.
   std::string first_;  // empty: all hosts have the program

@@ -80,6 +80,7 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   if (plan.slots > 0) {
     worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
   }
+  worker.argv = WithSettings(std::move(worker.argv), plan.worker);
   return worker;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/fleet/host.h"
+#include "lib/fleet/worker_settings.h"
 
 namespace fanmill::fleet {
 
@@ -23,6 +24,7 @@ struct Plan {
   uint32_t workers = 1;
   uint32_t slots = 0;      // of each worker; 0: one per usable CPU
   bool allocates = false;  // workers run as Slurm jobs too
+  WorkerSettings worker = {};
 };
 
 struct Part {
