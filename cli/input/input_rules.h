@@ -13,9 +13,13 @@ enum class InputRules {
   // separator that is not in the table, files that are no UTF-8 text, and &> for a shell that is
   // not bash.
   kSecond = 2,
+  // The names in COMMAND find the header of a table and its separator, in any letter case. CSV
+  // loses the blanks after its separators if the header has them too. JSON may contain NaN and
+  // Infinity, and an input that is one array of objects is refused.
+  kThird = 3,
 };
 
-inline constexpr InputRules kNewestRules = InputRules::kSecond;
+inline constexpr InputRules kNewestRules = InputRules::kThird;
 
 }  // namespace fanmill::cli
 

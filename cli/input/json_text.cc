@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/str_replace.h"
+
 namespace fanmill::cli {
 namespace {
 
@@ -62,11 +64,19 @@ class Cutter {
   size_t at_ = 0;
 };
 
+bool IsValidJson(std::string_view line, bool takes_nan) {
+  if (nlohmann::json::accept(line)) return true;
+  // Inside a string the replacement does no harm: with its blank it cannot complete an escape.
+  return takes_nan &&
+         nlohmann::json::accept(absl::StrReplaceAll(
+             std::string(line), {{"NaN", " null"}, {"-Infinity", " null"}, {"Infinity", " null"}}));
+}
+
 }  // namespace
 
-std::optional<JsonText> CutJson(std::string_view line) {
+std::optional<JsonText> CutJson(std::string_view line, bool takes_nan) {
   // The library skips a byte order mark, which no value begins with.
-  if (line.starts_with('\xef') || !nlohmann::json::accept(line)) return std::nullopt;
+  if (line.starts_with('\xef') || !IsValidJson(line, takes_nan)) return std::nullopt;
   Cutter cutter(line);
   JsonText text;
   if (cutter.TakeMark('{')) {

@@ -21,8 +21,9 @@ struct JsonText {
   std::vector<JsonPart> parts;  // members or elements; of all else the whole alone
 };
 
-// Nothing when the line is not one JSON value.
-std::optional<JsonText> CutJson(std::string_view line);
+// Returns nothing if the line is not one JSON value. With `takes_nan`, a number may also be NaN,
+// Infinity or -Infinity, as Python writes them.
+std::optional<JsonText> CutJson(std::string_view line, bool takes_nan);
 
 // A string's text without quotes and escapes, any other value as it stands there. The result lies
 // in the value, or in `decoded`.

@@ -4,6 +4,7 @@
 #define FANMILL_CLI_INPUT_JSONL_SOURCE_H_
 
 #include <deque>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -19,11 +20,17 @@ struct JsonlWanted {
   std::vector<std::string> keys;
   std::string last_key;  // the value of this comes behind them; empty: none does
   bool is_text = false;  // the one value is the JSON text of the line, whatever its kind
+  // Gets a notice if the whole input is one array, and so one task. Null: that is surely meant.
+  std::function<void(const std::string&)> on_lone_array = nullptr;
 };
 
-// Waits for the first line, and returns the keys of its object in `keys`; none if it is no object.
-// The line stays to be read. Got::kEnd: there is no line.
-absl::StatusOr<Got> KeysAhead(LineReader& lines, std::vector<std::string>& keys);
+struct FirstJson {
+  std::vector<std::string> keys;  // none if it is no object
+  std::string advice;             // the end of a message if it begins an array; otherwise empty
+};
+
+// Waits for the first line, which stays to be read. Returns Got::kEnd if there is none.
+absl::StatusOr<Got> ReadAhead(LineReader& lines, FirstJson& first);
 
 class JsonlSource : public ValueSource {
  public:
@@ -35,6 +42,7 @@ class JsonlSource : public ValueSource {
   std::string Where() const override { return lines_.Where(); }
 
  private:
+  absl::Status CheckLoneArray(std::string_view line);
   absl::Status TakeLine(std::string_view line, std::vector<std::string_view>& values);
   absl::StatusOr<std::string_view> Find(const JsonText& text, const std::string& key);
   std::string_view Keep(std::string_view json);
@@ -44,6 +52,9 @@ class JsonlSource : public ValueSource {
   JsonlWanted wanted_;
   std::deque<std::string> decoded_;  // strings that had escapes
   std::string key_;
+  bool is_first_ = true;
+  bool is_lone_array_ = false;  // so far
+  std::string first_line_;
 };
 
 }  // namespace fanmill::cli

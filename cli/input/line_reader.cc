@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -33,7 +34,17 @@ std::string LineReader::Where(uint64_t line) const {
   return absl::StrCat(end_mark_ == '\0' ? "value " : "line ", line, " of ", name_);
 }
 
+std::string LineReader::ShellName() const { return FileInCommand(name_); }
+
 absl::StatusOr<Got> LineReader::Next(Duration timeout, std::string_view& line) {
+  if (!put_back_.empty()) {
+    line = returned_ = std::move(put_back_.front().text);
+    line_end_ = put_back_.front().end;
+    put_back_.pop_front();
+    ++lines_;
+    return Got::kOne;
+  }
+  if (!put_back_error_.ok()) return put_back_error_;
   while (true) {
     const void* mark = std::memchr(buffer_.get() + looked_, end_mark_, end_ - looked_);
     if (mark != nullptr) {
@@ -55,9 +66,11 @@ absl::StatusOr<Got> LineReader::Next(Duration timeout, std::string_view& line) {
   }
 }
 
-void LineReader::PutBack() {
-  begin_ = looked_ = last_;
-  --lines_;
+void LineReader::PutBack(uint64_t before, std::deque<Line> lines, absl::Status error) {
+  lines_ = before;
+  put_back_.insert(put_back_.begin(), std::make_move_iterator(lines.begin()),
+                   std::make_move_iterator(lines.end()));
+  put_back_error_.Update(std::move(error));
 }
 
 // Whether there is nothing but a byte order mark, as in an empty file that Notepad has saved.
@@ -75,7 +88,6 @@ bool LineReader::HasReturnsOnly() const {
 // The line up to `end`; the one after it begins at `next`.
 absl::StatusOr<Got> LineReader::Take(size_t end, size_t next, std::string_view& line) {
   line = std::string_view(buffer_.get() + begin_, end - begin_);
-  last_ = begin_;
   begin_ = looked_ = next;
   return Check(line);
 }
@@ -85,7 +97,7 @@ absl::StatusOr<Got> LineReader::Check(std::string_view& line) {
   const bool is_text = end_mark_ != '\0';
   const bool is_first = lines_ == 1 && rules_ != InputRules::kFirst;
   if (is_first) {
-    const std::string_view beginning(line.data(), end_ - last_);
+    const std::string_view beginning(line.data(), buffer_.get() + end_);
     if (absl::Status text = CheckIsText(beginning, name_, !is_text); !text.ok()) return text;
   }
   if (line.size() > kTaskPayloadBytesMax) {

@@ -3,6 +3,7 @@
 #define FANMILL_CLI_INPUT_LINE_READER_H_
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,8 +24,16 @@ enum class LineEnd { kNewline, kNul };
 inline constexpr char kConvertReturns[] =
     "contains a carriage return. If lines end in it, convert them first: tr -s '\\r' '\\n' < FILE";
 
+// How long a check waits for input that the first task does not need.
+inline constexpr Duration kLookAheadPatience = Millis(200);
+
 class LineReader {
  public:
+  struct Line {
+    std::string text;
+    std::string_view end;  // as line_end() has returned it
+  };
+
   // `name` is what errors call it. The descriptor stays the caller's.
   LineReader(int fd, std::string name, LineEnd end = LineEnd::kNewline,
              InputRules rules = kNewestRules);
@@ -34,8 +43,9 @@ class LineReader {
   // with a NUL byte is an error that names it, and so is a file that is no plain text. A signal
   // ends the wait early.
   absl::StatusOr<Got> Next(Duration timeout, std::string_view& line);
-  // The next call of Next returns the last line again. REQUIRES: there was one.
-  void PutBack();
+  // Makes Next return `lines` again, which follow the first `before` lines, and then `error` if it
+  // is one. REQUIRES: they are the last lines that it has returned.
+  void PutBack(uint64_t before, std::deque<Line> lines, absl::Status error = absl::OkStatus());
   uint64_t lines() const { return lines_; }  // returned so far
   // How the last line ended, for a cell that goes on behind it: "\n", "\r\n" or "\r". By the first
   // rules it is always "\n".
@@ -47,6 +57,8 @@ class LineReader {
   }
   std::string Where() const { return Where(lines_); }
   std::string Where(uint64_t line) const;  // "line 3 of stdin"
+  const std::string& name() const { return name_; }
+  std::string ShellName() const;  // for a command in a message; FILE stands for stdin
 
  private:
   absl::StatusOr<Got> Take(size_t end, size_t next, std::string_view& line);
@@ -62,12 +74,14 @@ class LineReader {
   std::unique_ptr<char[]> buffer_;  // untouched where nothing was read
   size_t begin_ = 0;                // of what was read and not returned
   size_t end_ = 0;
-  size_t last_ = 0;    // where the last line began
   size_t looked_ = 0;  // no end of a line in [begin_, looked_)
   bool ended_ = false;
   Duration stop_patience_ = Seconds(2);  // so long an end may wait for the signal behind it
   uint64_t lines_ = 0;
   std::string_view line_end_ = "\n";
+  std::deque<Line> put_back_;
+  absl::Status put_back_error_;
+  std::string returned_;  // the last line that came from put_back_
 };
 
 }  // namespace fanmill::cli

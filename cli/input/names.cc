@@ -59,6 +59,15 @@ std::string Listed(const Texts& names, const std::optional<std::string>& meant) 
          (is_cut && meant ? absl::StrCat(". Did you mean {", *meant, "}?") : "");
 }
 
+bool Contains(const Texts& texts, std::string_view text) {
+  return std::ranges::find(texts, text) != texts.end();
+}
+
+ptrdiff_t CountInAnyCase(std::string_view text, const Texts& names) {
+  return std::ranges::count_if(
+      names, [text](const std::string& name) { return LooksLikeInAnyCase(text, name); });
+}
+
 absl::Status Unknown(const std::string& user, const std::string& name, const Texts& names,
                      NamesOf of) {
   const std::string start =
@@ -67,9 +76,13 @@ absl::Status Unknown(const std::string& user, const std::string& name, const Tex
     return absl::InvalidArgumentError(start + "first line is not a JSON object with keys");
   }
   const std::string list = Listed(names, MeantName(name, names));
-  return absl::InvalidArgumentError(
-      of == NamesOf::kKeys ? absl::StrCat(start, "keys are: ", list)
-                           : absl::StrCat(start, "columns are: ", list, FormatHint(names)));
+  if (of == NamesOf::kKeys) return absl::InvalidArgumentError(start + "keys are: " + list);
+  const std::string hint =
+      CountInAnyCase(name, names) < 2
+          ? FormatHint(names)
+          : ". Several of them differ from it only in letter case or blanks; write the exact name, "
+            "or the number of the column";
+  return absl::InvalidArgumentError(absl::StrCat(start, "columns are: ", list, hint));
 }
 
 const Placeholder* AsPlaceholder(const Piece& piece) { return std::get_if<Placeholder>(&piece); }
@@ -154,6 +167,23 @@ bool HasPerl(std::string_view word) {
   return false;
 }
 
+// Each text in braces, with and without its /, . and so on.
+Texts PossibleNames(const Texts& words) {
+  Texts texts;
+  for (const std::string& word : words) {
+    for (const std::string_view inside : InBraces(word)) {
+      texts.emplace_back(inside);
+      if (const auto name = WithoutPart(inside); name != inside) texts.emplace_back(name);
+    }
+  }
+  return texts;
+}
+
+// Whether a text in braces is meant as a name, whichever names there are.
+bool MustBeName(std::string_view text, bool has_placeholder) {
+  return IsTitle(text) || (!has_placeholder && !HasBlanksAround(text));
+}
+
 }  // namespace
 
 absl::Status CheckForeignPlaceholders(const Recipe& recipe) {
@@ -201,23 +231,45 @@ absl::Status CheckNames(const Texts& names) {
 }
 
 void AcceptLookAlikes(const Texts& words, Texts& names) {
-  Texts used;
-  for (const std::string& word : words) {
-    for (const std::string_view inside : InBraces(word)) {
-      used.emplace_back(inside);
-      if (const auto name = WithoutPart(inside); name != inside) used.emplace_back(name);
-    }
-  }
-  const auto has = [](const Texts& texts, const std::string& text) {
-    return std::ranges::find(texts, text) != texts.end();
-  };
+  const Texts used = PossibleNames(words);
   for (const std::string& name : used) {
-    if (has(names, name)) continue;
+    if (Contains(names, name)) continue;
     const auto is_alike = [&](const std::string& other) {
-      return !has(used, other) && LooksLike(name, other);
+      return !Contains(used, other) && LooksLike(name, other);
     };
     if (std::ranges::count_if(names, is_alike) == 1) *std::ranges::find_if(names, is_alike) = name;
   }
+}
+
+void AcceptAnyCase(const Texts& words, Texts& names) {
+  const Texts used = PossibleNames(words);
+  for (const std::string& word : words) {
+    for (const std::string_view inside : InBraces(word)) {
+      for (const std::string_view text : {inside, WithoutPart(inside)}) {
+        const bool is_known = Contains(names, inside) || Contains(names, WithoutPart(inside));
+        if (is_known || !HasLetter(text) || HasBlanksAround(text)) continue;
+        if (CountInAnyCase(text, names) != 1) continue;
+        for (std::string& name : names) {
+          if (LooksLikeInAnyCase(text, name) && !Contains(used, name)) name = text;
+        }
+      }
+    }
+  }
+}
+
+Texts NamesNeeded(Recipe recipe) {
+  recipe.names.clear();
+  for (const std::string& word : recipe.words) {
+    for (const std::string& name : NamesIn(word)) {
+      if (!Contains(recipe.names, name)) recipe.names.push_back(name);
+    }
+  }
+  const bool has_placeholder = HasPlaceholder(recipe);
+  for (const std::string& text : TextsInBraces(recipe)) {
+    const bool is_new = !Contains(recipe.names, text);
+    if (is_new && MustBeName(text, has_placeholder)) recipe.names.push_back(text);
+  }
+  return recipe.names;
 }
 
 absl::Status CheckName(const std::string& user, const std::string& name, const Texts& names) {
@@ -244,8 +296,7 @@ Texts TextsInBraces(const Recipe& recipe) {
 absl::Status CheckTextsInBraces(const Recipe& recipe, const Texts& names, NamesOf of) {
   const bool has_placeholder = HasPlaceholder(recipe);
   for (const std::string& text : TextsInBraces(recipe)) {
-    const bool is_meant = MeantName(text, names).has_value() || IsTitle(text) ||
-                          (!has_placeholder && !HasBlanksAround(text));
+    const bool is_meant = MeantName(text, names).has_value() || MustBeName(text, has_placeholder);
     if (is_meant) return Unknown("COMMAND", text, names, of);
   }
   return absl::OkStatus();

@@ -24,6 +24,13 @@ absl::Status CheckNames(const std::vector<std::string>& names);
 // own.
 void AcceptLookAlikes(const std::vector<std::string>& words, std::vector<std::string>& names);
 
+// Does the same for texts in braces that are no name yet, if just one column differs from the text
+// only in letter case and in blanks around it.
+void AcceptAnyCase(const std::vector<std::string>& words, std::vector<std::string>& names);
+
+// Returns the names that the columns must have for COMMAND to be accepted, each once.
+std::vector<std::string> NamesNeeded(Recipe recipe);
+
 // Returns an error unless one column, and only one, has this name. `user` is what contains {name}:
 // COMMAND or --expect.
 absl::Status CheckName(const std::string& user, const std::string& name,

@@ -18,6 +18,7 @@
 #include "cli/input/list_source.h"
 #include "cli/input/names.h"
 #include "cli/input/number_source.h"
+#include "cli/input/table_header.h"
 #include "cli/input/table_source.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
@@ -100,6 +101,12 @@ std::vector<std::string> NamesInCommand(const client::BatchSpec& spec,
   return names;
 }
 
+// Returns the name in --expect, or "" if it has none or one of `names`.
+std::string OtherNameInExpect(const BatchOptions& options, const std::vector<std::string>& names) {
+  const std::string column = options.ExpectColumn().value_or("");
+  return ValueIndex(column, {{}, false, "", true, names}).has_value() ? "" : column;
+}
+
 // A key with a blank or a bracket is one only if the first object has it: { print $1 } is none.
 absl::Status AddUnusualKeys(const client::BatchSpec& spec, LineReader& lines,
                             std::vector<std::string>& keys) {
@@ -107,17 +114,20 @@ absl::Status AddUnusualKeys(const client::BatchSpec& spec, LineReader& lines,
   if (lines.rules() == InputRules::kFirst || TextsInBraces(recipe).empty()) {
     return absl::OkStatus();
   }
-  std::vector<std::string> all;
-  const absl::StatusOr<Got> got = KeysAhead(lines, all);
+  FirstJson first;
+  const absl::StatusOr<Got> got = ReadAhead(lines, first);
   if (!got.ok() || *got == Got::kEnd) return got.status();
-  recipe.names = keys = NamesInCommand(spec, all);
-  return CheckTextsInBraces(recipe, all, NamesOf::kKeys);
+  recipe.names = keys = NamesInCommand(spec, first.keys);
+  const absl::Status known = CheckTextsInBraces(recipe, first.keys, NamesOf::kKeys);
+  return known.ok() ? known
+                    : absl::Status(known.code(), absl::StrCat(known.message(), first.advice));
 }
 
 // Returns the keys that COMMAND and --expect name.
 absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const client::BatchSpec& spec,
                                      LineReader& lines) {
   JsonlWanted wanted;
+  if (lines.rules() >= InputRules::kThird) wanted.on_lone_array = Say;
   if (IsTool(spec.handler)) {
     wanted.is_text = true;
     wanted.last_key = options.ExpectColumn().value_or("");
@@ -133,11 +143,8 @@ absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const client::
                      "} and also a placeholder without a name. With --jsonl, use either the keys "
                      "of the object, or {} for the whole line"));
   }
-  const std::optional<std::string> column = options.ExpectColumn();
-  const bool is_name =
-      column && !column->empty() && !ValueIndex(*column, {{}, false, "", true, {}});
-  const bool has_it = column && std::ranges::find(wanted.keys, *column) != wanted.keys.end();
-  if (is_name && !has_it) wanted.last_key = *column;
+  if (command.values_needed() > 0) wanted.on_lone_array = nullptr;
+  wanted.last_key = OtherNameInExpect(options, wanted.keys);
   return wanted;
 }
 
@@ -156,8 +163,22 @@ absl::StatusOr<std::string> SeparatorOf(const std::string& typed) {
   return separator;
 }
 
+absl::StatusOr<TableHeader> HeaderOf(const BatchOptions& options, const client::BatchSpec& spec,
+                                     LineReader& lines, const TableFormat& format) {
+  std::vector<std::string> names;
+  if (!IsTool(spec.handler)) names = NamesNeeded({spec.argv, spec.shell, spec.replace, true, {}});
+  if (std::string name = OtherNameInExpect(options, names); !name.empty()) {
+    names.push_back(std::move(name));
+  }
+  return FindHeader(lines, format, names, [&lines] {
+    Say(absl::StrCat("no line of ", lines.name(),
+                     " contains all names in COMMAND so far; waiting for the header"));
+  });
+}
+
 absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& options, LineReader lines,
-                                                      client::BatchSpec& spec) {
+                                                      client::BatchSpec& spec,
+                                                      std::vector<std::string>& findings) {
   if (options.jsonl) {
     absl::StatusOr<JsonlWanted> wanted = WantedOf(options, spec, lines);
     if (!wanted.ok()) return wanted.status();
@@ -176,6 +197,12 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
   if (format.quotes && (format.separator.size() != 1 || format.separator == "\"")) {
     return absl::InvalidArgumentError(
         "--colsep: with --csv, the separator must be one ASCII character other than a quote");
+  }
+  if (options.header && lines.rules() >= InputRules::kThird) {
+    absl::StatusOr<TableHeader> header = HeaderOf(options, spec, lines, format);
+    if (!header.ok()) return header.status();
+    format = std::move(header->format);
+    findings = std::move(header->findings);
   }
   return std::make_unique<TableSource>(std::move(lines), std::move(format));
 }
@@ -208,7 +235,8 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, client::Batc
   LineReader lines(opened.file.get() < 0 ? STDIN_FILENO : opened.file.get(), name,
                    options.nul ? LineEnd::kNul : LineEnd::kNewline, rules);
   opened.if_empty = absl::StrCat(name, options.nul ? " has no values" : " has no lines");
-  auto source = SourceOf(options, std::move(lines), spec);
+  opened.name = name;
+  auto source = SourceOf(options, std::move(lines), spec, opened.findings);
   if (!source.ok()) return source.status();
   opened.source = *std::move(source);
   const bool columns = options.csv || !options.colsep.empty() || options.jsonl;

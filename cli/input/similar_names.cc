@@ -68,6 +68,38 @@ std::u32string Look(std::string_view text) {
   return look;
 }
 
+std::u32string Trimmed(std::u32string look) {
+  look.erase(0, look.find_first_not_of(U" \t"));
+  look.erase(look.find_last_not_of(U" \t") + 1);
+  return look;
+}
+
+// The C library is no help here: its result depends on the locales that a machine has.
+char32_t SmallLetter(char32_t c) {
+  // Each `step`th character from `first` to `last` is a capital, and `small` belongs to `first`.
+  static constexpr struct {
+    char32_t first, last, step, small;
+  } kCapitals[] = {
+      {U'A', U'Z', 1, U'a'}, {U'À', U'Ö', 1, U'à'}, {U'Ø', U'Þ', 1, U'ø'}, {U'İ', U'İ', 1, U'i'},
+      {U'ı', U'ı', 1, U'i'}, {U'Ā', U'Ķ', 2, U'ā'}, {U'Ĺ', U'Ň', 2, U'ĺ'}, {U'Ŋ', U'Ŷ', 2, U'ŋ'},
+      {U'Ÿ', U'Ÿ', 1, U'ÿ'}, {U'Ź', U'Ž', 2, U'ź'}, {U'Ơ', U'Ơ', 1, U'ơ'}, {U'Ư', U'Ư', 1, U'ư'},
+      {U'Ș', U'Ț', 2, U'ș'}, {U'Ά', U'Ά', 1, U'ά'}, {U'Έ', U'Ί', 1, U'έ'}, {U'Ό', U'Ό', 1, U'ό'},
+      {U'Ύ', U'Ώ', 1, U'ύ'}, {U'Α', U'Ϋ', 1, U'α'}, {U'ς', U'ς', 1, U'σ'}, {U'Ѐ', U'Џ', 1, U'ѐ'},
+      {U'А', U'Я', 1, U'а'}, {U'Ҋ', U'Ҿ', 2, U'ҋ'}, {U'Ạ', U'Ỹ', 2, U'ạ'}};
+  for (const auto& [first, last, step, small] : kCapitals) {
+    if (c >= first && c <= last && (c - first) % step == 0) return small + (c - first);
+  }
+  return c;
+}
+
+std::u32string InSmallLetters(std::string_view text) {
+  std::u32string small;
+  for (const char32_t c : Trimmed(Look(text))) {
+    small += c == U'ß' ? U"ss" : std::u32string(1, SmallLetter(c));
+  }
+  return small;
+}
+
 std::u32string Letters(std::string_view text) {
   std::u32string letters = Look(absl::AsciiStrToLower(std::string(text)));
   std::erase(letters, U' ');
@@ -92,10 +124,11 @@ size_t Differences(const std::u32string& a, const std::u32string& b) {
 }  // namespace
 
 bool LooksLike(std::string_view text, std::string_view name) {
-  std::u32string look = Look(name);
-  look.erase(0, look.find_first_not_of(U" \t"));
-  look.erase(look.find_last_not_of(U" \t") + 1);
-  return Look(text) == look;
+  return Look(text) == Trimmed(Look(name));
+}
+
+bool LooksLikeInAnyCase(std::string_view text, std::string_view name) {
+  return InSmallLetters(text) == InSmallLetters(name);
 }
 
 bool IsSameName(std::string_view text, std::string_view name) {
@@ -109,7 +142,7 @@ std::optional<std::string> MeantName(std::string_view text, const std::vector<st
   for (const std::string& name : names) {
     const std::u32string other = Letters(name);
     // A program in braces may be long, and there may be many names.
-    if (letters.size() > other.size() + least) continue;
+    if (letters.size() > other.size() + least || other.size() > letters.size() + least) continue;
     const size_t differences = Differences(letters, other);
     if (differences > least || (differences == least && meant.has_value())) continue;
     least = differences;

@@ -13,8 +13,6 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr std::string_view kSeparatorLine = "sep=";
-
 // How many commas separate columns for certain. Between digits, a comma may be a decimal point.
 size_t SureCommas(std::string_view row) {
   const auto is_digit = [row](size_t at) {
@@ -30,7 +28,7 @@ size_t SureCommas(std::string_view row) {
 }  // namespace
 
 TableSource::TableSource(LineReader lines, TableFormat format)
-    : lines_(std::move(lines)), format_(std::move(format)) {}
+    : lines_(std::move(lines)), row_(std::move(format)) {}
 
 absl::StatusOr<Got> TableSource::Next(Duration timeout, std::vector<std::string_view>& values) {
   do {
@@ -38,125 +36,50 @@ absl::StatusOr<Got> TableSource::Next(Duration timeout, std::vector<std::string_
     const absl::StatusOr<Got> got = lines_.Next(timeout, line);
     if (!got.ok() || *got == Got::kNothingYet) return got;
     if (*got == Got::kEnd) {
-      if (state_ == State::kQuoted)
-        return Wrong("the row has an opening quote without a closing quote");
+      if (row_.is_open()) return Wrong("the row has an opening quote without a closing quote");
       return Got::kEnd;
     }
     // By the first rules, only a table has none of it.
     if (lines_.lines() == 1 && line.starts_with(kByteOrderMark))
       line.remove_prefix(kByteOrderMark.size());
     if (TakeSeparator(line)) continue;
-    if (absl::Status taken = TakeLine(line); !taken.ok()) return taken;
-  } while (state_ == State::kQuoted || IsEmpty());
+    if (!row_.is_open()) row_line_ = lines_.lines();
+    if (absl::Status taken = row_.TakeLine(line, lines_.line_end()); !taken.ok()) {
+      return Wrong(std::string(taken.message()));
+    }
+  } while (row_.is_open() || IsEmpty());
   if (absl::Status checked = CheckColumns(); !checked.ok()) return checked;
-  values.clear();
-  for (size_t i = 0; i < column_count_; ++i) values.push_back(columns_[i]);
+  values.assign(row_.cells().begin(), row_.cells().end());
   return Got::kOne;
 }
 
-// As Excel writes and reads it.
 bool TableSource::TakeSeparator(std::string_view line) {
   if (lines_.lines() != 1 || lines_.rules() == InputRules::kFirst) return false;
-  if (!line.starts_with(kSeparatorLine) || line.size() != kSeparatorLine.size() + 1) return false;
-  const std::string_view separator = line.substr(kSeparatorLine.size());
-  if (!format_.quotes && separator != format_.separator) return false;
-  format_.separator = separator;
-  format_.is_sure = true;
+  TableFormat format = row_.format();
+  if (!format.TakeSeparatorLine(line)) return false;
+  row_ = RowParser(std::move(format));
   return true;
-}
-
-absl::Status TableSource::TakeLine(std::string_view line) {
-  if (state_ != State::kQuoted) {
-    column_count_ = 0;
-    row_bytes_ = 0;
-    row_line_ = lines_.lines();
-    first_plain_.clear();
-    if (line.empty()) return absl::OkStatus();
-    BeginColumn();
-  }
-  row_bytes_ += line.size() + lines_.line_end().size();
-  if (row_bytes_ > kTaskPayloadBytesMax) {
-    return Wrong(absl::StrCat("the row has more than ", kTaskPayloadBytesMax,
-                              " bytes; is a closing quote missing?"));
-  }
-  if (format_.quotes) return TakeQuotedLine(line);
-  TakePlainLine(line);
-  return absl::OkStatus();
-}
-
-void TableSource::BeginColumn() {
-  if (column_count_ == columns_.size()) columns_.emplace_back();
-  columns_[column_count_++].clear();
-  state_ = State::kBegin;
-}
-
-void TableSource::TakePlainLine(std::string_view line) {
-  if (first_columns_ == 0) first_plain_ = line;
-  while (true) {
-    const size_t end = line.find(format_.separator);
-    columns_[column_count_ - 1] = line.substr(0, end);
-    if (end == std::string_view::npos) return;
-    line.remove_prefix(end + format_.separator.size());
-    BeginColumn();
-  }
-}
-
-absl::Status TableSource::TakeQuotedLine(std::string_view line) {
-  for (const char c : line) {
-    if (first_columns_ == 0 && state_ != State::kQuoted) first_plain_ += c;
-    std::string& column = columns_[column_count_ - 1];
-    if (state_ == State::kQuoted) {
-      if (c == '"') {
-        state_ = State::kAfterQuote;
-      } else {
-        column += c;
-      }
-    } else if (c == format_.separator[0]) {
-      BeginColumn();
-    } else if (c == '"' && state_ == State::kBegin) {
-      state_ = State::kQuoted;
-    } else if (c == '"' && state_ == State::kAfterQuote) {
-      column += c;
-      state_ = State::kQuoted;
-    } else if (state_ == State::kAfterQuote) {
-      if (c == '\r') return Wrong(absl::StrCat("the row ", kConvertReturns));
-      return Wrong(absl::StrCat(
-          "column ", column_count_,
-          ": text after the closing quote; write a quote inside a quoted field as \"\""));
-    } else {
-      column += c;
-      state_ = State::kPlain;
-    }
-  }
-  if (state_ == State::kQuoted) {
-    columns_[column_count_ - 1] += lines_.line_end();
-  } else {
-    state_ = State::kBegin;
-  }
-  return absl::OkStatus();
 }
 
 // Spreadsheets write such rows, and show them as empty.
 bool TableSource::IsEmpty() const {
-  if (lines_.rules() == InputRules::kFirst) return column_count_ == 0;
-  return std::all_of(columns_.begin(), columns_.begin() + static_cast<ptrdiff_t>(column_count_),
-                     [](const std::string& column) {
-                       return column.find_first_not_of(" \t") == std::string::npos;
-                     });
+  return lines_.rules() == InputRules::kFirst ? row_.cells().empty() : row_.Width() == 0;
 }
 
 absl::Status TableSource::CheckColumns() {
+  const size_t columns = row_.cells().size();
   if (first_columns_ == 0) {
     if (absl::Status first = CheckFirstRow(); !first.ok()) return first;
-    first_columns_ = column_count_;
+    first_columns_ = columns;
     first_line_ = row_line_;
+    row_.StopOutlines();
   }
-  if (column_count_ > kValuesPerTaskMax) {
-    return Wrong(absl::StrCat("the row has ", column_count_, " columns; the maximum is ",
-                              kValuesPerTaskMax));
+  if (columns > kValuesPerTaskMax) {
+    return Wrong(
+        absl::StrCat("the row has ", columns, " columns; the maximum is ", kValuesPerTaskMax));
   }
-  if (column_count_ == first_columns_) return absl::OkStatus();
-  return Wrong(absl::StrCat("the row has ", CountText(column_count_, "column"),
+  if (columns == first_columns_) return absl::OkStatus();
+  return Wrong(absl::StrCat("the row has ", CountText(columns, "column"),
                             ", but the first row (line ", first_line_, ") has ", first_columns_));
 }
 
@@ -164,21 +87,23 @@ absl::Status TableSource::CheckColumns() {
 // that, or would be the only one.
 absl::Status TableSource::CheckFirstRow() const {
   if (lines_.rules() == InputRules::kFirst) return absl::OkStatus();
-  if (lines_.HasStrayReturn(first_plain_)) return Wrong(absl::StrCat("the row ", kConvertReturns));
-  const std::string& separator = format_.separator;
-  const bool may_be_pattern = !format_.quotes && separator.size() > 1 &&
-                              separator.find_first_of("+*?[(|") != separator.npos;
-  if (may_be_pattern && column_count_ == 1) {
+  if (lines_.HasStrayReturn(row_.outline()))
+    return Wrong(absl::StrCat("the row ", kConvertReturns));
+  const TableFormat& format = row_.format();
+  const std::string& separator = format.separator;
+  const bool may_be_pattern =
+      !format.quotes && separator.size() > 1 && separator.find_first_of("+*?[(|") != separator.npos;
+  if (may_be_pattern && row_.cells().size() == 1) {
     return Wrong(absl::StrCat("the row does not contain '", Printable(separator, kTypedBytesShown),
                               "'. ", kNoPattern));
   }
-  if (!format_.quotes || format_.is_sure) return absl::OkStatus();
-  const size_t commas = SureCommas(first_plain_);
-  for (const char other : {';', '\t', '|'}) {
-    if (static_cast<size_t>(std::ranges::count(first_plain_, other)) <= commas) continue;
-    const std::string shown = other == '\t' ? "\\t" : std::string(1, other);
-    return Wrong(absl::StrCat("the columns seem to be separated by '", shown,
-                              "'. If so, add --colsep '", shown, "', and otherwise --colsep ','"));
+  if (!format.quotes || format.is_sure) return absl::OkStatus();
+  const size_t commas = SureCommas(row_.outline());
+  for (const char other : kOtherSeparators) {
+    if (static_cast<size_t>(std::ranges::count(row_.outline(), other)) <= commas) continue;
+    const std::string shown = SeparatorText(other);
+    return Wrong(absl::StrCat("the columns seem to be separated by ", shown,
+                              ". If so, add --colsep ", shown, ", and otherwise --colsep ','"));
   }
   return absl::OkStatus();
 }

@@ -7,17 +7,10 @@
 #include <vector>
 
 #include "cli/input/line_reader.h"
+#include "cli/input/row_parser.h"
 #include "cli/input/value_source.h"
 
 namespace fanmill::cli {
-
-// How a row is cut. Quotes as RFC 4180 has them: a column between double quotes may hold
-// separators, line ends, and "" for one quote.
-struct TableFormat {
-  std::string separator = ",";  // REQUIRES: with quotes one byte
-  bool quotes = false;
-  bool is_sure = false;  // the separator was chosen
-};
 
 inline constexpr char kNoPattern[] =
     "--colsep is literal text, not a pattern. Change the separators first: tr -s ' ' merges "
@@ -34,29 +27,17 @@ class TableSource : public ValueSource {
   std::string Where() const override { return lines_.Where(row_line_); }
 
  private:
-  enum class State { kBegin, kPlain, kQuoted, kAfterQuote };  // of a column
-
   bool TakeSeparator(std::string_view line);
-  absl::Status TakeLine(std::string_view line);
-  absl::Status TakeQuotedLine(std::string_view line);
-  void TakePlainLine(std::string_view line);
-  void BeginColumn();
   bool IsEmpty() const;
   absl::Status CheckColumns();
   absl::Status CheckFirstRow() const;
   absl::Status Wrong(const std::string& what) const;
 
   LineReader lines_;
-  TableFormat format_;
-  State state_ = State::kBegin;
-  std::vector<std::string>
-      columns_;  // of the row; more than column_count_ are kept for their memory
-  size_t column_count_ = 0;
-  size_t row_bytes_ = 0;
+  RowParser row_;
   uint64_t row_line_ = 0;
   uint64_t first_line_ = 0;  // of the first row
   size_t first_columns_ = 0;
-  std::string first_plain_;  // what stands outside of quotes in it
 };
 
 }  // namespace fanmill::cli

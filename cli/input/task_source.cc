@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/base/shell_script.h"
 #include "cli/input/names.h"
@@ -51,11 +52,22 @@ absl::Status CheckNumbers(const Template& command, Recipe recipe) {
                    "} is literal text, use {} instead of {1} for the value"));
 }
 
-// A column may be called by a name that looks the same.
-absl::Status MatchNames(const BatchOptions& options, client::BatchSpec& spec) {
+// A column may be called by a name that looks the same, and that of a table in any letter case.
+// Adds each such name of a table to `findings`.
+absl::Status MatchNames(const BatchOptions& options, InputRules rules, client::BatchSpec& spec,
+                        std::vector<std::string>& findings) {
   std::vector<std::string> words = RecipeOf(spec).words;
   words.push_back(options.expect);
+  const std::vector<std::string> written = spec.names;
   AcceptLookAlikes(words, spec.names);
+  if (rules >= InputRules::kThird && (options.csv || !options.colsep.empty())) {
+    AcceptAnyCase(words, spec.names);
+    for (size_t i = 0; i < written.size(); ++i) {
+      if (spec.names[i] == written[i]) continue;
+      findings.push_back(absl::StrCat("{", Printable(spec.names[i], kValueShownBytesMax),
+                                      "} is the column ", Quoted(written[i])));
+    }
+  }
   return CheckColumns(RecipeOf(spec));
 }
 
@@ -81,7 +93,7 @@ Recipe RecipeOf(const client::BatchSpec& spec) {
 }
 
 absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client::BatchSpec& spec,
-                                            InputRules rules) {
+                                            InputRules rules, bool is_quiet) {
   const bool checks = rules != InputRules::kFirst;  // else COMMAND has passed those of its time
   if (checks) {
     if (absl::Status script = CheckScriptIn(spec.argv, spec.shell); !script.ok()) return script;
@@ -97,7 +109,10 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   source.packed_ = spec.packed;
   if (options.header) {
     absl::Status named = source.TakeNames(spec, opened->names);
-    if (named.ok() && checks) named = MatchNames(options, spec);
+    if (named.ok() && checks) named = MatchNames(options, rules, spec, opened->findings);
+    if (!opened->findings.empty() && !is_quiet) {
+      Say(absl::StrCat("reading ", opened->name, ": ", absl::StrJoin(opened->findings, ", ")));
+    }
     if (!named.ok()) return named;
   }
   const Recipe recipe = RecipeOf(spec);

@@ -43,8 +43,9 @@ class TaskSource {
   // Reads ahead what must be known before a batch is opened, such as the names in the first line,
   // and completes the spec with it. Fails on a bad option, an unreadable file, a {name} that there
   // is not, and a first row that cannot be read. `rules`: of a run that is resumed, its own.
+  // Prints how it reads a table that differs from the options, unless `is_quiet`.
   static absl::StatusOr<TaskSource> Open(const BatchOptions& options, client::BatchSpec& spec,
-                                         InputRules rules = kNewestRules);
+                                         InputRules rules = kNewestRules, bool is_quiet = false);
 
   // Adds every task to the batch as fast as both sides go; of a range those that it does not have
   // yet. kCancelled once `interrupted`.

@@ -57,10 +57,15 @@ const char* UnmarkedUtf16(std::string_view text) {
 absl::Status IsNoText(const std::string& name, const char* format, const char* convert) {
   return absl::InvalidArgumentError(absl::StrCat(name, " is ", format,
                                                  ", not plain text. Convert it first: ", convert,
-                                                 " ", name == "stdin" ? "FILE" : ShellQuote(name)));
+                                                 " ", FileInCommand(name)));
 }
 
 }  // namespace
+
+std::string FileInCommand(const std::string& name) {
+  if (name == "stdin") return "FILE";
+  return ShellQuote(name.starts_with('-') ? "./" + name : name);
+}
 
 absl::Status CheckIsText(std::string_view beginning, const std::string& name, bool ends_in_nul) {
   const bool has_mark = beginning.starts_with("\xff\xfe") || beginning.starts_with("\xfe\xff");

@@ -9,6 +9,9 @@
 
 namespace fanmill::cli {
 
+// Returns the name of an input as a word of a shell command. FILE stands for stdin.
+std::string FileInCommand(const std::string& name);
+
 // Returns an error if the input is no plain text: it names the format and the command that converts
 // it. `name` is that of the file, or "stdin". Values that end in NUL may begin with any bytes, so
 // two ASCII characters have to show that they are UTF-16.

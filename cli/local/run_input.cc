@@ -150,7 +150,9 @@ absl::Status RunInput::OpenSource(const RunOrder& order, client::BatchSpec& spec
     return absl::InvalidArgumentError(
         "the run had not read any input yet; provide its input on stdin");
   }
-  absl::StatusOr<TaskSource> source = TaskSource::Open(options.batch, spec, order.facts.rules);
+  // The run has printed its notice about the input when it began.
+  absl::StatusOr<TaskSource> source =
+      TaskSource::Open(options.batch, spec, order.facts.rules, /*is_quiet=*/true);
   if (!source.ok()) return source.status();
   source_ = *std::move(source);
   return absl::OkStatus();

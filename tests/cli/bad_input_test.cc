@@ -110,6 +110,18 @@ TEST_F(BadInput, FromWindowsHasNoCarriageReturns) {
             "<a\r\nb>\n<d>\n");
 }
 
+TEST_F(BadInput, OfAJsonArrayIsConvertedByTheCommandsInTheMessage) {
+  std::ofstream(folder_ + "/-a b")
+      << "\xef\xbb\xbf[\n{\"n\": 12345678901234567890},\n{\"n\": NaN}]";
+  const std::string message = ByShell("\"$@\"", {"--arg-file=-a b", "--jsonl", "echo"}).err;
+  const size_t python = message.find("python3 ");
+  ASSERT_NE(python, std::string::npos) << message;
+  const std::string command = message.substr(python, message.find(" and any other") - python);
+  EXPECT_EQ(ByShell(command + " | \"$@\"", {"-k", "--jsonl", "echo", "{n}"}).out,
+            "12345678901234567890\nNaN\n");
+  EXPECT_THAT(message, ::testing::EndsWith(": jq -c '.[]' './-a b'\n"));
+}
+
 TEST_F(BadInput, MayBeAsLongAsAnArgumentCanBeAndNoLonger) {
   const std::string longest(kArgumentBytesMax, 'x');
   const Finished run =

@@ -28,10 +28,15 @@ TEST(Names, MayHaveBlanksBracketsAndSlashes) {
   EXPECT_THAT(OfTable("{Price/USD}").commands, ElementsAre("rm 1"));
 }
 
+TEST(Names, OfATableMayDifferInCaseAndInTheBlanksAroundThem) {
+  for (const std::string typed : {"File Name", " File name", "file name "}) {
+    EXPECT_THAT(OfTable("x/{" + typed + "/.}").commands, ElementsAre("rm 'x/a b'")) << typed;
+  }
+}
+
 TEST(Names, ThatAreTypedWrongAreRefused) {
-  for (const std::string typed :
-       {"File Name", "File Nmae", " File name", "File name ", "Filename", "file name", "Fil name",
-        "Size (MB)", "size mb", "Price/EUR", "Price / USD", "Other name", "name of file", "a/b"}) {
+  for (const std::string typed : {"File Nmae", "Filename", "Fil name", "size mb", "Price/EUR",
+                                  "Price / USD", "Other name", "name of file", "a/b"}) {
     for (const std::string& word :
          {"{" + typed + "}", "thumbs/{" + typed + "}", "{" + typed + "/.}"}) {
       const Made made = OfTable(word);
@@ -43,7 +48,7 @@ TEST(Names, ThatAreTypedWrongAreRefused) {
   EXPECT_THAT(OfTable("{1} {Other name}").error, HasSubstr("COMMAND contains {Other name}"));
   EXPECT_THAT(OfTable("{1} {weight (kg)}").error, HasSubstr("COMMAND contains {weight (kg)}"));
   // Beside another placeholder, text that is written like no name may be meant as it is.
-  EXPECT_THAT(OfTable("{1} {File Name}").error, HasSubstr("COMMAND contains {File Name}"));
+  EXPECT_THAT(OfTable("{1} {Price/USE}").error, HasSubstr("COMMAND contains {Price/USE}"));
   EXPECT_THAT(OfTable("{1} {a,b}").commands, ElementsAre("rm 'a b.jpg {a,b}'"));
   for (const std::string code : {"{print NR}", "{exit 1}", "{getline line}", "{s/a/b/}",
                                  "{s/a b/c/g}", "{len(x)}", "{a - b}"}) {

@@ -34,8 +34,9 @@ class OlderRun : public Run {
     for (const pid_t pid : mark_.Bearers()) kill(pid, SIGKILL);
     run.Wait();
   }
-  // Writes down that the run has read its values from this file, in the way of the first version.
-  void SetInput(const std::vector<std::string>& options, const std::string& text) {
+  // Writes down that the run has read its values from this file, by these rules. The first
+  // version has no number for them.
+  void SetInput(const std::vector<std::string>& options, const std::string& text, int rules = 1) {
     std::ofstream(folder_ + "/input") << text;
     const std::string path = folder_ + "/state/run/1/run.json";
     nlohmann::json facts = nlohmann::json::parse(std::ifstream(path));
@@ -44,7 +45,8 @@ class OlderRun : public Run {
     words.insert(words.end(), command_.begin(), command_.end());
     facts["words"] = words;
     facts["file"] = {{"size", 0}, {"mtime_ns", 0}};  // it may have changed, so that it is compared
-    facts.erase("input_rules");
+    facts["input_rules"] = rules;
+    if (rules == 1) facts.erase("input_rules");
     std::ofstream(path) << facts;
   }
 
@@ -114,6 +116,18 @@ TEST_F(OlderRun, KeepsTheRowsOfItsTable) {
   const Finished rest = Resume({"1"});
   EXPECT_EQ(rest.exit_code, 0) << rest.err;
   EXPECT_EQ(rest.out, "<a><1><><><x\ny><2>");
+}
+
+TEST_F(OlderRun, KeepsTheBlanksAfterItsSeparators) {
+  BeginAndKill({":::", "a", "b", "c", ":::+", " 1", " 2", " 3"});
+  const std::string table = "x, y\na, 1\nb, 2\nc, 3\n";
+  std::ofstream(folder_ + "/go") << "go";
+  SetInput({"--csv", "--header"}, table, 3);
+  EXPECT_THAT(Resume({"1"}).err, HasSubstr("is now 'a 1' and was 'a  1'"));
+  SetInput({"--csv", "--header"}, table + "d, 4\n", 2);
+  const Finished rest = Resume({"1"});
+  EXPECT_EQ(rest.exit_code, 0) << rest.err;
+  EXPECT_EQ(rest.out, "<a>< 1><b>< 2><c>< 3><d>< 4>");
 }
 
 TEST_F(OlderRun, KeepsTheLinesOfItsList) {

@@ -177,6 +177,42 @@ TEST(OrdinaryFiles, OfJsonMayBeJoined) {
               HasSubstr("the keys are: a"));
 }
 
+TEST(OrdinaryFiles, OfPythonMayHaveNanAndInfinity) {
+  const std::string line = R"({"a": NaN, "b": [Infinity], "c": -Infinity, "NaN": "\\NaN"})";
+  const Words words = {"--jsonl", "echo", "{a}", "{b}", "{c}", "{NaN}"};
+  EXPECT_THAT(MakeOf(line, words).commands,
+              ElementsAre(R"(echo NaN '[Infinity]' -Infinity '\NaN')"));
+  EXPECT_THAT(MakeOf(line, words, InputRules::kSecond).error, HasSubstr("not valid JSON"));
+  for (const char* wrong : {"-NaN", "1NaN", "nan", "--Infinity", "{NaN: 1}", R"("\NaN")"}) {
+    EXPECT_THAT(MakeOf(wrong, {"--jsonl", "echo"}).error, HasSubstr("not valid JSON")) << wrong;
+  }
+}
+
+TEST(OrdinaryFiles, WithOneJsonArrayAreNamedWithTheCommandThatConvertsThem) {
+  const std::string object = R"({"a": 1, "b c": 2})";
+  for (const std::string& text :
+       {"[" + object + "]", "[" + object + "]\n", "[\n" + object + "\n]\n",
+        "[" + object + "," + std::string(2 << 20, ' ') + object + "]"}) {
+    for (const Words& words : {Words{"--jsonl", "echo", "{a}"},
+                               {"--jsonl", "echo", "{b c}"},
+                               {"--jsonl", "echo"},
+                               {"--jsonl", "--tool", "x"}}) {
+      const Made made = MakeOf(text, words);
+      EXPECT_THAT(made.payloads, IsEmpty());
+      EXPECT_THAT(made.error, ::testing::EndsWith("jq -c '.[]' FILE")) << words.back();
+    }
+  }
+  const std::string line = "[{}]\n";
+  EXPECT_THAT(MakeOf(line + line, {"--jsonl", "rm"}).commands, ElementsAre("rm '{}'", "rm '{}'"));
+  EXPECT_THAT(MakeOf(line, {"--jsonl", "rm", "{1}"}).commands, ElementsAre("rm '{}'"));
+  EXPECT_THAT(MakeOf(line, {"--jsonl", "rm"}, InputRules::kSecond).commands,
+              ElementsAre("rm '{}'"));
+  ::testing::internal::CaptureStderr();
+  EXPECT_THAT(MakeOf("[1, 2]\n", {"--jsonl", "rm"}).commands, ElementsAre("rm 1 2"));
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+              AllOf(HasSubstr("is one JSON array, which makes one task"), HasSubstr("jq -c")));
+}
+
 TEST(OrdinaryFiles, WithTabsMayHaveQuotesWhichIsSaid) {
   const std::string table = "a\tb\n\"x, y\"\t1\n\"z, y\"\t2\n";
   ::testing::internal::CaptureStderr();

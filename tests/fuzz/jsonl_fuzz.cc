@@ -15,14 +15,34 @@ using Json = nlohmann::json;
 
 constexpr size_t kBytesMax = 4096;  // the library compares nested values recursively
 
+// Returns the text with null for each of Python's NaN, Infinity and -Infinity.
+std::string WithoutNan(std::string_view text) {
+  std::string json;
+  bool is_in_string = false;
+  for (size_t at = 0; at < text.size(); ++at) {
+    json += text[at];
+    if (text[at] == '\\') {
+      json += text.substr(++at, 1);
+    } else if (text[at] == '"') {
+      is_in_string = !is_in_string;
+    }
+    for (const std::string_view word : {"NaN", "-Infinity", "Infinity"}) {
+      if (!is_in_string && json.ends_with(word))
+        json.replace(json.size() - word.size(), word.size(), "null");
+    }
+  }
+  return json;
+}
+
 // A string stands for itself, any other value is its JSON text.
 bool IsSame(const std::string& value, const Json& json) {
-  return json.is_string() ? value == json.get<std::string>() : Json::parse(value) == json;
+  return json.is_string() ? value == json.get<std::string>()
+                          : Json::parse(WithoutNan(value)) == json;
 }
 
 void CheckRow(const std::vector<std::string>& values, std::string_view line,
               const std::vector<std::string>& keys) {
-  const Json json = Json::parse(line);
+  const Json json = Json::parse(WithoutNan(line));
   if (!keys.empty()) {
     FANMILL_CHECK(values.size() == keys.size());
     for (size_t i = 0; i < keys.size(); ++i) FANMILL_CHECK(IsSame(values[i], json.at(keys[i])));
@@ -40,6 +60,7 @@ std::vector<std::string> Samples() {
   return {
       "\n\"a \\\"b\\\" \\u00e9\\ud83d\\ude00\\n\"\r\n\n[1, \"two\", {\"3\": [null]}, -4.50e1]\n{}",
       "a b c\n{\"a\": 1, \"b\": [\"]\", {}], \"c\": \"\\\\\", \"a\": \"last\"}\n",
+      "\n[NaN, \"\\\\NaN\", {\"Infinity\": -Infinity}]\nInfinity\n",
       "k\xc3\xa9y\n {\"k\\u00e9y\" : true , \"x\":\"}\"}\t\n",
       "\n\xef\xbb\xbf"
       "12345678901234567890123\n[ ]\n\xef\xbb\xbf[[\"\\\\\\\"\"],[]]"};

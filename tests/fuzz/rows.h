@@ -17,11 +17,16 @@ namespace fanmill::fuzz {
 
 using Rows = std::vector<std::vector<std::string>>;
 
+inline FileDescriptor FileWith(std::string_view text) {
+  FileDescriptor file(memfd_create("input", MFD_CLOEXEC));
+  FANMILL_CHECK(WriteAllAt(file.get(), text, 0));
+  return file;
+}
+
 // Returns the values of every task, or nothing if the source reports an error.
 template <class Source, class Format>
 std::optional<Rows> ReadRows(std::string_view text, const Format& format) {
-  const FileDescriptor file(memfd_create("input", MFD_CLOEXEC));
-  FANMILL_CHECK(WriteAllAt(file.get(), text, 0));
+  const FileDescriptor file = FileWith(text);
   Source source(cli::LineReader(file.get(), "input"), format);
   Rows rows;
   std::vector<std::string_view> values;

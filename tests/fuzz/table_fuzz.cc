@@ -1,7 +1,6 @@
 // Tables: a table that is read, written as CSV with every cell in quotes, and read again has the
 // same cells. The first line of an input is the format: a quote and a separator for --csv, else a
-// text for
-// --colsep.
+// text for --colsep. One or two blanks before the quote select the padding.
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/input/table_source.h"
@@ -40,6 +39,8 @@ void CheckSplit(const Rows& rows, const std::string& separator, std::string_view
 std::vector<std::string> Samples() {
   return {"\",\na,b c,\n\"d,\"\"e\"\"\",\"\",f\"g\n",
           "\";\n\xef\xbb\xbfname;size\r\n\"two\nlines\";1\r\n\n\"\";\n",
+          " \",\na, \"b, c\" ,\td\n",
+          "  \"|\n| a  | \"b\" |\n",
           "\t\na\tb\tc\n\"1\t2\"\t\n",
           "::\na::b:::c\n::::\r\n::x:::\n",
           "\",\n\"one\"\n\"\"\ntwo",
@@ -51,6 +52,12 @@ bool Holds(std::string_view input) {
   const size_t end = input.find('\n');
   if (end == std::string_view::npos) return false;
   cli::TableFormat format{std::string(input.substr(0, end))};
+  using enum cli::TableFormat::Padding;
+  for (const auto padding : {kBefore, kAround}) {
+    if (!format.separator.starts_with(' ') || format.separator.size() < 3) break;
+    format.separator.erase(0, 1);
+    format.padding = padding;
+  }
   format.quotes = format.separator.starts_with('"') && format.separator.size() == 2;
   if (format.quotes) format.separator.erase(0, 1);
   if (format.separator.empty() || format.separator == "\"") return false;
