@@ -12,6 +12,7 @@
 #include <zmq.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "lib/net/context_threads.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -102,6 +103,7 @@ bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience) {
   namespace option = zmq::sockopt;
   try {
     zmq::context_t context;
+    StartThreadsOf(context);
     zmq::socket_t socket(context, zmq::socket_type::dealer);
     socket.set(option::linger, 0);
     socket.set(option::ipv6, 1);

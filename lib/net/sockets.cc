@@ -4,12 +4,14 @@
 
 #include <cerrno>
 #include <cstring>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/core/wire.h"
+#include "lib/net/context_threads.h"
 #include "lib/net/listener.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -23,6 +25,7 @@ constexpr int64_t kFrameSlackBytes = 64 << 10;
 // Results that are too large fail their tasks, so they must arrive. R117
 constexpr int64_t kResultsReceivedBytesMax = 64 << 20;
 constexpr Duration kDoorkeeperPatience = Seconds(5);
+constexpr char kRaiseOpenFiles[] = "; raise the limit of open files (ulimit -n)";
 
 // Every option that any socket has. ZMQ_HEARTBEAT_* is not among them: it cuts healthy connections
 // under load and can abort the process; liveness is the nodes' own business.
@@ -104,7 +107,7 @@ absl::Status CouldNotListen(const Address& address, int error) {
       what_to_do = "; choose a port above 1023, or a writable directory, with --listen";
       break;
     case EMFILE:
-      what_to_do = "; raise the limit of open files (ulimit -n)";
+      what_to_do = kRaiseOpenFiles;
       break;
   }
   return absl::UnavailableError(
@@ -162,10 +165,17 @@ Sockets::~Sockets() {
 
 absl::StatusOr<std::unique_ptr<Sockets>> Sockets::Open(SocketsOptions options) {
   try {
-    return std::unique_ptr<Sockets>(new Sockets(std::move(options)));
+    std::unique_ptr<Sockets> sockets(new Sockets(std::move(options)));
+    StartThreadsOf(sockets->context_);
+    return sockets;
+  } catch (const std::system_error&) {
+    return absl::UnavailableError(
+        "cannot create another thread; raise the limit of processes (ulimit -u) or of memory "
+        "(ulimit -v), or run fewer tasks at once");
   } catch (const zmq::error_t& error) {
     return absl::UnavailableError(
-        absl::StrCat("could not set up the network: ", ErrorText(error.num())));
+        absl::StrCat("could not set up the network: ", ErrorText(error.num()),
+                     error.num() == EMFILE ? kRaiseOpenFiles : ""));
   }
 }
 

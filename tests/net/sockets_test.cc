@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
+#include <filesystem>
 #include <future>
 #include <memory>
 #include <sstream>
@@ -178,6 +181,27 @@ TEST(Sockets, DoNotTakeAPathFromWhoListensThere) {
   const auto later = *Sockets::Open({});
   WriteFile(dir / "stale", "");
   EXPECT_TRUE(later->Bind(Channel::kControl, *ParseAddress("ipc://" + dir / "stale", 0)).ok());
+}
+
+// libzmq needs two threads, and aborts without them. Root has no limit, and another user may have
+// further processes, so only a new user shows the exact number.
+TEST(Sockets, NameTheLimitOfProcessesIfThereIsNoRoomForTheirThreads) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto check_limit = [](rlim_t room) {
+    const bool is_new_user = setuid(static_cast<uid_t>(2'000'000 + getpid())) == 0;
+    if (geteuid() == 0) _exit(0);
+    const rlim_t threads = static_cast<rlim_t>(std::distance(
+        std::filesystem::directory_iterator("/proc/self/task"), {}));  // a sanitizer has some
+    const rlim_t most = is_new_user ? threads + room : 1;
+    const rlimit limit = {most, most};
+    if (setrlimit(RLIMIT_NPROC, &limit) != 0) _exit(1);
+    const auto sockets = Sockets::Open({});
+    const bool names_limit = TextOf(sockets.status()).find("ulimit -u") != std::string::npos;
+    _exit((is_new_user && room > 2 ? sockets.ok() : names_limit) ? 0 : 1);
+  };
+  for (const rlim_t room : {0, 1, 3}) {
+    EXPECT_EXIT(check_limit(room), testing::ExitedWithCode(0), "") << room;
+  }
 }
 
 TEST(Sockets, ListenOnIpv6) {
