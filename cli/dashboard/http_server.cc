@@ -10,6 +10,7 @@
 #include <map>
 #include <mutex>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -50,6 +51,10 @@ struct HttpLibrary {
 };
 
 namespace {
+
+// The library takes half of it to read the request. The other half holds a copy of the cookies, a
+// record for each of them, and the headers of the reply.
+constexpr size_t kConnectionBytesMax = 8 * dashboard::kRequestBytesMax;
 
 // Sets `port` to the one that the socket has.
 absl::StatusOr<FileDescriptor> ListenOnLoopback(uint16_t& port) {
@@ -106,9 +111,12 @@ class HttpServer::Service {
         MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr, &OnRequest, this,  //
         MHD_OPTION_LISTEN_SOCKET, dup(listener_.get()),                                     //
         MHD_OPTION_CONNECTION_LIMIT, kHttpConnectionsMax,                                   //
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, kHttpRequestBytesMax,                           //
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, kConnectionBytesMax,                            //
         MHD_OPTION_NOTIFY_CONNECTION, &OnConnection, this, MHD_OPTION_END);
     pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    // PrepareLastWords names the limit.
+    if (daemon_ == nullptr && errno == EAGAIN)
+      throw std::system_error(EAGAIN, std::generic_category());
     FANMILL_CHECK(daemon_ != nullptr, "libmicrohttpd could not start its thread");
   }
 
@@ -139,10 +147,13 @@ class HttpServer::Service {
     const std::string_view length = header("Content-Length");
     const bool has_body =
         (!length.empty() && length != "0") || !header("Transfer-Encoding").empty();
+    const size_t bytes =
+        library.get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)
+            ->header_size;
     const dashboard::Reply reply = service.guard_.Decide(
-        Now(), {method, path, header("Host"), header("Authorization"), has_body});
+        Now(), {method, path, header("Host"), header("Authorization"), has_body, bytes});
 
-    std::string body = service.BodyOf(reply);
+    std::string body = service.BodyOf(reply);  // the library omits it for HEAD
     MHD_Response* const response =
         library.create_response_from_buffer(body.size(), body.data(), MHD_RESPMEM_MUST_COPY);
     if (response == nullptr) return MHD_NO;

@@ -4,7 +4,6 @@
 #ifndef FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
 #define FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -15,7 +14,6 @@
 namespace fanmill::cli {
 
 inline constexpr unsigned kHttpConnectionsMax = 64;
-inline constexpr size_t kHttpRequestBytesMax = 32 << 10;  // with the cookies of other local servers
 inline constexpr Duration kHttpConnectionTimeMax = Seconds(10);
 inline constexpr Duration kHttpRequestTimeMax = Seconds(1);  // until the headers have arrived
 

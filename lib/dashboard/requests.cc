@@ -52,8 +52,11 @@ Reply RequestGuard::Decide(Instant now, const Request& request) {
   if (IsTooMany(now, has_key)) {
     return Refuse(429, "Too many requests; try again in a second.\n", "Retry-After", "1");
   }
-  if (request.method != "GET") {
-    return Refuse(405, "The dashboard accepts only GET.\n", "Allow", "GET");
+  if (request.method != "GET" && request.method != "HEAD") {
+    return Refuse(405, "The dashboard accepts only GET and HEAD.\n", "Allow", "GET, HEAD");
+  }
+  if (request.bytes > kRequestBytesMax) {
+    return Refuse(431, "The request exceeds 32 KiB; delete the cookies of this address.\n");
   }
   if (request.has_body) return Refuse(413, "A request must not have a body.\n");
   if (request.path == "/") return MakeReply(200, Reply::kPage, "text/html; charset=utf-8");

@@ -5,6 +5,7 @@
 #define FANMILL_LIB_DASHBOARD_REQUESTS_H_
 
 #include <array>
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,8 @@ namespace fanmill::dashboard {
 
 // Requests with and without the key count apart, so that the latter cannot use up the former.
 inline constexpr int kRequestsPerSecondMax = 100;
+// The request line and the headers, with the cookies of other local servers.
+inline constexpr size_t kRequestBytesMax = 32 << 10;
 
 // A header that is missing is empty.
 struct Request {
@@ -24,6 +27,7 @@ struct Request {
   std::string_view host;
   std::string_view authorization;
   bool has_body = false;
+  size_t bytes = 0;
 };
 
 struct Reply {

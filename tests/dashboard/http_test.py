@@ -45,12 +45,11 @@ class HttpTest(rig.DashboardTest):
                 (401, "/state", "GET", {}, None),
                 (401, "/metrics?key=" + self.key, "GET", {"Cookie": "key=" + self.key}, None),
                 (404, f"/{self.key}/state", "GET", {}, None),
+                (401, "/state", "HEAD", {}, None),
                 (405, "/state", "POST", key, None),
                 (421, "/state", "GET", key | {"Host": "example.org"}, None),
                 (413, "/state", "GET", key | {"Content-Length": "1000000"}, None)]:
             self.assertEqual(self.request(path, method, headers, body)[0].status, status, path)
-        with contextlib.suppress(ConnectionError):  # the refusal may be overtaken by the reset
-            self.assertEqual(self.request("/", headers={"X": "x" * 33000})[0].status, 431)
 
         listeners = [line.split()[1] for name in ("tcp", "tcp6")
                      if (table := pathlib.Path("/proc/net", name)).exists()
@@ -58,6 +57,25 @@ class HttpTest(rig.DashboardTest):
         self.assertIn(f"0100007F:{self.port:04X}", listeners)
         self.parts["dashboard"].send_signal(signal.SIGTERM)
         self.assertEqual(self.parts["dashboard"].wait(rig.PATIENCE_S), 128 + signal.SIGTERM)
+
+    def test_takes_requests_of_32_kib_with_any_cookies(self):
+        self.start_dashboard()
+        for cookies in ("a=b", "; ".join(f"c{n}=v" for n in range(1000))):
+            for size, status in ((32 << 10, b"200"), ((32 << 10) + 1, b"431")):
+                start = f"GET / HTTP/1.1\r\nHost: localhost\r\nCookie: {cookies}"
+                self.assertEqual(self.reply_to(start.ljust(size - 4, "x")).split()[1], status)
+
+    def test_replies_to_head_without_a_body(self):
+        self.start_dashboard()
+        head, get = (self.reply_to(f"{method} / HTTP/1.1\r\nHost: localhost")
+                     .partition(b"\r\n\r\n") for method in ("HEAD", "GET"))
+        self.assertRegex(head[0], rb"(?s)^HTTP/1.1 200 .*Content-Length: %d\b" % len(get[2]))
+        self.assertEqual(head[2], b"")
+
+    def reply_to(self, headers):
+        with socket.create_connection(("127.0.0.1", self.port), rig.PATIENCE_S) as connection:
+            connection.sendall(headers.encode() + b"\r\n\r\n")
+            return b"".join(iter(lambda: connection.recv(1 << 16), b""))
 
     def test_ends_slow_connections_and_then_serves_others(self):
         self.start_dashboard()

@@ -47,8 +47,9 @@ TEST(Requests, MustNameThisMachineWithAnyPort) {
   }
 }
 
-TEST(Requests, MustBeAGetWithoutABody) {
-  for (const char* method : {"POST", "OPTIONS", "HEAD", "get"}) {
+TEST(Requests, MustBeAGetOrAHeadWithoutABody) {
+  EXPECT_EQ(ReplyTo(&Request::method, "HEAD").status, 200u);
+  for (const char* method : {"POST", "OPTIONS", "get"}) {
     EXPECT_EQ(ReplyTo(&Request::method, method).status, 405u) << method;
   }
   Request request = kRightRequest;
