@@ -25,11 +25,14 @@ foreach(role controller ventilator sink worker)
       set(config /etc/fanmill)
       set(settings User=%i StateDirectory=fanmill/%i StateDirectoryMode=0700 ${role_settings})
       set(wanted_by multi-user.target)
+      # A service waits only for local file systems by itself, but tasks may use files on NFS.
+      set(mounts " remote-fs.target")
     else()
       set(state %h/.local/state/fanmill/systemd)
       set(config %h/.config/fanmill)
       set(settings ${role_settings})
       set(wanted_by default.target)
+      set(mounts "")  # the manager of a user has no such target
     endif()
     list(JOIN settings "\n" settings)
     configure_file(fanmill.service.in ${PROJECT_BINARY_DIR}/share/systemd/${manager}/fanmill-${role}@.service

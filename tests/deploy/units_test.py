@@ -153,6 +153,11 @@ class UnitsTest(unittest.TestCase):
             self.units[role].begin_stop()
             self.assertEqual(self.units[role].end_stop(), (0, 0), role)
 
+    def test_a_worker_of_the_system_runs_only_while_network_file_systems_are_mounted(self):
+        path = BUILD + "/share/systemd/system/fanmill-worker@.service"
+        with open(path, encoding="utf-8") as file:
+            self.assertRegex(file.read(), r"(?m)^After=.* remote-fs\.target\b")
+
     def test_a_unit_with_a_wrong_option_is_not_started_again(self):
         controller = self.units["controller"]
         controller.environment["FANMILL_CONTROLLER_OPTIONS"] = "--no-such-option"
