@@ -10,13 +10,17 @@
             print(list(cluster.map(square, range(10))))
 """
 # Every start of a tool imports this file, so the client and even `typing` load only on demand.
-from __future__ import annotations
-
+# The annotations are strings, so that even Python 3.6 gets as far as the check of the version.
 import sys
 
-from ._errors import Cancelled, Error, Failed, TaskFailed, Timeout, Unavailable
-from ._function import refuse_while_loading
-from ._tool import serve
+_TOO_OLD = (f"fanmill needs Python 3.10 or newer, and {sys.executable} is Python "
+            f"{sys.version_info[0]}.{sys.version_info[1]}")
+if sys.version_info < (3, 8):  # a tool, which only calls serve(), works from this version on
+    raise ImportError(_TOO_OLD)
+
+from ._errors import Cancelled, Error, Failed, TaskFailed, Timeout, Unavailable  # noqa: E402
+from ._function import refuse_while_loading  # noqa: E402
+from ._tool import serve  # noqa: E402
 
 __all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Report", "Result", "Tool",
            "Cancelled", "Error", "Failed", "TaskFailed", "Timeout", "Unavailable"]
@@ -33,12 +37,13 @@ else:
     def __getattr__(name):
         if name not in __all__:
             raise AttributeError(f"module 'fanmill' has no attribute {name!r}")
+        _check_version()
         from . import _batch, _cluster, _result, _spec
         return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec))[name]
 
 
-def connect(controller: str | None = None, key: str | PathLike[str] | None = None, *,
-            insecure_network: bool = False, patience: float = 5.0) -> Cluster:
+def connect(controller: "str | None" = None, key: "str | PathLike[str] | None" = None, *,
+            insecure_network: bool = False, patience: float = 5.0) -> "Cluster":
     """Connects to a running cluster.
 
     The address `controller` and the key file `key` default to FANMILL_CONTROLLER and FANMILL_KEY,
@@ -51,7 +56,7 @@ def connect(controller: str | None = None, key: str | PathLike[str] | None = Non
     return Cluster(Connection(find_cluster(controller, key, insecure_network), patience))
 
 
-def local(slots: int | None = None) -> Cluster:
+def local(slots: "int | None" = None) -> "Cluster":
     """Starts a private cluster that runs `slots` tasks at once (default: one per CPU).
 
     The cluster ends when it is closed, or when this process ends.
@@ -61,8 +66,14 @@ def local(slots: int | None = None) -> Cluster:
     return start(slots)
 
 
+def _check_version() -> None:
+    if sys.version_info < (3, 10):
+        raise ImportError(_TOO_OLD)
+
+
 def _check_client(call: str) -> None:
     refuse_while_loading(call)
+    _check_version()
     try:
         __import__("zmq")
         __import__("google.protobuf")

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import os
+import re
 import site
 import sys
 from typing import Any, Callable, Mapping, Union
@@ -79,8 +80,13 @@ def _micros(option: str, seconds: float, least: float) -> int:
 
 
 def _module_path() -> str:
-    """Returns the folders of sys.path that do not belong to the interpreter."""
-    own = (os.path.join(sys.base_prefix, sys.platlibdir, "python"), site.getusersitepackages(),
-           *site.getsitepackages())
+    """Returns the folders of sys.path, without those that the interpreter adds by itself."""
+    library = re.escape(os.path.join(sys.base_prefix, sys.platlibdir, "python"))
+    standard = re.compile(library + r"3\.?\d+t?(\.zip|/lib-dynload)?")
+    sites = set(site.getsitepackages())
+    if site.ENABLE_USER_SITE:
+        sites.add(site.getusersitepackages())
+    # The tasks may have another interpreter, which does not add these folders.
+    sites -= {os.path.abspath(path) for path in os.environ.get("PYTHONPATH", "").split(":")}
     paths = [os.path.abspath(path) for path in sys.path]
-    return ":".join(path for path in paths if not path.startswith(own))
+    return ":".join(path for path in paths if path not in sites and not standard.fullmatch(path))

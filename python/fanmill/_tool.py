@@ -87,7 +87,7 @@ def _failure(task: bytes, error: Exception) -> bytes:
 
 def _explain() -> None:
     import shlex
-    command = shlex.join(sys.orig_argv)
+    command = shlex.join(getattr(sys, "orig_argv", [sys.executable, *sys.argv]))
     print("This program is a Fanmill tool: it expects tasks from a worker on stdin.\n"
           f"To try it:                fanmill run --tool {command} ::: VALUE...\n"
           f"To offer it to a cluster: fanmill-worker --tool NAME={shlex.quote(command)}",

@@ -7,9 +7,11 @@ import signal
 import subprocess
 import sys
 import unittest
+import venv
 
 import fanmill
 import rig
+import zmq
 from functions import same
 
 HANGS = """
@@ -43,6 +45,29 @@ class Process(rig.LocalTest):
         """, "my script"), "10")
         self.assertEqual(done.stdout, "11 21\n")
         self.assertEqual(done.stderr, "a line for 1\na line for 2\n")
+
+    def test_a_function_in_a_venv_gets_the_folders_of_the_system_that_the_client_has(self):
+        venv.create(self.folder / "venv", symlinks=True)
+        packages = os.path.dirname(os.path.dirname(zmq.__file__))
+        script = self.script("""
+            import sys
+            if __name__ == "__main__":
+                sys.path += sys.argv[1:]
+            import fanmill, zmq
+            def place(_): return zmq.__file__
+            if __name__ == "__main__":
+                print(*fanmill.connect().map(place, [1]))
+        """)[1]
+        for variable, appended in ((":" + packages, []), ("", [packages])):
+            done = rig.run(self.folder / "venv/bin/python", script, *appended,
+                           env=os.environ | {"PYTHONPATH": os.environ["PYTHONPATH"] + variable})
+            self.assertEqual(done.stdout, zmq.__file__ + "\n")
+
+    def test_an_old_python_is_named(self):
+        for minor, use in ((9, "fanmill.local()"), (9, "fanmill.Tool"), (7, "")):
+            text = f"import sys; sys.version_info = (3, {minor}); import fanmill; {use}"
+            self.assertRegex(rig.run(sys.executable, "-c", text, code=1).stderr,
+                             f"ImportError: fanmill needs Python 3.10 or newer, .* 3.{minor}\n")
 
     def test_a_script_without_a_guard_gets_advice(self):
         done = rig.run(*self.script("""
