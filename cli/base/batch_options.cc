@@ -233,7 +233,8 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
           ->ValueName("TEXT");
   auto* named = app.AddFlag("--header", header,
                             "the first line, or the first value after each :::, contains names "
-                            "for {NAME}");
+                            "for {NAME}. With --csv, these names also find the separator, and a "
+                            "header below a title");
   auto* json = app.AddFlag("--jsonl", jsonl,
                            "lines are JSON: an object with {KEY}, or an array with {1}, {2} ...");
   auto* from_array = app.AddOption("--array", array, "the values are the numbers FIRST-LAST[:STEP]")
