@@ -110,7 +110,7 @@ TEST_F(Demo, SaysWhoCouldNotStartAndLeavesNothing) {
   EXPECT_THAT(without_sink.err,
               HasSubstr("cannot start " + bin + "/fanmill-sink: no such file or directory"));
   std::filesystem::copy_file("/bin/false", bin + "/fanmill-sink");
-  std::filesystem::copy_file("/bin/false", bin + "/fanmill-worker");
+  std::filesystem::copy_file(Executable("fanmill-worker"), bin + "/fanmill-worker");
   const Finished bad_sink = Start(bin + "/fanmill").Wait();
   EXPECT_EQ(bad_sink.exit_code, 5);
   EXPECT_THAT(bad_sink.err, HasSubstr("sink exited unexpectedly"));

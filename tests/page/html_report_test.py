@@ -53,7 +53,8 @@ class RunTest(PageTest):
         self.fanmill("run", "--report", "html", "--report-file", self.page, "--retries", "0",
                      "-j", "1", "--halt", "soon,fail=1", "--shell", FAILS_ON_BAD,
                      ":::", "good", "bad-one", "last", code=3)
-        self.assertRegex(self.text(), "Stopped after .*: 1 of 3 tasks succeeded")
+        # The run may halt before it has read its last value.
+        self.assertRegex(self.text(), "Stopped after .*: 1 of [23] tasks succeeded")
         self.fanmill("continue", code=1)
         self.assertIn("This run was resumed", self.text())
         self.assertNotIn("id=plot", self.page.read_text())
