@@ -28,7 +28,9 @@ pb::BatchProgress Trimmed(pb::BatchProgress progress) {
 void Controller::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
   listed_ = true;
   for (auto& [id, batch] : batches_) batch.listed = false;
+  std::vector<uint32_t> missed_cancels;
   for (const pb::BatchProgress& progress : heartbeat.batches()) {
+    if (reports_.HasMissedCancel(progress)) missed_cancels.push_back(progress.batch());
     Batch* batch = BatchFor(progress);
     if (batch == nullptr) continue;
     batch->listed = true;
@@ -39,6 +41,7 @@ void Controller::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox&
       AskSummary(now, *batch, outbox);
     }
   }
+  view_.SetMissedCancels(std::move(missed_cancels));
   for (auto& [id, batch] : batches_) {
     if (!batch.listed && batch.unlisted == kNever) {
       batch.unlisted = now;

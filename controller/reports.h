@@ -58,6 +58,13 @@ class Reports {
   bool Confirm(uint64_t incarnation, uint32_t batch, uint64_t generation);
   // Whether the batch has ended, also when its report is no longer kept.
   bool HasEnded(uint32_t batch) const { return ended_.Contains(batch); }
+  // Returns true if the ventilator still holds a batch that was cancelled before any worker served
+  // it, and has ended. The sink closes all others by itself (R69).
+  bool HasMissedCancel(const pb::BatchProgress& progress) const {
+    if (progress.cancelled() || progress.closed()) return false;
+    const Ended* ended = Find(progress.batch());
+    return ended != nullptr && ended->generation != 0 && ended->report.workers().empty();
+  }
   const RangeSet& ended() const { return ended_; }
   void AddEnded(const RangeSet& batches);
   // The batches whose report was kept, and is not any more, since the last call.

@@ -66,6 +66,14 @@ void StateView::Build(const Membership& members, const Wishes& wishes,
     *built_.add_batches() = std::move(owed);
     ages_.emplace_back();
   }
+  for (const uint32_t id : missed_cancels_) {  // R92
+    if (batches.contains(id)) continue;
+    pb::BatchState& state = *built_.add_batches();
+    state.set_batch(id);
+    state.set_phase(pb::BATCH_CANCELLED);
+    state.set_generation(std::max<uint64_t>(wishes.generation(), 1));
+    ages_.emplace_back();
+  }
   for (pb::WorkerWish& wish : worker_wishes.InForce(members)) {  // R131
     *built_.add_workers() = std::move(wish);
   }

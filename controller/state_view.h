@@ -44,6 +44,11 @@ class StateView {
   const pb::ClusterState& State(Instant now, const Membership& members, const Wishes& wishes,
                                 const WorkerWishes& worker_wishes,
                                 const std::map<uint32_t, Batch>& batches, const Reports& reports);
+  // These batches were cancelled before their start, and ended while the ventilator was silent.
+  void SetMissedCancels(std::vector<uint32_t> batches) {
+    if (batches != missed_cancels_) Changed();
+    missed_cancels_ = std::move(batches);
+  }
 
  private:
   struct Ages {
@@ -56,6 +61,7 @@ class StateView {
   uint64_t version_;
   uint32_t batches_through_ = 0;
   uint32_t ledger_through_ = 0;
+  std::vector<uint32_t> missed_cancels_;
   pb::ClusterState built_;  // of version built_.version()
   std::vector<Ages> ages_;  // by index of built_.batches
 };
