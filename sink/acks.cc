@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/core/limits.h"
+#include "lib/core/outcome_code.h"
 #include "lib/core/printable.h"
 #include "lib/core/task_set.h"
 #include "sink/result_columns.h"
@@ -24,8 +25,11 @@ size_t AddCause(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure>& f
   const auto failure = std::ranges::find_if(failed, is_lack, &pb::AttemptFailure::host_error);
   if (error == chunk.host_error().end() || failure == failed.end()) return 0;
   const auto index = static_cast<uint64_t>(error - chunk.host_error().begin());
-  const std::string_view text = ResultBytes(chunk).err(index);
-  failure->set_cause(Printable(text.substr(0, text.find_last_not_of('\n') + 1), kNameBytesMax));
+  std::string_view text = ResultBytes(chunk).err(index);
+  text = text.substr(0, text.find_last_not_of('\n') + 1);
+  // R147: the task has run, and the worker's note is the last line.
+  if (failure->code() == kOutputLostCode) text.remove_prefix(text.rfind('\n') + 1);
+  failure->set_cause(Printable(text, kNameBytesMax));
   return failure->cause().size();
 }
 

@@ -19,6 +19,7 @@ struct Batch {
   bool begun = false;      // results of it came, so it was started
   uint64_t begun_at = 0;   // the newest heartbeat then
   bool recovered = false;  // known from before this start
+  bool keep_open = false;  // a copy of a task may still run. R148
   // Ended, and its rows were dropped to make room: the row that says so. 0: they were not. R68
   uint64_t forgotten_row = 0;
   bool forgotten() const { return forgotten_row != 0; }

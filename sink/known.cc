@@ -68,7 +68,7 @@ void Ledger::CloseIfGone(Batch& batch, Instant now, Outbox& outbox) {
   notices_.push_back("batch " + std::to_string(batch.fold.batch()) +
                      " has ended according to the controller, but the ventilator has not closed "
                      "it; the sink closes it");
-  Close(batch, true, batch.fold.tasks(), now, outbox);
+  Close(batch, !batch.fold.IsComplete(), batch.fold.tasks(), now, outbox);
 }
 
 // A reply without a state says that the one before is still true.

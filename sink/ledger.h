@@ -162,6 +162,7 @@ class Ledger final : public Node {
   void ApplyRecord(Batch& batch, const LedgerRow& row, Instant now);
   void ApplyReleased(const LedgerRow& row);
   void CloseComplete(Instant now, Outbox& outbox);
+  void CloseIfComplete(Batch& batch, Instant now, Outbox& outbox);
 
   // checkpoints.cc: how much of that a restart need not read
   void SaveWhenDue(Instant now, Outbox& outbox);

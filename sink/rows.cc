@@ -87,6 +87,8 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
   for (const pb::AttemptFailure& failure : facts.finalise()) {
     if (!oks.Contains(failure.task())) Finalise(*batch, failure, now, outbox);  // R63
   }
+  batch->keep_open = facts.keep_open();
+  CloseIfComplete(*batch, now, outbox);
   if (facts.cancelled()) Close(*batch, true, facts.tasks(), now, outbox);
 }
 
@@ -142,7 +144,9 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   for (const uint32_t number : touched_) {
     if (Batch* batch = batches_.Find(number)) batch->recovered = true;
   }
-  CloseComplete(now, outbox);
+  // R148: only the ventilator knows whether a copy of a task still runs.
+  for (auto& [number, batch] : batches_.all()) batch.keep_open = true;
+  touched_.clear();
   if (member_.joined()) OnState(now, outbox);  // what was heard meanwhile
   SaveWhenDue(now, outbox);
 }
@@ -159,9 +163,12 @@ void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
 
 void Ledger::CloseComplete(Instant now, Outbox& outbox) {
   for (const uint32_t number : std::exchange(touched_, {})) {
-    Batch& batch = *batches_.Find(number);
-    if (batch.fold.IsComplete()) Close(batch, false, 0, now, outbox);
+    CloseIfComplete(*batches_.Find(number), now, outbox);
   }
+}
+
+void Ledger::CloseIfComplete(Batch& batch, Instant now, Outbox& outbox) {
+  if (batch.fold.IsComplete() && !batch.keep_open) Close(batch, false, 0, now, outbox);
 }
 
 void Ledger::Apply(const LedgerRow& row, Instant now) {

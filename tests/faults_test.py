@@ -4,7 +4,7 @@ import pathlib
 import re
 import sys
 
-FAULTS = 44
+FAULTS = 48
 
 
 def tests_in(root):

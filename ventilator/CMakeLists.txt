@@ -1,6 +1,7 @@
 # targets of this folder
 # Pure: what the ventilator decides. Links no socket, thread or file.
-add_library(ventilator_core STATIC activity.cc back_off.cc batch_tasks.cc dispatcher.cc facts.cc host_record.cc intake.cc intake_recovery.cc
+add_library(ventilator_core STATIC activity.cc back_off.cc batch_tasks.cc copies.cc copy_check.cc dispatcher.cc
+            facts.cc host_record.cc intake.cc intake_recovery.cc
             intake_settled.cc lane.cc lane_acks.cc lane_leases.cc lane_reports.cc lanes.cc mill.cc payload_blocks.cc progress.cc reconcile.cc refill.cc
             retries.cc room.cc round_trips.cc schedule/chunk_maker.cc schedule/feeder.cc stored_values.cc value_reads.cc
             visitors.cc)

@@ -4,6 +4,7 @@
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
+#include "lib/core/outcome_code.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -20,7 +21,7 @@ BatchTasks::BatchTasks(uint32_t id, const pb::OpenBatch& open, const DispatcherO
     : id_(id),
       spec_(std::make_shared<const pb::Spec>(open.spec())),
       opened_(opened),
-      values_may_change_(options.values_may_change),
+      values_may_change_(options.values_may_change || open.spec().no_rerun()),
       blocks_(open.spec().handler() == "sleep", open.spec().expected_us()),
       back_off_(*spec_, options.seed ^ id),
       troubles_(*spec_, options.epoch),
@@ -43,6 +44,7 @@ void BatchTasks::Cancel() {
   back_off_.Clear();
   finalising_.clear();
   ahead_ = {};
+  copies_ = {};
 }
 
 void BatchTasks::Close(const pb::BatchClosed& closed) {
@@ -62,8 +64,12 @@ void BatchTasks::Close(const pb::BatchClosed& closed) {
 // ---- handing out --------------------------------------------------------------------------------
 
 bool BatchTasks::HasWork() const {
-  if (!live() || !started_) return false;
+  if (!live() || !started_ || copies_.AwaitsSink()) return false;
   return !again_.empty() || !alone_.empty() || !ahead_.empty() || next_ < Reach();
+}
+
+bool BatchTasks::AwaitsFrontier() const {
+  return live() && started_ && spec_->no_rerun() && allowed_ <= next_ && next_ < durable_;
 }
 
 bool BatchTasks::IsDry() const {
@@ -203,7 +209,7 @@ uint64_t BatchTasks::TakeBack(const RangeSet& tasks) {
       ended_through_ = std::min(ended_through_, task);
       blocks_.Undone(task);
       if (!ahead_.empty()) EmptyLookAhead();  // it may be there still
-      if (task < next_) again_.Add(task);
+      if (task < next_) PlaceStarted(task, "the sink has lost its result");
     }
   }
   lost_ = std::min(lost_, failed_);
@@ -239,7 +245,10 @@ Loss BatchTasks::JudgeFailure(Instant now, const std::string& host,
     hosts_.OnFailure(host, failure);
     return Loss::kFailed;
   }
-  if (hosts_.OnNotStarted(now, host, failure.cause(), tried)) return Loss::kElsewhere;  // R114
+  const bool may_move = !spec_->no_rerun() || failure.code() != kOutputLostCode;  // R151
+  if (may_move && hosts_.OnNotStarted(now, host, failure.cause(), tried)) {
+    return Loss::kElsewhere;  // R114
+  }
   troubles_.Failed(failure);
   return Loss::kFailed;
 }
@@ -249,7 +258,12 @@ bool BatchTasks::Lose(Instant now, const Lane& lane, uint64_t task, uint32_t att
   if (loss != Loss::kReturned) troubles_.Used(task, attempt);
   if (loss == Loss::kBlamed) troubles_.Blame(task, lane.death);  // R53
   if (loss == Loss::kSilent) troubles_.LoseSilently(task);       // R50
-  if (loss != Loss::kFailed || troubles_.Verdict(id_, task).has_value()) {
+  if (MayLeaveCopy(loss)) copies_.Suspect(task, task + 1);       // R148
+  if (loss == Loss::kStopped) {
+    PlaceStarted(task, "it was stopped with its worker");
+  } else if (MayLeaveCopy(loss)) {
+    PlaceStarted(task, lane.death.empty() ? "its worker stopped responding" : "its worker died");
+  } else if (loss != Loss::kFailed || troubles_.Verdict(id_, task).has_value()) {
     Place(task);
   } else if (const auto ready = back_off_.Add(now, task, troubles_.Failures(task))) {  // R108
     Place(*ready);
@@ -265,6 +279,11 @@ void BatchTasks::Place(uint64_t task) {
   } else {
     again_.Add(task);
   }
+}
+
+void BatchTasks::PlaceStarted(uint64_t task, const char* cause) {
+  if (spec_->no_rerun()) troubles_.GiveUp(task, cause);
+  Place(task);
 }
 
 const std::string* BatchTasks::QuarantineOf(uint64_t task) const {
@@ -284,16 +303,20 @@ bool BatchTasks::Adopt(uint64_t task) {
 
 void BatchTasks::RestBelowFrontier() {
   next_ = std::min(allowed_, durable_);
-  if (live() && next_ > 0) resting_.Add(0, next_);
+  if (!live() || next_ == 0) return;
+  resting_.Add(0, next_);
+  copies_.Suspect(0, next_);
 }
 
 void BatchTasks::WakeResting() {
   while (!resting_.empty()) {
     const auto [begin, end] = resting_.TakeRun(kTasksPerBatchMax);
-    if (troubles_.empty()) {
+    if (troubles_.empty() && !spec_->no_rerun()) {
       again_.Add(begin, end);
     } else {
-      for (uint64_t task = begin; task < end; ++task) Place(task);
+      for (uint64_t task = begin; task < end; ++task) {
+        PlaceStarted(task, "no worker had it after the ventilator's restart");
+      }
     }
   }
 }

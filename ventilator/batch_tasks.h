@@ -24,6 +24,7 @@
 #include "lib/core/instant.h"
 #include "lib/core/range_set.h"
 #include "ventilator/back_off.h"
+#include "ventilator/copies.h"
 #include "ventilator/host_record.h"
 #include "ventilator/lane.h"
 #include "ventilator/look_ahead.h"
@@ -43,6 +44,11 @@ enum class Loss : uint8_t {
   kSilent,     // likewise, and it was running when its worker fell silent
   kBlamed,     // likewise, and its worker's guardian named it
 };
+
+// Returns true if the attempt may still run, or its result may still arrive.
+inline bool MayLeaveCopy(Loss loss) {
+  return loss == Loss::kLost || loss == Loss::kSilent || loss == Loss::kBlamed;
+}
 
 class BatchTasks {
  public:
@@ -84,6 +90,7 @@ class BatchTasks {
   uint64_t lost() const { return lost_; }  // of failed: quarantined, while this ventilator was here
   uint64_t cancelled_tasks() const { return cancelled_tasks_; }
   uint64_t ended_through() const { return ended_through_; }  // every task below it has ended
+  bool HasAllEnds() const { return sealed_ && ended_through_ >= accepted(); }
 
   // ---- handing out ----------------------------------------------------------------------------
   // Everything below may have been handed out before a restart; below `allowed` it may be now.
@@ -91,7 +98,9 @@ class BatchTasks {
   uint64_t next() const { return next_; }
   uint64_t allowed() const { return allowed_; }
   bool HasWork() const;  // something could be handed out now
-  bool IsDry() const;    // sealed, and there is nothing left to hand out
+  // Returns true if tasks wait only for the frontier. R151
+  bool AwaitsFrontier() const;
+  bool IsDry() const;  // sealed, and there is nothing left to hand out
   // Tasks that wait to be handed out, those included that were accepted and may not be yet.
   uint64_t Left() const { return accepted() - next_ + ahead_.size() + again_.size(); }
   // All that is left to hand out waits to be tried again.
@@ -155,6 +164,10 @@ class BatchTasks {
   HostRecord& hosts() { return hosts_; }
   const HostRecord& hosts() const { return hosts_; }
 
+  // ---- copies ---------------------------------------------------------------------------------
+  Copies& copies() { return copies_; }
+  const Copies& copies() const { return copies_; }
+
   // ---- facts ----------------------------------------------------------------------------------
   const std::map<uint64_t, pb::AttemptFailure>& finalising() const { return finalising_; }
   const RangeSet& again() const { return again_; }
@@ -176,9 +189,10 @@ class BatchTasks {
   void Learn(uint64_t tasks, uint64_t run_us);  // these ran so long, in sum
   void End(uint64_t task);
   void PassEnded();
-  void Unplace(uint64_t begin, uint64_t end);  // they wait for nothing any more
-  void Place(uint64_t task);                   // a task in no place
-  bool Unwait(uint64_t task);                  // false: it did not wait to be handed out again
+  void Unplace(uint64_t begin, uint64_t end);           // they wait for nothing any more
+  void Place(uint64_t task);                            // a task in no place
+  void PlaceStarted(uint64_t task, const char* cause);  // likewise, and it may have started. R151
+  bool Unwait(uint64_t task);  // false: it did not wait to be handed out again
   bool FitsLookAhead() const { return accepted() - next_ <= LookAhead::kTasksMax; }
   void FillLookAhead();
   void EmptyLookAhead();  // what waits there is handed out again
@@ -205,6 +219,7 @@ class BatchTasks {
   std::map<uint64_t, pb::AttemptFailure> finalising_;
   Troubles troubles_;
   HostRecord hosts_;
+  Copies copies_;
 
   uint64_t ok_ = 0, failed_ = 0, lost_ = 0, cancelled_tasks_ = 0, retried_ = 0;
   uint64_t ended_through_ = 0;

@@ -6,6 +6,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
+#include "ventilator/copy_check.h"
 #include "ventilator/progress.h"
 
 namespace fanmill {
@@ -303,9 +304,11 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
   if (intake_.recovered()) {
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
-      intake_.MoveFrontiers(outbox);
+      intake_.MoveFrontiers([&](const BatchTasks& batch) { return feeder_.IdleSlots(now, batch); },
+                            outbox);
       intake_.TellRoom(outbox);
     }
+    ventilator::CheckCopies(now, mill_, lanes_, workers_may_return_, outbox);
   }
   intake_.WriteBlames(outbox);
   facts_.NoteNews(now);
@@ -329,23 +332,18 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
 }
 
 void Dispatcher::WakeResting(Instant now) {  // R56
-  if (!facts_.AllAnswered()) return;
-  const bool resting = std::ranges::any_of(
-      mill_.batches, [](const auto& entry) { return entry.second->resting() > 0; });
-  if (!resting) {
-    rest_until_ = kNever;
-    return;
-  }
+  if (!workers_may_return_ || !facts_.AllAnswered()) return;
   if (rest_until_ == kNever) rest_until_ = now + mill_.options.lease;
-  const bool may_come = !mill_.options.workers_are_new && !lanes_.AllAreBack();
+  const bool may_come = mill_.has_copies && !mill_.options.workers_are_new && !lanes_.AllAreBack();
   if (may_come && now < rest_until_) return;
+  workers_may_return_ = false;
   rest_until_ = kNever;
   for (auto& [id, batch] : mill_.batches) {
     if (batch->resting() == 0) continue;
     mill_.Count("redelivered", batch->resting());
     batch->WakeResting();
+    mill_.feed_all = mill_.facts_news = true;
   }
-  mill_.feed_all = mill_.facts_news = true;
 }
 
 void Dispatcher::NotePause(Instant now) {  // R55

@@ -86,10 +86,11 @@ class Dispatcher final : public Node {
   ventilator::RoundTrips round_trips_{mill_, lanes_};
 
   bool done_ = false;
-  bool lost_row_ = false;        // of the manifest, between two readings
-  Instant leave_at_ = kNever;    // at the latest. R102
-  Instant rest_until_ = kNever;  // R56
-  Instant due_ = kNever;         // what NextDeadline said after the last step. R55
+  bool lost_row_ = false;           // of the manifest, between two readings
+  Instant leave_at_ = kNever;       // at the latest. R102
+  bool workers_may_return_ = true;  // those from before this start. R56
+  Instant rest_until_ = kNever;     // until when they are awaited
+  Instant due_ = kNever;            // what NextDeadline said after the last step. R55
 };
 
 }  // namespace fanmill

@@ -59,7 +59,10 @@ bool Facts::Wants(const BatchTasks& batch) const {
 
 Duration Facts::Every() const {
   for (const auto& [id, batch] : mill_.batches) {
-    const bool owed = !batch->finalising().empty() || (batch->cancelled() && !batch->closed());
+    const bool ends = batch->cancelled() ||
+                      (batch->HasAllEnds() && batch->copies().stage() == Copies::Stage::kNone);
+    const bool owed =
+        !batch->finalising().empty() || batch->copies().AwaitsSink() || (ends && !batch->closed());
     if (owed || asking_from_.contains(id)) return std::min(soon_, mill_.options.facts_every);
   }
   return mill_.options.facts_every;
@@ -102,13 +105,13 @@ void Facts::Request(Instant now, Outbox& outbox) {
   soon_ = std::clamp(soon_ * 2, mill_.options.facts_soon, mill_.options.facts_every);
 }
 
-void Facts::Fill(Instant now, const BatchTasks& batch, int64_t& budget,
-                 pb::BatchFacts& facts) const {
+void Facts::Fill(Instant now, BatchTasks& batch, int64_t& budget, pb::BatchFacts& facts) const {
   facts.set_batch(batch.id());
   facts.set_started(batch.started());
   facts.set_sealed(batch.sealed());
   if (batch.sealed() || batch.cancelled()) facts.set_tasks(batch.accepted());  // R77
   facts.set_cancelled(batch.cancelled());
+  facts.set_keep_open(batch.copies().OnRequest(sequence_ + 1));  // R148
   RangeSet ask;
   if (const auto page = asking_from_.find(batch.id()); page != asking_from_.end()) {  // R75
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
@@ -150,6 +153,10 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
     if (batch == nullptr || batch->closed()) continue;
     const auto page = has_pages ? asking_from_.find(known.batch()) : asking_from_.end();
     Learn(now, *batch, known, page == asking_from_.end() ? UINT64_MAX : page->second);
+    if (batch->copies().AwaitsSink()) {
+      batch->copies().OnReply(reply.sequence());
+      mill_.feed_all = true;
+    }
     if (page != asking_from_.end()) {
       if (known.answered_through() > page->second) due_ = now;  // the next page at once
       page->second = std::max(page->second, known.answered_through());
@@ -200,6 +207,7 @@ void Facts::DoAgain(BatchTasks& batch, const RangeSet& tasks) {
   if (lost == 0) return;
   mill_.Count("R110", lost);
   mill_.lacks_bytes = true;
+  if (!batch.finalising().empty()) mill_.facts_news = true;  // R151
   mill_.notices.push_back("the sink has lost the results of " + CountText(lost, "task") +
                           " of batch " + std::to_string(batch.id()) + "; running them again");
 }

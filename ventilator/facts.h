@@ -41,7 +41,7 @@ class Facts {
   void Connect(Outbox& outbox) const;
   void Request(Instant now, Outbox& outbox);
   bool Wants(const BatchTasks& batch) const;
-  void Fill(Instant now, const BatchTasks& batch, int64_t& budget, pb::BatchFacts& facts) const;
+  void Fill(Instant now, BatchTasks& batch, int64_t& budget, pb::BatchFacts& facts) const;
   void Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, uint64_t all_from);
   void DoAgain(BatchTasks& batch, const RangeSet& tasks);
   Duration Every() const;

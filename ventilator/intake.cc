@@ -59,7 +59,21 @@ std::string RefusalOf(const pb::Spec& spec) {
     return "a task can be retried at most " + std::to_string(kRetriesMax) + " times, not " +
            std::to_string(spec.retries());
   }
+  if (spec.no_rerun() && spec.retries() > 0) {
+    return "a task that may not run again cannot be retried; drop --no-rerun or --retries";
+  }
   return {};
+}
+
+// Returns a frontier far ahead of the next task, or `asked` while that is far enough.
+uint64_t FrontierAhead(const BatchTasks& batch, uint64_t asked) {
+  // The order inside the look-ahead is free, so the frontier has to lie beyond all of it, once
+  // what is left fits there.
+  const bool fits = batch.accepted() - batch.next() <= LookAhead::kTasksMax;
+  const uint64_t step = batch.blocks().costs_vary() && fits
+                            ? 2 * LookAhead::kTasksMax
+                            : std::clamp(batch.next(), kFrontierStepMin, kFrontierStepMax);
+  return batch.next() + step / 2 <= asked ? asked : batch.next() + step;
 }
 
 }  // namespace
@@ -323,20 +337,20 @@ void Intake::WriteBlames(Outbox& outbox) {
   for (Record& record : std::exchange(mill_.blames, {})) Write(std::move(record), 0, {}, outbox);
 }
 
-void Intake::MoveFrontiers(Outbox& outbox) {
+void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
   for (const auto& [id, batch] : mill_.batches) {
     if (!batch->live() || !batch->started()) continue;
     uint64_t& asked = frontiers_[id];
     asked = std::max(asked, batch->allowed());
-    // The order inside the look-ahead is free, so the frontier has to lie beyond all of it, once
-    // what is left fits there.
-    const bool fits = batch->accepted() - batch->next() <= LookAhead::kTasksMax;
-    const uint64_t step = batch->blocks().costs_vary() && fits
-                              ? 2 * LookAhead::kTasksMax
-                              : std::clamp(batch->next(), kFrontierStepMin, kFrontierStepMax);
-    const bool far = batch->next() + step / 2 <= asked;
-    if (far || asked >= batch->accepted()) continue;
-    asked = batch->next() + step;
+    if (asked >= batch->accepted()) continue;
+    // A restart loses the tasks below the frontier, so it covers only those that start now.
+    const uint64_t wanted =
+        batch->spec().no_rerun()
+            ? std::min(batch->next() + (batch->HasWork() ? 0 : idle_slots(*batch)),
+                       batch->durable())
+            : FrontierAhead(*batch, asked);
+    if (wanted <= asked) continue;
+    asked = wanted;
     Record record;
     record.set_batch(id);
     record.mutable_frontier()->set_below(asked);

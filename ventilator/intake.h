@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -40,8 +41,9 @@ class Intake {
   void WriteBlames(Outbox& outbox);  // so that a restart does not forget them. R54
   // The batch ended, and others know how: only its token and its values stay. R80, R135
   void SettleBatch(BatchTasks& batch, Outbox& outbox);
-  // Keeps the durable frontier ahead of what is handed out. R56
-  void MoveFrontiers(Outbox& outbox);
+  // Keeps the durable frontier ahead of what is handed out. R56, R151
+  using IdleSlots = std::function<uint64_t(const BatchTasks& batch)>;
+  void MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox);
 
   // After anything that may have freed memory: clients that wait for room hear of it. R82
   void TellRoom(Outbox& outbox);

@@ -29,6 +29,7 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
     for (const auto& [id, batch] : mill_.batches) damaged_.insert(id);
   }
   DropBroken(outbox);
+  mill_.has_copies = true;
   for (const auto& [id, batch] : mill_.batches) {
     batch->RestBelowFrontier();
     batch->SetDeserted(true);  // until somebody speaks for it. R112

@@ -3,6 +3,7 @@
 #ifndef FANMILL_VENTILATOR_LANE_H_
 #define FANMILL_VENTILATOR_LANE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -71,10 +72,14 @@ struct Lane {
     Instant since;
   };
   std::vector<Running> running;  // as last reported
+  RangeSet busy_with;            // batches whose tasks wait or run there, as last reported
+  uint64_t awaited_report = 0;   // `busy_with` is too old without this report; 0: it is not. R148
   Instant changed{};             // when Lanes::Changed was last said of it
 
+  Instant opened{};  // by its last LeaseHello
   Instant heard{};
-  Duration grace{0};  // one lease more. R52
+  Duration grace{0};     // one lease more. R52
+  Duration patience{0};  // its lease has ended, and it keeps long tasks up to this silence. R150
   uint64_t asks = 0;
   Instant asked = kNever;  // the oldest ask since it was heard last; kNever: none
   Instant ping_due = kNever;
@@ -87,10 +92,15 @@ struct Lane {
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   bool IsIdle() const { return unfinished < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
+  bool IsOverdue() const { return patience != Duration{0}; }
+  // Returns true if the worker is reachable and may run a task of the batch. R148
+  bool MayRun(uint32_t batch) const {
+    return !IsOverdue() && (busy_with.Contains(batch) || (awaited_report != 0 && !stripped));
+  }
   // Every chunk up to it is durable or gone: the worker may forget all of them. R41
   uint64_t DurableThrough() const;
   // Only a question makes silence count, so who has no work may be asked as rarely as one likes.
-  Instant LeaseEnd(Duration lease) const { return After(asked, lease + grace); }
+  Instant LeaseEnd(Duration lease) const { return After(asked, std::max(lease + grace, patience)); }
 
   Chunk& Add(Chunk chunk);
   void SetUnfinished(Chunk& chunk, uint64_t unfinished);

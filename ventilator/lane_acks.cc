@@ -167,6 +167,8 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   lane_of_chunk_[chunk.id] = &lane;
   lane.sent_through = chunk.id;
   chunk.sent = now;
+  Copies& copies = mill_.Find(chunk.batch)->copies();
+  for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.Note(chunk.tasks[i], chunk.id, now);
   lane.Add(std::move(chunk));
   Changed(now, lane);
   outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));

@@ -2,6 +2,7 @@
 // be reached. Thousands of lanes cost what is due, not what there is.
 #include <algorithm>
 
+#include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "ventilator/lanes.h"
 
@@ -13,7 +14,8 @@ constexpr size_t kCauseBytesMax = 64;
 constexpr size_t kManyLanes = 4;               // R52
 constexpr size_t kManyVanishPercent = 30;      // R52
 constexpr Duration kPingGapMin = Micros(400);  // from one busy lane's to the next one's, on average
-constexpr Duration kQuietPingGapMin = Millis(5);  // likewise of those where nothing changes
+constexpr Duration kQuietPingGapMin = Millis(5);     // likewise of those where nothing changes
+constexpr Duration kOverdueCheckEvery = Seconds(1);  // R150
 constexpr int64_t kQuietParts = 4;  // until it is asked again: this part of how long it was quiet
 
 }  // namespace
@@ -152,20 +154,63 @@ void Lanes::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& out
   if (silent.empty()) return;
   GiveGraceIfManyVanish(now);
   for (const uint64_t token : silent) {
-    const Lane& lane = lanes_.at(token);
-    if (now < lane.LeaseEnd(mill_.options.lease)) continue;
-    mill_.Count("R50");
-    mill_.notices.push_back("no contact with worker " + Printable(lane.name, 64) + " on " +
-                            Printable(lane.host, 64) + " for " +
-                            std::to_string((mill_.options.lease + lane.grace).count() / 1'000'000) +
-                            " s; its unfinished tasks are rescheduled");
-    Close(
-        now, token,
-        [&lane](const Chunk& chunk, uint64_t index) {
-          return lane.Runs(chunk.id, index) ? Loss::kSilent : Loss::kLost;
-        },
-        outbox);
+    Lane& lane = lanes_.at(token);
+    if (now >= lane.LeaseEnd(mill_.options.lease)) EndLease(now, lane, outbox);
   }
+}
+
+// The worker loses its tasks, except those that have run for long. R50, R150
+void Lanes::EndLease(Instant now, Lane& lane, Outbox& outbox) {
+  const Duration silence = now - lane.asked;
+  std::set<std::pair<uint64_t, uint64_t>> kept;  // by chunk and index
+  Duration longest{0};
+  for (const Lane::Running& task : lane.running) {
+    const Duration patience = PatienceFor(lane, task);
+    if (patience <= silence) continue;
+    kept.emplace(task.chunk, task.index);
+    longest = std::max(longest, patience);
+  }
+  const std::string news = "no contact with worker " + Printable(lane.name, 64) + " on " +
+                           Printable(lane.host, 64) + " for " +
+                           std::to_string(silence / Seconds(1)) + " s; ";
+  const auto loss_of = [&lane](const Chunk& chunk, uint64_t index) {
+    return lane.Runs(chunk.id, index) ? Loss::kSilent : Loss::kLost;
+  };
+  if (kept.empty() || HasSuccessor(lane)) {
+    mill_.Count("R50");
+    mill_.notices.push_back(news + "its unfinished tasks are rescheduled");
+    return Close(now, lane.token, loss_of, outbox);
+  }
+  if (!lane.IsOverdue()) {
+    mill_.Count("R150");
+    mill_.notices.push_back(news + "it keeps " + CountText(kept.size(), "long task") +
+                            " for up to " + std::to_string(longest / Seconds(1)) + " s of silence");
+  }
+  lane.patience = std::min(longest, silence + kOverdueCheckEvery);
+  Doubt(now, lane);
+  for (auto it = lane.chunks.begin(); it != lane.chunks.end(); it = RemoveIfEmpty(lane, it)) {
+    Chunk& chunk = it->second;
+    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+      if (chunk.gone.Contains(index) || kept.contains({chunk.id, index})) continue;
+      LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
+    }
+  }
+}
+
+// Returns the silence after which the worker loses this task, or 0 if it does not hold the task.
+Duration Lanes::PatienceFor(const Lane& lane, const Lane::Running& task) const {
+  const auto chunk = lane.chunks.find(task.chunk);
+  if (chunk == lane.chunks.end() || chunk->second.gone.Contains(task.index)) return Duration{0};
+  return std::min((lane.asked - task.since) / mill_.options.patience_parts,
+                  mill_.options.patience_max);
+}
+
+// A new worker with the same name on the same host shows that the silent one has ended.
+bool Lanes::HasSuccessor(const Lane& lane) const {
+  return std::ranges::any_of(lanes_, [&lane](const auto& entry) {
+    const Lane& other = entry.second;
+    return other.opened > lane.heard && other.name == lane.name && other.host == lane.host;
+  });
 }
 
 void Lanes::GiveGraceIfManyVanish(Instant now) {  // R52
@@ -202,7 +247,8 @@ void Lanes::Strip(Instant now, Lane& lane) {
   mill_.Count("R51");
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
-    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+    const bool may_rerun = !mill_.Find(chunk.batch)->spec().no_rerun();  // R151
+    for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
       if (!lane.Runs(chunk.id, index)) LoseIndex(now, lane, chunk, index, Loss::kLost);
     }
     it = RemoveIfEmpty(lane, it);
@@ -211,6 +257,7 @@ void Lanes::Strip(Instant now, Lane& lane) {
 
 void Lanes::Excuse(Duration pause) {  // R55
   for (auto& [token, lane] : lanes_) {
+    lane.opened += pause;
     lane.heard += pause;
     lane.changed += pause;
     lane.unreachable = After(lane.unreachable, pause);

@@ -78,16 +78,13 @@ void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::L
   lane->draining = report.draining();
   CountHost(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
-  lane->running.clear();
-  for (const pb::RunningTask& task : report.running()) {
-    const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
-    lane->running.push_back({task.chunk(), task.index(), task.slot(), since});
-  }
   const ReconcileTimes times = Times(now);
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = Reply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
+  TakeRunning(now, *lane, report, reply);
   for (const pb::HeldChunk& held : report.held()) {
+    if (!held.finished()) lane->busy_with.Add(held.batch());
     const Row row = JudgeReported(now, *lane, held, times);
     mill_.Count(RuleOf(row));
     if (row != Row::kDropUnknown && row != Row::kResend) continue;
@@ -96,12 +93,36 @@ void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::L
     verdict.set_kind(row == Row::kResend ? pb::RESEND : pb::DROP);
   }
   JudgeUnreported(now, *lane, report, times);
-  if (lane->unfinished != unfinished || reply.verdicts_size() != 0) Changed(now, *lane);
+  const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
+  if (lane->unfinished != unfinished || has_orders) Changed(now, *lane);
   hungry_.push_back(lane->token);
-  if (reply.verdicts_size() == 0 && !report.paused() && report.sequence() != 0) return;
+  if (!has_orders && !report.paused() && report.sequence() != 0) return;
   reply.set_durable_through(lane->DurableThrough());
   reply.set_sequence(report.sequence());
   outbox.Send(from, std::move(envelope));
+}
+
+// Notes what runs there, and adds the copies that have to stop to the reply. R149
+void Lanes::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
+                        pb::LeaseReply& reply) {
+  lane.running.clear();
+  lane.busy_with.Clear();
+  if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
+  for (const pb::RunningTask& task : report.running()) {
+    const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
+    lane.running.push_back({task.chunk(), task.index(), task.slot(), since});
+    if (task.batch() == 0) continue;
+    lane.busy_with.Add(task.batch());
+    BatchTasks* batch = mill_.Find(task.batch());
+    if (batch != nullptr && !batch->closed()) {
+      Copies& copies = batch->copies();
+      copies.Note(task.task(), task.chunk(), since);
+      if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
+      if (!copies.IsReplaced(task.task(), task.chunk(), since)) continue;
+    }
+    mill_.Count("R149");
+    *reply.add_stop() = task;
+  }
 }
 
 Row Lanes::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
@@ -244,16 +265,19 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
 
 void Lanes::NoteLoss(const BatchTasks& batch, uint64_t task, Loss loss) {
   const std::string* quarantine = batch.QuarantineOf(task);
-  if (batch.RunsAlone(task) || quarantine != nullptr) mill_.Count("R54");
+  if (batch.RunsAlone(task) || quarantine != nullptr) {
+    mill_.Count(batch.spec().no_rerun() ? "R151" : "R54");
+  }
   if (quarantine != nullptr) {
     mill_.notices.push_back("gave up task " + std::to_string(task + 1) + " of batch " +
                             std::to_string(batch.id()) + ": " + *quarantine);
   }
   if (loss == Loss::kFailed && batch.IsHopeless(task)) mill_.Count("R107");
   if (batch.back_off().Contains(task)) mill_.Count("R108");
-  const bool told = loss == Loss::kReturned || loss == Loss::kStopped || loss == Loss::kFailed ||
-                    loss == Loss::kElsewhere;
-  if (!told) mill_.Count("redelivered");
+  if (!MayLeaveCopy(loss)) return;
+  mill_.Count("redelivered");
+  mill_.has_copies = true;
+  if (batch.copies().AwaitsSink()) mill_.facts_news = true;
 }
 
 Lanes::Chunks::iterator Lanes::Remove(Lane& lane, Chunks::iterator chunk) {

@@ -86,6 +86,8 @@ void Lanes::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, Lan
   SetReady(now, lane, false);
   lane.draining = lane.spool_full = false;
   lane.running.clear();
+  lane.awaited_report = lane.asks + 1;
+  lane.opened = now;
   lane.number = hello.number();
   lane.name = hello.name();
   lane.host = hello.host();
@@ -112,7 +114,7 @@ void Lanes::Heard(Instant now, PeerId from, Lane& lane) {
     lane_of_peer_[from.id] = &lane;
   }
   lane.heard = now;
-  lane.grace = Duration{0};
+  lane.grace = lane.patience = Duration{0};
   lane.asked = kNever;
   lane.unreachable = kNever;
   lane.stripped = false;

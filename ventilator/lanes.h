@@ -97,6 +97,7 @@ class Lanes {
   void AdoptTasks(BatchTasks& batch, Chunk& chunk, bool known);
   Row JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
                     const ReconcileTimes& times);
+  void TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report, pb::LeaseReply& reply);
   void TakeReturned(Instant now, Lane& lane, Chunk& chunk, const pb::HeldChunk& held);
   void JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report,
                        const ReconcileTimes& times);
@@ -112,6 +113,9 @@ class Lanes {
   std::vector<uint64_t> TakeDue(Instant now);
   void LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox);
   void GiveGraceIfManyVanish(Instant now);
+  void EndLease(Instant now, Lane& lane, Outbox& outbox);
+  Duration PatienceFor(const Lane& lane, const Lane::Running& task) const;
+  bool HasSuccessor(const Lane& lane) const;
   void Strip(Instant now, Lane& lane);
   using LossOf = std::function<Loss(const Chunk& chunk, uint64_t index)>;
   void Close(Instant now, uint64_t token, const LossOf& loss_of, Outbox& outbox);

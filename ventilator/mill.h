@@ -36,6 +36,7 @@ struct Mill {
   uint64_t last_read_token = 0;            // of a JournalRead
   bool feed_all = false;                   // something became available that any lane may take
   bool facts_news = false;                 // the sink should be told at once
+  bool has_copies = false;                 // some batch may have copies of its tasks. R148
   std::vector<pb::ManifestRecord> blames;  // to be written. R54
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;

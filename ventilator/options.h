@@ -28,6 +28,8 @@ struct DispatcherOptions {
 
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);
+  int64_t patience_parts = 4;  // a silent worker keeps a task for this part of its run time,
+  Duration patience_max = Seconds(600);  // up to this long. R150
   bool workers_are_new = false;        // none from before this start comes back: nothing rests. R56
   bool values_may_change = false;      // when a task is added again after a crash. R113
   bool keeps_rows = false;             // and reads them at a restart, also of ended batches. R95

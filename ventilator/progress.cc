@@ -21,19 +21,51 @@ std::string BackingOff(Instant now, const BackOff& tasks) {
 
 // All that there is of it has ended, and more may come.
 bool IsHungry(const BatchTasks& batch) {
-  return batch.started() && !batch.sealed() && !batch.HasWork() && batch.held() == 0 &&
-         batch.resting() == 0 && batch.back_off().empty();
+  return batch.started() && !batch.sealed() && batch.Left() == 0 && !batch.HasWork() &&
+         batch.held() == 0 && batch.resting() == 0 && batch.back_off().empty();
+}
+
+std::string WorkerText(const Lane& lane) {
+  return "worker " + Printable(lane.name, 64) + " on " + Printable(lane.host, 64);
+}
+
+// Returns a reason if all outstanding tasks are on silent workers. R150
+std::string WhySilent(const Lanes& lanes, const BatchTasks& batch) {
+  uint64_t tasks = 0;
+  const Lane* silent = nullptr;
+  for (const auto& [token, lane] : lanes.all()) {
+    if (!lane.IsOverdue()) continue;
+    for (const auto& [id, chunk] : lane.chunks) {
+      if (chunk.batch != batch.id()) continue;
+      tasks += chunk.live();
+      silent = &lane;
+    }
+  }
+  if (silent == nullptr || tasks < batch.held()) return {};
+  return "no contact with " + WorkerText(*silent) + "; " + CountText(tasks, "long task") +
+         " may still run there, so a second start waits for up to a quarter of the run time";
+}
+
+// Returns a reason if only a copy of an ended task keeps the batch open. R148
+std::string WhyOpen(const Lanes& lanes, const BatchTasks& batch) {
+  for (const auto& [token, lane] : lanes.all()) {
+    if (lane.awaited_report != 0 || !lane.MayRun(batch.id())) continue;
+    return "all tasks have ended; waiting for a second copy of a task on " + WorkerText(lane);
+  }
+  return {};
 }
 
 // Why none of its tasks is handed out or ends. Why it does not start is the controller's to say.
 std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const BatchTasks& batch) {
   if (!batch.started()) return {};
-  if ((batch.HasWork() || batch.held() > 0) && mill.sink_room == 0) {  // R65
+  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.held() > 0) &&
+      mill.sink_room == 0) {  // R65
     if (mill.sink_heard == Instant{}) return "no reply from a sink yet; is fanmill-sink running?";
     if (!mill.sink_full.empty()) return Printable(mill.sink_full, kReasonBytesMax);
     return "the sink is waiting for its disk to write results";
   }
-  if (batch.held() > 0) return {};
+  if (batch.held() > 0) return WhySilent(lanes, batch);
+  if (batch.copies().stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return kShuttingDown;
   const pb::Spec& spec = batch.spec();
   const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
@@ -41,7 +73,7 @@ std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Ba
     return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
            lane.Offers(spec.handler());
   });
-  if (offering == 0 && batch.HasWork()) {  // R94
+  if (offering == 0 && (batch.HasWork() || batch.AwaitsFrontier())) {  // R94
     return "waiting for workers with handler '" + Printable(spec.handler(), 64) +
            "': none is ready; start one";
   }

@@ -16,6 +16,7 @@ std::string Times(uint64_t count) { return count == 1 ? "once" : std::to_string(
 
 // "its worker died 3 times while running it: signal 9"
 std::string Troubles::Trouble::Cause() const {
+  if (given_up != nullptr) return std::string(given_up) + ", and --no-rerun forbids a second start";
   std::string text;
   if (!deaths.empty()) {
     text = "its worker died " + Times(deaths.size()) + " while running it: " + deaths.front();
@@ -83,7 +84,8 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
   const auto found = of_.find(task);
   if (found == of_.end()) return std::nullopt;
   const Trouble& trouble = found->second;
-  if (trouble.blames() >= kBlamesMax) {  // R54
+  const bool has_failed = trouble.hopeless || trouble.failed.size() > retries_;  // R107, R62
+  if (trouble.blames() >= kBlamesMax || (trouble.given_up != nullptr && !has_failed)) {  // R54
     pb::AttemptFailure lost;
     lost.set_batch(batch);
     lost.set_task(task);
@@ -93,7 +95,7 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
     lost.set_cause(trouble.Cause());
     return lost;
   }
-  if (trouble.hopeless || trouble.failed.size() > retries_) return trouble.last;  // R107, R62
+  if (has_failed) return trouble.last;
   return std::nullopt;
 }
 

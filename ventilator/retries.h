@@ -33,6 +33,8 @@ class Troubles {
   // The task was running when its worker died of `cause`, as its guardian said. R53
   void Blame(uint64_t task, const std::string& cause) { of_[task].deaths.push_back(cause); }
   void LoseSilently(uint64_t task) { ++of_[task].silent; }  // ... fell silent. R50
+  // The task may have started, and must not start again. `cause` is a literal. R151
+  void GiveUp(uint64_t task, const char* cause) { of_[task].given_up = cause; }
 
   // The hosts that its next attempt should avoid. R115
   TriedHosts& Tried(uint64_t task) { return of_[task].tried; }
@@ -57,6 +59,7 @@ class Troubles {
     std::vector<std::string> deaths;  // what its workers died of
     uint32_t silent = 0;
     bool hopeless = false;
+    const char* given_up = nullptr;
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
     pb::AttemptFailure last;
     TriedHosts tried;

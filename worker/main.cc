@@ -65,6 +65,16 @@ constexpr char kExamples[] =
 
 constexpr uint64_t kSpoolBytesMax = uint64_t{1} << 40;
 
+// /var/tmp comes first, because /tmp is memory on many hosts. A container or a diskless node may
+// have it read-only.
+std::string UsualSpillDir() {
+  const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
+  for (const char* folder : folders) {
+    if (folder != nullptr && access(folder, W_OK | X_OK) == 0) return folder;
+  }
+  return folders[0];
+}
+
 struct WorkerFlags {
   CommonFlags common;
   uint32_t slots = 1;
@@ -73,7 +83,7 @@ struct WorkerFlags {
   HandlerFlags handlers;
   ExecutorOptions executor;  // what `handlers` say
   uint64_t spool_bytes = SessionOptions().spool_bytes;
-  std::string spill_dir = "/var/tmp";
+  std::string spill_dir = UsualSpillDir();
   worker::DepartureOptions departure;
 };
 
@@ -120,7 +130,7 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
   app.AddOption("--spill-dir", flags.spill_dir,
                 absl::StrCat("directory for the temporary files of outputs above ",
                              kInlineOutputBytesMax >> 10, " KiB"))
-      ->ShowDefault()
+      ->Default("/var/tmp; if that is not writable, $TMPDIR, /tmp or the home")
       ->Check(NotEmpty)
       ->ValueName("DIR");
   AddTimeFlags(app, flags.departure);

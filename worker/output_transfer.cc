@@ -1,13 +1,32 @@
 #include "worker/output_transfer.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
+#include "lib/core/outcome_code.h"
+#include "lib/core/task_set.h"
 
 namespace fanmill::worker {
+namespace {
+
+// The disk has not given the whole output back, so the attempt is not OK. R147
+void FailForLostOutput(uint64_t task, pb::ResultChunk& results) {
+  const std::vector<uint64_t> tasks = Unpack(results.tasks());
+  const auto index = static_cast<int>(std::ranges::find(tasks, task) - tasks.begin());
+  for (size_t i = results.status().size(); i < tasks.size(); ++i) results.add_status(pb::OK);
+  if (results.status(index) != pb::OK) return;
+  for (size_t i = results.code().size(); i < tasks.size(); ++i) results.add_code(0);
+  for (size_t i = results.host_error().size(); i < tasks.size(); ++i) results.add_host_error(0);
+  results.set_status(index, pb::FAILED);
+  results.set_code(index, kOutputLostCode);
+  results.set_host_error(index, EIO);
+}
+
+}  // namespace
 
 void OutputTransfer::Queue(uint64_t chunk, const ResultPacket& packet) {
   FANMILL_CHECK(!packet.large.empty());
@@ -65,6 +84,7 @@ void OutputTransfer::EndOutput(Item& item) {
   cut.set_size(end.offset);
   cut.set_parts(end.part);
   cut.set_dropped(said.dropped() + (said.size() - end.offset));
+  if (end.offset < said.size()) FailForLostOutput(cut.task(), *envelope->mutable_results());
   item.packet.envelope = std::move(envelope);
   item.packet.large[end.output].size = end.offset;
 }

@@ -127,6 +127,7 @@ class Session final : public Node {
   void OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnVerdicts(Instant now, const google::protobuf::RepeatedPtrField<pb::Verdict>& verdicts,
                   Outbox& outbox);
+  void StopCopy(const pb::RunningTask& task, Outbox& outbox);
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
   void OnRecall(Instant now, const pb::Recall& recall);
   void OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);

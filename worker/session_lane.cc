@@ -122,6 +122,7 @@ void Session::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox)
   }
   OnDurable(now, reply.durable_through(), outbox);
   OnVerdicts(now, reply.verdicts(), outbox);
+  for (const pb::RunningTask& task : reply.stop()) StopCopy(task, outbox);
   if (!reply.ask()) return;
   lane_.Expect(now, Micros(static_cast<int64_t>(reply.next_us())));
   Report(now, reply.sequence(), outbox);
@@ -141,6 +142,14 @@ void Session::OnVerdicts(Instant now,
       Resend(*chunk, &socket_is_new, outbox);
     }
   }
+}
+
+void Session::StopCopy(const pb::RunningTask& task, Outbox& outbox) {  // R149
+  const uint32_t slot = task.slot() - 1;
+  const worker::Bite* bite = slot < schedule_.slots() ? schedule_.InSlot(slot) : nullptr;
+  if (bite == nullptr || bite->chunk != task.chunk() || bite->next != task.index()) return;
+  Count("R149");
+  outbox.Send(PeerId{Channel::kExecutor}, StopAttempt{slot, task.chunk(), task.index()});
 }
 
 void Session::OnDurable(Instant now, uint64_t through, Outbox& outbox) {  // R41
@@ -224,6 +233,8 @@ void Session::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t pr
     running.set_slot(slot + 1);
     running.set_chunk(bite->chunk);
     running.set_index(bite->next);
+    running.set_batch(bite->batch);
+    running.set_task(held_.Find(bite->chunk)->source->tasks.task(bite->next));
     running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));
   }
   report.set_lane_through(lane_.through());

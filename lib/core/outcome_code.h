@@ -8,6 +8,8 @@
 namespace fanmill {
 
 inline constexpr int32_t kHostErrorUnit = 1 << 16;
+// The exit code of a task that succeeded, but whose output the worker could not store (EX_IOERR).
+inline constexpr int32_t kOutputLostCode = 74;
 
 constexpr int32_t WithHostError(int32_t code, int32_t error) {
   return code + error * kHostErrorUnit;

@@ -29,8 +29,8 @@ class Cluster:
     """The connection of one thread to a cluster, from fanmill.connect() or fanmill.local().
 
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
-    default for a function) or "bytes". The `options` are name, retries, task_timeout, grace,
-    min_workers, cwd, env and python.
+    default for a function) or "bytes". The `options` are name, retries, no_rerun, task_timeout,
+    grace, min_workers, cwd, env and python.
     """
 
     def __init__(self, connection: Connection, on_close: Callable[[], None] = lambda: None) -> None:

@@ -39,11 +39,14 @@ def codec_for(work: Work, codec: str | None) -> str:
 def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
                task_timeout: float | None = None, grace: float = 5.0, min_workers: int = 1,
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
-               python: str = sys.executable, **unknown: object) -> pb.Spec:
+               python: str = sys.executable, no_rerun: bool = False,
+               **unknown: object) -> pb.Spec:
     for option in unknown:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join(batch_spec.__kwdefaults__))
-    spec = pb.Spec(name=name, retries=retries, min_workers=min_workers,
+    if no_rerun and retries:
+        raise ValueError("no_rerun excludes retries; drop one of them")
+    spec = pb.Spec(name=name, retries=retries, no_rerun=no_rerun, min_workers=min_workers,
                    grace_us=_micros("grace", grace, 0), retry_delay_us=100_000,
                    retry_delay_max_us=10_000_000)
     if task_timeout is not None:

@@ -2,7 +2,8 @@
 """A real cluster on loopback, real tasks, and faults from a seed: kill -9 of anybody, pauses,
 restarts, workers that come and go, cancelled batches, connections cut in mid-frame, stalled, reset,
 doubled. Then the faults stop, every batch has to end,
-and every task must have exactly one result, its own; nothing may be left of anything.
+and every task must have exactly one result, its own and whole; no copy of a task may outlast its
+batch, and nothing may be left of anything.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -73,6 +74,7 @@ class Run:
             size = min(size, self.args.tasks - sum(len(b.tasks) for b in self.batches))
         batch = work.Batch(self.args.seed, len(self.batches) + 1, size, self.args.poison,
                            self.args.task_max)
+        batch.add_large_and_long()
         self.batches.append(batch)
         return batch
 
@@ -94,6 +96,9 @@ class Run:
             else:
                 self.note(f"reader of {batch.name}: {code} {said.strip()}")
                 await asyncio.sleep(0.2)
+        if not batch.was_cancelled:
+            self.wrong += [f"{batch.name} has ended, and {name} still runs a task of it"
+                           for name in self.cluster.copies_of(batch.id)]
         if batch.was_cancelled and not batch.may_be_cancelled:
             self.wrong.append(f"{batch.name} was cancelled, and not by this: {said.strip()}")
 
@@ -290,8 +295,8 @@ def summary(run, args):
     figures = {"seed": args.seed, "seconds": round(time.monotonic() - run.started, 1),
                "faults": dict(sorted(run.by_kind.items())), "fault_count": run.by_kind.total()}
     for name in ("tasks", "ok", "failed", "attempts", "begun_again", "ended_again", "lost",
-                 "doubled", "wrong_values", "given_up", "orphans", "receipts_missing", "hung",
-                 "submits_failed", "settled_s"):
+                 "doubled", "wrong_values", "given_up", "outputs_lost", "orphans",
+                 "receipts_missing", "hung", "submits_failed", "settled_s"):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)

@@ -13,6 +13,7 @@ WEIGHTS = {
     "kill_inner": 1, "kill_working": 2, "kill_guardians": 1, "kill_several": 2, "kill_all": 1,
     "stop_role": 2, "stop_worker": 2, "stop_guardian": 1, "stop_long": 1,
     "restart": 2, "join": 1, "leave": 1, "cancel": 1, "kill_relay": 2,
+    "term_worker": 2, "stop_working": 2, "no_disk": 1,
 }
 WORKERS_MAX = 5
 
@@ -63,6 +64,14 @@ def do(cluster, kind, rng):
         part = some_part(cluster, rng)
         part.ask_to_leave(pause(rng))
         return part.name
+    if kind == "term_worker":
+        part = some_worker(cluster, rng)
+        part.terminate_all(pause(rng))
+        return part.name
+    if kind == "no_disk":
+        part, seconds = some_worker(cluster, rng), short_stop(rng)
+        part.hide_spill_dir(seconds)
+        return f"{part.name} {seconds:.1f} s"
     if kind == "join":
         if len(cluster.workers()) >= WORKERS_MAX:
             return "none, there are enough"
@@ -102,6 +111,8 @@ def _stop(cluster, kind, rng):
         part = cluster.parts[rng.choice(ROLES)]
     elif kind == "stop_long":
         part, seconds = some_part(cluster, rng), long_stop(rng)
+    elif kind == "stop_working":  # the worker is silent, and its tasks go on
+        part, which, seconds = some_worker(cluster, rng), (2,), long_stop(rng)
     else:
         part = some_worker(cluster, rng)
         if kind == "stop_guardian":

@@ -29,11 +29,16 @@ def do(cluster, proxy, kind, rng):
         if not processes:
             return f"none, {part.name} is not there"
         ways = rng.choice(WAYS)
+        for each in cluster.workers() if part.role != "worker" else [part]:
+            each.disturb(seconds)
         proxy.partition(processes[-1], ways, seconds)
         return f"{part.name} {ways} {seconds:.1f} s"
     link = some_link(proxy, rng)
     if link is None:
         return "none, there is no connection"
+    if kind_of(link.port) in ("lease", "control"):
+        for each in cluster.workers():
+            each.disturb(seconds)
     if what == "cut":
         link.close()
     elif what == "reset":

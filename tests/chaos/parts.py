@@ -26,16 +26,27 @@ def children_of(pid):
         return []
 
 
+def tree_of(pid):
+    """Returns the process and its descendants, each before its children."""
+    found = [pid]
+    for each in found:
+        with contextlib.suppress(OSError):
+            for thread in os.listdir(f"/proc/{each}/task"):
+                with open(f"/proc/{each}/task/{thread}/children", encoding="ascii") as file:
+                    found += [int(word) for word in file.read().split()]
+    return found
+
+
+def has_variable(pid, entry):
+    with contextlib.suppress(OSError), open(f"/proc/{pid}/environ", "rb") as file:
+        return entry.encode() in file.read().split(b"\0")
+    return False
+
+
 def bearers(mark):
     """Pids of all processes that were started, by whomever, with MARK=mark in their environment."""
-    wanted = f"{MARK}={mark}".encode()
-    found = []
-    for name in os.listdir("/proc"):
-        if name.isdigit():
-            with contextlib.suppress(OSError), open(f"/proc/{name}/environ", "rb") as file:
-                if wanted in file.read().split(b"\0"):
-                    found.append(int(name))
-    return found
+    return [int(name) for name in os.listdir("/proc")
+            if name.isdigit() and has_variable(name, f"{MARK}={mark}")]
 
 
 def command_line(pid):
@@ -65,6 +76,8 @@ class Part:
         self.between = lambda: None  # called when it has ended, before it is started again
         self.wanted = True
         self.stopped_until = {}  # pid -> when it is to go on
+        self.reachable_from = 0.0  # a fault may hide it from the ventilator until then
+        self.hidden_until = None  # when its directory for large outputs comes back
         self.task = asyncio.create_task(self._keep())
 
     async def _keep(self):
@@ -95,12 +108,35 @@ class Part:
         """kill -9 of those of its processes."""
         self.pause_s = pause_s
         self.why.add("killed")
+        self.disturb(pause_s)
         processes = self.processes()
         for index in which:
             if index < len(processes):
                 send(processes[index], signal.SIGKILL)
 
+    def disturb(self, seconds):
+        """Notes a fault of this length. Afterwards, a worker needs some time to join again."""
+        self.reachable_from = max(self.reachable_from, time.monotonic() + seconds + 2 * LEASE_S)
+
+    def spill_dir(self):
+        return f"{self.cluster.folder}/spill-{self.name}"
+
+    def hide_spill_dir(self, seconds):
+        """For the worker, this is like a full disk."""
+        if self.hidden_until is None:
+            os.rename(self.spill_dir(), self.spill_dir() + ".hidden")
+        self.hidden_until = time.monotonic() + seconds
+        self.cluster.without_disk.add(self.name)
+
+    def terminate_all(self, pause_s):
+        """Sends SIGTERM to the worker and its tasks, as a host does that shuts down."""
+        self.pause_s = pause_s
+        self.why.add("asked")
+        for pid in tree_of(self.pid) if self.pid else ():
+            send(pid, signal.SIGTERM)
+
     def stop(self, which, seconds):
+        self.disturb(seconds)
         processes = self.processes()
         for index in which:
             if index < len(processes):
@@ -108,6 +144,9 @@ class Part:
                 self.stopped_until[processes[index]] = time.monotonic() + seconds
 
     def go_on(self, everything=False):
+        if self.hidden_until is not None and (everything or time.monotonic() >= self.hidden_until):
+            os.rename(self.spill_dir() + ".hidden", self.spill_dir())
+            self.hidden_until = None
         for pid, until in list(self.stopped_until.items()):
             if everything or time.monotonic() >= until:
                 send(pid, signal.SIGCONT)
@@ -116,6 +155,7 @@ class Part:
     def ask_to_leave(self, pause_s=0.1):
         self.pause_s = pause_s
         self.why.add("asked")
+        self.disturb(pause_s)
         if self.pid:
             send(self.pid, signal.SIGTERM)
 
@@ -139,6 +179,7 @@ class Cluster:
         self.ends = []  # (part's name, pid, code, why)
         self.parts = {}
         self.next_worker = 1
+        self.without_disk = set()  # workers that may have refused to start
         os.makedirs(f"{folder}/log", exist_ok=True)
         planned = subprocess.run(
             [f"{bin_dir}/fanmill", "up", "--dry-run", "--json", "--no-key", "--slots", str(slots),
@@ -151,7 +192,7 @@ class Cluster:
             if proxied and "--listen" in words:
                 words += ["--advertise", self.proxy_host]
         argv["ventilator"] += ["--lane-ports", f"{LANES[0]}-{LANES[1]}"]
-        self.worker_argv = argv.pop("worker-1") + ["--spill-dir", folder]
+        self.worker_argv = argv.pop("worker-1")
         self.relay = f"{self.host}:{RELAY}" if relayed else None
         if relayed:
             argv["relay"] = [f"{bin_dir}/fanmill-relay", "--controller", self.address,
@@ -179,7 +220,19 @@ class Cluster:
         if self.relay and self.next_worker % 2 == 0:
             changed[self.address] = self.relay
         self.next_worker += 1
-        return self._add(name, [changed.get(word, word) for word in self.worker_argv])
+        os.mkdir(f"{self.folder}/spill-{name}")
+        return self._add(name, [changed.get(word, word) for word in self.worker_argv] +
+                         ["--spill-dir", f"{self.folder}/spill-{name}"])
+
+    def copies_of(self, batch):
+        """Returns the workers that run a task of the batch, though no fault hides them."""
+        now = time.monotonic()
+        if "relay" in self.parts and now < self.parts["relay"].reachable_from:
+            return []
+        return [part.name for part in self.workers() if part.pid and now >= part.reachable_from
+                for pid in tree_of(part.pid)
+                if "/task.sh" in command_line(pid) and
+                has_variable(pid, f"FANMILL_BATCH_ID={batch}")]
 
     def workers(self):
         return [p for p in self.parts.values() if p.role == "worker" and p.wanted]
@@ -251,6 +304,8 @@ class Cluster:
                 allowed |= {0, 128 + signal.SIGTERM, -signal.SIGTERM}
             if name.startswith("worker"):
                 allowed.add(128 + signal.SIGKILL)
+            if name in self.without_disk:
+                allowed.add(5)
             if code not in allowed:
                 wrong.append(f"{name} (pid {pid}) ended with {code}")
         return wrong

@@ -8,7 +8,9 @@ RETRIES = 1
 SCRIPT = r"""
 # KIND SECONDS TOKEN
 me="$FANMILL_BATCH_ID $FANMILL_TASK_ID"
+trap 'exit 0' TERM  # as a program does that saves a checkpoint
 echo "$me start" >> "$CHAOS_FOLDER/starts"
+[ "$1" != large ] || yes | head -c 200000
 sleep "$2"
 case $1 in
   fail) echo "$me end" >> "$CHAOS_FOLDER/starts"; exit 3 ;;
@@ -22,10 +24,14 @@ esac
 echo "$me end" >> "$CHAOS_FOLDER/starts"
 echo "$3 $FANMILL_BATCH_ID.$FANMILL_TASK_ID"
 """
+LARGE_OUTPUT = "y\n" * 100000
+LARGE_SHARE = 0.03
+OUTPUT_LOST_CODE = 74
+LONG_SECONDS = 8.0  # more than a lease, so that a silent worker's copy still runs when it returns
 POISON = ("fail", "flaky", "self", "parent", "daemon")
 # kind -> (status, code or None: any)
 ENDS = {"ok": ("ok", 0), "flaky": ("ok", 0), "daemon": ("ok", 0), "fail": ("failed", 3),
-        "self": ("signalled", 9), "parent": ("lost", None)}
+        "self": ("signalled", 9), "parent": ("lost", None), "large": ("ok", 0)}
 # An innocent task is given up as "lost" after three deaths of its worker (R54); of these some may
 # have come before the task wrote its first line.
 DEATHS_OF_LOST = 1
@@ -45,6 +51,14 @@ class Batch:
         self.ended = self.was_cancelled = False
         self.rows = []            # as a reader got them who read through all faults
         self.readers = 0
+
+    def add_large_and_long(self):
+        rng = random.Random(self.tasks[0][2])
+        for index, (kind, seconds, token) in enumerate(self.tasks):
+            if kind == "ok" and rng.random() < LARGE_SHARE:
+                self.tasks[index] = ("large", seconds, token)
+        if rng.random() < 0.5:
+            self.tasks[-1] = ("ok", LONG_SECONDS, self.tasks[-1][2])
 
     def lines(self):
         return "".join(f"{kind},{seconds},{token}\n" for kind, seconds, token in self.tasks)
@@ -125,18 +139,22 @@ class Verdict:
             return
         kind, _, token = batch.tasks[task - 1]
         status, code = ENDS[kind]
+        output = (LARGE_OUTPUT if kind == "large" else "") + f"{token} {batch.id}.{task}\n"
         if row["status"] == "lost" and kind != "parent":
             in_vain = starts.in_vain(batch.id, task)
             if in_vain < DEATHS_OF_LOST:
                 self.wrong.append(f"{batch.name}: task {task} ({kind}) was given up, though it "
                                   f"began in vain {in_vain} times only")
             self.figures["given_up"] += 1
+        elif kind == "large" and row["code"] == OUTPUT_LOST_CODE:
+            self.figures["outputs_lost"] += 1  # all workers are on one host, so none is better
         elif row["status"] != status or (code is not None and row["code"] != code):
             self.wrong.append(f"{batch.name}: task {task} ({kind}) ended {row['status']} "
                               f"{row['code']}, not {status} {code}")
-        elif status == "ok" and row.get("stdout") != f"{token} {batch.id}.{task}\n":
+        elif status == "ok" and row.get("stdout") != output:
             self.figures["wrong_values"] += 1
-            self.wrong.append(f"{batch.name}: task {task} says {row.get('stdout')!r}, not its own")
+            self.wrong.append(f"{batch.name}: task {task} has not its whole output: "
+                              f"{row.get('stdout', '')[-100:]!r}")
 
     def _judge_report(self, batch, report, ends, terminal):
         if report is None:

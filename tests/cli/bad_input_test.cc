@@ -275,7 +275,7 @@ TEST_F(SmallDisk, WhenFullEndsTheRunAndIsNamed) {
   }
 }
 
-TEST_F(SmallDisk, ThatCannotHoldAnOutputFailsTheRunThoughNoTask) {
+TEST_F(SmallDisk, ThatCannotHoldAnOutputFailsTheTaskAndTheRun) {  // R147
   const std::string waits_there =
       "mount --bind disk /var/tmp; export FANMILL_STATE=file; : > file; exec \"$@\"";
   const Finished run =
@@ -284,7 +284,7 @@ TEST_F(SmallDisk, ThatCannotHoldAnOutputFailsTheRunThoughNoTask) {
   EXPECT_THAT(run.err, AllOf(HasSubstr("task 1:"), HasSubstr("of its output were dropped"),
                              HasSubstr("the output of 1 task is incomplete: it exceeded 1 GiB, or "
                                        "the disk is full. Use -u, free some space in /var/tmp"),
-                             Not(HasSubstr("failed"))));
+                             HasSubstr("1 of 2 tasks failed")));
   const Finished room = OnDisk("rw", waits_there, {"--shell", "head -c {} /dev/zero", ":::", "10"});
   EXPECT_EQ(room.exit_code, 0);
   const Finished named =

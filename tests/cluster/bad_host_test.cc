@@ -41,8 +41,9 @@ class BadHost : public ::testing::Test {
     const char* const unshare = geteuid() == 0 ? "-mu" : "-rmu";
     auto worker = fleet::ChildProcess::Start(
         {"/usr/bin/unshare", unshare, "/bin/sh", "-c",
-         "hostname bad; mount -t tmpfs none \"$1\"; shift; exec \"$@\"", "sh", tools_,
-         Executable("fanmill-worker"), "--controller", cluster_.address(), "--slots", "2"},
+         "hostname bad; mount -t tmpfs -o size=256k none \"$1\"; shift; exec \"$@\"", "sh", tools_,
+         Executable("fanmill-worker"), "--controller", cluster_.address(), "--slots", "2",
+         "--spill-dir", tools_},
         cluster_.folder() + "/bad.log");
     EXPECT_TRUE(worker.ok()) << worker.status();
     if (worker.ok()) worker_.emplace(*std::move(worker));
@@ -85,6 +86,19 @@ TEST_F(BadHost, WithoutTheProgramOfAScriptFailsNoTask) {  // R114
                         "--", tools_ + "/mytool {}"});
   EXPECT_EQ(done.exit_code, 0) << done.err;
   EXPECT_EQ(CountOf(done.out, "\n"), kTaskCount);
+}
+
+TEST_F(BadHost, WithAFullDiskCutsNoOutput) {  // R147
+  const std::vector<std::string> words = {
+      "submit", "--wait", "--array", "1-8", "--shell", "--", "head -c 1000000 /dev/zero # {}"};
+  const Finished done = cluster_.Fanmill(words);
+  EXPECT_EQ(done.exit_code, 0) << done.err;
+  EXPECT_EQ(done.out.size(), 8'000'000u);
+  LocalCluster::KillHard(cluster_.worker(0));
+  const Finished alone = cluster_.Fanmill(words);
+  EXPECT_EQ(alone.exit_code, 1);
+  EXPECT_THAT(alone.err, HasSubstr("bad: cannot store the task's output in " + tools_ +
+                                   ": No space left on device"));
 }
 
 TEST_F(BadHost, WithoutTheWorkingDirectoryFailsNoTask) {  // R114

@@ -112,8 +112,7 @@ TEST(CaptureTest, AMissingSpillFolderCostsOnlyWhatDoesNotFitInMemory) {
   EXPECT_FALSE(stream.spilled());
   EXPECT_EQ(stream.size() + stream.dropped(), bytes.size());
   EXPECT_EQ(stream.in_memory(), bytes.substr(0, stream.size()));
-  EXPECT_EQ(stream.trouble(),
-            "cannot create a file for the output in /no/such/folder: No such file or directory");
+  EXPECT_EQ(stream.trouble(), "No such file or directory");
 }
 
 TEST(CaptureTest, AFullDiskKeepsWhatItTookAndCountsTheRest) {

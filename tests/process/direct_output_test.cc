@@ -223,9 +223,9 @@ TEST_F(DirectOutput, ALineThatNoDiskTakesIsCutAndThatIsSaid) {
   std::thread reader([&] { all = out_.Read(SIZE_MAX); });
   const TaskOutcome outcome =
       rig.RunOne(ScriptSpec("head -c 1000000 /dev/zero | tr '\\0' x; echo; echo next"));
-  EXPECT_EQ(outcome.status, pb::OK);
+  EXPECT_EQ(outcome.status, pb::FAILED);
   EXPECT_GT(outcome.out_spill.dropped, 0u);
-  EXPECT_NE(outcome.err.find("cannot create a file for the output in /no/such/place"),
+  EXPECT_NE(outcome.err.find("cannot store the task's output in /no/such/place"),
             std::string::npos);
   rig.executor.reset();
   out_.CloseWriter();

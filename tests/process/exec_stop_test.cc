@@ -315,11 +315,10 @@ TEST(ExecStop, ASigtermToTheTaskAloneIsAFailure) {
   EXPECT_EQ(rig.ended.at(index).code, SIGTERM);
 }
 
-TEST(ExecStop, ASigtermIsAFailureIfTheWorkerGoesOn) {
+TEST(ExecStop, ASigtermWithoutADrainVoidsOnlyTheRunningAttempt) {  // R66
   const SigtermHeldBack held_back;
   Rig rig;
-  raise(SIGTERM);
-  EXPECT_EQ(rig.RunOne(ScriptSpec("kill -TERM $$")).status, pb::SIGNALLED);
+  EXPECT_EQ(rig.RunOne(ScriptSpec("kill -TERM $PPID")).status, pb::CANCELLED);
   EXPECT_EQ(rig.RunOne(ScriptSpec("exit 143")).status, pb::FAILED);
 }
 

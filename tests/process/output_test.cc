@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <iterator>
 
+#include "lib/core/outcome_code.h"
 #include "tests/process/executor_rig.h"
 
 namespace fanmill {
@@ -69,12 +70,12 @@ TEST(Output, AFolderThatIsNotThereIsToldToThePerson) {
   options.spill_dir = "/no/such/place";
   Rig rig(1, options);
   const TaskOutcome outcome = rig.RunOne(ScriptSpec("head -c 200000 /dev/zero; echo mine >&2"));
-  EXPECT_EQ(outcome.status, pb::OK);
+  EXPECT_EQ(outcome.status, pb::FAILED);
   EXPECT_EQ(outcome.out.size() + outcome.out_spill.dropped, 200'000u);
-  EXPECT_EQ(outcome.err, "mine\nfanmill: " + std::to_string(outcome.out_spill.dropped) +
-                             " bytes of this task's stdout are lost: cannot create a file for the "
-                             "output in /no/such/place: No such "
-                             "file or directory\n");
+  EXPECT_EQ(outcome.code, WithHostError(kOutputLostCode, ENOSPC));  // R147
+  EXPECT_EQ(outcome.err,
+            "mine\nh3: cannot store the task's output in /no/such/place: No such file or "
+            "directory; free some space there, or choose another directory with --spill-dir\n");
 }
 
 // The limit of file size stands for the full disk: the write fails in the same place.
@@ -88,10 +89,10 @@ TEST(Output, AFullDiskKeepsWhatItHeldAndSaysWhatIsLost) {
   const TaskOutcome outcome = rig.RunOne(ScriptSpec("seq 100000"));
   setrlimit(RLIMIT_FSIZE, &before);
   signal(SIGXFSZ, old_action);
-  EXPECT_EQ(outcome.status, pb::OK);
+  EXPECT_EQ(outcome.status, pb::FAILED);
   EXPECT_EQ(outcome.out_spill.size, 100'000u);
   EXPECT_EQ(outcome.out_spill.size + outcome.out_spill.dropped, Numbers(100'000).size());
-  EXPECT_NE(outcome.err.find("cannot store more output: File too large"), std::string::npos);
+  EXPECT_NE(outcome.err.find(": File too large; free some space"), std::string::npos);
   EXPECT_EQ(rig.ReadAll(outcome.out_spill, 4096), Numbers(100'000).substr(0, 100'000));
 }
 
@@ -107,12 +108,12 @@ TEST(Output, ADiskThatIsFullFromTheFirstByteCostsOnlyWhatIsAboveTheHead) {
   const TaskOutcome outcome = rig.RunOne(ScriptSpec("seq 100000"));
   setrlimit(RLIMIT_FSIZE, &before);
   signal(SIGXFSZ, old_action);
-  EXPECT_EQ(outcome.status, pb::OK);
+  EXPECT_EQ(outcome.status, pb::FAILED);
   EXPECT_GT(outcome.out.size(), 0u);
   EXPECT_EQ(outcome.out, Numbers(100'000).substr(0, outcome.out.size()));
   EXPECT_EQ(outcome.out.size() + outcome.out_spill.dropped, Numbers(100'000).size());
   EXPECT_EQ(outcome.out_spill.handle, 0u);
-  EXPECT_NE(outcome.err.find("cannot store more output: File too large"), std::string::npos);
+  EXPECT_NE(outcome.err.find(": File too large; free some space"), std::string::npos);
   EXPECT_EQ(OpenDescriptors(), descriptors);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/core/names.h"
+#include "lib/core/outcome_code.h"
 
 namespace fanmill::sim {
 namespace {
@@ -25,6 +26,9 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
                            uint64_t task) {
   Seen& seen = seen_[plan_index];
   ++seen.starts[task];
+  if (plan_.batches[plan_index].no_rerun && !seen.ran.insert(task).second) {  // R151
+    Fail(Text(plan_index, "task " + std::to_string(task) + " started twice despite no_rerun"));
+  }
   if (!started_.contains(batch)) Fail(Text(plan_index, "a task ran before START was durable"));
   if (plan_.batches[plan_index].hold && !seen.start_asked) {
     Fail(Text(plan_index, "a task of a held batch ran, though nobody asked for its start"));
@@ -46,6 +50,11 @@ void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task)
   seen.not_started[task].insert(machine);
   coverage_.Count("seen.not_started");
   if (!seen.works.empty()) seen.had_other.insert(task);
+}
+
+void Checker::OnOutputLost(uint32_t plan_index, uint64_t task) {
+  seen_[plan_index].output_lost.insert(task);
+  coverage_.Count("fault.output_lost");
 }
 
 void Checker::OnMachineWorks(uint32_t machine, uint32_t plan_index) {
@@ -178,6 +187,8 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
     Fail(Text(plan_index, task + " had no attempt with this host, slot and start"));  // R133
   }
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
+  if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
+  if (row.code() == kOutputLostCode && seen.output_lost.contains(row.task())) return;
   const auto starts = seen.starts.find(row.task());
   if (starts == seen.starts.end()) {
     return Fail(Text(plan_index, task + " has a result but never ran"));
@@ -387,9 +398,12 @@ void Checker::CheckFaultFree(uint64_t redeliveries) {
     if (seen.report.has_value() && !seen.report->complete()) {
       Fail(Text(plan_index, "without a fault its report is not complete"));
     }
+    for (const auto& [task, row] : seen.terminal) {
+      if (row.status() == v1::LOST) Fail(Text(plan_index, "without a fault a task was lost"));
+    }
     for (const auto& [task, times] : seen.starts) {
       const Fate fate = plan.FateOf(task);
-      if (seen.not_started.contains(task)) continue;
+      if (seen.not_started.contains(task) || seen.output_lost.contains(task)) continue;
       const bool once = fate == Fate::kOk || (fate == Fate::kFails && plan.hopeless);
       if (once && times != 1) {
         Fail(Text(plan_index, "without a fault task " + std::to_string(task) + " ran " +

@@ -26,6 +26,7 @@ class Checker {
   void OnTaskEnds(uint32_t plan_index, uint64_t task, uint32_t machine, uint32_t slot,
                   Instant began);
   void OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task);  // it lacks something
+  void OnOutputLost(uint32_t plan_index, uint64_t task);
   void OnMachineWorks(uint32_t machine, uint32_t plan_index);   // and has started a task of it
   void OnRuns(uint64_t incarnation, uint32_t batch, int more);  // so many more tasks run now
   void OnReceipt(uint64_t incarnation, uint32_t batch);         // batch 0: of everything
@@ -74,6 +75,8 @@ class Checker {
     v1::BatchPhase phase = v1::FORMING;
     std::map<uint64_t, uint32_t> starts;                 // task -> times
     std::map<uint64_t, std::set<uint32_t>> not_started;  // task -> machines that could not
+    std::set<uint64_t> ran;                              // tasks that really started
+    std::set<uint64_t> output_lost;                      // tasks that met a full disk
     std::set<uint32_t> works;                            // machines that started a task of it
     std::set<uint64_t> had_other;  // tasks that one of these might have started instead
     std::map<uint64_t, v1::TerminalRow> terminal;

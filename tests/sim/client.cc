@@ -95,6 +95,7 @@ void Client::AskIntake(Outbox& outbox) {
   if (!plan_.plain) spec.add_argv("work");
   spec.set_name(plan_.name());
   spec.set_retries(plan_.retries);
+  spec.set_no_rerun(plan_.no_rerun);
   spec.set_retry_delay_us(static_cast<uint64_t>(plan_.retry_delay.count()));
   spec.set_retry_delay_max_us(static_cast<uint64_t>(plan_.retry_delay_max.count()));
   if (plan_.hopeless) {
@@ -235,7 +236,9 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
     cancelled_ = cancelled_ || state.generation() > 0;
     if (plan_.may_be_lost && IsEnd(state.phase())) OnEnded(now);
   }
-  if (reply.request() == pb::Command::STATUS) OnKnown(now, !reply.no_such_batch());
+  if (reply.request() == pb::Command::STATUS || reply.request() == pb::Command::REPORT) {
+    OnKnown(now, !reply.no_such_batch());
+  }
   if (reply.has_report()) OnReport(now, reply.report());
 }
 
@@ -262,7 +265,8 @@ void Client::OnEnded(Instant now) {
 void Client::OnReport(Instant now, const pb::BatchReport& report) {
   if (report.batch() != batch_ || !read_again_ || reported_) return;
   if (!report.complete() && now - closed_at_ < kReportWait) return;
-  const bool over = report.summary().closed() || (plan_.may_be_lost && report.final());
+  const bool may_be_unclosed = plan_.may_be_lost || report.summary().cancelled();
+  const bool over = report.summary().closed() || (may_be_unclosed && report.final());
   if (!report.has_summary() || !over) return;
   checker_.OnReport(plan_.index, report);
   reported_ = true;

@@ -31,13 +31,14 @@ class Cluster {
       : run_(run),
         random_(run.seed),
         checker_(run_.plan, coverage_),
+        copies_(scheduler_, checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
-        world_{scheduler_, random_,  run_.faults, run_.plan, coverage_,
-               checker_,   network_, bodies_,     transcript} {
+        world_{scheduler_, random_, run_.faults, run_.plan, coverage_,
+               checker_,   copies_, network_,    bodies_,   transcript} {
     roles_ = {Add(ControllerSetup(run_.faults)), Add(VentilatorSetup(run_.plan, run_.faults)),
               Add(SinkSetup(run_.plan, run_.faults))};
     for (Process* role : roles_) StartAfter(DrawDelay(2'000'000), role);
@@ -92,6 +93,7 @@ class Cluster {
     Process* worker = Add(WorkerSetup(run_.plan, index, run_.faults));
     workers_.push_back(worker);
     StartAfter(plan.arrives, worker);
+    if (run_.faults.cuts) CutOffLater(*worker);
     if (!run_.faults.leavers) return;
     if (plan.limits.has_value()) Replace(worker);
     if (!plan.leaves.has_value()) return;
@@ -102,6 +104,16 @@ class Cluster {
     scheduler_.At(when + DrawDelay(500'000), [this, index] { AskToLeave(index, 2); });
   }
 
+  void CutOffLater(const Process& worker) {
+    const auto faulty_us = static_cast<uint64_t>(run_.faults.until.time_since_epoch().count());
+    const Instant from = Instant{} + DrawDelay(2 * faulty_us);
+    if (from >= run_.faults.until) return;
+    scheduler_.At(from, [this, host = worker.setup().host] {
+      coverage_.Count("fault.cut_off");
+      network_.CutOff(host, std::min(scheduler_.now() + DrawDelay(15'000'000), run_.faults.until));
+    });
+  }
+
   // Every other worker gets a signal on its host; the others are drained by command.
   void AskToLeave(uint32_t index, int times) {
     Process* worker = workers_[index];
@@ -109,6 +121,7 @@ class Cluster {
     if (index % 2 == 0) {
       coverage_.Count(times == 1 ? "fault.worker_asked_to_leave" : "fault.worker_told_to_leave");
       worker->Ask(StopAsked{times});
+      if (index % 4 == 0) worker->TerminateTasks();
     } else {
       coverage_.Count(times == 1 ? "fault.worker_drained" : "fault.worker_drained_now");
       Add(DrainerSetup(index, times))->Start();
@@ -202,6 +215,7 @@ class Cluster {
   Scheduler scheduler_;
   Coverage coverage_;
   Checker checker_;
+  CopyChecker copies_;
   Network network_;
   std::array<uint64_t, 128> bodies_{};
   World world_;
@@ -223,6 +237,9 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.has_doctor = seed % 3 == 0;
   run.plan = ClusterPlan::Draw(random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
+  if (run.faults.any() && std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
+    run.faults.until += Seconds(12);
+  }
   if (!run.faults.leavers) {
     for (WorkerPlan& worker : run.plan.workers) worker.limits.reset();
   }

@@ -29,11 +29,12 @@ TaskOutcome OutcomeFor(const TaskToRun& task) {
 }  // namespace
 
 Executor::Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-                   uint64_t incarnation, Seams seams)
+                   CopyChecker& copies, uint64_t incarnation, Seams seams)
     : scheduler_(scheduler),
       random_(random),
       plan_(plan),
       checker_(checker),
+      copies_(copies),
       incarnation_(incarnation),
       seams_(std::move(seams)) {}
 
@@ -44,7 +45,11 @@ const BatchPlan& Executor::PlanOf(const v1::Spec& spec) const {
 void Executor::Deliver(const Message& message) {
   std::visit(Overloaded{
                  [&](const RunTasks& run) { Run(run); },
-                 [&](const StopTasks& stop) { Stop(stop); },
+                 [&](const StopTasks& stop) {
+                   StopRunning(stop);
+                   TellStopped(stop.batch);
+                 },
+                 [&](const StopAttempt& stop) { StopCopy(stop); },
                  [&](const DrainSlots&) { Drain(); },
                  [&](const ReadOutput& read) { Read(read); },
                  [&](const OutputDone& done) {
@@ -87,6 +92,7 @@ void Executor::Begin(uint32_t slot_number) {
     if (plan.CanStartOn(seams_.machine)) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
+      if (!plan.plain) copies_.OnStart({incarnation_, slot_number}, slot.work.batch, task.task);
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
@@ -142,6 +148,13 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task) {
     outcome.err = std::string(task.payload) + ": failed";
     return outcome;
   }
+  if (plan.LosesOutputOn(seams_.machine, task.task)) {  // R147
+    checker_.OnOutputLost(plan.index, task.task);
+    outcome.status = v1::FAILED;
+    outcome.code = WithHostError(kOutputLostCode, ENOSPC);
+    outcome.err = "the disk: failed";
+    return outcome;
+  }
   outcome.value = plan.Payload(task.task);
   if (const uint64_t large = plan.LargeBytes(task.task); large > 0) {
     outcome.out_spill = SpilledOutput{next_handle_, large, 0};
@@ -157,6 +170,7 @@ void Executor::End(uint32_t slot_number) {
   const bool started = plan.CanStartOn(seams_.machine);
   if (started && plan.FateOf(task.task) == Fate::kPoison) return seams_.poison();
   checker_.OnRuns(incarnation_, slot.work.batch, -1);
+  copies_.OnEnd({incarnation_, slot_number});
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.outcomes.push_back(OutcomeOf(plan, task));
   ran.outcomes.back().began = slot.began;
@@ -169,18 +183,34 @@ void Executor::End(uint32_t slot_number) {
 
 // What runs takes a moment to die; the slot is busy as long. What ended tasks left behind takes one
 // too.
-void Executor::Stop(const StopTasks& stop) {
-  for (auto& [slot_number, slot] : slots_) {
-    if (!slot.busy || (stop.batch != 0 && slot.work.batch != stop.batch)) continue;
-    if (slot.stopping && !stop.now) continue;
-    slot.stopping = true;
-    const uint64_t turn = ++slot.turn;
-    const auto grace = Micros(static_cast<int64_t>(random_.Uniform(stop.now ? 1'000 : 50'000)));
-    scheduler_.In(grace, [this, alive = alive_, slot_number = slot_number, turn] {
-      if (*alive && slots_[slot_number].turn == turn) Stopped(slot_number);
-    });
+void Executor::StopRunning(const StopTasks& stop) {
+  for (const auto& [slot_number, slot] : slots_) {
+    if (slot.busy && (stop.batch == 0 || slot.work.batch == stop.batch)) {
+      StopSlot(slot_number, stop.now);
+    }
   }
-  TellStopped(stop.batch);
+}
+
+void Executor::StopCopy(const StopAttempt& stop) {
+  const Slot& slot = slots_[stop.slot];
+  if (!slot.busy || slot.stopping) return;
+  const BatchPlan& plan = PlanOf(*slot.work.spec);
+  const TaskToRun& task = slot.work.tasks[slot.next];
+  if (plan.plain || !plan.CanStartOn(seams_.machine)) return;
+  if (task.chunk != stop.chunk || task.index != stop.index) return;
+  copies_.OnStoppedAsCopy({incarnation_, stop.slot});
+  StopSlot(stop.slot, false);
+}
+
+void Executor::StopSlot(uint32_t slot_number, bool now) {
+  Slot& slot = slots_[slot_number];
+  if (slot.stopping && !now) return;
+  slot.stopping = true;
+  const uint64_t turn = ++slot.turn;
+  const auto grace = Micros(static_cast<int64_t>(random_.Uniform(now ? 1'000 : 50'000)));
+  scheduler_.In(grace, [this, alive = alive_, slot_number, turn] {
+    if (*alive && slots_[slot_number].turn == turn) Stopped(slot_number);
+  });
 }
 
 void Executor::TellStopped(uint32_t batch) {
@@ -198,6 +228,7 @@ void Executor::TellStopped(uint32_t batch) {
 void Executor::Stopped(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   checker_.OnRuns(incarnation_, slot.work.batch, -static_cast<int>(RunningEnd(slot) - slot.next));
+  copies_.OnEnd({incarnation_, slot_number});
   slot.busy = slot.stopping = false;
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.idle = true;

@@ -11,6 +11,7 @@
 #include "lib/core/message.h"
 #include "lib/core/random.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/copy_checker.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/scheduler.h"
 
@@ -25,10 +26,12 @@ class Executor {
     std::function<void()> poison;        // the worker dies of what runs
   };
   Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-           uint64_t incarnation, Seams seams);
+           CopyChecker& copies, uint64_t incarnation, Seams seams);
   ~Executor() { *alive_ = false; }
 
   void Deliver(const Message& message);
+  // Stops the tasks as StopTasks does, but sends no TasksStopped.
+  void StopRunning(const StopTasks& stop);
 
   // Attempts that run now, for the guardian's death report.
   std::vector<v1::StartedAttempt> Started() const;
@@ -49,7 +52,8 @@ class Executor {
   void End(uint32_t slot);
   void EndPlainSpan(uint32_t slot);
   TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task);
-  void Stop(const StopTasks& stop);
+  void StopCopy(const StopAttempt& stop);
+  void StopSlot(uint32_t slot, bool now);
   void Stopped(uint32_t slot);
   void Drain();
   void GiveBack(Slot& slot, size_t first, TasksRan& ran) const;
@@ -60,6 +64,7 @@ class Executor {
   Random& random_;
   const ClusterPlan& plan_;
   Checker& checker_;
+  CopyChecker& copies_;
   uint64_t incarnation_;
   Seams seams_;
   std::map<uint32_t, Slot> slots_;

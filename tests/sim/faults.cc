@@ -34,6 +34,7 @@ Faults Faults::Draw(Random& random) {
   faults.leavers = random.Uniform(2) == 0;
   faults.reuse_ports = random.Uniform(2) == 0;
   faults.slow_disk = random.Uniform(4) == 0;
+  faults.cuts = random.Uniform(3) != 0;
   return faults;
 }
 

@@ -31,6 +31,7 @@ struct Faults {
   bool silent_deaths = false;    // a dead worker's guardian may be dead too
   bool deaths_for_good = false;  // a dead worker may never come back
   bool leavers = false;          // people stop workers, and start others
+  bool cuts = false;             // a worker is cut off for up to 15 s, and works on
   bool reuse_ports = false;      // lane ports do not rest: ghosts meet new lanes
   bool slow_disk = false;        // some writes take up to 3 s
 

@@ -182,6 +182,10 @@ Duration Network::TimeOnLink(const Link& link, bool back, const Frame& frame) {
 void Network::Carry(uint64_t id, bool back, Frame frame) {
   Link& link = links_.at(id);
   Instant& last = back ? link.last_back : link.last_out;
+  if (const auto socket = sockets_.find(link.socket); socket != sockets_.end()) {
+    const auto cut = cut_off_.find(socket->second.host);
+    if (cut != cut_off_.end()) last = std::max(last, cut->second);
+  }
   last = std::max(last, scheduler_.now() + Delay()) + TimeOnLink(link, back, frame);
   scheduler_.At(last, [this, id, back, frame = std::move(frame)] { Arrive(id, back, frame); });
   if (!Chance(faults_.sever_per_message)) return;

@@ -46,6 +46,9 @@ class Network {
 
   std::string FreeLaneEndpoint(HostId host);
 
+  // Holds back all messages of the host's own connections until then, as TCP does during a cut.
+  void CutOff(HostId host, Instant until) { cut_off_[host] = until; }
+
  private:
   using BoundKey = std::tuple<HostId, Channel, uint64_t>;  // host, channel, lane
   struct Bound {
@@ -106,6 +109,7 @@ class Network {
   std::map<uint64_t, Socket> sockets_;
   std::map<std::pair<HostId, Channel>, uint64_t> connected_;  // -> socket
   std::map<uint64_t, Link> links_;
+  std::map<HostId, Instant> cut_off_;  // until when
 };
 
 }  // namespace fanmill::sim

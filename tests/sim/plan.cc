@@ -32,6 +32,18 @@ void DrawLacking(BatchPlan& plan) {
   if (OneIn(random, 4)) plan.lacking = random.Next() & ~uint64_t{1};
 }
 
+void DrawLongOrOnce(BatchPlan& plan) {
+  Random random(plan.seed ^ 3);
+  if (OneIn(random, 6)) plan.full = random.Next() & ~uint64_t{1};
+  plan.no_rerun = OneIn(random, 6);
+  if (plan.no_rerun) plan.retries = 0;
+  if (!OneIn(random, 4)) return;
+  plan.tasks = std::min(plan.tasks, 1 + random.Uniform(5));
+  plan.run_min = Seconds(4);
+  plan.run_max = Seconds(14);
+  plan.fails_percent = plan.poison = 0;
+}
+
 WorkerPlan DrawWorker(uint32_t index, Random& random) {
   WorkerPlan worker;
   worker.slots = 1 + static_cast<uint32_t>(random.Uniform(4));
@@ -81,6 +93,10 @@ uint64_t BatchPlan::LargeBytes(uint64_t task) const {
   return kOutputPartBytesMax + TaskHash(seed, task, 4) % kOutputPartBytesMax;
 }
 
+bool BatchPlan::LosesOutputOn(uint32_t machine, uint64_t task) const {
+  return (full >> machine & 1) != 0 && TaskHash(seed, task, 5) % 4 == 0;
+}
+
 BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
   BatchPlan plan;
   plan.index = index;
@@ -102,6 +118,7 @@ BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
     plan.retries = static_cast<uint32_t>(random.Uniform(4));
     DrawRetries(plan);
     DrawLacking(plan);
+    DrawLongOrOnce(plan);
   }
   plan.min_workers = 1 + static_cast<uint32_t>(random.Uniform(2));
   plan.hold = OneIn(random, 4);
@@ -118,7 +135,7 @@ void ClusterPlan::Forgetful() {
   for (BatchPlan& batch : batches) {
     batch.may_be_lost = true;
     batch.opens += Seconds(2 * batch.index);
-    batch.clumsy = false;
+    batch.clumsy = batch.no_rerun = false;
   }
 }
 

@@ -35,7 +35,9 @@ struct BatchPlan {
   Duration retry_delay_max{0};
   uint32_t min_workers = 1;
   bool hold = false;
-  uint64_t lacking = 0;      // a bit for each machine that cannot start its tasks
+  uint64_t lacking = 0;  // a bit for each machine that cannot start its tasks
+  uint64_t full = 0;     // a bit for each machine that cannot store some of its outputs
+  bool no_rerun = false;
   bool may_be_lost = false;  // journals are forgetful: it may end without all its results
   bool clumsy = false;       // its client repeats itself, at wrong offsets too
   Duration opens{0};         // when it is submitted
@@ -50,6 +52,8 @@ struct BatchPlan {
   static constexpr int kFlakyCode = 4;
   uint64_t LargeBytes(uint64_t task) const;  // 0: small
   bool CanStartOn(uint32_t machine) const { return (lacking >> machine & 1) == 0; }
+  bool LosesOutputOn(uint32_t machine, uint64_t task) const;
+  bool IsLong() const { return run_min >= Seconds(1); }  // its tasks outlast a lease
 
   static BatchPlan Draw(uint32_t index, Random& random);
 };

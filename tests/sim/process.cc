@@ -125,7 +125,7 @@ void Process::Start() {
   if (worker) {
     const PeerId executor{Channel::kExecutor};
     executor_ = std::make_unique<Executor>(
-        world_.scheduler, world_.random, world_.plan, world_.checker, epoch_,
+        world_.scheduler, world_.random, world_.plan, world_.checker, world_.copies, epoch_,
         Executor::Seams{
             setup_.machine,
             [this, executor](Message reply) { Local(Micros(5), executor, std::move(reply)); },
@@ -146,6 +146,12 @@ void Process::Start() {
   const bool has_journal =
       setup_.role == pb::CONTROLLER || setup_.role == pb::VENTILATOR || setup_.role == pb::SINK;
   if (node_ != nullptr && has_journal) Recover();
+}
+
+void Process::TerminateTasks() {
+  if (executor_ == nullptr) return;
+  world_.coverage.Count("fault.shared_term");
+  executor_->StopRunning({0, false});
 }
 
 void Process::Recover() {
@@ -203,6 +209,7 @@ void Process::Crash(const std::string& why) {
   if (executor_ != nullptr) started = executor_->Started();
   Die();
   world_.checker.OnDied(epoch_);
+  world_.copies.OnDied(epoch_);
   const uint64_t durable = disk_.durable();
   disk_.Crash(world_.random);
   if (world_.random.Uniform(8) == 0 && disk_.DamageCheckpoint()) {
@@ -275,7 +282,10 @@ void Process::Arrive(PeerId from, const Message& message) {
     return;
   }
   if (noting()) Note("<- " + std::string(ChannelName(from.channel)) + " " + Describe(message));
-  if (const auto* wire = std::get_if<Wire>(&message)) ++world_.bodies[wire->envelope->body_case()];
+  if (const auto* wire = std::get_if<Wire>(&message)) {
+    ++world_.bodies[wire->envelope->body_case()];
+    if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
+  }
   Step([&](Instant now, Outbox& outbox) { node_->Handle(now, from, message, outbox); });
 }
 
@@ -362,6 +372,7 @@ void Process::RouteJournal(const Message& message) {
   if (setup_.role == pb::SINK && forget != nullptr && forget->rows.empty()) {
     world_.checker.OnDropped(forget->batch);
   }
+  if (const auto* write = std::get_if<JournalWrite>(&message)) WatchClose(*write);
   disk_.Take(message);
   if (std::holds_alternative<JournalCheckpoint>(message)) {
     world_.coverage.Count("seen.checkpoint." + setup_.name.substr(0, setup_.name.find('-')));
@@ -413,6 +424,14 @@ void Process::GrowDisk() {
   disk_grows_ = false;
   setup_.disk_bytes *= 2;
   if (node_ != nullptr) TellRoom(Micros(1));
+}
+
+void Process::WatchClose(const JournalWrite& write) {
+  pb::LedgerRecord record;
+  if (setup_.role != pb::SINK || world_.plan.forgetful || !record.ParseFromString(write.record)) {
+    return;
+  }
+  if (record.has_closed()) world_.copies.OnClosed(write.batch, record.closed().cancelled());
 }
 
 void Process::WatchBook(uint64_t before, uint64_t through) {

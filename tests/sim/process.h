@@ -16,6 +16,7 @@
 
 #include "lib/core/node.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/copy_checker.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/faults.h"
@@ -32,6 +33,7 @@ struct World {
   const ClusterPlan& plan;
   Coverage& coverage;
   Checker& checker;
+  CopyChecker& copies;
   Network& network;
   std::array<uint64_t, 128>& bodies;     // messages that arrived, by the envelope's body
   std::vector<std::string>* transcript;  // null: none wanted
@@ -60,6 +62,8 @@ class Process {
   void Arrive(PeerId from, const Message& message);
   // A person's signal.
   void Ask(StopAsked asked) { Arrive(PeerId{Channel::kPerson}, asked); }
+  // The signal that stops the worker has reached its tasks too.
+  void TerminateTasks();
 
   bool running() const { return node_ != nullptr; }
   bool left() const { return left_; }  // of its own will, in its last life
@@ -83,6 +87,7 @@ class Process {
   void WatchBook(uint64_t before, uint64_t through);
   void GrowDisk();
   void WatchReceipts(const Outgoing& outgoing);
+  void WatchClose(const JournalWrite& write);
   void WatchReads(const Outgoing& outgoing);
   void MaybePause();
   void MaybeJump();

@@ -41,6 +41,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.directory = directory;
     options.lanes_max = kLanesMax;
     if (seed % 2 == 0) options.checkpoint_bytes = 1;
+    if (seed % 3 != 0) options.patience_parts = 1;  // no task runs for long enough otherwise. R150
     if (intake_bytes > 0) {
       options.intake_bytes_max = intake_bytes;
       options.intake_batch_bytes_min = intake_bytes / 2;

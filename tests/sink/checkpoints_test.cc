@@ -336,6 +336,7 @@ TEST(Checkpoints, AClosedThatWasUnderwayIsWrittenAgain) {
   rig.Sync();  // the checkpoint; CLOSED is written, and lost
   ASSERT_EQ(rig.checkpoint.size(), 1u);
   rig.Restart();
+  rig.Say(Channel::kFacts, Facts(Sealed(1)));
   rig.Sync();
   EXPECT_TRUE(rig.Summary().closed());
 }

@@ -144,13 +144,32 @@ TEST(Recovery, KnowsWhatWasDurableAndNothingElse) {  // R60 R61
   EXPECT_EQ(rig.Summary().ok(), before.ok() + 5);
 }
 
-TEST(Recovery, ClosesABatchWhoseLastResultWasDurableAndItsClosingNot) {  // R77
+TEST(Recovery, ClosesABatchWhoseLastResultWasDurableAndItsClosingNot) {  // R77, R148
   Rig rig;
   rig.Join();
   rig.Say(Channel::kFacts, Facts(Sealed(2)), 1);
   rig.Say(Channel::kResults, Oks(0, 2));
   rig.Sync();  // CLOSED is written by now, and lost
   rig.Restart();
+  rig.Sync();
+  EXPECT_FALSE(rig.Summary().closed()) << "only the ventilator knows whether a copy runs";
+  rig.Say(Channel::kFacts, Facts(Sealed(2)), 1);
+  rig.Sync();
+  EXPECT_TRUE(rig.Summary().closed());
+}
+
+TEST(Ledger, KeepsACompleteBatchOpenWhileTheVentilatorAsksForIt) {  // R148
+  Rig rig;
+  rig.Join();
+  pb::BatchFacts facts = Sealed(2);
+  facts.set_keep_open(true);
+  rig.Say(Channel::kFacts, Facts(facts), 1);
+  rig.Say(Channel::kResults, Oks(0, 2));
+  rig.Sync();
+  rig.Sync();
+  EXPECT_EQ(rig.Summary().ok(), 2u);
+  EXPECT_FALSE(rig.Summary().closed());
+  rig.Say(Channel::kFacts, Facts(Sealed(2)), 1);
   rig.Sync();
   EXPECT_TRUE(rig.Summary().closed());
 }

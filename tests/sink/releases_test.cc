@@ -208,6 +208,7 @@ TEST(Releases, AreRememberedByTheJournalThatComesBack) {  // R105
   rig.Sync();
   const Answered rest = Ask(rig, Releasing(Read(first.reply.next())));
   EXPECT_THAT(Jot(rest.reply), ElementsAre("task 2 ok", "task 3 ok"));
+  rig.Say(Channel::kFacts, Facts(Sealed(4)), 1);
   rig.Sync();
   EXPECT_EQ(rig.Summary().ok(), 3u);
   EXPECT_TRUE(rig.Summary().closed());

@@ -51,6 +51,7 @@ class Rig {
     dispatcher->Handle(now, from, message, outbox);
     dispatcher->CheckInvariants();
     Keep(outbox);
+    ConfirmKeepOpen();
   }
   void Say(PeerId from, pb::Role role, uint64_t epoch,
            const std::function<void(pb::Envelope&)>& fill) {
@@ -71,6 +72,7 @@ class Rig {
       dispatcher->CheckInvariants();
       Keep(outbox);
       if (worker_answers) AnswerPings();
+      ConfirmKeepOpen();
     }
     now = end;
   }
@@ -238,6 +240,7 @@ class Rig {
   uint64_t ledger_sequence = 0;  // as it was when the sink spoke
   uint64_t sink_room = 1 << 30;
   std::string sink_full;
+  bool confirms_keep_open = true;  // at once, when a batch has its first loss. R148
   void Ack(pb::Ack ack) {
     ack.set_room_bytes(sink_room);
     ack.set_sequence(ledger_sequence);
@@ -270,6 +273,7 @@ class Rig {
     return failure;
   }
   void Facts(const pb::KnownFacts& known) {
+    if (!has_asked_sink_) TickAt(now);  // a reply needs a request
     Say(PeerId{Channel::kFacts}, pb::SINK, sink_epoch, [&](pb::Envelope& e) {
       e.mutable_facts_reply()->set_sequence(UINT64_MAX);
       e.mutable_facts_reply()->set_ledger_sequence(ledger_sequence);
@@ -383,6 +387,16 @@ class Rig {
     state.add_batches()->set_batch(batch);
     return *state.mutable_batches(state.batches_size() - 1);
   }
+  void ConfirmKeepOpen() {
+    const uint64_t losses = Counted("redelivered");
+    if (!confirms_keep_open || std::exchange(losses_, losses) == losses) return;
+    TickAt(now + RigOptions().facts_soon);
+    for (const pb::BatchState& batch : state.batches()) {
+      pb::KnownFacts known;
+      known.set_batch(batch.batch());
+      Facts(known);
+    }
+  }
   void AnswerPings() {
     std::vector<uint64_t> asked;
     for (const Outgoing& outgoing : sent) {
@@ -415,6 +429,7 @@ class Rig {
         reads.push_back(*read);
       } else if (const auto* wire = std::get_if<Wire>(&outgoing.message)) {
         heartbeats_ = std::max(heartbeats_, wire->envelope->heartbeat().sequence());
+        has_asked_sink_ = has_asked_sink_ || wire->envelope->has_facts_request();
       }
       sent.push_back(std::move(outgoing));
     }
@@ -426,6 +441,8 @@ class Rig {
   bool joined_ = false;
   uint64_t heartbeats_ = 0;  // the sequence of the last one
   uint64_t tokens_ = 0;
+  uint64_t losses_ = 0;
+  bool has_asked_sink_ = false;
 };
 
 }  // namespace fanmill

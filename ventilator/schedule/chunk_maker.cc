@@ -25,9 +25,7 @@ class ChunkFiller {
     // What was only learned is trusted step by step.
     const bool declared = batch_.blocks().CostUs(first) != 0;
     const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.chunk_max();
-    const uint64_t prefetch = Prefetch(cost);
-    const uint64_t window = std::min(WindowTasks(cost, lane_.slots, prefetch),
-                                     lane_.slots + kTinyChunksPerLane * chunk_max);
+    const uint64_t window = std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max);
     if (lane_.unfinished >= window) return 0;
     const uint64_t room = window - lane_.unfinished;
     const uint64_t aim = ChunkTasksAim(cost, chunk_max, window);
@@ -41,7 +39,7 @@ class ChunkFiller {
     const uint64_t cost = batch_.CostNs(task);
     const uint64_t held = lane_.unfinished + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
-    if (held >= WindowTasks(cost, lane_.slots, prefetch)) return false;
+    if (held >= Window(cost)) return false;
     if (chunk_.tasks.size() == 0) return FitBytes(task, 1) == 1;
     // At least two chunks fill the window, so that one runs while the next is on its way.
     const uint64_t work_max = std::max(kChunkWorkNs, prefetch * lane_.slots / 2);
@@ -81,6 +79,11 @@ class ChunkFiller {
   }
 
  private:
+  // Returns how many unfinished tasks the lane may have. R151: a task that may not run again is
+  // lost with its worker, so none waits there.
+  uint64_t Window(uint64_t cost) const {
+    return batch_.spec().no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
+  }
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
     const uint64_t next = WaitsBehindOne(batch_.Left(), cost, slots_of_all_) ? cost : 0;

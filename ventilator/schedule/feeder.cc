@@ -84,7 +84,11 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   for (size_t tried = 0; tried < mill_.batches.size(); ++tried) {
     BatchTasks& batch = *it->second;
     if (++it == mill_.batches.end()) it = mill_.batches.begin();
-    if (!batch.HasWork()) continue;  // R91
+    if (!batch.HasWork()) {  // R91
+      // R151: it is this batch's turn, so the slot waits for the frontier.
+      if (batch.AwaitsFrontier() && IdleSlotsOn(now, lane, batch) > 0) return false;
+      continue;
+    }
     const auto [lonely, end] = batch.PeekLonely(now, lane.host);
     if (lane.token == reserved_ && lonely == end) continue;
     if (!lane.Offers(batch.spec().handler())) {
@@ -111,6 +115,19 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     return true;
   }
   return false;
+}
+
+uint64_t Feeder::IdleSlots(Instant now, const BatchTasks& batch) {
+  uint64_t slots = 0;
+  for (const auto& [token, lane] : lanes_.all()) slots += IdleSlotsOn(now, lane, batch);
+  return slots;
+}
+
+uint64_t Feeder::IdleSlotsOn(Instant now, const Lane& lane, const BatchTasks& batch) {
+  const bool takes_tasks = lane.IsIdle() && lane.token != reserved_ && TakesMore(lane) &&
+                           lane.Offers(batch.spec().handler());
+  if (!takes_tasks || batch.copies().AwaitsSink()) return 0;
+  return std::min(lane.slots - lane.unfinished, batch.hosts().Share(now, lane.host));
 }
 
 // Whether something that must run alone could run there, once it is empty.

@@ -22,8 +22,11 @@ class Feeder {
   // When Feed is due though nothing happens: a recall that came too soon after another one, or the
   // end of a back-off, or a host may get a task that it did not get before.
   Instant NextDeadline() const { return std::min(recall_due_, waits_due_); }
+  // Returns the number of slots in which a task of the batch could start now.
+  uint64_t IdleSlots(Instant now, const BatchTasks& batch);
 
  private:
+  uint64_t IdleSlotsOn(Instant now, const Lane& lane, const BatchTasks& batch);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   void FeedAll(Instant now, Outbox& outbox);

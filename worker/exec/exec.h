@@ -32,6 +32,7 @@ class ExecHandler final : public Handler {
     return false;
   }
   void Stop(const StopTasks& stop) override { orders_.Put(stop); }
+  void StopOne(const StopAttempt& stop) override { orders_.Put(stop); }
   void Drain() override { orders_.Put(DrainSlots()); }
 
  private:

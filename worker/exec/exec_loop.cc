@@ -54,8 +54,9 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
       orders_(orders),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
       slots_(tools.table.slots()),
-      tool_slots_(tools, [this](uint32_t slot, int fd,
-                                uint32_t events) { Watch(slot, fd, kTool, events); }),
+      tool_slots_(
+          tools, shared_term_,
+          [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()) {
   FANMILL_CHECK(epoll_fd_ >= 0);
@@ -122,6 +123,7 @@ void ExecLoop::TakeOrders() {
 void ExecLoop::OnOrder(Order& order) {
   if (auto* work = std::get_if<RunTasks>(&order)) OnRun(*work);
   if (auto* stop = std::get_if<StopTasks>(&order)) OnStop(*stop);
+  if (auto* stop = std::get_if<StopAttempt>(&order)) OnStopAttempt(*stop);
   if (std::holds_alternative<DrainSlots>(order)) OnDrain();
   if (auto* pause = std::get_if<Pause>(&order)) OnPause(*pause);
   if (std::holds_alternative<Quit>(order)) {
@@ -225,6 +227,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   tools_.table.slot(slot_number).Set(entry);
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
+  slot.was_stopped = false;
   Watch(slot_number, slot.child.pidfd, kProcess);
   if (slot.capture) WatchOutputInTime(slot_number);
   timers_.Set(slot_number, DeadlineOf(slot));
@@ -329,7 +332,7 @@ TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended)
   outcome.index = task.index;
   outcome.code = ending.code;
   outcome.run = ended - slot.began;
-  if (slot.phase == Phase::kStopping || slot.rest.stopped_with_worker) {
+  if (slot.phase == Phase::kStopping || slot.was_stopped) {
     outcome.status = pb::CANCELLED;
   } else if (slot.phase == Phase::kTimedOut) {
     outcome.status = pb::TIMED_OUT;

@@ -10,7 +10,9 @@
 //
 // When a task's first process ends and others of its group do not, it is kTrailing for a while
 // (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped. So is a task
-// that SIGTERM ended, until it is clear whether the whole worker received the signal.
+// that has ended, until it is clear whether it received a SIGTERM together with its worker.
+//
+// StopAttempt acts like a timeout, but the task ends as CANCELLED.
 //
 // After DrainSlots none starts: kWaiting becomes kIdle, and so does a slot whose task ends.
 //
@@ -39,6 +41,7 @@
 #include "lib/os/file.h"
 #include "worker/exec/exec_command.h"
 #include "worker/exec/handler.h"
+#include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
 #include "worker/exec/spec_times.h"
 #include "worker/exec/tally.h"
@@ -57,7 +60,7 @@ class ExecLoop {
     std::shared_ptr<std::promise<void>> stands;  // kept when all stands still
   };
   struct Resume {};
-  using Order = std::variant<RunTasks, StopTasks, DrainSlots, Quit, Pause, Resume>;
+  using Order = std::variant<RunTasks, StopTasks, StopAttempt, DrainSlots, Quit, Pause, Resume>;
 
   ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders);
   ~ExecLoop();
@@ -75,10 +78,10 @@ class ExecLoop {
   enum class Phase { kIdle, kWaiting, kRunning, kTrailing, kTimedOut, kStopping, kStopped };
   // kTrailing: what the first process left running in its group.
   struct Rest {
-    Ending first{};                    // how the first process ended,
-    Instant since;                     // and when
-    std::string text;                  // for a person, if it had to be killed
-    bool stopped_with_worker = false;  // by a SIGTERM to all processes of the worker
+    Ending first{};  // how the first process ended,
+    Instant since;   // and when
+    Duration term_patience{0};
+    std::string text;  // for a person, if it had to be killed
   };
   struct Slot {
     Phase phase = Phase::kIdle;
@@ -88,6 +91,7 @@ class ExecLoop {
     std::unique_ptr<Capture> capture;  // made when first used; none where output is inherited
     bool watched = false;              // its output is read when there is some
     bool wrote_much = false;           // the task before did
+    bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
     Child child;
     Rest rest;
     HeldProcesses kin;  // what stemmed from the child when it was told to stop
@@ -130,7 +134,7 @@ class ExecLoop {
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);
   static void KillRest(const Slot& slot);
-  bool AwaitsStop(Slot& slot, Duration waited) const;
+  bool AwaitsStop(Slot& slot, Instant now);
   TaskOutcome OutcomeOf(Slot& slot, const Ending& ending, Instant ended);
   void TakeOutput(Slot& slot, TaskOutcome& outcome);
   void NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended);
@@ -140,6 +144,7 @@ class ExecLoop {
   void BecomeIdle(uint32_t slot_number);
 
   void OnStop(const StopTasks& stop);
+  void OnStopAttempt(const StopAttempt& stop);
   void StopChild(uint32_t slot_number, bool now);
   void Hold(uint32_t slot_number, TaskOutcome outcome);
   bool NothingRuns(uint32_t batch) const;
@@ -162,6 +167,7 @@ class ExecLoop {
   const int epoll_fd_;
   const uint64_t changed_signals_ = ChangedSignals();
   std::vector<Slot> slots_;
+  SharedTerm shared_term_;
   ToolSlots tool_slots_;
   SlotTimers timers_;
   SlotTimers watch_output_;         // when to begin, if the task still runs

@@ -2,9 +2,12 @@
 #include <sys/epoll.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "lib/core/outcome_code.h"
 #include "lib/details/error_line.h"
 #include "worker/exec/exec_loop.h"
 
@@ -18,10 +21,16 @@ constexpr Duration kWatchAfter = Millis(10);
 // meanwhile: a pipe holds 64 KiB, and 8 where its user has many.
 constexpr uint64_t kMuchBytes = 4 << 10;
 
-std::string TroubleText(const char* stream, const CapturedStream& captured) {
-  if (captured.trouble().empty()) return "";
-  return "fanmill: " + std::to_string(captured.dropped()) + " bytes of this task's " + stream +
-         " are lost: " + captured.trouble() + "\n";
+// Returns why a part of the output is lost, or "" if none is.
+std::string LossText(const HandlerTools& tools, const Capture::Output& output) {
+  const std::string& why =
+      output.out.trouble().empty() ? output.err.trouble() : output.out.trouble();
+  if (why.empty()) return "";
+  const bool is_run = tools.host.empty();
+  return absl::StrCat(is_run ? "fanmill" : tools.host, ": cannot store the task's output in ",
+                      tools.spill_dir, ": ", why,
+                      "; free some space there, or choose another directory with ",
+                      is_run ? "--state" : "--spill-dir", "\n");
 }
 
 }  // namespace
@@ -82,9 +91,13 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
   Capture::Output output = slot.capture->Take();
   slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
   if (outcome.status == pb::CANCELLED) return;  // its output interests nobody
-  output.err.AddNote(
-      TroubleText("stdout", output.out) + TroubleText("stderr", output.err) + slot.rest.text,
-      tools_.output_bytes_max);
+  const std::string loss = LossText(tools_, output);
+  if (!loss.empty() && outcome.status == pb::OK) {  // R147
+    outcome.status = pb::FAILED;
+    outcome.code = WithHostError(kOutputLostCode, tools_.host.empty() ? 0 : ENOSPC);
+    output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
+  }
+  output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
   if (outcome.status != pb::OK && output.err.spilled()) {  // R141
     const uint64_t tail = std::min<uint64_t>(output.err.size(), kErrorTailBytes);
     outcome.err_tail = output.err.Read(output.err.size() - tail, tail).value_or("");

@@ -11,7 +11,6 @@
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 #include "worker/exec/leftover_text.h"
-#include "worker/exec/shared_term.h"
 
 namespace fanmill {
 namespace {
@@ -37,9 +36,10 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
   if (!ending.has_value()) return;
   const bool trails = spares_rest && IsLeftOf(ending->group);
-  if (!trails && !(runs && IsEndByTerm(*ending))) return OnEnded(slot_number, *ending);
+  const Instant now = Now();
+  slot.rest = {*ending, now, TermPatience(*ending, now - slot.began), ""};
+  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, *ending);
   slot.phase = Phase::kTrailing;
-  slot.rest = {*ending, Now(), ""};
   watch_output_.Set(slot_number, kNever);
   if (slot.capture) WatchOutput(slot_number);
   LookAtRest(slot_number);
@@ -58,7 +58,10 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   if (now < end && IsLeftOf(group)) {
     return timers_.Set(slot_number, std::min(After(now, wait), end));
   }
-  if (AwaitsStop(slot, trailed)) return timers_.Set(slot_number, After(now, wait));
+  if (AwaitsStop(slot, now)) {
+    const Duration left = slot.rest.term_patience - trailed;
+    return timers_.Set(slot_number, After(now, std::clamp(left, kLookAgainMin, kLookAgainMax)));
+  }
   if (GraceOf(*slot.work.spec) > Duration{0} && IsLeftOf(group)) {
     slot.rest.text = NoteOf(FindLeftovers(group));
     KillRest(slot);
@@ -66,11 +69,13 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   OnEnded(slot_number, slot.rest.first);
 }
 
-// After an end by SIGTERM: notes whether that stops the worker too. Returns true if it is too early
-// to know.
-bool ExecLoop::AwaitsStop(Slot& slot, Duration waited) const {  // R66
-  const EndsWithWorker verdict = JudgeEnding(slot.rest.first, closed_, waited);
-  slot.rest.stopped_with_worker = verdict == EndsWithWorker::kYes;
+// Notes whether the task that has ended received a SIGTERM together with its worker. Returns true
+// if it is too early to know.
+bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
+  const EndsWithWorker verdict = shared_term_.Judge(
+      {slot.work.tasks[slot.next].attempt, slot.began, slot.rest.since, slot.rest.term_patience},
+      closed_, now);
+  slot.was_stopped = verdict == EndsWithWorker::kYes;
   return verdict == EndsWithWorker::kNotKnownYet;
 }
 

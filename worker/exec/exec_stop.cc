@@ -62,6 +62,19 @@ void ExecLoop::OnStop(const StopTasks& stop) {
   }
 }
 
+void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
+  tool_slots_.StopOne(stop);
+  Slot& slot = slots_[stop.slot];
+  if (slot.phase != Phase::kRunning) return;
+  const TaskToRun& task = slot.work.tasks[slot.next];
+  if (task.chunk != stop.chunk || task.index != stop.index) return;
+  spdlog::warn("event=copy_stopped batch={} task={} reason=\"the task was started again\"",
+               slot.work.batch, task.task + 1);
+  slot.was_stopped = true;
+  slot.phase = Phase::kTimedOut;
+  StopChild(stop.slot, false);
+}
+
 // TERM, and KILL after the grace; the latter at once when there is none. A stopped process (Ctrl-Z)
 // must be continued to hear the TERM.
 void ExecLoop::StopChild(uint32_t slot_number, bool now) {

@@ -97,6 +97,9 @@ bool Executor::Deliver(Message message) {
   std::visit(Overloaded{
                  [&](RunTasks& work) { answered = OnRun(std::move(work)); },
                  [this](StopTasks& stop) { OnStop(stop); },
+                 [this](StopAttempt& stop) {
+                   for (auto& [name, handler] : handlers_) handler->StopOne(stop);
+                 },
                  [this](DrainSlots&) {
                    for (auto& [name, handler] : handlers_) handler->Drain();
                  },

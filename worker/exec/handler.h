@@ -46,6 +46,8 @@ class Handler {
   virtual bool Run(RunTasks work) = 0;
   // Answered with TasksStopped, each, after the last TasksRan of what was stopped.
   virtual void Stop(const StopTasks& stop) = 0;
+  // Does nothing by default: a task that is no process has no effects, and may run to its end.
+  virtual void StopOne(const StopAttempt& stop) {}
   // See DrainSlots.
   virtual void Drain() = 0;
 };

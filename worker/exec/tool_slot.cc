@@ -1,8 +1,8 @@
 #include "worker/exec/tool_slot.h"
 
 #include <algorithm>
+#include <iterator>
 
-#include "worker/exec/shared_term.h"
 #include "worker/exec/spec_times.h"
 
 namespace fanmill {
@@ -38,6 +38,12 @@ void ToolSlot::Stop(const StopTasks& stop, Instant now) {
   }
 }
 
+void ToolSlot::StopOne(const StopAttempt& stop, Instant now) {
+  if (tasks_ == nullptr || is_cancelled_ || busy_ == nullptr || !tasks_->Runs(stop)) return;
+  is_cancelled_ = true;
+  busy_->process->Stop(now, false);
+}
+
 void ToolSlot::Postpone(Duration pause) {
   if (tasks_ != nullptr) tasks_->Postpone(pause);
   for (Instance& instance : instances_) instance.process->Postpone(pause);
@@ -69,9 +75,20 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   if (busy_ == nullptr) return ChooseProcess(tasks, now);
   ToolProcess& process = *busy_->process;
   if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) tasks.SendTo(process, now);
-  std::vector<ToolAnswer> answers = busy_->Advance(now);
-  const bool has_answers = !answers.empty();
-  tasks.OnAnswers(std::move(answers), now);
+  if (answers_.empty()) answered_ = now;
+  std::ranges::move(busy_->Advance(now), std::back_inserter(answers_));
+  const bool has_answers = !answers_.empty();
+  // R66: a tool may answer early when it receives SIGTERM.
+  const EndsWithWorker with_worker =
+      has_answers ? term_.Judge(tasks.Running(answered_, Duration{0}), drains, now)
+                  : EndsWithWorker::kNo;
+  if (with_worker == EndsWithWorker::kNotKnownYet) return After(now, kLookForDrain);
+  if (with_worker == EndsWithWorker::kYes) {
+    answers_.clear();
+    is_cancelled_ = true;
+    process.Stop(now, false);
+  }
+  tasks.OnAnswers(std::exchange(answers_, {}), now);
   if (tasks.IsDone() || (process.phase() == ToolPhase::kReady && tasks.IsWaiting())) return now;
   if (process.phase() == ToolPhase::kGone) return OnGone(tasks, now, drains);
   // Tasks cannot be taken out of a tool. Right after an answer, stopping it loses the least work.
@@ -105,9 +122,11 @@ Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
 
 Instant ToolSlot::OnGone(ToolTasks& tasks, Instant now, bool drains) {
   const ToolEnd& end = busy_->process->end();
-  const EndsWithWorker with_worker = end.cause == ToolEnd::Cause::kDied
-                                         ? JudgeEnding(end.ending, drains, now - busy_->gone)
-                                         : EndsWithWorker::kNo;
+  const Duration patience = TermPatience(end.ending, busy_->gone - busy_->started);
+  const EndsWithWorker with_worker =
+      end.cause == ToolEnd::Cause::kDied
+          ? term_.Judge(tasks.Running(busy_->gone, patience), drains, now)
+          : EndsWithWorker::kNo;
   if (with_worker == EndsWithWorker::kNotKnownYet) return After(now, kLookForDrain);
   if (is_cancelled_ || with_worker == EndsWithWorker::kYes) {
     tasks.GiveBack(now);

@@ -17,12 +17,13 @@ namespace fanmill {
 
 class ToolSlot {
  public:
-  ToolSlot(const HandlerTools& tools, WatchDescriptor watch)
-      : tools_(tools), watch_(std::move(watch)) {}
+  ToolSlot(const HandlerTools& tools, SharedTerm& term, WatchDescriptor watch)
+      : tools_(tools), term_(term), watch_(std::move(watch)) {}
 
   // Advance follows each of these.
   void Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now);
   void Stop(const StopTasks& stop, Instant now);
+  void StopOne(const StopAttempt& stop, Instant now);
   void Postpone(Duration pause);
   // Does what is due, and returns when it wants the next call. `drains_since`: kNever if the
   // worker does not drain.
@@ -51,11 +52,14 @@ class ToolSlot {
   Instant OnGone(ToolTasks& tasks, Instant now, bool drains);
 
   const HandlerTools& tools_;
+  SharedTerm& term_;
   const WatchDescriptor watch_;
   std::list<Instance> instances_;  // the one that was used last comes first
   std::shared_ptr<Tool> tool_;     // of the tasks
   std::unique_ptr<ToolTasks> tasks_;
-  Instance* busy_ = nullptr;  // with the tasks
+  Instance* busy_ = nullptr;         // with the tasks
+  std::vector<ToolAnswer> answers_;  // that have arrived, and may follow a shared SIGTERM
+  Instant answered_{};               // when the first of them arrived
   bool is_cancelled_ = false;
   int unkillable_ = 0;
 };

@@ -14,7 +14,7 @@ void ToolSlots::Run(RunTasks work) {
   if (tool == nullptr) tool = std::make_shared<Tool>(tools_, work);
   const uint32_t number = work.slot;
   const auto watch = [this, number](int fd, uint32_t events) { watch_(number, fd, events); };
-  slots_.try_emplace(number, tools_, watch).first->second.Run(tool, std::move(work), Now());
+  slots_.try_emplace(number, tools_, term_, watch).first->second.Run(tool, std::move(work), Now());
   Advance(number);
 }
 
@@ -23,6 +23,13 @@ void ToolSlots::Stop(const StopTasks& stop) {
     slot.Stop(stop, Now());
     Advance(number);
   }
+}
+
+void ToolSlots::StopOne(const StopAttempt& stop) {
+  const auto slot = slots_.find(stop.slot);
+  if (slot == slots_.end()) return;
+  slot->second.StopOne(stop, Now());
+  Advance(stop.slot);
 }
 
 void ToolSlots::Drain() {

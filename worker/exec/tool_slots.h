@@ -22,11 +22,12 @@ class ToolSlots {
   // After this, the loop calls Advance with the slot for each event of the descriptor.
   using Watch = std::function<void(uint32_t slot, int fd, uint32_t events)>;
 
-  ToolSlots(const HandlerTools& tools, Watch watch)
-      : tools_(tools), watch_(std::move(watch)), timers_(tools.table.slots()) {}
+  ToolSlots(const HandlerTools& tools, SharedTerm& term, Watch watch)
+      : tools_(tools), term_(term), watch_(std::move(watch)), timers_(tools.table.slots()) {}
 
   void Run(RunTasks work);
   void Stop(const StopTasks& stop);
+  void StopOne(const StopAttempt& stop);
   void Drain();
   void Postpone(Duration pause);
   void Advance(uint32_t slot);
@@ -40,6 +41,7 @@ class ToolSlots {
 
  private:
   const HandlerTools& tools_;
+  SharedTerm& term_;
   const Watch watch_;
   std::map<std::pair<std::string, uint32_t>, std::shared_ptr<Tool>> known_;  // by handler and batch
   std::map<uint32_t, ToolSlot> slots_;                                       // that have had a tool

@@ -86,6 +86,11 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
   since_ = now;
 }
 
+bool ToolTasks::Runs(const StopAttempt& attempt) const {
+  if (sent_ == next_) return false;
+  return work_.tasks[next_].chunk == attempt.chunk && work_.tasks[next_].index == attempt.index;
+}
+
 void ToolTasks::Refuse(Instant now) {
   while (!IsDone()) tally_.Add(tool_.Refusal(work_.tasks[next_++]), now);
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "worker/exec/handler.h"
+#include "worker/exec/shared_term.h"
 #include "worker/exec/tally.h"
 #include "worker/exec/tool.h"
 #include "worker/tool/tool_process.h"
@@ -34,6 +35,11 @@ class ToolTasks {
 
   bool IsDone() const { return next_ == work_.tasks.size(); }
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
+  bool Runs(const StopAttempt& attempt) const;
+  // Returns the first attempt without an end. REQUIRES: !IsDone().
+  SharedTerm::Attempt Running(Instant ended, Duration patience) const {
+    return {work_.tasks[next_].attempt, since_, ended, patience};
+  }
   const RunTasks& work() const { return work_; }
 
  private:

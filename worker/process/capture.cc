@@ -91,13 +91,22 @@ void CapturedStream::AddNote(const std::string& note, uint64_t cap) {
   }
 }
 
+void CapturedStream::KeepEnd(size_t bytes) {
+  const uint64_t from = size_ - std::min<uint64_t>(size_, bytes);
+  head_ = spilled() ? Read(from, bytes).value_or("") : head_.substr(from);
+  CloseEnd(file_);
+  dropped_ += size_ - head_.size();
+  if (!head_.empty() && !head_.ends_with('\n')) head_ += '\n';
+  size_ = head_.size();
+}
+
 // The file holds the whole stream, its head included, so that it can be read as one. Where it does
 // not take the head, the head stays in memory, and there is no file.
 bool CapturedStream::SpillHead(const std::string& spill_dir) {
   FANMILL_CHECK(!head_.empty(), "one read is more than what is kept in memory");
   file_ = OpenUnlinked(spill_dir);
   if (file_ < 0) {
-    trouble_ = "cannot create a file for the output in " + spill_dir + ": " + std::strerror(errno);
+    trouble_ = std::strerror(errno);
     return false;
   }
   size_ = 0;
@@ -115,7 +124,7 @@ bool CapturedStream::WriteOut(const char* bytes, size_t size) {
     const ssize_t n = pwrite(file_, bytes, size, static_cast<off_t>(size_));
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) {
-      trouble_ = std::string("cannot store more output: ") + std::strerror(errno);
+      trouble_ = std::strerror(errno);
       return false;
     }
     bytes += n;

@@ -1,0 +1,57 @@
+#include "tests/sim/copy_checker.h"
+
+#include <algorithm>
+#include <string>
+
+namespace fanmill::sim {
+namespace {
+
+// A worker is reachable if its reports have arrived for a while, without a longer gap.
+constexpr Duration kReportGapMax = Millis(1500);
+constexpr Duration kReachableAfter = Seconds(2);
+
+std::string CopyText(std::pair<uint32_t, uint64_t> task) {
+  return "task " + std::to_string(task.second) + " of batch " + std::to_string(task.first);
+}
+
+}  // namespace
+
+void CopyChecker::OnStart(Place place, uint32_t batch, uint64_t task) {
+  running_[place] = {{batch, task}, scheduler_.now()};
+  last_start_[{batch, task}] = place;
+  cut_short_.erase({batch, task});
+}
+
+void CopyChecker::OnStoppedAsCopy(Place place) {
+  const Task task = running_.at(place).task;
+  coverage_.Count(closed_.contains(task.first) ? "seen.copy_stopped_late" : "seen.copy_stopped");
+  if (last_start_.at(task) == place) cut_short_.insert(task);
+}
+
+void CopyChecker::OnDied(uint64_t incarnation) {
+  std::erase_if(running_, [&](const auto& entry) { return entry.first.first == incarnation; });
+}
+
+void CopyChecker::OnReport(uint64_t incarnation) {
+  const Instant now = scheduler_.now();
+  Contact& contact = contacts_.try_emplace(incarnation, Contact{now, now}).first->second;
+  if (now - contact.last > kReportGapMax) contact.since = now;
+  contact.last = now;
+}
+
+void CopyChecker::OnClosed(uint32_t batch, bool cancelled) {  // R148, R149
+  if (!closed_.insert(batch).second || cancelled) return;
+  for (const Task& task : cut_short_) {
+    if (task.first == batch) checker_.Fail("the last copy of " + CopyText(task) + " was stopped");
+  }
+  for (const auto& [place, copy] : running_) {
+    const auto contact = contacts_.find(place.first);
+    if (copy.task.first != batch || contact == contacts_.end()) continue;
+    const auto [since, last] = contact->second;
+    const bool is_reachable = scheduler_.now() - last <= kReportGapMax &&
+                              last - std::max(since, copy.started) >= kReachableAfter;
+    if (is_reachable) checker_.Fail("a copy of " + CopyText(copy.task) + " outlasts its batch");
+  }
+}
+
+}  // namespace fanmill::sim

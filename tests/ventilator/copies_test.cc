@@ -1,0 +1,232 @@
+// Tasks that may run in two places, patience with silent workers, and tasks that may not run again.
+#include "tests/ventilator/rig.h"
+
+namespace fanmill {
+namespace {
+
+// Reports the chunk's first task as running for `age`, in answer to every question so far.
+void ReportRunning(Rig& rig, uint64_t worker, const pb::TaskChunk& chunk, Duration age) {
+  rig.Report(worker, [&](pb::LeaseReport& report) {
+    report.set_sequence(UINT32_MAX);
+    pb::HeldChunk& held = *report.add_held();
+    held.set_chunk(chunk.chunk());
+    held.set_batch(chunk.batch());
+    pb::RunningTask& running = *report.add_running();
+    running.set_chunk(chunk.chunk());
+    running.set_slot(1);
+    running.set_batch(chunk.batch());
+    running.set_task(chunk.tasks().first());
+    running.set_age_us(static_cast<uint64_t>(age.count()));
+  });
+}
+
+void ReportIdle(Rig& rig, uint64_t worker) {
+  rig.Report(worker, [](pb::LeaseReport& report) { report.set_sequence(UINT32_MAX); });
+}
+
+pb::HeldChunk Unfinished(const pb::TaskChunk& chunk) {
+  pb::HeldChunk held;
+  held.set_chunk(chunk.chunk());
+  held.set_batch(chunk.batch());
+  *held.mutable_tasks() = chunk.tasks();
+  return held;
+}
+
+bool KeepsOpen(Rig& rig, uint32_t batch) {
+  rig.Sent(pb::Envelope::kFactsRequest);
+  rig.Pass(Millis(600));
+  return rig.FactsOf(batch).keep_open();
+}
+
+// Worker 1 has fallen silent with the only task, and worker 2 has a second copy since then.
+struct TwoCopies {
+  TwoCopies() {
+    rig.Tell();
+    rig.Ready(1, 1);
+    batch = rig.Batch(1);
+    first = rig.Chunks().at(0);
+    ReportRunning(rig, 1, first, Millis(1));
+    rig.Pass(Seconds(6));
+    rig.Ready(2, 1);
+    second = rig.Chunks().at(0);
+    rig.Pass(Seconds(1));
+    ReportRunning(rig, 2, second, Seconds(1));
+  }
+  Rig rig;
+  uint32_t batch;
+  pb::TaskChunk first, second;
+};
+
+TEST(Copies, StartOnlyAfterTheSinkHasAgreedToKeepTheBatchOpen) {  // R148
+  Rig rig;
+  rig.confirms_keep_open = false;
+  rig.Tell();
+  rig.Ready(1, 1);
+  const uint32_t batch = rig.Batch(1);
+  EXPECT_FALSE(KeepsOpen(rig, batch)) << "a batch without a loss ends as soon as it can";
+  rig.Chunks();
+  rig.Pass(Seconds(6));
+  rig.Ready(2, 1);
+  EXPECT_TRUE(KeepsOpen(rig, batch));
+  EXPECT_TRUE(rig.Chunks().empty());
+  pb::KnownFacts known;
+  known.set_batch(batch);
+  rig.Facts(known);
+  EXPECT_EQ(rig.Chunks().size(), 1u);
+}
+
+TEST(Copies, TheEarlierOneStopsWhenItsWorkerReturns) {  // R149
+  TwoCopies two;
+  Rig& rig = two.rig;
+  EXPECT_EQ(rig.Counted("R149"), 0u);
+  rig.Hello(1, 1, {Unfinished(two.first)});
+  ReportRunning(rig, 1, two.first, Seconds(7));
+  const pb::LeaseReply reply = rig.Reply();
+  ASSERT_EQ(reply.stop_size(), 1);
+  EXPECT_EQ(reply.stop(0).chunk(), two.first.chunk());
+  ReportRunning(rig, 2, two.second, Seconds(1));
+  EXPECT_EQ(rig.Counted("R149"), 1u);
+}
+
+TEST(Copies, NoneStopsIfTheSilentWorkerStartedItsCopyLater) {  // R149
+  TwoCopies two;
+  two.rig.Hello(1, 1, {Unfinished(two.first)});
+  ReportRunning(two.rig, 1, two.first, Millis(500));
+  ReportRunning(two.rig, 2, two.second, Seconds(1));
+  EXPECT_EQ(two.rig.Counted("R149"), 0u);
+}
+
+TEST(Copies, KeepTheBatchOpenUntilTheLastOneHasEnded) {  // R148
+  TwoCopies two;
+  Rig& rig = two.rig;
+  pb::KnownFacts known;  // the result of the first copy has arrived after all
+  known.set_batch(two.batch);
+  RangeSet ok;
+  ok.Add(0);
+  *known.mutable_ok() = ok.Pack();
+  rig.Facts(known);
+  ReportRunning(rig, 2, two.second, Seconds(1));
+  EXPECT_EQ(rig.Counted("R149"), 0u);
+  EXPECT_TRUE(KeepsOpen(rig, two.batch));
+  EXPECT_EQ(rig.Progress(two.batch).waiting(),
+            "all tasks have ended; waiting for a second copy of a task on worker w2 on ");
+  ReportIdle(rig, 2);
+  EXPECT_FALSE(KeepsOpen(rig, two.batch));
+}
+
+TEST(Copies, DoNotKeepTheBatchOpenOnAWorkerThatIsStillSilent) {  // R148, R149
+  TwoCopies two;
+  Rig& rig = two.rig;
+  rig.AckWhole({two.second.chunk()});
+  ReportIdle(rig, 2);
+  EXPECT_FALSE(KeepsOpen(rig, two.batch));
+  rig.Close(two.batch, false, 1);
+  rig.Hello(1, 1, {Unfinished(two.first)});
+  ReportRunning(rig, 1, two.first, Seconds(8));
+  EXPECT_EQ(rig.Reply().stop_size(), 1);
+}
+
+// Worker 1 has run the only task for `age`, and falls silent.
+pb::TaskChunk FallSilentAfter(Rig& rig, Duration age) {
+  rig.Tell();
+  rig.Ready(1, 1);
+  rig.Batch(1);
+  const pb::TaskChunk chunk = rig.Chunks().at(0);
+  ReportRunning(rig, 1, chunk, age);
+  return chunk;
+}
+
+TEST(Patience, IsAQuarterOfTheRunTimeAndTenMinutesAtMost) {  // R150
+  for (const auto& [age, patience] : {std::pair(10, 5), {120, 30}, {36000, 600}}) {
+    Rig rig;
+    FallSilentAfter(rig, Seconds(age));
+    rig.Pass(Seconds(patience) - Millis(100));
+    EXPECT_EQ(rig.Counted("redelivered"), 0u) << age;
+    rig.Pass(Seconds(1));
+    EXPECT_EQ(rig.Counted("redelivered"), 1u) << age;
+    EXPECT_EQ(rig.Counted("R50"), 1u) << age;
+  }
+}
+
+TEST(Patience, LetsAWorkerThatReturnsKeepItsTask) {  // R150
+  Rig rig;
+  const pb::TaskChunk chunk = FallSilentAfter(rig, Seconds(3600));
+  rig.Pass(Seconds(20));
+  EXPECT_TRUE(rig.Progress(1).waiting().starts_with("no contact with worker w1"));
+  rig.Ready(2, 1);
+  EXPECT_EQ(rig.Hello(1, 1, {Unfinished(chunk)}).verdicts(0).kind(), pb::ADOPT);
+  EXPECT_TRUE(rig.Chunks().empty());
+  EXPECT_EQ(rig.Counted("redelivered"), 0u);
+}
+
+TEST(Patience, EndsWhenANewWorkerTakesTheSilentOnesName) {  // R150
+  Rig rig;
+  FallSilentAfter(rig, Seconds(3600));
+  rig.Pass(Seconds(20));
+  rig.FromWorker(2, [](pb::Envelope& e) {
+    e.mutable_lease_hello()->set_name("w1");
+    e.mutable_lease_hello()->set_slots(1);
+  });
+  rig.Pass(Seconds(1));
+  EXPECT_EQ(rig.Counted("redelivered"), 1u);
+}
+
+uint32_t BatchWithoutRerun(Rig& rig, uint64_t tasks) {
+  pb::Spec spec;
+  spec.set_handler("noop");
+  spec.set_no_rerun(true);
+  spec.set_expected_us(1);
+  const uint32_t batch = rig.Open(spec);
+  rig.Append(batch, 0, tasks);
+  rig.Seal(batch, tasks);
+  rig.StartBatch(batch);
+  return batch;
+}
+
+TEST(NoRerun, LosesTheTasksOfASilentWorkerAndNoOthers) {  // R151
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 2);
+  const uint32_t batch = BatchWithoutRerun(rig, 100);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), (std::vector<uint64_t>{0, 1})) << "none waits in a worker";
+  rig.Pass(Seconds(6));
+  const pb::BatchFacts facts = rig.FactsOf(batch);
+  ASSERT_EQ(facts.finalise_size(), 2);
+  EXPECT_EQ(facts.finalise(0).status(), pb::LOST);
+  EXPECT_EQ(facts.finalise(0).cause(),
+            "its worker stopped responding, and --no-rerun forbids a second start");
+  rig.Ready(2, 1);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{2});
+}
+
+TEST(NoRerun, LosesOnlyTasksThatWereHandedOutBeforeARestart) {  // R151
+  Rig before;
+  before.Tell();
+  before.Ready(1, 2);
+  const uint32_t batch = BatchWithoutRerun(before, 100);
+  DispatcherOptions options = RigOptions();
+  options.epoch = kEpoch + 1;
+  options.workers_are_new = true;
+  Rig rig(options, before.journal);
+  rig.Tell();
+  pb::KnownFacts known;
+  known.set_batch(batch);
+  known.set_answered_through(100);
+  rig.Facts(known);
+  rig.Pass(Millis(100));
+  EXPECT_EQ(rig.FactsOf(batch).finalise_size(), 2);
+  rig.Ready(2, 1);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{2});
+}
+
+TEST(NoRerun, ExcludesRetries) {  // R151
+  Rig rig;
+  pb::Spec spec;
+  spec.set_handler("noop");
+  spec.set_no_rerun(true);
+  spec.set_retries(1);
+  EXPECT_EQ(rig.Open(spec), 0u);
+}
+
+}  // namespace
+}  // namespace fanmill
