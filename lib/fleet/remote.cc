@@ -11,10 +11,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
 #include "lib/fleet/ssh_error.h"
 #include "lib/fleet/start_program.h"
@@ -27,9 +29,13 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr char kMark[] = "@fanmill ";
-constexpr char kSshFlags[] =
-    " -T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 --";
-constexpr size_t kOutputBytesMax = 1 << 20;  // a greeting may be long
+constexpr char kTextMark[] = "\n@fanmill text\n";
+constexpr size_t kOutputBytesMax = 2 << 20;  // a greeting and the end of a log
+
+// These override what ssh_config(5) may set for interactive logins.
+constexpr const char* kScriptSettings[] = {"ClearAllForwardings=yes", "RemoteCommand=none",
+                                           "SessionType=default", "StdinNull=no",
+                                           "ForkAfterAuthentication=no"};
 
 // A file without a name, in memory.
 absl::StatusOr<FileDescriptor> NamelessFile() {
@@ -72,18 +78,30 @@ std::string RemoteCommand(const std::string& script) {
   return absl::StrCat("sh -c 'eval \"$(dd bs=1 count=", script.size(), " 2>/dev/null)\"'");
 }
 
-// Returns whether ssh is a word of the command, as in "sshpass -e /usr/bin/ssh -F my_config".
-bool CallsSsh(const std::string& command) {
-  const std::vector<std::string> words = absl::StrSplit(command, absl::ByAnyChar(" \t'\""));
-  return std::ranges::any_of(
-      words, [](const std::string& word) { return word == "ssh" || word.ends_with("/ssh"); });
+// BatchMode does not reach the ssh that logs in to a jump host. That ssh passes its question to
+// this script, which ends it: without an answer, it would try an empty password. "none" marks a
+// notice, such as the request to touch a security key.
+absl::StatusOr<FileDescriptor> AskpassFile() {
+  return InputOf(
+      {"", absl::StrCat("#!/bin/sh\n[ \"$SSH_ASKPASS_PROMPT\" != none ] || exit 0\n",
+                        "printf '%s%s\\n' '", kSshQuestion, "' \"$1\" >&2\nkill -9 $PPID\n")});
 }
 
-// The user's command is for a shell to read; the host and what runs there are words of their own.
-std::vector<std::string> LocalCommand(const SshOptions& options, const RemoteCall& call) {
-  const char* const flags = CallsSsh(options.command) ? kSshFlags : "";
-  return {"/bin/sh", "-c",      absl::StrCat("exec ", options.command, flags, " \"$@\""),
-          "ssh",     call.host, RemoteCommand(call.script)};
+// A directory that is gone matters only if the command has a relative path.
+std::string EnterDirectory(const SshOptions& options) {
+  if (options.directory.empty()) return "";
+  return absl::StrCat("cd ", ShellQuote(options.directory), " 2>/dev/null\n");
+}
+
+void ReadAnswer(std::string output, RemoteAnswer& answer) {
+  if (const size_t mark = output.find(kTextMark); mark != std::string::npos) {
+    answer.text = output.substr(mark + sizeof kTextMark - 1);
+    output.resize(mark);
+  }
+  for (const absl::string_view line : absl::StrSplit(output, '\n')) {
+    const std::string text(line);
+    if (text.starts_with(kMark)) answer.lines.push_back(text.substr(sizeof kMark - 1));
+  }
 }
 
 // Returns the exit code, as a shell has it.
@@ -113,7 +131,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int BecomeShell(v
     syscall(SYS_rt_sigaction, number, kDefaultAction, nullptr, _NSIG / 8);
   }
   syscall(SYS_rt_sigprocmask, SIG_SETMASK, &plan->blocked, nullptr, _NSIG / 8);
-  long result = 0;
+  long result = syscall(SYS_setsid);
   for (int fd = 0; fd < 3 && result >= 0; ++fd) {
     const int from = plan->streams[fd];
     result = from == fd ? syscall(SYS_fcntl, fd, F_SETFD, 0) : syscall(SYS_dup3, from, fd, 0);
@@ -139,10 +157,40 @@ int Spawn(const std::vector<std::string>& words, int input, int output, int erro
 
 }  // namespace
 
+bool CallsSsh(const SshOptions& options) {
+  const std::vector<std::string> words = absl::StrSplit(options.command, absl::ByAnyChar(" \t'\""));
+  return std::ranges::any_of(
+      words, [](const std::string& word) { return word == "ssh" || word.ends_with("/ssh"); });
+}
+
+// The user's command is for a shell to read; the other words stay as they are.
+std::vector<std::string> SshCommand(const SshOptions& options, const std::string& askpass,
+                                    const std::vector<std::string>& words) {
+  std::string script = EnterDirectory(options);
+  if (CallsSsh(options)) {
+    absl::StrAppend(&script, "export SSH_ASKPASS_REQUIRE=force SSH_ASKPASS=", ShellQuote(askpass),
+                    "\n");
+  }
+  absl::StrAppend(&script, "exec ", options.command, " \"$@\"");
+  std::vector<std::string> command = {"/bin/sh", "-c", script, "ssh"};
+  command.insert(command.end(), words.begin(), words.end());
+  return command;
+}
+
+std::vector<std::string> SshFlags(const std::vector<std::string>& settings) {
+  std::vector<std::string> flags = {"-T", "-x"};
+  for (const char* const setting :
+       {"BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "PermitLocalCommand=no"}) {
+    flags.insert(flags.end(), {"-o", setting});
+  }
+  for (const std::string& setting : settings) flags.insert(flags.end(), {"-o", setting});
+  return flags;
+}
+
 absl::Status CheckSsh(const SshOptions& options) {
   const FileDescriptor nothing(open("/dev/null", O_RDWR | O_CLOEXEC));
-  const std::string look =
-      absl::StrCat("set -- ", options.command, "\ncommand -v \"$1\" || exit 1");
+  const std::string look = absl::StrCat(EnterDirectory(options), "set -- ", options.command,
+                                        "\ncommand -v \"$1\" || exit 1");
   pid_t pid = 0;
   FileDescriptor ended;
   const int error =
@@ -154,8 +202,13 @@ absl::Status CheckSsh(const SshOptions& options) {
                    "command with --ssh"));
 }
 
+RemoteCalls::RemoteCalls(SshOptions options)
+    : options_(std::move(options)),
+      settings_(std::begin(kScriptSettings), std::end(kScriptSettings)) {}
+
+// The process group of an ssh includes the logins to its jump hosts.
 RemoteCalls::~RemoteCalls() {
-  for (const Attempt& attempt : running_) kill(attempt.pid, SIGTERM);
+  for (const Attempt& attempt : running_) kill(-attempt.pid, SIGTERM);
   for (const Attempt& attempt : running_) AwaitExit(attempt.pid);
 }
 
@@ -182,50 +235,75 @@ std::optional<RemoteAnswer> RemoteCalls::Next(Duration timeout) {
   return Finish(std::move(attempt));
 }
 
-absl::Status RemoteCalls::Start(Attempt& attempt) const {
-  const absl::StatusOr<FileDescriptor> input = InputOf(attempt.call);
+absl::Status RemoteCalls::Start(Attempt& attempt) {
+  if (askpass_.get() < 0) {
+    absl::StatusOr<FileDescriptor> askpass = AskpassFile();
+    if (!askpass.ok()) return askpass.status();
+    askpass_ = *std::move(askpass);
+  }
+  absl::StatusOr<FileDescriptor> input = InputOf(attempt.call);
   if (!input.ok()) return input.status();
   absl::StatusOr<FileDescriptor> output = NamelessFile();
   if (!output.ok()) return output.status();
   absl::StatusOr<FileDescriptor> errors = NamelessFile();
   if (!errors.ok()) return errors.status();
-  const int error = Spawn(LocalCommand(options_, attempt.call), input->get(), output->get(),
-                          errors->get(), attempt.pid, attempt.ended);
+  const int error = Spawn(LocalCommand(attempt.call), input->get(), output->get(), errors->get(),
+                          attempt.pid, attempt.ended);
   if (error != 0) return absl::UnavailableError("cannot start ssh: " + ErrorText(error));
   attempt.deadline = After(Now(), attempt.call.patience);
+  attempt.settings = settings_.size();
+  attempt.input = *std::move(input);
   attempt.output = *std::move(output);
   attempt.errors = *std::move(errors);
   return absl::OkStatus();
+}
+
+std::vector<std::string> RemoteCalls::LocalCommand(const RemoteCall& call) const {
+  std::vector<std::string> words;
+  if (CallsSsh(options_)) {
+    words = SshFlags(settings_);
+    if (!call.jump.empty()) words.insert(words.end(), {"-o", "ProxyJump=" + call.jump});
+    words.emplace_back("--");
+  }
+  words.push_back(call.destination.empty() ? call.host : call.destination);
+  words.push_back(RemoteCommand(call.script));
+  return SshCommand(options_, absl::StrCat("/proc/", getpid(), "/fd/", askpass_.get()), words);
 }
 
 void RemoteCalls::KillLateCalls() {
   for (Attempt& attempt : running_) {
     if (Now() < attempt.deadline) continue;
     attempt.is_late = true;
-    kill(attempt.pid, SIGKILL);
+    kill(-attempt.pid, SIGKILL);
   }
 }
 
 // Returns nothing if the call is repeated.
 std::optional<RemoteAnswer> RemoteCalls::Finish(Attempt attempt) {
-  const int code = AwaitExit(attempt.pid);
   RemoteAnswer answer{attempt.call.host};
-  for (const absl::string_view line : absl::StrSplit(TextOf(attempt.output), '\n')) {
-    const std::string text(line);
-    if (text.starts_with(kMark)) answer.lines.push_back(text.substr(sizeof kMark - 1));
-  }
+  ReadAnswer(TextOf(attempt.output), answer);
+  // After a success, the login to a jump host may serve a shared connection (ControlPersist).
+  if (answer.lines.empty()) kill(-attempt.pid, SIGKILL);
+  const int code = AwaitExit(attempt.pid);
   if (!answer.lines.empty()) return answer;
+  // ssh reads the script only after the login.
+  answer.is_reached = lseek(attempt.input.get(), 0, SEEK_CUR) != 0;
   if (attempt.is_late) {
     answer.error = "it did not answer within " + FormatDuration(attempt.call.patience);
     return answer;
   }
   const std::string errors = TextOf(attempt.errors);
-  if (IsCutOff(errors) && !attempt.is_last) {
+  std::erase_if(settings_, [&errors](const auto& each) { return IsUnknownSetting(each, errors); });
+  if (!answer.is_reached && settings_.size() < attempt.settings) {
+    waiting_.push_front({std::move(attempt.call), attempt.is_last});
+    return std::nullopt;
+  }
+  if (!answer.is_reached && IsCutOff(errors) && !attempt.is_last) {
     waiting_.push_back({std::move(attempt.call), true});
     return std::nullopt;
   }
-  answer.error = ExplainSshError(answer.host, code, errors);
-  answer.is_reached = !IsLoginFailure(errors);
+  const std::string& destination = attempt.call.destination;
+  answer.error = ExplainSshError(destination.empty() ? answer.host : destination, code, errors);
   return answer;
 }
 

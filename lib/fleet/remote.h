@@ -1,7 +1,7 @@
 // RemoteCalls: runs shell scripts on other machines over ssh, several at a time.
 //
 // It needs no threads and no pipes: each ssh reads from a file without a name, which may hold a
-// key, and writes into two others.
+// key, and writes into two others. Each ssh has a session of its own, without a terminal.
 #ifndef FANMILL_LIB_FLEET_REMOTE_H_
 #define FANMILL_LIB_FLEET_REMOTE_H_
 
@@ -24,7 +24,22 @@ struct SshOptions {
   std::string command = "ssh";
   // The number of logins at a time. sshd refuses some from 10 on (MaxStartups in sshd_config(5)).
   uint32_t fanout = 8;
+  // The command runs here, because it may contain relative paths. Empty: the current directory.
+  std::string directory = {};
+  // The directory of the cluster. It keeps the logs of stopped hosts, and the record of tunnels.
+  std::string state = {};
 };
+
+// Returns whether ssh is a word of the command, as in "sshpass -e /usr/bin/ssh -F my_config".
+bool CallsSsh(const SshOptions& options);
+
+// Returns the command line that runs the command of `options` with these words. `askpass` is the
+// program that receives the questions of ssh.
+std::vector<std::string> SshCommand(const SshOptions& options, const std::string& askpass,
+                                    const std::vector<std::string>& words);
+
+// Returns the options of ssh for a login without a user, and for these settings ("NAME=VALUE").
+std::vector<std::string> SshFlags(const std::vector<std::string>& settings);
 
 // Refuses a command that this machine does not have.
 absl::Status CheckSsh(const SshOptions& options);
@@ -37,7 +52,9 @@ struct RemoteCall {
   std::string input = {};    // what the script can read from its stdin
   std::string archive = {};  // a file whose content follows there; empty: none
   Duration patience =
-      kLoginPatience;  // from the start of ssh; the wait for its turn does not count
+      kLoginPatience;            // from the start of ssh; the wait for its turn does not count
+  std::string destination = {};  // for ssh; empty: `host`
+  std::string jump = {};         // the jump host; empty: as ssh is configured
 };
 
 struct RemoteAnswer {
@@ -45,11 +62,12 @@ struct RemoteAnswer {
   std::vector<std::string> lines = {};  // that the script wrote behind "@fanmill "
   std::string error = {};               // why there are none: a sentence for the user
   bool is_reached = true;               // false: the login failed, and nothing ran there
+  std::string text = {};                // all that the script wrote after the line "@fanmill text"
 };
 
 class RemoteCalls {
  public:
-  explicit RemoteCalls(SshOptions options) : options_(std::move(options)) {}
+  explicit RemoteCalls(SshOptions options);
   RemoteCalls(const RemoteCalls&) = delete;
   RemoteCalls& operator=(const RemoteCalls&) = delete;
   // Ends the calls that are under way.
@@ -64,18 +82,23 @@ class RemoteCalls {
   struct Attempt {
     RemoteCall call;
     bool is_last = false;
+    size_t settings = 0;  // the size of `settings_` at its start
     pid_t pid = 0;
     Instant deadline = kNever;
     bool is_late = false;                     // ssh was killed at the deadline
     FileDescriptor ended = FileDescriptor();  // readable once ssh has ended
+    FileDescriptor input = FileDescriptor();
     FileDescriptor output = FileDescriptor();
     FileDescriptor errors = FileDescriptor();
   };
-  absl::Status Start(Attempt& attempt) const;
+  absl::Status Start(Attempt& attempt);
+  std::vector<std::string> LocalCommand(const RemoteCall& call) const;
   void KillLateCalls();
   std::optional<RemoteAnswer> Finish(Attempt attempt);
 
   SshOptions options_;
+  std::vector<std::string> settings_;  // for ssh, except those that it has refused
+  FileDescriptor askpass_;
   std::deque<Attempt> waiting_;
   std::vector<Attempt> running_;
 };

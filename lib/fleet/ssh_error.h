@@ -6,15 +6,18 @@
 
 namespace fanmill::fleet {
 
+// In the errors of ssh, this text precedes a question that the login to a jump host has asked.
+inline constexpr char kSshQuestion[] = "ssh asks: ";
+
 // `errors`: what ssh wrote to stderr.
 std::string ExplainSshError(const std::string& host, int exit_code, const std::string& errors);
 
-// Returns whether the login failed for sure, so that nothing ran on the host.
-bool IsLoginFailure(const std::string& errors);
-
-// Returns whether the server closed the connection before the login, as sshd does when too many
+// Returns whether the server closed the connection without a reason, as sshd does when too many
 // logins are under way. Another attempt may then succeed.
 bool IsCutOff(const std::string& errors);
+
+// Returns whether this ssh is too old for a setting of its command line, such as "StdinNull=no".
+bool IsUnknownSetting(const std::string& setting, const std::string& errors);
 
 }  // namespace fanmill::fleet
 

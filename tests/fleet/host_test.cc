@@ -74,5 +74,32 @@ TEST(SshError, SaysWhatToDo) {
   EXPECT_FALSE(IsCutOff("ssh: connect to host n1 port 22: Connection refused\n"));
 }
 
+TEST(SshError, NamesTheCauseBehindAJumpHost) {
+  const std::string closed = "Connection closed by UNKNOWN port 65535\r\n";
+  // OpenSSH 9.2 writes both lines, and 10.5 only the second.
+  for (const std::string& end :
+       {"kex_exchange_identification: Connection closed by remote host\r\n" + closed, closed}) {
+    const auto explained = [&end](const std::string& errors) {
+      EXPECT_EQ(IsCutOff(errors + end), errors.empty());
+      return ExplainSshError("n1", 255, errors + end);
+    };
+    EXPECT_EQ(explained("channel 0: open failed: connect failed: Connection refused\r\n"
+                        "stdio forwarding failed\r\n"),
+              "its jump host cannot connect to it: Connection refused");
+    EXPECT_EQ(explained("stdio forwarding failed\r\n"), "its jump host cannot connect to it");
+    EXPECT_EQ(explained("ssh: connect to host gw port 22: No route to host\r\n"),
+              "ssh cannot reach its jump host: connect to host gw port 22: No route to host");
+    EXPECT_THAT(explained("ssh: Could not resolve hostname gw: Name or service not known\r\n"),
+                HasSubstr("jump host: Could not resolve hostname gw"));
+    EXPECT_EQ(explained("alice@gw: Permission denied (publickey).\r\n"),
+              "its jump host refuses the login: alice@gw: Permission denied (publickey).");
+    EXPECT_THAT(explained("ssh asks: The authenticity of host 'gw' can't be established.\n"),
+                HasSubstr("the host key of its jump host is not known here"));
+    EXPECT_THAT(explained("ssh asks: alice@gw's password: \n"),
+                HasSubstr("but asks \"alice@gw's password:\""));
+    EXPECT_EQ(explained(""), "the connection was closed before the login");
+  }
+}
+
 }  // namespace
 }  // namespace fanmill::fleet

@@ -77,6 +77,36 @@ TEST_F(RemoteTest, TriesALoginThatWasCutOffOnceMore) {
   EXPECT_EQ(ReadFile(dir_ / "tries-n1"), "x\nx\n");
 }
 
+TEST_F(RemoteTest, CountsAHostAsReachedOnceSshHasReadTheScript) {
+  RemoteCalls calls(Ssh("[ \"$host\" = n1 ] || head -c 1; echo 'a new message' >&2; exit 255"));
+  for (const char* const host : {"n1", "n2"}) calls.Add({host, "true"});
+  for (const RemoteAnswer& answer : AnswersOf(calls)) {
+    EXPECT_EQ(answer.error, "a new message");
+    EXPECT_EQ(answer.is_reached, answer.host == "n2");
+  }
+}
+
+TEST_F(RemoteTest, OmitsTheSettingsThatAnOldSshRefuses) {
+  WriteFile(dir_ / "ssh",
+            "for name in SessionType StdinNull; do case $* in *$name*)\n"
+            "  echo \"command-line: line 0: Bad configuration option: $(echo $name | tr A-Z a-z)\""
+            " >&2; exit 255;;\n"
+            "esac; done; echo \"@fanmill $*\"");
+  RemoteCalls calls({.command = "sh ./ssh", .directory = dir_ / ""});
+  for (const char* const host : {"n1", "n2"}) calls.Add({host, "true"});
+  for (const RemoteAnswer& answer : AnswersOf(calls)) {
+    EXPECT_THAT(answer.lines, ElementsAre(HasSubstr("RemoteCommand=none"))) << answer.error;
+  }
+}
+
+TEST_F(RemoteTest, PassesOnATextAsItIs) {
+  RemoteCalls calls(Ssh("printf '@fanmill log\\n\\n@fanmill text\\na\\n@fanmill text\\nb'"));
+  calls.Add({"n1", "true"});
+  const RemoteAnswer answer = AnswersOf(calls).at(0);
+  EXPECT_THAT(answer.lines, ElementsAre("log"));
+  EXPECT_EQ(answer.text, "a\n@fanmill text\nb");
+}
+
 TEST_F(RemoteTest, PassesOptionsOnlyToSsh) {
   for (const char* const name : {"ssh", "ssh-like"}) {
     WriteFile(dir_ / name, "echo \"@fanmill $1\"");
