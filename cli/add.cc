@@ -60,8 +60,8 @@ void AddAdd(CommandSpec& app, CommandLine& line) {
   CommandSpec* add = app.AddSubcommand(
       "add",
       "Start workers of a running cluster on further hosts.\n\n"
-      "Use it for a new host, or for one that was restarted. A worker that is running already "
-      "stays.");
+      "Use it for a new host, or for one that was restarted. A host of the cluster keeps the "
+      "settings that you do not pass again. A worker that is running already stays.");
   add->option_group = kExecutionOptions;
   options->hosts.AddTo(*add);
   add->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
@@ -77,7 +77,10 @@ void AddAdd(CommandSpec& app, CommandLine& line) {
   add->option_group = kGeneralOptions;
   AddStateOption(*add, options->state);
   add->footer =
-      "  fanmill add node17\n\n"
+      "  fanmill add node17\n"
+      "  fanmill add 'node[20-23]:8'            # four hosts with 8 slots each\n"
+      "  fanmill add --via gw1 inner1 inner2    # hosts behind a gateway\n"
+      "  fanmill add --tunnel cloud1            # only ssh gets through\n\n"
       "Exit codes: 0 the workers are ready, 2 wrong usage, 5 no cluster is running, 6 hosts are "
       "missing, 128+N ended by signal N.";
   add->run = [options] { return Add(*options); };

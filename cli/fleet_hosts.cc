@@ -2,11 +2,11 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,8 +15,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
-#include "lib/fleet/host_workers.h"
-#include "lib/net/address.h"
+#include "lib/fleet/host_list.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
@@ -25,6 +24,7 @@
 namespace fanmill::cli {
 namespace {
 
+constexpr char kSshDirectoryFile[] = "/ssh_directory";
 constexpr uint32_t kFanoutMax = 256;
 constexpr Duration kReadSlice = Millis(200);  // how soon an interrupt is noticed
 constexpr Duration kRecordRetry = Millis(20);
@@ -45,11 +45,7 @@ absl::Status ReadHostFile(const std::string& file, std::vector<fleet::Host>& hos
     if (SignalSeen() != 0) return absl::CancelledError("interrupted");
     if (*got == Got::kNothingYet) continue;
     if (*got == Got::kEnd) break;
-    const absl::StatusOr<std::optional<fleet::Host>> parsed = fleet::ParseHost(line);
-    absl::Status added = parsed.status();
-    const std::optional<fleet::Host> host = parsed.value_or(std::nullopt);
-    if (host.has_value()) added = fleet::AppendHost(*host, hosts);
-    if (!added.ok()) {
+    if (const absl::Status added = fleet::AppendHostList(line, hosts); !added.ok()) {
       return absl::InvalidArgumentError(
           absl::StrCat(reader.Where(), ": ", std::string(added.message())));
     }
@@ -58,55 +54,67 @@ absl::Status ReadHostFile(const std::string& file, std::vector<fleet::Host>& hos
   return absl::InvalidArgumentError(absl::StrCat(name, " lists no hosts"));
 }
 
-std::string TextOfFile(const std::string& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
-
-// Workers elsewhere cannot reach a controller that listens on 127.0.0.1 only.
-absl::Status CheckReach(const Address& controller, const std::vector<fleet::Host>& hosts,
-                        const fleet::SshOptions& ssh) {
-  if (!IsLocal(controller)) return absl::OkStatus();
-  const absl::StatusOr<std::string> seen = fleet::AddressSeenBy(hosts, ssh, HooksOfCommand());
-  if (!seen.ok()) return seen.status();
-  if (controller.tcp() && IsLocal(Address{*seen, 0, ""})) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the cluster at ", controller.ForPeople(),
-      " accepts only workers on this machine. To use other hosts: fanmill down, then fanmill up "
-      "HOST...; its batches continue"));
-}
+std::string CheckSetting(std::string& value) { return fleet::CheckHostSetting(value); }
 
 void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
   app.AddOption("--setup", worker.setup,
                 "run these commands in a login shell before each worker starts, for example "
                 "'module load x; . env/bin/activate'")
       ->Check(NotEmpty)
+      ->Check(CheckSetting)
       ->ValueName("COMMANDS");
-  const auto pass_on = [&](const char* name, Option::Takes takes, const char* value,
-                           const char* text) {
-    Option* option = app.Add(name, takes, text)->Check(NotEmpty)->ValueName(value);
-    option->store = [&worker, name](const Option::Values& values) {
-      for (const std::string& each : values) {
-        worker.options.insert(worker.options.end(), {name, each});
+  for (const fleet::WorkerOption& each : fleet::kWorkerOptions) {
+    const auto takes = each.is_repeatable ? Option::Takes::kManyValues : Option::Takes::kOneValue;
+    Option* const option = app.Add(each.name, takes, each.help);
+    option->Check(NotEmpty)->Check(CheckSetting)->ValueName(each.value_name);
+    option->store = [&worker, name = each.name](const Option::Values& values) {
+      for (const std::string& value : values) {
+        worker.options.insert(worker.options.end(), {name, value});
       }
     };
+  }
+}
+
+void AddRouteOptions(CommandSpec& app, HostOptions& options) {
+  Option* const via =
+      app.AddOption("--via", options.gateway,
+                    "log in to the hosts through GATEWAY, and start a relay there for their "
+                    "workers. GATEWAY gets the cluster's key")
+          ->Check(NotEmpty)
+          ->Check(
+              [](std::string& name) { return std::string(fleet::CheckGateway(name).message()); })
+          ->ValueName("GATEWAY");
+  app.AddFlag("--tunnel", options.tunnel,
+              "connect the workers through ssh, for hosts that cannot connect to this machine")
+      ->Excludes(via);
+}
+
+// Returns the settings for the hosts that have none of their own.
+fleet::Host DefaultsOf(const HostOptions& options) {
+  fleet::Host host{"", options.slots, options.worker, options.dir};
+  const auto is_given = [&options](const char* name) {
+    const Option* const option =
+        options.command == nullptr ? nullptr : options.command->FindOption(name);
+    return option != nullptr && option->is_given;
   };
-  pass_on("--spill-dir", Option::Takes::kOneValue, "DIR",
-          "directory on each host for the temporary files of large outputs");
-  pass_on("--spool-bytes", Option::Takes::kOneValue, "SIZE",
-          "space in each worker for results that the sink does not have yet");
-  pass_on("--tool", Option::Takes::kManyValues, "NAME=COMMAND",
-          "let each worker offer the handler NAME, which runs this tool");
+  if (is_given("--address") || is_given("--listen")) host.route = {fleet::Route::kDirect};
+  if (options.tunnel) host.route = {fleet::Route::kTunnel};
+  if (!options.gateway.empty()) host.route = {fleet::Route::kGateway, 0, options.gateway};
+  return host;
 }
 
 }  // namespace
 
 void HostOptions::AddTo(CommandSpec& app) {
-  app.AddOption("HOST", words, "other machines that run a worker, as ssh names them")
+  command = &app;
+  app.AddOption("HOST", words,
+                absl::StrCat("other machines that run a worker, as ssh names them. Also a,b and "
+                             "node[01-16], up to ",
+                             fleet::kListedHostsMax, " hosts; node1:4 and 4/node1 get 4 slots"))
       ->ValueName("");
   app.AddOption("--hosts", file,
-                "read further hosts from FILE (-: stdin): HOST [slots=N] on each line, # begins a "
-                "comment")
+                "read further hosts from FILE (-: stdin): HOST [slots=N] on each line, also with "
+                "settings such as setup='...'; # begins a comment")
       ->Check(NotEmpty)
       ->ValueName("FILE");
   app.AddOption("--ssh", ssh, "ssh command, for example 'ssh -F my_config'")
@@ -117,36 +125,62 @@ void HostOptions::AddTo(CommandSpec& app) {
       ->Range(1, kFanoutMax)
       ->ShowDefault()
       ->ValueName("N");
+  app.AddOption("--host-dir", dir,
+                "keep the worker program, the key and the log below this directory of each host")
+      ->Check(NotEmpty)
+      ->Check(CheckSetting)
+      ->Default("~/.cache")
+      ->ValueName("DIR");
+  AddRouteOptions(app, *this);
   AddWorkerSettings(app, worker);
 }
 
 absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
   std::vector<fleet::Host> hosts;
   for (const std::string& word : words) {
-    const absl::StatusOr<std::optional<fleet::Host>> parsed = fleet::ParseHost(word);
-    if (!parsed.ok()) return parsed.status();
-    const std::optional<fleet::Host>& host = *parsed;
-    if (!host.has_value()) {
+    if (fleet::SplitHostLine(word).first.empty()) {
       return absl::InvalidArgumentError("a HOST is empty; is a shell variable unset?");
     }
-    if (absl::Status added = fleet::AppendHost(*host, hosts); !added.ok()) return added;
+    if (absl::Status added = fleet::AppendHostList(word, hosts); !added.ok()) return added;
   }
   if (!file.empty()) {
     if (absl::Status read = ReadHostFile(file, hosts); !read.ok()) return read;
   }
-  for (fleet::Host& host : hosts) {
-    if (host.slots == 0) host.slots = slots;
+  if (hosts.empty() && (tunnel || !gateway.empty() || !dir.empty())) {
+    return absl::InvalidArgumentError(
+        "--host-dir, --via and --tunnel apply to the hosts of this command; name a HOST");
   }
+  const fleet::Host defaults = DefaultsOf(*this);
+  for (fleet::Host& host : hosts) host = host.WithDefaults(defaults);
   return hosts;
 }
 
 fleet::SshOptions HostOptions::Ssh(const fleet::ClusterRecord& record) const {
-  fleet::SshOptions options;
+  fleet::SshOptions options = SshOf(record.state(), ssh);
   options.fanout = fanout;
-  const std::string recorded = record.ssh();
-  if (!recorded.empty()) options.command = recorded;
-  if (!ssh.empty()) options.command = ssh;
   return options;
+}
+
+fleet::SshOptions SshOf(const std::string& state, const std::string& typed) {
+  fleet::SshOptions options;
+  std::error_code error;
+  options.state = std::filesystem::absolute(state, error).string();
+  std::ifstream recorded(state + "/ssh");
+  if (!typed.empty()) {
+    options.command = typed;
+    options.directory = std::filesystem::current_path(error).string();
+  } else if (std::string line; std::getline(recorded, line) && !line.empty()) {
+    options.command = line;
+    std::ifstream directory(state + kSshDirectoryFile);
+    std::getline(directory, options.directory, '\0');
+  }
+  return options;
+}
+
+absl::Status RecordSsh(fleet::ClusterRecord& record, const fleet::SshOptions& ssh) {
+  absl::Status recorded = ReplaceFile(record.state() + kSshDirectoryFile, ssh.directory, false);
+  recorded.Update(record.SetSsh(ssh.command));
+  return recorded;
 }
 
 void AddStateOption(CommandSpec& app, std::string& state) {
@@ -181,48 +215,6 @@ absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Durati
 
 fleet::LaunchHooks HooksOfCommand() {
   return {[] { return SignalSeen() != 0; }, [](const std::string& line) { Say(line); }};
-}
-
-int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
-               const std::vector<fleet::Host>& hosts, client::Cluster& cluster, Duration patience) {
-  const auto missing = [](const absl::Status& why) {
-    const int code = Complain(why);
-    return std::max<int>(code, kExitNoReceipt);  // the cluster itself is running
-  };
-  absl::StatusOr<Address> controller = ParseAddress(record.address(), kControlPort);
-  if (!controller.ok()) return missing(controller.status());
-  if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return missing(usable);
-  if (absl::Status reach = CheckReach(*controller, hosts, ssh); !reach.ok()) return missing(reach);
-  const absl::StatusOr<std::string> id = record.Id();
-  if (!id.ok()) return missing(id.status());
-  absl::StatusOr<fleet::ProgramFolder> program =
-      fleet::PackWorker(fleet::OwnFolder() + "/fanmill-worker");
-  if (!program.ok()) return missing(program.status());
-  // On record first: whatever happens from here on, `fanmill down` looks for their workers.
-  absl::Status recorded = record.SetSsh(ssh.command);
-  std::vector<std::string> first_time;
-  for (const fleet::Host& host : hosts) {
-    recorded.Update(record.PutHost(host));
-    const auto& reached = record.reached_hosts();
-    if (std::ranges::find(reached, host.name, &fleet::Host::name) != reached.end()) continue;
-    first_time.push_back(host.name);
-    recorded.Update(record.PutReachedHost(host));
-  }
-  if (!recorded.ok()) return missing(recorded);
-  const fleet::HostPlan plan{ssh, *id, *controller, TextOfFile(record.KeyFile()),
-                             *std::move(program)};
-  fleet::HostStart start(plan, cluster, HooksOfCommand());
-  const absl::StatusOr<size_t> failed = start.Run(hosts, patience);
-  for (const std::string& name : start.unreached()) {
-    if (std::ranges::find(first_time, name) == first_time.end()) continue;
-    recorded.Update(record.DropReachedHost(name));
-  }
-  recorded.Update(fleet::UpdateHostFailures(record.state(), start.outcomes()));
-  if (!failed.ok()) return missing(failed.status());
-  if (!recorded.ok()) return missing(recorded);
-  if (*failed == 0) return kExitOk;
-  Say("if ssh works and a worker does not become ready, fanmill doctor finds the cause");
-  return kExitNoReceipt;
 }
 
 }  // namespace fanmill::cli

@@ -26,6 +26,11 @@ struct HostOptions {
   std::string ssh;                 // empty: the recorded command, or ssh
   uint32_t fanout = fleet::SshOptions().fanout;
   fleet::WorkerSettings worker;
+  std::string dir;      // on each host
+  std::string gateway;  // empty: none
+  bool tunnel = false;
+  const CommandSpec* command =
+      nullptr;  // its --address or --listen binds the hosts to that address
 
   // Adds HOST..., and the options for ssh and for workers, to the group that `app` is at.
   void AddTo(CommandSpec& app);
@@ -33,6 +38,11 @@ struct HostOptions {
   absl::StatusOr<std::vector<fleet::Host>> Read() const;
   fleet::SshOptions Ssh(const fleet::ClusterRecord& record) const;
 };
+
+// Returns the ssh command that was typed, or else the recorded one with its directory. Needs no
+// open record.
+fleet::SshOptions SshOf(const std::string& state, const std::string& typed);
+absl::Status RecordSsh(fleet::ClusterRecord& record, const fleet::SshOptions& ssh);
 
 // --state. A cluster is a directory.
 void AddStateOption(CommandSpec& app, std::string& state);
@@ -48,8 +58,8 @@ absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Durati
 // The signals of this command, and its messages.
 fleet::LaunchHooks HooksOfCommand();
 
-// Starts workers on the hosts and puts these on record. Returns kExitOk if all workers are ready,
-// or kExitNoReceipt if hosts are missing.
+// Starts workers on the hosts and puts these on record. A host keeps the recorded settings that it
+// does not name. Returns kExitOk if all workers are ready, or kExitNoReceipt if hosts are missing.
 int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
                const std::vector<fleet::Host>& hosts, client::Cluster& cluster, Duration patience);
 

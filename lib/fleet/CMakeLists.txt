@@ -4,13 +4,16 @@ add_library(fanmill_fleet STATIC
   child_process.cc
   cluster_record.cc
   host.cc
+  host_call.cc
   host_failures.cc
+  host_list.cc
   host_workers.cc
   launch.cc
   parts.cc
   ports.cc
   program_folder.cc
   recorded_process.cc
+  relays.cc
   remote.cc
   slurm.cc
   slurm_plan.cc

@@ -1,21 +1,31 @@
 # shellcheck shell=sh disable=SC2154
-# What `fanmill up`, `add` and `down` do on another host. They send this script over ssh, behind lines that
-# set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
+# What `fanmill up`, `add`, `logs` and `down` do on another host. They send this script over ssh, behind lines
+# that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
-#   verb         client, start, why or stop
-#   folder       of the worker of this cluster on this host: CLUSTER/HOST, below ~/.cache/fanmill
+#   verb         client, start, relay, why, log or stop
+#   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
+#   folder       of the worker of this cluster on this host: CLUSTER/HOST
 #   patience     seconds from SIGTERM to SIGKILL
-#   "$@"         for start: the worker's command line, to be run in the home
-#   program      for start: the folder of the program, below ~/.cache/fanmill
-#   has_archive  for start: the program follows on stdin, behind the key
-#   key_bytes    for start: the length of the key on stdin
-#   machine      for start: the processor that the program was built for
-#   controller_host, controller_port  for why
+#   controller_host, controller_port  for start, relay and why
 #
-# The folder holds the files key, worker ("PID START BOOT") and log. Hosts may share a home, and clusters may
-# share hosts: they have only the program in common.
-base=$HOME/.cache/fanmill
-here=$base/$folder
+# For start and relay:
+#   "$@"         the command line, to be run in the home. It has the paths of the default folder
+#   program      the folder of the program
+#   files        the names of the files in that folder
+#   has_archive  the program follows on stdin, behind the key
+#   key_bytes    the length of the key on stdin
+#   machine      the processor that the program was built for
+#   cluster      the cluster's own address. If it has changed, a running worker is replaced
+#   moves        for start: a running worker is also replaced if its controller or relay has changed
+#   is_outdated  a running worker is replaced; `old_dir` was its `dir`
+#   addresses    for relay: it listens at the first one that is free
+#
+# The folder holds the files key, worker ("PID START BOOT"), begun ("CLUSTER CONTROLLER LOG_LINES") and log.
+# A relay is treated as a worker. Hosts may share a home, and clusters may share hosts: they have only the
+# program in common.
+controller=$controller_host:$controller_port
+client=${SSH_CLIENT:-$SSH_CONNECTION}
+client=${client%% *}
 newline='
 '
 
@@ -23,6 +33,12 @@ newline='
 answer() {
   line=$*
   printf '\n@fanmill %s\n' "${line%%"$newline"*}"
+}
+# The rest of the output is a text of any form.
+answer_with_text() { # ANSWER TEXT
+  answer "$1"
+  answer text
+  [ -z "$2" ] || printf '%s\n' "$2"
 }
 fail() {
   answer "failed $*"
@@ -32,7 +48,20 @@ fail() {
 attempt() {
   what=$1
   shift
-  errors=$("$@" 2>&1) || fail "$what: $errors"
+  errors=$("$@" 2>&1) || fail "$what: ${errors%%"$newline"*}$advice"
+}
+
+# Sets `base`, its name `shown`, and `here`. Fails if another user could have put a program there, as in /tmp.
+locate() { # DIR
+  # shellcheck disable=SC2088  # the tilde is text
+  case $1 in
+    '') base=$HOME/.cache/fanmill shown='~/.cache/fanmill' ;;
+    /*) base=${1%/}/fanmill-$(id -u) shown=$base ;;
+    *) base=$HOME/${1#\~/}/fanmill-$(id -u) shown=$base ;;
+  esac
+  here=$base/$folder
+  # shellcheck disable=SC3067  # dash, bash and busybox have -O
+  [ -z "$1" ] || { [ ! -L "$base" ] && { [ -O "$base" ] || [ ! -e "$base" ]; }; }
 }
 
 # Sets `started` to the time when a process began, in the kernel's ticks; empty if it has ended. With the
@@ -54,14 +83,18 @@ runs() {
   [ -n "$started" ] && [ "$started" = "$start" ]
 }
 
+nap() { sleep 0.1 2>/dev/null || sleep 1; }
+
 # The tasks of a worker end with it.
 end_worker() {
   runs || return 0
+  # A setup may still be running, with children.
+  grep -qs fanmill-worker "/proc/$pid/comm" || kill -TERM "-$pid" 2>/dev/null
   kill "$pid" 2>/dev/null
   tenths=0
   while runs; do
     [ $((tenths += 1)) -le $((patience * 10)) ] || kill -9 "$pid" 2>/dev/null
-    sleep 0.1 2>/dev/null || sleep 1
+    nap
   done
 }
 
@@ -71,6 +104,14 @@ check_machine() {
     fail "its processor is $(uname -m), and this Fanmill was built for $machine"
 }
 
+check_exec() {
+  echo '#!/bin/sh' >"$here/probe" && chmod +x "$here/probe" || return 0
+  "$here/probe"
+  code=$?
+  rm -f "$here/probe"
+  [ "$code" != 126 ] || fail "programs cannot run in $shown: its file system is mounted noexec$advice"
+} 2>/dev/null
+
 take_key() { dd bs=1 count="$key_bytes" >"$here/key.new"; }
 
 free_space() {
@@ -79,20 +120,62 @@ free_space() {
   echo "${4:-?} KiB are free"
 }
 
+# A cleaner of caches may have deleted single files.
+has_program() {
+  for file in $files; do [ -s "$base/$program/$file" ] || return 1; done
+}
+
+# Each file appears as a whole. Files that exist stay, because other hosts with this home may run them.
 take_program() {
   fresh=$base/$program.$$
   trap 'rm -rf "$fresh"' EXIT
-  attempt "cannot create a folder in ~/.cache/fanmill" mkdir "$fresh"
-  attempt "cannot unpack the worker program in ~/.cache/fanmill ($(free_space))" tar -xf - -C "$fresh"
-  # Another host with the same home may have been faster; then this one lands inside.
-  mv "$fresh" "$base/$program"
-  rm -rf "$base/$program/$program.$$"
+  attempt "cannot create a folder in $shown" mkdir -p "$fresh" "$base/$program"
+  attempt "cannot unpack the $role program in $shown ($(free_space))" tar -xf - -C "$fresh"
+  for file in $files; do
+    [ -s "$base/$program/$file" ] || mv -f "$fresh/$file" "$base/$program/$file"
+  done
+  rm -rf "$fresh"
+}
+
+# Puts the program and the key in place. Exits if the program has to be sent first.
+prepare() {
+  check_machine
+  [ -z "$is_outdated" ] || end_outdated_worker
+  mask=$(umask)
+  umask 077
+  attempt "cannot create a folder in $shown" mkdir -p "$here"
+  locate "$dir" || fail "$shown belongs to another user$advice" # it may be new
+  check_exec
+  if ! has_program && [ -z "$has_archive" ]; then
+    answer program
+    exit 0
+  fi
+  attempt "cannot write to $shown" take_key
+  has_program || take_program
+  touch "$base/$program"/* # cleaners delete old files
+  # An earlier start of this cluster may have had another key.
+  if runs && [ "$(cksum <"$here/key")" != "$(cksum <"$here/key.new")" ]; then end_worker; fi
+  ask_begun
+  [ "$its_cluster" = "$cluster" ] || end_worker
+  attempt "cannot write to $shown" mv -f "$here/key.new" "$here/key"
+}
+
+# Sets `its_cluster`, `its_controller`, and `old_lines`: the length of the log before the last start.
+ask_begun() {
+  read -r its_cluster its_controller old_lines 2>/dev/null <"$here/begun" ||
+    its_cluster=$cluster its_controller=$controller old_lines=0
 }
 
 # The process writes its own record before it becomes the worker, so that no worker lacks one.
-begin_worker() {
-  cd "$HOME" || exit 1
+become_worker() {
+  cd "$HOME" || cd /
   umask "$mask"
+  # The paths become absolute, because a setup may change the directory.
+  for word; do
+    shift
+    case $word in .cache/fanmill/*) word=$base/${word#.cache/fanmill/} ;; esac
+    set -- "$@" "$word"
+  done
   read -r stat </proc/self/stat
   self=${stat%% *}
   ask_start "$self"
@@ -100,27 +183,46 @@ begin_worker() {
   if command -v setsid >/dev/null; then exec setsid "$@"; else exec "$@"; fi
 }
 
+# Sets `pid`.
+begin_worker() {
+  echo "$cluster $controller $(wc -l 2>/dev/null <"$here/log" || echo 0)" >"$here/begun"
+  become_worker "$@" </dev/null >>"$here/log" 2>&1 &
+  pid=$!
+}
+
+# The log stays, unless the folder changes.
+end_outdated_worker() {
+  if locate "$old_dir"; then
+    end_worker
+    [ "$old_dir" = "$dir" ] || rm -rf "$here"
+  fi
+  locate "$dir"
+}
+
 start_worker() {
-  check_machine
-  if [ ! -x "$base/$program/start" ] && [ -z "$has_archive" ]; then
-    answer program
-    return
+  prepare
+  [ -z "$moves" ] || [ "$its_controller" = "$controller" ] || end_worker
+  case " $* " in
+    *' --spill-dir '*) ;;
+    *) [ -w /var/tmp ] || set -- "$@" --spill-dir "$here" ;; # for large outputs; a container may lack the default
+  esac
+  runs || begin_worker "$@"
+  answer "started $pid"
+}
+
+start_relay() {
+  prepare
+  [ -s "$here/address" ] || end_worker
+  if ! runs; then
+    if is_blocked; then answer "blocked $client" && return; fi
+    rm -f "$here/address"
+    for address in $addresses; do
+      begin_worker "$@" --listen "$address" --address-file "$here/address"
+      while [ ! -s "$here/address" ] && ask_start "$pid" && [ -n "$started" ]; do nap; done
+      [ ! -s "$here/address" ] || break
+    done
   fi
-  mask=$(umask)
-  umask 077
-  attempt "cannot create a folder in ~/.cache/fanmill" mkdir -p "$here"
-  attempt "cannot write to ~/.cache/fanmill" take_key
-  [ -x "$base/$program/start" ] || take_program
-  if runs && [ "$(cksum <"$here/key")" = "$(cksum <"$here/key.new")" ]; then
-    rm -f "$here/key.new"
-    answer "started $pid"
-    return
-  fi
-  end_worker # from an earlier start of this cluster, which had another key
-  attempt "cannot write to ~/.cache/fanmill" mv -f "$here/key.new" "$here/key"
-  [ -w /var/tmp ] || set -- "$@" --spill-dir "$here" # for large outputs; a container may lack the default
-  begin_worker "$@" </dev/null >>"$here/log" 2>&1 &
-  answer "started $!"
+  if [ -s "$here/address" ]; then answer "listening $(cat "$here/address")"; else report_end; fi
 }
 
 # Whether this host cannot connect to the controller. Only bash can try that by itself.
@@ -130,30 +232,49 @@ is_blocked() {
   ! timeout 3 bash -c ': <"/dev/tcp/$0/$1"' "$controller_host" "$controller_port" 2>/dev/null
 }
 
+report_end() {
+  ask_begun
+  answer_with_text ended "$(tail -n "+$((old_lines + 1))" "$here/log" 2>/dev/null | tail -n 10)"
+}
+
 # Why a worker that was started does not join.
 explain() {
   if ! runs; then
-    answer "ended $(tail -n 1 "$here/log" 2>/dev/null)"
+    report_end
   elif is_blocked; then
-    answer blocked
+    answer "blocked $client"
   else
     answer running
   fi
 }
 
+end_of_log() { tail -c 1048576 "$here/log" 2>/dev/null; }
+
 boot=
 read -r boot 2>/dev/null </proc/sys/kernel/random/boot_id || :
+advice='; name another folder with --host-dir' role=worker
+if ! locate "$dir"; then
+  [ "$verb" = stop ] || fail "$shown is a link, or belongs to another user$advice"
+  answer stopped
+  exit 0
+fi
 case $verb in
   client)
-    seen=${SSH_CLIENT:-$SSH_CONNECTION}
-    answer "client ${seen%% *}"
+    answer "client $client"
+    answer "network $boot $(readlink /proc/self/ns/net 2>/dev/null)"
     ;;
   start) start_worker "$@" ;;
+  relay)
+    role=relay
+    start_relay "$@"
+    ;;
   why) explain ;;
+  log) answer_with_text log "$(end_of_log)" ;;
   stop)
     end_worker
-    attempt "cannot delete the key in ~/.cache/fanmill" rm -rf "$here"
+    log=$(end_of_log) advice=
+    [ ! -e "$here" ] || attempt "cannot delete the key in $shown" rm -rf "$here"
     rmdir "${here%/*}" 2>/dev/null || :
-    answer stopped
+    answer_with_text stopped "$log"
     ;;
 esac

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,21 +15,13 @@
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
 #include "lib/fleet/host.h"
+#include "lib/fleet/host_call.h"
 #include "lib/fleet/host_failures.h"
 #include "lib/fleet/launch.h"
-#include "lib/fleet/program_folder.h"
 #include "lib/fleet/remote.h"
 #include "lib/net/address.h"
 
 namespace fanmill::fleet {
-
-struct HostPlan {
-  SshOptions ssh;
-  std::string cluster;  // ClusterRecord::Id
-  Address controller;
-  std::string key;  // the content of the cluster's key file
-  ProgramFolder program;
-};
 
 class HostStart {
  public:
@@ -37,31 +30,38 @@ class HostStart {
 
   // Returns the number of hosts whose worker did not become ready. Each login has `patience`, and
   // so has each worker, however long its host waited for its turn. A worker that is running already
-  // stays.
+  // stays, unless the plan lists it as outdated.
   absl::StatusOr<size_t> Run(const std::vector<Host>& hosts, Duration patience);
-  // The hosts on which nothing ran, because the login failed.
-  const std::vector<std::string>& unreached() const { return unreached_; }
+  // The hosts and relays for which this run has changed nothing, because no login succeeded.
+  const std::set<std::string>& unreached() const { return unreached_; }
   // Returns why each host failed. The reason is empty for a host whose worker became ready.
   const HostFailures& outcomes() const { return outcomes_; }
 
  private:
   struct Pending {
     Host host;
-    uint64_t pid = 0;  // of its worker; 0: not started yet
+    Address controller;  // as its worker knows it; a relay's address if it is not the plan's
+    uint64_t pid = 0;    // of its worker; 0: not started yet
     Instant started;
-    bool is_explained = false;  // the host was asked why the worker does not join
-    std::string doubt;          // why it may not be ready
+    Instant explain_due = kNever;  // then the host is asked why the worker does not join
+    bool is_reached = false;
+    bool is_second_try = false;  // on a new tunnel, or at another address
+    std::string doubt;           // why it may not be ready
   };
   using Pendings = std::map<std::string, Pending>;
 
-  enum class Program { kExpected, kSent };
-  void Start(const Host& host, Program program);
-  void Explain(Pending& pending);
+  void Begin(const Host& host);
+  void Start(Pending& pending, Archive archive);
   void OnAnswer(const RemoteAnswer& answer);
-  void OnMissingProgram(const Host& host);
+  // These return why the host has failed, or nothing.
+  std::string OnGatewayAddress(Pending& pending, const std::string& address);
+  std::string OnStarted(Pending& pending, const std::string& pid);
+  std::string OnBlocked(Pending& pending, const std::string& client);
+  void OnMissingProgram(Pending& pending);
   void OnProgramSent();
   void LookForWorkers();
   void CheckLateWorkers();
+  std::string WhyBlocked(const Pending& pending, const std::string& client) const;
   std::string WhyLate(const Pending& pending) const;
   void Fail(Pendings::iterator pending, const std::string& why);
 
@@ -72,23 +72,31 @@ class HostStart {
   Duration patience_{0};
   Pendings pending_;
   size_t failed_ = 0;
-  std::vector<std::string> unreached_;
+  std::set<std::string> unreached_;
   HostFailures outcomes_;
+  std::map<std::string, absl::StatusOr<Address>> relays_;  // by gateway
   Instant look_due_;
   // Hosts may share a home: the first host gets the program alone, and the others wait for it.
   std::string first_;  // empty: all hosts have the program
   bool first_is_done_ = false;
-  std::vector<Host> waiting_for_program_;
+  std::vector<std::string> waiting_for_program_;
 };
 
-// Ends the workers on these hosts, by force after `patience`, and deletes what lies there of the
-// cluster. Calls `on_stopped` for each host that has confirmed.
+// Ends the workers and relays on these hosts, by force after `patience`, and deletes the cluster's
+// files there. Keeps their logs, and calls `on_stopped` for each host that has confirmed. Also ends
+// all relays and tunnels on this machine.
 absl::Status StopHosts(const SshOptions& ssh, const std::string& cluster,
                        const std::vector<Host>& hosts, Duration patience, const LaunchHooks& hooks,
                        const std::function<void(const Host&)>& on_stopped);
 
-// Returns the address of this machine from which ssh reaches these hosts. It is a loopback address
-// only if no host sees another one.
+// Returns the last MiB of the log on a host.
+absl::StatusOr<std::string> ReadHostLog(const SshOptions& ssh, const std::string& cluster,
+                                        const Host& host, const LaunchHooks& hooks);
+// Returns the file in which StopHosts keeps the log of a host.
+std::string KeptHostLog(const std::string& state, const Host& host);
+
+// Returns the address of this machine from which ssh reaches these hosts, or their gateways. It is
+// a loopback address only if no host sees another one. Hosts with a tunnel need none.
 absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const SshOptions& ssh,
                                           const LaunchHooks& hooks);
 

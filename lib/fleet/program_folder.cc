@@ -23,7 +23,6 @@
 namespace fanmill::fleet {
 namespace {
 
-constexpr char kWorker[] = "fanmill-worker";
 constexpr size_t kTarBlock = 512;
 
 struct Libraries {
@@ -73,9 +72,9 @@ absl::StatusOr<Libraries> LibrariesOf(const std::string& executable) {
 
 // The tasks inherit no variable from this script. The loader replaces $ORIGIN by the folder, also
 // if the folder's path contains a colon.
-std::string StartScript(const std::string& loader) {
+std::string StartScript(const std::string& loader, const std::string& program) {
   return absl::StrCat("#!/bin/sh\nexec \"${0%start}./", loader,
-                      "\" --library-path '$ORIGIN' \"${0%start}./", kWorker, "\" \"$@\"\n");
+                      "\" --library-path '$ORIGIN' \"${0%start}./", program, "\" \"$@\"\n");
 }
 
 // A file as POSIX describes it under "ustar Interchange Format". Owner and time are constant, so
@@ -106,11 +105,14 @@ std::string TarEntry(const std::string& name, const std::string& content) {
 
 }  // namespace
 
-absl::StatusOr<ProgramFolder> PackWorker(const std::string& worker_executable) {
-  absl::StatusOr<Libraries> libraries = LibrariesOf(worker_executable);
+absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
+                                          const std::string& program) {
+  absl::StatusOr<Libraries> libraries = LibrariesOf(executable);
   if (!libraries.ok()) return libraries.status();
-  libraries->paths[kWorker] = worker_executable;
-  std::string archive = TarEntry("start", StartScript(libraries->loader));
+  libraries->paths[program] = executable;
+  std::string archive = TarEntry("start", StartScript(libraries->loader, program));
+  ProgramFolder folder;
+  folder.files = {"start"};
   for (const auto& [name, path] : libraries->paths) {
     std::ifstream file(path, std::ios::binary | std::ios::ate);
     std::string content(file ? static_cast<size_t>(file.tellg()) : 0, '\0');
@@ -119,15 +121,15 @@ absl::StatusOr<ProgramFolder> PackWorker(const std::string& worker_executable) {
       return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno)));
     }
     archive += TarEntry(name, content);
+    folder.files.push_back(name);
   }
   archive.append(2 * kTarBlock, '\0');
 
-  ProgramFolder folder;
-  folder.name = absl::StrFormat("%s-%s-%08x", kWorker, Version(), Crc32c(archive));
-  folder.file = FileDescriptor(memfd_create(kWorker, MFD_CLOEXEC));
+  folder.name = absl::StrFormat("%s-%s-%08x", program, Version(), Crc32c(archive));
+  folder.file = FileDescriptor(memfd_create(program.c_str(), MFD_CLOEXEC));
   if (folder.file.get() < 0 || !WriteAll(folder.file.get(), archive)) {
     return absl::UnavailableError(
-        absl::StrCat("cannot pack ", worker_executable, " for other hosts: ", ErrorText(errno)));
+        absl::StrCat("cannot pack ", executable, " for other hosts: ", ErrorText(errno)));
   }
   folder.archive = absl::StrCat("/proc/", getpid(), "/fd/", folder.file.get());
   return folder;

@@ -5,6 +5,7 @@
 #define FANMILL_LIB_FLEET_PROGRAM_FOLDER_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "lib/os/file.h"
@@ -15,9 +16,16 @@ struct ProgramFolder {
   std::string name;     // fanmill-worker-VERSION-CHECKSUM: equal for equal files
   std::string archive;  // path of a tar stream, also for child processes; `tar x` makes the files
   FileDescriptor file;  // keeps the stream, which has no other name
+  std::vector<std::string> files;  // the names in the stream
 };
 
-absl::StatusOr<ProgramFolder> PackWorker(const std::string& worker_executable);
+// `program` is the name of the executable in the folder.
+absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
+                                          const std::string& program);
+
+inline absl::StatusOr<ProgramFolder> PackWorker(const std::string& worker_executable) {
+  return PackProgram(worker_executable, "fanmill-worker");
+}
 
 }  // namespace fanmill::fleet
 

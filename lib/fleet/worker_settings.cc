@@ -1,5 +1,7 @@
 #include "lib/fleet/worker_settings.h"
 
+#include <algorithm>
+
 namespace fanmill::fleet {
 namespace {
 
@@ -11,6 +13,11 @@ constexpr char kSetUpAndStart[] =
     R"sh(shift; exec "$@")sh";
 
 }  // namespace
+
+bool IsWorkerOption(const std::string& name) {
+  return std::ranges::any_of(kWorkerOptions,
+                             [&name](const WorkerOption& option) { return name == option.name; });
+}
 
 std::vector<std::string> WithSettings(std::vector<std::string> argv,
                                       const WorkerSettings& settings) {

@@ -7,9 +7,28 @@
 
 namespace fanmill::fleet {
 
+// An option of fanmill-worker that `fanmill up` and `fanmill add` pass on.
+struct WorkerOption {
+  const char* name;
+  const char* value_name;
+  const char* help;
+  bool is_repeatable;
+};
+
+inline constexpr WorkerOption kWorkerOptions[] = {
+    {"--spill-dir", "DIR", "directory on each host for the temporary files of large outputs",
+     false},
+    {"--spool-bytes", "SIZE", "space in each worker for results that the sink does not have yet",
+     false},
+    {"--tool", "NAME=COMMAND", "let each worker offer the handler NAME, which runs this tool",
+     true},
+};
+
+bool IsWorkerOption(const std::string& name);
+
 struct WorkerSettings {
   std::string setup;                 // shell commands that prepare the worker's environment
-  std::vector<std::string> options;  // further words for fanmill-worker
+  std::vector<std::string> options;  // for fanmill-worker: a name, its value, and so on
 
   bool empty() const { return setup.empty() && options.empty(); }
   bool operator==(const WorkerSettings&) const = default;

@@ -10,7 +10,7 @@ here=$HOME/.cache/fanmill/c1/n1
 failed=0
 
 cleanup() {
-  for record in "$HOME"/.cache/fanmill/*/*/worker; do
+  for record in "$HOME"/.cache/fanmill/*/*/worker "$work"/other/*/*/*/worker; do
     [ ! -f "$record" ] || kill -9 "$(cut -d' ' -f1 "$record")" 2>/dev/null || :
   done
   rm -rf "$work"
@@ -26,7 +26,8 @@ echo "started in $PWD with $* and umask $(umask)"
 exec sleep 1000
 START
 chmod +x "$work/program/start"
-tar -C "$work/program" -cf "$work/archive" start
+echo library >"$work/program/library"
+tar -C "$work/program" --mtime=@1 -cf "$work/archive" start library
 
 # call VERB HAS_ARCHIVE KEY [ARGUMENT...]: the answer of the script. The variables stand before it.
 call() {
@@ -34,7 +35,9 @@ call() {
   shift 3
   {
     printf '%s=%s\n' verb "$verb" folder c1/n1 patience 1 program p1 has_archive "$has_archive" \
-      key_bytes ${#key} machine "${machine:-$(uname -m)}" controller_host 127.0.11.1 controller_port 1
+      key_bytes ${#key} machine "${machine:-$(uname -m)}" controller_host 127.0.11.1 controller_port 1 \
+      files "'start library'" dir "${dir:-}" is_outdated "${is_outdated:-}" old_dir "${old_dir:-}" \
+      cluster "${cluster:-10.0.0.1:21000}"
     printf 'set -- .cache/fanmill/p1/start %s\n' "$*"
     cat "$script"
   } >"$work/script"
@@ -59,22 +62,44 @@ for shell in dash bash "busybox sh"; do
   rm -rf "$HOME"
   mkdir "$HOME"
   umask 022
-  check "shows the address that ssh comes from" "client 10.0.0.7" "$(call client '' '')"
+  check "shows the address that ssh comes from" "client 10.0.0.7*network *" "$(call client '' '')"
   check "asks for the program" program "$(call start '' key1)"
-  check "leaves no key until then" no "$([ -e "$here" ] && echo yes || echo no)"
+  check "leaves no key until then" no "$([ -e "$here/key" ] && echo yes || echo no)"
   first=$(call start yes key1 one)
   check "starts the worker" "started [1-9]*" "$first"
   await_line
   check "in the home, with the umask of the login" "started in $HOME with one and umask 0022" "$(cat "$here/log")"
   check "keeps the key to itself" "600 key1" "$(stat -c %a "$here/key") $(cat "$here/key")"
   check "starts nothing twice" "$first" "$(call start '' key1 one)"
-  check "explains a worker that cannot connect" blocked "$(call why '' '')"
+  check "explains a worker that cannot connect" "blocked 10.0.0.7" "$(call why '' '')"
   second=$(call start '' key2 deaf)
   check "replaces the worker of an earlier cluster" "no yes" \
     "$(lives "$(pid_of "$first")") $(lives "$(pid_of "$second")")"
-  check "kills a worker that does not stop" stopped "$(call stop '' '')"
+  check "kills a worker that does not stop" "stopped*" "$(call stop '' '')"
   check "and deletes all but the program" "no p1" "$(lives "$(pid_of "$second")") $(ls "$HOME/.cache/fanmill")"
-  check "can repeat that" stopped "$(call stop '' '')"
+  check "can repeat that" "stopped*" "$(call stop '' '')"
+  check "gives the program the current date" "" "$(find "$HOME/.cache" -type f -mtime +1)"
+  rm "$HOME/.cache/fanmill/p1/library"
+  check "asks for a program that lacks a file" program "$(call start '' key1)"
+  first=$(call start yes key1)
+  check "and completes it" "started [1-9]* library" "$first $(cat "$HOME/.cache/fanmill/p1/library")"
+  await_line
+
+  second=$(cluster=10.0.0.2:21000 call start '' key1)
+  check "replaces the worker of a cluster that has moved" "no yes" \
+    "$(lives "$(pid_of "$first")") $(lives "$(pid_of "$second")")"
+  first=$second
+  until [ "$(grep -c started "$here/log")" = 2 ]; do sleep 0.01; done
+
+  other=$work/other/fanmill-$(id -u)
+  second=$(dir=$work/other is_outdated=yes call start yes key1)
+  here=$other/c1/n1 await_line
+  check "moves the worker to another folder" "no yes" "$(lives "$(pid_of "$first")") $(lives "$(pid_of "$second")")"
+  check "with its key" "$other/c1/n1/key" "$(find "$work" -name key)"
+  check "and stops it there" "stopped*no" "$(dir=$work/other call stop '' '') $(lives "$(pid_of "$second")")"
+  rm -r "$other" && ln -s "$HOME" "$other"
+  check "refuses a folder that is a link" "failed $other is a link*" "$(dir=$work/other call start yes key1)"
+  rm "$other"
   check "refuses another processor" "failed its processor is *, and this Fanmill was built for z80" \
     "$(machine=z80 call start '' key1)"
 
@@ -86,7 +111,7 @@ for shell in dash bash "busybox sh"; do
   check "leaves a stranger with the same pid alone" yes "$(lives $!)"
   kill $!
   rm -rf "$HOME/.cache" && : >"$HOME/.cache"
-  check "shows why it cannot write" "failed cannot create a folder in ~/.cache/fanmill: mkdir: *" \
+  check "shows why it cannot write" "failed cannot create a folder in ~/.cache/fanmill: mkdir: *--host-dir" \
     "$(call start yes key1)"
 done
 exit $failed

@@ -5,11 +5,14 @@
 #include <gtest/gtest.h>
 
 #include "lib/core/check.h"
+#include "lib/fleet/host_call.h"
+#include "lib/fleet/host_list.h"
 #include "lib/fleet/ssh_error.h"
 
 namespace fanmill::fleet {
 namespace {
 
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 Host Parsed(const std::string& line) {
@@ -20,6 +23,17 @@ Host Parsed(const std::string& line) {
 
 std::string WhyNoHost(const std::string& line) {
   return std::string(ParseHost(line).status().message());
+}
+
+// Returns the line of each host, or the error.
+std::vector<std::string> Listed(const std::string& line) {
+  std::vector<Host> hosts;
+  const absl::Status read = AppendHostList(line, hosts);
+  if (!read.ok()) return {std::string(read.message())};
+  std::vector<std::string> lines;
+  lines.reserve(hosts.size());
+  for (const Host& host : hosts) lines.push_back(host.Line());
+  return lines;
 }
 
 TEST(Host, HasANameAndMayHaveSlots) {
@@ -44,6 +58,99 @@ TEST(Host, IsRefusedWithAReason) {
   EXPECT_THAT(WhyNoHost("node1 slots=x"), HasSubstr("is not a number"));
   EXPECT_THAT(WhyNoHost("node1 cpus=4"), HasSubstr("'cpus=4' behind the host node1 is not known"));
   for (const char* const folder : {"..", ".", ".."}) EXPECT_NE(WhyNoHost(folder), "");
+}
+
+TEST(Host, KeepsEverySettingInOneLine) {
+  for (const std::string text :
+       {"plain", "a b", "a#b", "it's", "\"$x\" \\n", "a\nb\\", "a\rb'\t", "a\\b", " '\"\\\n"}) {
+    const Host host{"DOMAIN\\alice@n1",
+                    2,
+                    {text, {"--tool", "t=" + text, "--spill-dir", text}},
+                    text,
+                    {Route::kGateway, 0, "bob@gw"}};
+    const std::string line = host.Line();
+    EXPECT_EQ(line.find('\n'), std::string::npos);
+    const Host read = Parsed(line + " # it's a comment");
+    EXPECT_EQ(read.name, host.name);
+    EXPECT_EQ(read.worker, host.worker) << line;
+    EXPECT_TRUE(read.HasSameWorker(host)) << line;
+  }
+  for (const char* const line : {"n1 route=direct", "n1 route=tunnel", "n1 route=tunnel:15000"}) {
+    EXPECT_EQ(Parsed(line).Line(), line);
+  }
+}
+
+TEST(Host, IsRefusedWithAWrongSetting) {
+  EXPECT_THAT(WhyNoHost("n1 setup='a b"), HasSubstr("lacks its closing quote"));
+  EXPECT_THAT(WhyNoHost("n1 setup="), HasSubstr("the value is empty"));
+  for (const std::string route : {"x", "tunnel:80", "via:", "via:-oX", "via:a,b", "via:$(x)"}) {
+    EXPECT_THAT(WhyNoHost("n1 route=" + route), HasSubstr("is not direct, via:GATEWAY"));
+  }
+  const std::string longest = "n1 setup=" + std::string(kHostSettingBytesMax, 'x');
+  EXPECT_EQ(WhyNoHost(longest), "");
+  EXPECT_THAT(WhyNoHost(longest + "x"), HasSubstr("longer than 16 KiB"));
+}
+
+TEST(Host, TakesTheSettingsThatItLacksFromAnother) {
+  const Host recorded = Parsed("n1 slots=2 route=tunnel setup=x spill-dir=/a tool=a=1 tool=b=2");
+  EXPECT_TRUE(Parsed("n1").WithDefaults(recorded).HasSameWorker(recorded));
+  const Host changed = Parsed("n1 slots=5 tool=b=3 spill-dir=/b").WithDefaults(recorded);
+  EXPECT_EQ(changed.Line(), "n1 slots=5 route=tunnel setup=x spill-dir=/b tool=a=1 tool=b=3");
+  EXPECT_FALSE(changed.HasSameWorker(recorded));
+  EXPECT_TRUE(Parsed("n1 route=direct").HasSameWorker(Parsed("n1")));
+}
+
+TEST(HostList, HasTheFormsOfSlurmAndGnuParallel) {
+  EXPECT_THAT(Listed("node[08-10]"), ElementsAre("node08", "node09", "node10"));
+  EXPECT_THAT(Listed("n[9-10,7].lab,b"), ElementsAre("n9.lab", "n10.lab", "n7.lab", "b"));
+  EXPECT_THAT(Listed("u@r[1-2]n[1,3]"), ElementsAre("u@r1n1", "u@r1n3", "u@r2n1", "u@r2n3"));
+  EXPECT_THAT(Listed("a:4,22/b,c slots=2 # d"),
+              ElementsAre("a slots=4", "b slots=22", "c slots=2"));
+  EXPECT_THAT(Listed("n[1-2]:3 setup='a, b'"),
+              ElementsAre("n1 slots=3 setup='a, b'", "n2 slots=3 setup='a, b'"));
+  EXPECT_THAT(Listed(" # a,b"), ElementsAre());
+}
+
+TEST(HostList, LeavesAddressesAndPortsAsTheyAre) {
+  for (const char* const name : {"fd99::1", "::1", "u@fd99::10:4", "fe80::1%eth0", "10.0.0.1",
+                                 "ssh://n1:2222", "ssh://u@[fd99::1]:22", "pod/a"}) {
+    EXPECT_THAT(Listed(name), ElementsAre(name));
+  }
+  EXPECT_THAT(Listed("[fd99::1]:4,2/fd99::2"), ElementsAre("fd99::1 slots=4", "fd99::2 slots=2"));
+  EXPECT_THAT(Listed("2/ssh://n[1-2]:22"),
+              ElementsAre("ssh://n1:22 slots=2", "ssh://n2:22 slots=2"));
+}
+
+TEST(HostList, IsRefusedWithAReason) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"n[1-2", "brackets do not match"},
+      {"n1]", "brackets do not match"},
+      {"n[[1]]", "brackets do not match"},
+      {"n[2-1]", "rising ranges"},
+      {"n[]", "rising ranges"},
+      {"n[a-c]", "rising ranges"},
+      {"n[1-99999999999999999999]", "rising ranges"},
+      {"a,,b", "a name is missing"},
+      {"a,", "a name is missing"},
+      {"n1:0", "is not a number from 1"},
+      {"4/", "is not the name of a host"},
+      {"a,-oX", "is not the name of a host"},
+      {"n1:22", "may be a port"},
+      {"n1:2222", "may be a port"},
+      {"n[1-3],n2", "n2 is listed twice"},
+      {"relay/gw", "the name of a relay"},
+      {"n[1-5001]", "more than 5000 hosts"},
+      {"n[1-5000],m", "more than 5000 hosts"},
+      {"n[0-999][0-999][0-999]", "more than 5000 hosts"}};
+  for (const auto& [line, why] : cases)
+    EXPECT_THAT(Listed(line), ElementsAre(HasSubstr(why))) << line;
+  EXPECT_EQ(Listed("n[1-5000]").size(), kListedHostsMax);
+}
+
+TEST(HostCall, ShowsAllLinesOfASetupAndTheLastOneOfAWorker) {
+  EXPECT_EQ(CauseInLog("no module x\n\nthe setup failed\n"), "no module x | the setup failed");
+  EXPECT_EQ(CauseInLog("loaded x\nevent=started\nevent=left code=0\n"), "event=left code=0");
+  EXPECT_EQ(CauseInLog("event=started\nfanmill-worker: no\n"), "fanmill-worker: no");
 }
 
 TEST(Host, IsListedOnce) {
