@@ -12,7 +12,7 @@ add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.
   status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc zsh_completion.cc)
 target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmill_run
                       PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
-target_sources(fanmill_cli PRIVATE host_start.cc)
+target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_version libzmq_on_demand)
@@ -21,7 +21,7 @@ if(absl_archives AND NOT FANMILL_SANITIZE)
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 fanmill_man_pages(fanmill demo run continue up add drain down submit start cancel shutdown list status wait results
-  report dashboard doctor prune verify keygen)
+  report dashboard doctor logs prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)

@@ -15,6 +15,7 @@
 #include "cli/dashboard/dashboard.h"
 #include "cli/doctor/doctor.h"
 #include "cli/local/continue.h"
+#include "cli/logs.h"
 #include "cli/run.h"
 #include "lib/core/printable.h"
 #include "lib/flags/help.h"
@@ -91,6 +92,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddSteer(app, line);
   app.lists_cluster_options = false;
   app.heading = "Cluster maintenance";
+  AddLogs(app);
   AddKeygen(app, line);
   AddVerify(app, line);
   app.lists_cluster_options = true;

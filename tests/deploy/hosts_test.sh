@@ -12,7 +12,8 @@ export FANMILL_STATE=$work/state MOCK_HOMES=$work/homes MOCK_CLIENT=$own PATH=$b
 unset FANMILL_CONTROLLER FANMILL_KEY
 mock=(--ssh "$here/ssh-mock.sh")
 
-workers() { cat "$MOCK_HOMES"/*/.cache/fanmill/*/*/worker 2>/dev/null || :; } # PID START BOOT
+# Prints PID START BOOT for each worker.
+workers() { cat "$MOCK_HOMES"/*/.cache/fanmill/*/*/worker "$work"/scratch/*/*/*/worker 2>/dev/null || :; }
 cleanup() {
   fanmill down --now >/dev/null 2>&1 || :
   { workers; cat "$work"/*/pids 2>/dev/null; } | awk '{print $1}' | xargs -r kill -9 2>/dev/null || :
@@ -137,6 +138,50 @@ check "on this machine" test "$(ready)" = 1
 check "the next down reaches that host too, and misses no worker of the time before" code_of 0 fanmill down
 check "and no worker is left" test "$(alive "${left[@]}")" = 0
 check "nor a key" test -z "$(find "$MOCK_HOMES" -name key)"
+
+# Lists of hosts, and their settings.
+export FANMILL_STATE=$work/settings
+mkdir -p "$work/project" "$work/spill"
+ln -s "$here/ssh-mock.sh" "$work/project/login"
+setup="cd /
+export MARK='set up'"
+up_in_project() { (cd "$work/project" && fanmill up --ssh ./login "$@"); }
+check "a list of hosts comes up with a setup" code_of 0 \
+  up_in_project 's[1-2]:3' --setup "$setup" --spill-dir "$work/spill" --host-dir "$work/scratch"
+check "two names of one machine are reported" says "s1 and s2 seem to be the same machine"
+# shellcheck disable=SC2016  # a variable of the task
+marks() { fanmill submit --wait --array 1-20 -- sh -c 'echo "$MARK"' sh {} | sort -u; }
+check "tasks see the setup" test "$(marks)" = "set up"
+check "the hosts' files are in the named folder" test ! -e "$MOCK_HOMES/s1/.cache"
+settings_of() { tr '\0' ' ' <"/proc/$1/cmdline"; }
+read -r victim _ <"$(ls "$work"/scratch/*/*/s1/worker)"
+before=$(settings_of "$victim")
+check "the worker gets its options" grep -qF -- "--slots 3 --spill-dir $work/spill" <<<"$before"
+kill -9 "$victim"
+check "a restarted host is added from another directory" code_of 0 fanmill add s1
+read -r victim _ <"$(ls "$work"/scratch/*/*/s1/worker)"
+check "with all its settings" test "$(settings_of "$victim")" = "$before"
+check "new settings leave a running worker alone" code_of 0 fanmill add --slots 5 s1
+check "the message names the commands" says "To change them: "
+commands=$(sed -n '/To change them: /,/^fanmill: s1: ready/p' "$work/said" | sed '$d; s/.*To change them: //')
+check "these commands work" code_of 0 sh -c "$commands"
+check "and change the slots" says "s1: ready (5 slots)"
+check "a new host is added" code_of 0 fanmill add s3
+check "with the setup of the others" says "new hosts get the settings of the other hosts"
+check "a setup fails" code_of 6 fanmill add --setup 'echo first line; echo no such module >&2; false' s4
+check "with its output" says "s4: its worker ended: first line | no such module | the commands of --setup failed"
+check "a host's log is shown" code_of 0 fanmill logs --host s2
+check "with the worker's lines" says 'event=started version='
+check "so is a local log" code_of 0 fanmill logs sink
+check "an unknown name has no log" code_of 2 fanmill logs --host s9
+check "the cluster goes down from another directory" code_of 0 fanmill down
+check "no key stays in the named folder" test -z "$(find "$work/scratch" -name key)"
+check "a host's log is shown after down" code_of 0 fanmill logs --host s2
+check "up to its end" says 'event=left'
+echo 'of a job' >"$FANMILL_STATE/log/job-7_1.log"
+check "so is a job's log" test "$(fanmill logs --host 7_1) $(fanmill logs slurm-7_1)" = "of a job of a job"
+check "all logs are listed" test "$(fanmill logs | grep -cxE '7_1|s[1-4]|controller')" = 6
+export FANMILL_STATE=$work/state
 
 # Hosts that share one home.
 export MOCK_HOME=shared
