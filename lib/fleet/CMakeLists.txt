@@ -16,6 +16,7 @@ add_library(fanmill_fleet STATIC
   relays.cc
   remote.cc
   slurm.cc
+  slurm_options.cc
   slurm_plan.cc
   ssh_error.cc
   start_free.cc
