@@ -1,12 +1,12 @@
 // fanmill allocate: requests Slurm jobs with workers while tasks wait. `fanmill up --slurm` starts
 // it. It may be killed at any time: Slurm knows the jobs by their name.
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
-#include <fstream>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,6 +17,7 @@
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/fleet/allocation.h"
+#include "lib/fleet/child_process.h"
 #include "lib/fleet/parts.h"
 #include "lib/fleet/slurm.h"
 #include "lib/fleet/slurm_plan.h"
@@ -29,31 +30,15 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kLookEvery = Seconds(5);
+constexpr Duration kLookEveryIfAwaited = Seconds(1);  // the user watches the report
 constexpr Duration kSlurmSilentPause = Seconds(30);
 constexpr Duration kListenEvery = Millis(500);
 constexpr size_t kLogBytesShown = 300;
+constexpr size_t kJobLogLinesRead = 50;
 
-// Why a worker ended, as the last lines of its log tell. A job whose node does not see the shared
-// directory has no log.
-std::string ReasonIn(const std::string& log) {
-  constexpr std::string_view kText = " text=\"";
-  std::string last;
-  std::ifstream file(log);
-  if (!file.is_open()) {
-    return absl::StrCat("there is no ", log,
-                        ". If Slurm's nodes do not share this directory, name another one: fanmill "
-                        "up --slurm --shared DIR");
-  }
-  for (std::string line; std::getline(file, line);) {
-    if (!line.empty() && line.find(" event=left ") == std::string::npos) last = std::move(line);
-  }
-  if (last.empty()) return absl::StrCat(log, " gives no reason");
-  const size_t text = last.find(kText);
-  if (text != std::string::npos) {
-    last.erase(0, text + kText.size());
-    if (last.ends_with('"')) last.pop_back();  // a full disk may have cut the line
-  }
-  return Printable(last, kLogBytesShown);
+fleet::JobLog ReadJobLog(const fleet::SlurmPlan& plan, const std::string& job) {
+  const std::string path = plan.LogOf(job);
+  return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
 }
 
 // Carries out what an Allocation decides.
@@ -63,74 +48,93 @@ class Allocator {
       : plan_(std::move(plan)),
         state_(std::move(state)),
         cluster_(std::move(cluster)),
-        slurm_(plan_.JobName()),
-        allocation_({plan_.workers_max, plan_.job_time}) {}
+        slurm_(fleet::SlurmOf(plan_)),
+        allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
+                     std::bind_front(ReadJobLog, plan_)}) {}
 
   // Returns the time until the next look.
   Duration Look(client::Cluster& cluster) {
+    // Without a controller there is nothing to decide, so Slurm gets no request.
+    absl::StatusOr<client::ClusterStatus> status = cluster.Status();
+    if (!status.ok()) return kLookEvery;
     std::optional<std::vector<fleet::Job>> queue;
     if (allocation_.NeedsQueue(Now())) {
       absl::StatusOr<std::vector<fleet::Job>> jobs = slurm_.Queue();
       // Without the queue, it could request jobs that exist already.
       if (!jobs.ok()) {
-        Report(std::string(jobs.status().message()));
+        fleet::SlurmReport report = allocation_.Report(Now());
+        report.Add({"slurm-silent", std::string(jobs.status().message()),
+                    "check that squeue works on this machine; Fanmill retries every 30 s"},
+                   true);
+        Write(report);
         return kSlurmSilentPause;
       }
       queue = *std::move(jobs);
+      status = cluster.Status();
+      if (!status.ok()) return kSlurmSilentPause;
     }
-    const absl::StatusOr<client::ClusterStatus> status = cluster.Status();
-    if (status.ok()) {
-      Do(allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status));
-      Report(allocation_.Describe(Now()));
-    }
-    return kLookEvery;
+    const fleet::Allocation::Step step =
+        allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status);
+    Cancel(step);
+    // The queue shows whether the submission has really failed.
+    if (step.submit > 0 && !Submit(step.submit)) return Duration{0};
+    const fleet::SlurmReport report = allocation_.Report(Now());
+    Write(report);
+    return report.is_awaited ? kLookEveryIfAwaited : kLookEvery;
   }
 
-  void CancelWaiting() {
-    const absl::Status cancelled = slurm_.CancelAllWaiting();
-    if (!cancelled.ok()) spdlog::warn("event=cancel_failed text={}", Quote(cancelled));
-  }
+  void CancelWaiting() { LogCancel(slurm_.CancelAllWaiting()); }
 
  private:
-  static std::string Quote(const absl::Status& status) {
-    return absl::StrCat("\"", Printable(std::string(status.message()), kLogBytesShown), "\"");
+  static std::string Quote(absl::string_view text) {
+    return absl::StrCat("\"", Printable(std::string(text), kLogBytesShown), "\"");
   }
 
-  void Do(const fleet::Allocation::Step& step) {
-    if (!step.failed.empty()) {
-      const std::string& job = step.failed.front();
-      Fail(absl::StrCat("job ", job, " ended before its worker joined the cluster: ",
-                        ReasonIn(plan_.LogOf(job))));
-    }
-    if (!step.cancel.empty()) {
-      spdlog::info("event=cancel jobs={}", step.cancel.size());
-      const absl::Status cancelled = slurm_.CancelWaiting(step.cancel);
-      if (!cancelled.ok()) spdlog::info("event=cancel_failed text={}", Quote(cancelled));
-    }
-    if (step.submit > 0) Submit(step.submit);
+  static void LogCancel(const absl::Status& status) {
+    if (!status.ok()) spdlog::warn("event=cancel_failed text={}", Quote(status.message()));
   }
 
-  void Submit(uint32_t count) {
+  void Cancel(const fleet::Allocation::Step& step) {
+    for (const fleet::ReportedJob& job : step.failed) {
+      spdlog::warn("event=failed text={}", Quote(job.Line()));
+    }
+    LogCancel(slurm_.Cancel(step.abandon));
+    if (!step.cancel.empty()) spdlog::info("event=cancel jobs={}", step.cancel.size());
+    LogCancel(slurm_.CancelWaiting(step.cancel));
+  }
+
+  // Returns false if it got no job ids.
+  bool Submit(uint32_t count) {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
-    if (!program.ok()) return Fail(std::string(program.status().message()));
+    if (!program.ok()) {
+      Fail("slurm-not-shared", program.status(),
+           "name another directory for the jobs' files: fanmill up --slurm --shared DIR");
+      return false;
+    }
     const absl::StatusOr<std::vector<std::string>> jobs =
         slurm_.Submit(fleet::JobsOf(plan_, cluster_.controller, *program), count);
-    if (!jobs.ok()) return Fail(std::string(jobs.status().message()));
-    spdlog::info("event=submitted jobs={} first={}", count, jobs->front());
+    if (!jobs.ok()) {
+      Fail("slurm-refused", jobs.status(),
+           "if an option for sbatch is wrong, run fanmill up --slurm again with the right one");
+      return false;
+    }
+    spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());
     allocation_.OnSubmitted(*jobs);
+    return true;
   }
 
-  void Fail(const std::string& why) {
-    spdlog::warn("event=failed text=\"{}\"", why);
-    allocation_.OnFailure(Now(), why);
+  void Fail(const char* cause, const absl::Status& why, const char* fix) {
+    spdlog::warn("event=failed text={}", Quote(why.message()));
+    allocation_.OnSubmitFailed(Now(), {cause, std::string(why.message()), fix});
   }
 
   // For `fanmill status`.
-  void Report(const std::string& text) {
+  void Write(const fleet::SlurmReport& report) {
+    const std::string text = report.Text();
     if (text == reported_) return;
     const absl::Status written =
-        ReplaceFile(absl::StrCat(state_, "/", fleet::kSlurmStatusFile), text + "\n", false);
+        ReplaceFile(absl::StrCat(state_, "/", fleet::kSlurmStatusFile), text, false);
     if (written.ok()) reported_ = text;
   }
 

@@ -9,6 +9,7 @@
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
+#include "cli/fleet_slurm.h"
 #include "cli/input/dry_run.h"
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
@@ -195,8 +196,11 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
     auto second = Connect(options);
     if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
     hosts.Use(**second, batch);
-    follow.emplace(*std::move(second), batch, **output,
-                   Watch{.stop = [] { return SignalSeen() != 0; }, .is_new = true});
+    const auto stop = [slurm = std::make_shared<SlurmNotices>(options.controller)] {
+      slurm->Update();
+      return SignalSeen() != 0;
+    };
+    follow.emplace(*std::move(second), batch, **output, Watch{.stop = stop, .is_new = true});
   }
   absl::Status sent = source->AddTo(
       **writer, [&over] { return SignalSeen() != 0 || over(); },

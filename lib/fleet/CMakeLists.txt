@@ -16,8 +16,10 @@ add_library(fanmill_fleet STATIC
   relays.cc
   remote.cc
   slurm.cc
+  slurm_job.cc
   slurm_options.cc
   slurm_plan.cc
+  slurm_report.cc
   ssh_error.cc
   start_free.cc
   start_program.cc

@@ -1,6 +1,5 @@
-// Allocation: how many jobs a cluster requests from a batch system such as Slurm, and when. Each
-// job runs one worker. Pure: the caller passes the time, the jobs in the queue and the cluster's
-// status.
+// Allocation: how many jobs a cluster requests from Slurm, and when. Each job runs one worker.
+// Pure: the caller passes the time, the jobs in the queue, their logs and the cluster's status.
 //
 // The first job is a test, so that a wrong option costs one job. As many jobs may wait as workers
 // have joined: 1, 1, 2, 4, 8. After a job whose worker never joined, the next one follows after a
@@ -9,40 +8,40 @@
 #define FANMILL_LIB_FLEET_ALLOCATION_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
+#include "lib/fleet/slurm_job.h"
+#include "lib/fleet/slurm_report.h"
 
 namespace fanmill::fleet {
 
 inline constexpr Duration kMinute = Seconds(60);  // the unit of Slurm's time limits
-
-struct Job {
-  std::string id;        // "1234_5"
-  bool waiting = false;  // false: it is running
-  std::string reason;    // why it waits, in the words of the batch system
-};
-
-// The name of the worker that the job runs.
-std::string WorkerNameOf(const std::string& job);
+inline constexpr size_t kFailedJobsReportedMax = 10;
 
 struct AllocationOptions {
   uint32_t workers_max = 1;
-  Duration job_time{0};  // a job ends after this time
+  Duration job_time{0};    // a job ends after this time
+  std::string controller;  // the address that the jobs get
+  std::function<JobLog(const std::string& job)> read_log;
 };
 
 class Allocation {
  public:
-  explicit Allocation(AllocationOptions options) : options_(options) {}
+  explicit Allocation(AllocationOptions options) : options_(std::move(options)) {}
 
   // The next actions of the caller, which reports their results with the functions below.
   struct Step {
-    std::vector<std::string> failed;  // jobs that ended and whose workers never joined
-    std::vector<std::string> cancel;  // jobs that wait and are not needed
-    uint32_t submit = 0;              // the number of jobs to submit
+    std::vector<ReportedJob> failed;   // jobs whose workers never joined
+    std::vector<std::string> abandon;  // failed jobs that are still in the queue: cancel them
+    std::vector<std::string> cancel;   // jobs that are not needed: cancel them if they still wait
+    uint32_t submit = 0;               // the number of jobs to submit
   };
   // `queue`: all jobs of the cluster, seen before `status`; null: as before.
   Step Next(Instant now, const std::vector<Job>* queue, const client::ClusterStatus& status);
@@ -50,19 +49,27 @@ class Allocation {
   bool NeedsQueue(Instant now) const;
 
   void OnSubmitted(const std::vector<std::string>& jobs);
-  // A job was refused, or its worker never joined. `why`: a sentence without its full stop.
-  void OnFailure(Instant now, std::string why);
+  // The submission gave no ids. Its jobs may exist nevertheless, so the next one waits for a look
+  // at the queue.
+  void OnSubmitFailed(Instant now, SlurmProblem problem);
 
-  // For users: the jobs, and why no more of them are requested. Several lines.
-  std::string Describe(Instant now) const;
+  SlurmReport Report(Instant now) const;
 
  private:
   struct KnownJob {
-    bool waiting = true;
-    bool joined = false;  // its worker has been a member of the cluster
+    Job job;
+    bool joined = false;    // its worker has been a member of the cluster
+    bool is_alive = false;  // its worker is one now
     bool requeued = false;
-    bool listed = true;
-    std::string reason = {};
+    bool was_ending = false;
+    std::optional<Duration> calling = {};  // how long its worker has run without joining
+  };
+  // The state of the pauses between failures.
+  struct Record {
+    uint64_t proven = 0;  // workers that have joined since the last failure
+    uint32_t failures = 0;
+    Instant retry_due = {};
+    std::optional<SlurmProblem> failure = {};
   };
   // How long tasks of a batch have been running since the last one ended.
   struct Pace {
@@ -70,9 +77,11 @@ class Allocation {
     Duration without_end{0};
   };
 
-  void SeeQueue(const std::vector<Job>& queue);
+  void SeeQueue(Instant now, const std::vector<Job>& queue);
   void SeeWorkers(const client::ClusterStatus& status);
-  std::vector<std::string> DropEnded();
+  void SeeCallingWorkers(Duration passed, bool reads_logs);
+  void DropEnded(Instant now, Step& step);
+  void OnFailure(Instant now, SlurmProblem problem);
   // Whether tasks of the batch do not fit into a job.
   bool IsTooLong(const client::BatchStatus& batch, Duration passed);
   uint64_t WantedWorkers(const client::ClusterStatus& status, Duration passed);
@@ -81,20 +90,20 @@ class Allocation {
 
   const AllocationOptions options_;
   std::map<std::string, KnownJob> jobs_;
-  std::map<uint32_t, Pace> paces_;  // by batch
-  bool queue_seen_ = false;
-  Instant queue_due_;
+  std::vector<ReportedJob> failed_;  // the last ones
+  std::map<uint32_t, Pace> paces_;   // by batch
+  std::optional<Instant> queue_read_;
+  Duration queue_after_{0};   // from queue_read_ to the next read
   Instant last_;              // the last call of Next
   uint32_t slots_ = 1;        // of one worker
   uint32_t ready_slots_ = 0;  // of all workers of the cluster
   uint32_t ready_workers_ = 0;
 
-  uint64_t proven_ = 0;  // workers that have joined since the last failure
-  uint32_t failures_ = 0;
-  Instant retry_due_;
-  std::string failure_;
-  std::string why_enough_;             // why no more jobs are requested; empty: more are
-  std::vector<std::string> too_long_;  // a sentence for each such batch
+  Record record_;
+  std::optional<Record> before_doubt_;  // set while a failed submission may have made jobs
+  bool is_awaited_ = false;             // a batch has too few workers to go on
+  std::string why_enough_;              // why no more jobs are requested; empty: more are
+  std::vector<SlurmProblem> too_long_;  // one for each such batch
 };
 
 }  // namespace fanmill::fleet

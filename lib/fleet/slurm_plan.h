@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/instant.h"
 #include "lib/fleet/slurm.h"
+#include "lib/fleet/worker_settings.h"
 
 namespace fanmill::fleet {
 
@@ -24,10 +25,13 @@ struct SlurmPlan {
   Duration job_time{0};   // the time limit of a job
   Duration idle_time{0};  // a worker leaves after this time without a task
   uint32_t workers_max = 1;
-  uint32_t slots = 0;                // of each worker; 0: as the options for sbatch say
-  std::vector<std::string> options;  // for sbatch
+  uint32_t slots = 0;                  // of each worker; 0: as the options for sbatch say
+  std::vector<std::string> options;    // for sbatch
+  std::vector<std::string> variables;  // the user's settings for Slurm's commands, as NAME=VALUE
+  std::string directory;               // of `fanmill up`; relative paths begin there
+  WorkerSettings worker;
 
-  // A line for each value. REQUIRES: no value contains a line break.
+  // A line for each value. REQUIRES: `shared` and `options` contain no line break.
   std::string Text() const;
   static SlurmPlan Parse(const std::string& text);
 
@@ -42,6 +46,8 @@ struct SlurmPlan {
 inline constexpr char kSlurmPlanFile[] = "slurm";
 inline constexpr char kSlurmStatusFile[] = "slurm.status";
 
+Slurm SlurmOf(const SlurmPlan& plan);
+
 // `program`: the worker as the nodes see it.
 SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program);
 
@@ -49,6 +55,9 @@ SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std
 // the cluster, or empty.
 absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::string& key_file,
                                          const std::string& worker_executable);
+
+// Moves the log of each job to `log_folder`/job-ID.log, and deletes the job folder with the key.
+void CloseJobFolder(const SlurmPlan& plan, const std::string& log_folder);
 
 }  // namespace fanmill::fleet
 

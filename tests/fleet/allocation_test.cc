@@ -4,9 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -26,15 +28,15 @@ class AllocationTest : public ::testing::Test {
     now_ += Seconds(5);
     const bool asks = allocation_.NeedsQueue(now_);
     Allocation::Step step = allocation_.Next(now_, asks ? &queue_ : nullptr, status_);
-    if (!step.failed.empty()) allocation_.OnFailure(now_, "job " + step.failed[0] + " failed");
-    for (const std::string& id : step.cancel) {
-      std::erase_if(queue_, [&id](const Job& job) { return job.id == id; });
-    }
+    queue_reads_ += asks ? 1 : 0;
+    std::erase_if(queue_, [&step](const Job& job) {
+      return std::ranges::count(step.cancel, job.id) + std::ranges::count(step.abandon, job.id) > 0;
+    });
     std::vector<std::string> jobs;
     if (step.submit > 0) ++arrays_;
     for (uint32_t task = 1; task <= step.submit; ++task) {
       jobs.push_back(absl::StrCat(arrays_, "_", task));
-      queue_.push_back({jobs.back(), true, "Priority"});
+      queue_.push_back({jobs.back(), "PENDING", "", "Priority"});
     }
     allocation_.OnSubmitted(jobs);
     return step;
@@ -46,6 +48,7 @@ class AllocationTest : public ::testing::Test {
       const Allocation::Step step = Look();
       all.submit += step.submit;
       all.failed.insert(all.failed.end(), step.failed.begin(), step.failed.end());
+      all.abandon.insert(all.abandon.end(), step.abandon.begin(), step.abandon.end());
       all.cancel.insert(all.cancel.end(), step.cancel.begin(), step.cancel.end());
     }
     return all;
@@ -53,7 +56,8 @@ class AllocationTest : public ::testing::Test {
   // All jobs start, and their workers join.
   void StartJobs() {
     for (Job& job : queue_) {
-      if (!std::exchange(job.waiting, false)) continue;
+      if (std::exchange(job.state, "RUNNING") != "PENDING") continue;
+      job.node = "n1";
       AddWorker(WorkerNameOf(job.id));
     }
   }
@@ -76,7 +80,22 @@ class AllocationTest : public ::testing::Test {
     return status_.batches.back();
   }
 
-  Allocation allocation_{{100, 240 * kMinute}};
+  std::string Summary() const { return absl::StrJoin(allocation_.Report(now_).summary, "\n"); }
+  std::vector<std::string> JobLines() const {
+    std::vector<std::string> lines;
+    for (const ReportedJob& job : allocation_.Report(now_).jobs) lines.push_back(job.Line());
+    return lines;
+  }
+  std::vector<std::string> Causes() const {
+    std::vector<std::string> causes;
+    for (const SlurmProblem& each : allocation_.Report(now_).problems) causes.push_back(each.cause);
+    return causes;
+  }
+
+  std::map<std::string, JobLog> logs_;  // by job
+  Allocation allocation_{{100, 240 * kMinute, "10.0.0.1:21000",
+                          [this](const std::string& job) { return logs_[job]; }}};
+  uint32_t queue_reads_ = 0;
   client::ClusterStatus status_;
   std::vector<Job> queue_;
   Instant now_ = Instant(Seconds(1000));
@@ -85,7 +104,7 @@ class AllocationTest : public ::testing::Test {
 
 TEST_F(AllocationTest, RequestsNothingWhileNoTaskWaits) {
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("no tasks are waiting"));
+  EXPECT_THAT(Summary(), HasSubstr("no tasks are waiting"));
   client::BatchStatus& batch = AddBatch(10, kMinute);
   batch.held = true;
   EXPECT_EQ(LookAtQueue().submit, 0u);
@@ -105,14 +124,14 @@ TEST_F(AllocationTest, DoublesTheJobsWithTheWorkersThatJoin) {
   }
   EXPECT_THAT(submitted, ElementsAre(1, 1, 2, 4, 8, 16, 32, 36));
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("--max-workers allows 100 workers"));
+  EXPECT_THAT(Summary(), HasSubstr("--max-workers allows 100 workers"));
 }
 
 TEST_F(AllocationTest, RequestsAMinuteOfWorkForEachSlot) {
   AddWorker("here");  // 4 slots
   client::BatchStatus& batch = AddBatch(239, Seconds(1));
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("less than a minute"));
+  EXPECT_THAT(Summary(), HasSubstr("less than a minute"));
   batch.tasks = 600;
   EXPECT_EQ(Look().submit, 1u);
   batch.outstanding = 4;  // long tasks fill the slots, and few wait
@@ -190,7 +209,7 @@ TEST_F(AllocationTest, PausesLongerAfterEachJobWhoseWorkerNeverJoined) {
     }
     const Instant failed = now_;
     if (round == 1) {
-      EXPECT_THAT(allocation_.Describe(now_), HasSubstr("job 2_1 failed; next attempt in 2 min"));
+      EXPECT_THAT(Summary(), ::testing::ContainsRegex("job 2_1 failed.*; next attempt in 2 min"));
     }
     while (allocation_.Next(now_, &queue_, status_).submit == 0) now_ += Seconds(1);
     pauses.push_back((now_ - failed) / kMinute);
@@ -199,16 +218,19 @@ TEST_F(AllocationTest, PausesLongerAfterEachJobWhoseWorkerNeverJoined) {
   Look();
   StartJobs();
   Look();
-  EXPECT_THAT(allocation_.Describe(now_), Not(HasSubstr("failed"))) << "a worker has joined";
+  EXPECT_THAT(Summary(), Not(HasSubstr("failed"))) << "a worker has joined";
 }
 
 TEST_F(AllocationTest, KnowsTheJobsOfAnEarlierProcess) {
   AddBatch(1000, kMinute);
-  queue_ = {{"7_1", false, "None"}, {"7_2", false, "None"}, {"7_3", true, "Resources"}};
+  queue_ = {{"6_1", "FAILED"},
+            {"7_1", "RUNNING"},
+            {"7_2", "RUNNING"},
+            {"7_3", "PENDING", "", "Resources"}};
   AddWorker(WorkerNameOf("7_1"));
   AddWorker(WorkerNameOf("7_2"));
   EXPECT_EQ(Look().submit, 1u) << "2 workers have joined, and 1 job waits";
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("2 workers, 2 jobs in the queue (Resources)"));
+  EXPECT_THAT(Summary(), HasSubstr("2 workers, 2 jobs in the queue (Resources)"));
 }
 
 TEST_F(AllocationTest, AWorkerThatLeftBetweenTwoLooksHadJoined) {
@@ -227,16 +249,17 @@ TEST_F(AllocationTest, AJobThatSlurmPutBackIntoTheQueueIsNoFailure) {
   Look();
   status_.members.back().gone = true;
   status_.members.back().ready = false;
-  for (Job& job : queue_) job.waiting = true;
+  for (Job& job : queue_) job.state = "PENDING";
   EXPECT_THAT(LookAtQueue().failed, IsEmpty());
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("0 workers"));
+  EXPECT_THAT(Summary(), HasSubstr("0 workers"));
 }
 
 TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
   AddBatch(10, 360 * kMinute);
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  EXPECT_THAT(allocation_.Describe(now_),
+  EXPECT_THAT(Summary(),
               HasSubstr("batch 1 gets no jobs: a task takes about 6 h, and a job ends after 4 h"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm-job-too-short"));
 }
 
 TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
@@ -244,10 +267,122 @@ TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
   batch.outstanding = 4;
   EXPECT_EQ(Look().submit, 1u);
   for (int look = 0; look <= 8 * 60 * 12; ++look) Look();
-  EXPECT_THAT(allocation_.Describe(now_), HasSubstr("batch 1 gets no jobs: no task has ended for"));
+  EXPECT_THAT(Summary(), HasSubstr("batch 1 gets no jobs: no task has ended for"));
   EXPECT_THAT(queue_, IsEmpty());
   batch.ok = 1;
   EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
+TEST_F(AllocationTest, ReplacesAJobThatSlurmHoldsAfterAFailure) {
+  AddBatch(1000, kMinute);
+  Look();
+  queue_[0].reason = "launch failed requeued held";
+  EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm-job-failed"));
+  EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
+TEST_F(AllocationTest, AWaitingJobThatVanishesWasCancelled) {
+  AddBatch(1000, kMinute);
+  Look();
+  queue_.clear();
+  Look();
+  EXPECT_THAT(JobLines(), ElementsAre("job 1_1: failed (it was cancelled)"));
+}
+
+TEST_F(AllocationTest, ReadsTheQueueBeforeItRepeatsASubmissionThatFailed) {
+  AddBatch(1000, kMinute);
+  EXPECT_EQ(allocation_.Next(now_, &queue_, status_).submit, 1u);
+  allocation_.OnSubmitFailed(now_, {"slurm-refused", "timed out", ""});
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  EXPECT_THAT(Causes(), ElementsAre("slurm-refused"));
+  now_ += kMinute;
+  queue_ = {{"9_1"}};  // Slurm has handled the request at last
+  EXPECT_EQ(allocation_.Next(now_, nullptr, status_).submit, 0u);
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  EXPECT_THAT(Causes(), IsEmpty());
+  EXPECT_THAT(JobLines(), ElementsAre("job 9_1: waiting"));
+}
+
+TEST_F(AllocationTest, RepeatsASubmissionThatMadeNoJob) {
+  AddBatch(1000, kMinute);
+  EXPECT_EQ(allocation_.Next(now_, &queue_, status_).submit, 1u);
+  allocation_.OnSubmitFailed(now_, {"slurm-refused", "invalid partition", ""});
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
+TEST_F(AllocationTest, WaitsForALongSetupButNotForAWorkerWithoutAReply) {
+  AddBatch(1000, kMinute);
+  Look();
+  queue_[0] = {"1_1", "RUNNING", "n2"};
+  for (int round = 0; round < 20; ++round) EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
+  EXPECT_THAT(JobLines(), ElementsAre("job 1_1 on n2: starting"));
+  logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
+  EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
+  EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm-unreachable"));
+  EXPECT_THAT(JobLines(),
+              ElementsAre("job 1_1 on n2: failed (its worker got no reply from 10.0.0.1:21000)"));
+}
+
+TEST_F(AllocationTest, DoesNotBlameAWorkerForAnOutageOfTheController) {
+  AddBatch(1000, kMinute);
+  Look();
+  queue_[0].state = "RUNNING";
+  logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
+  Look();
+  now_ += 5 * kMinute;
+  EXPECT_THAT(Look().abandon, IsEmpty());
+}
+
+TEST_F(AllocationTest, ReportsASuspendedJobSoonAfterItsWorkerFallsSilent) {
+  AddBatch(1, Seconds(1)).outstanding = 1;
+  queue_ = {{"7_1"}};
+  StartJobs();
+  Look();
+  EXPECT_THAT(JobLines(), ElementsAre("job 7_1 on n1: running"));
+  queue_[0].state = "SUSPENDED";
+  status_.members.back().gone = true;
+  Look();
+  EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job silent"));
+  Look();
+  EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job suspended"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm-suspended"));
+}
+
+TEST_F(AllocationTest, AJobThatCannotStartIsAProblemOnlyWithoutWorkers) {
+  AddBatch(1000, kMinute);
+  Look();
+  queue_[0].reason = "PartitionTimeLimit";
+  Look();
+  EXPECT_THAT(Causes(), ElementsAre("slurm-time-limit"));
+  EXPECT_TRUE(allocation_.Report(now_).is_awaited);
+  AddWorker("here");
+  Look();
+  EXPECT_THAT(Summary(), HasSubstr("job 1_1 cannot start"));
+  EXPECT_THAT(Causes(), IsEmpty());
+  EXPECT_FALSE(allocation_.Report(now_).is_awaited);
+}
+
+TEST_F(AllocationTest, ReadsTheQueueTwiceAMinuteWhileNothingChanges) {
+  AddBatch(1000, kMinute);
+  LookAtQueue();
+  queue_reads_ = 0;
+  for (int look = 0; look < 120; ++look) Look();
+  EXPECT_EQ(queue_reads_, 20u);
+}
+
+TEST_F(AllocationTest, ReportsOnlyTheLastJobsThatFailed) {
+  AddBatch(1000, kMinute);
+  for (size_t task = 0; task <= kFailedJobsReportedMax; ++task) {
+    queue_.push_back({absl::StrCat("7_", task), "RUNNING"});
+  }
+  Look();
+  for (Job& job : queue_) job.state = "NODE_FAIL";
+  EXPECT_THAT(LookAtQueue().failed, SizeIs(kFailedJobsReportedMax + 1));
+  EXPECT_THAT(JobLines(), SizeIs(kFailedJobsReportedMax));
+  EXPECT_THAT(Summary(), HasSubstr("next attempt in 1 min"));
 }
 
 }  // namespace

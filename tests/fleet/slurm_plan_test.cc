@@ -13,9 +13,11 @@
 namespace fanmill::fleet {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
+using ::testing::StartsWith;
 
 SlurmPlan MakePlan(const std::string& shared) {
   SlurmPlan plan;
@@ -30,20 +32,34 @@ SlurmPlan MakePlan(const std::string& shared) {
 }
 
 TEST(SlurmPlan, IsTheSameAfterItWasRead) {
-  const SlurmPlan plan = MakePlan("/home/my user");
+  SlurmPlan plan = MakePlan("/home/my user");
+  plan.variables = {"SBATCH_ACCOUNT=a\nslots 1"};
+  plan.directory = "/a\\n";
+  plan.worker = {"module load x\n. 'my env'", {"--tool", "a=b \"c\""}};
   const SlurmPlan read = SlurmPlan::Parse(plan.Text());
   EXPECT_EQ(read.Text(), plan.Text());
   EXPECT_EQ(read.shared, "/home/my user");
   EXPECT_EQ(read.job_time, plan.job_time);
   EXPECT_EQ(read.options, plan.options);
+  EXPECT_EQ(read.variables, plan.variables);
+  EXPECT_EQ(read.directory, plan.directory);
+  EXPECT_EQ(read.worker.setup, plan.worker.setup);
+  EXPECT_EQ(read.worker.options, plan.worker.options);
+}
+
+TEST(SlurmPlan, ReadsTheFileOfAnEarlierVersion) {
+  const std::string text =
+      "cluster 00c0ffee\nshared /s\ntime 4h\nidle 5m\nworkers 10\nslots 0\nsbatch --comment=a\\n\n";
+  EXPECT_EQ(SlurmPlan::Parse(text).Text(), text);
+  EXPECT_THAT(SlurmPlan::Parse(text).options, ElementsAre("--comment=a\\n"));
 }
 
 TEST(SlurmPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
-  SlurmPlan plan = MakePlan("/100%");
+  SlurmPlan plan = MakePlan("/shared");
   plan.job_time = Seconds(301);
   const SlurmJobs jobs = JobsOf(plan, "10.0.0.1:21000", "/p/start");
-  EXPECT_THAT(jobs.options, ElementsAre("--cpus-per-task=8", "--partition=p1", "--comment=a  b",
-                                        "--time=6", "--output=/100%%/slurm-00c0ffee/%A_%a.log"));
+  EXPECT_THAT(jobs.options,
+              ElementsAre("--cpus-per-task=8", "--partition=p1", "--comment=a  b", "--time=6"));
 }
 
 // Slurm runs it with the variables that are set here.
@@ -63,6 +79,21 @@ TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
             "--controller\n10.0.0.1:21000\n--idle-timeout\n90s\n--controller-timeout\n10m\n"
             "--drain-timeout\n10s\n--lifetime\n238m\n--key\n" +
                 (dir / "it's/slurm-00c0ffee/key") + "\n--slots\n8\n--name\nslurm-7_2\n");
+}
+
+TEST(SlurmPlan, AJobOutsideAnArrayRunsTheSetupAndPassesTheWorkersOptions) {
+  const TempDir dir;
+  WriteFile(dir / "start", "#!/bin/sh\necho \"$PREPARED $*\" >\"$OUT\"\n");
+  std::filesystem::permissions(dir / "start", std::filesystem::perms::owner_all);
+  SlurmPlan plan = MakePlan("/shared");
+  plan.worker = {"job=other; export PREPARED='it is'", {"--spill-dir", "/my scratch"}};
+  WriteFile(dir / "script", JobsOf(plan, "10.0.0.1:21000", dir / "start").script);
+  const std::string command = "SLURM_ARRAY_JOB_ID= SLURM_JOB_ID=7 OUT=" + ShellQuote(dir / "out") +
+                              " sh " + ShellQuote(dir / "script");
+  ASSERT_EQ(std::system(command.c_str()), 0);
+  EXPECT_THAT(ReadFile(dir / "out"),
+              AllOf(StartsWith("it is --controller "), HasSubstr(" --spill-dir /my scratch "),
+                    HasSubstr(" --name slurm-7\n")));
 }
 
 TEST(SlurmPlan, AWorkerHasTheSlotsOfTheUserOrOneForEachProcessorOfItsJob) {
@@ -85,7 +116,24 @@ TEST(SlurmPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
   EXPECT_EQ(std::filesystem::status(plan.KeyFile()).permissions(),
             std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
   EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", *program).script, Not(HasSubstr("secret")));
+
+  // A cleaner of old files has run.
+  std::filesystem::remove(std::filesystem::path(*program).replace_filename("fanmill-worker"));
   EXPECT_EQ(PrepareNodes(plan, dir / "cluster.key", worker).value(), *program);
+  EXPECT_EQ(std::system((ShellQuote(*program) + " --version >/dev/null").c_str()), 0);
+}
+
+TEST(SlurmPlan, KeepsTheLogsOfTheJobsAndDeletesTheKey) {
+  const TempDir dir;
+  const SlurmPlan plan = MakePlan(dir / "shared");
+  std::filesystem::create_directories(plan.JobFolder());
+  std::filesystem::create_directories(dir / "log");
+  WriteFile(plan.KeyFile(), "secret\n");
+  WriteFile(plan.LogOf("7_1"), "left\n");
+  CloseJobFolder(plan, dir / "log");
+  EXPECT_FALSE(std::filesystem::exists(plan.JobFolder()));
+  EXPECT_EQ(ReadFile(dir / "log/job-7_1.log"), "left\n");
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(dir / "log"), {}), 1);
 }
 
 }  // namespace

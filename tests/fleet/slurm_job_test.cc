@@ -1,0 +1,71 @@
+// What Slurm's states and reasons, and the log of a job, mean for the user.
+#include "lib/fleet/slurm_job.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace fanmill::fleet {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+TEST(SlurmJob, SeparatesObstaclesFromWaitingItsTurn) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"PartitionTimeLimit", "slurm-time-limit"},
+      {"QOSMaxWallDurationPerJobLimit", "slurm-time-limit"},
+      {"ReqNodeNotAvail, UnavailableNodes:n[1-3]", "slurm-nodes-down"},
+      {"Nodes required for job are DOWN, DRAINED or reserved", "slurm-nodes-down"},
+      {"PartitionDown", "slurm-nodes-down"},
+      {"JobHeldUser", "slurm-held"},
+      {"InvalidAccount", "slurm-request"},
+      {"AssocGrpCPUMinutesLimit", "slurm-request"},
+      {"AssocGrpCPURunMinutesLimit", ""},
+      {"ReqNodeNotAvail, May be reserved for other job", ""},
+      {"QOSMaxJobsPerUserLimit", ""},
+      {"Resources", ""},
+      {"", ""}};
+  for (const auto& [reason, cause] : cases) {
+    EXPECT_EQ(ObstacleOf({"7", "PENDING", "", reason}).value_or(SlurmProblem()).cause, cause)
+        << reason;
+  }
+}
+
+TEST(SlurmJob, AHoldByAPersonIsNoFailure) {
+  EXPECT_FALSE((Job{"7", "PENDING", "", "JobHeldAdmin"}).IsHeldAfterFailure());
+  EXPECT_TRUE((Job{"7", "REQUEUE_HOLD", "", "JobHoldMaxRequeue"}).IsHeldAfterFailure());
+}
+
+TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
+  const auto failure = [](const char* state, const JobLog& log) {
+    return FailureOf({"7", state}, log, "head:21000");
+  };
+  EXPECT_EQ(failure("FAILED", {"/l", true, "a\nno module x\n--setup failed\n"}).text,
+            "--setup failed: no module x");
+  EXPECT_EQ(
+      failure("FAILED", {"/l", true, "a event=notice text=\"why\"\na event=left code=5"}).text,
+      "why");
+  const SlurmProblem idle = failure("COMPLETED", {"/l", true, "no task for 3s (--idle-timeout)"});
+  EXPECT_THAT(idle.text, HasSubstr("head:21000"));
+  EXPECT_THAT(idle.fix, HasSubstr("--address"));
+  EXPECT_THAT(failure("FAILED", {"/l"}).fix, HasSubstr("--shared"));
+  EXPECT_EQ(failure("CANCELLED", {"/l"}).text, "it was cancelled");
+  EXPECT_THAT(failure("BOOT_FAIL", {"/l"}).text, HasSubstr("BOOT_FAIL"));
+}
+
+TEST(SlurmReport, IsTheSameAfterItWasRead) {
+  SlurmReport report;
+  report.jobs = {{"7_1", "running", "n1", ""}, {"7_2", "waiting", "", "Resources"}};
+  report.Add({"slurm-held", "text", "fix"}, true);
+  EXPECT_EQ(SlurmReport::Parse(report.Text()), report);
+  report.summary = {"job\ta\tb\tc\td\ne"};
+  EXPECT_EQ(SlurmReport::Parse(report.Text()).jobs, report.jobs);
+}
+
+TEST(SlurmReport, ReadsTheFileOfAnEarlierVersion) {
+  EXPECT_THAT(SlurmReport::Parse("2 workers\nno tasks\n").summary,
+              ElementsAre("2 workers", "no tasks"));
+}
+
+}  // namespace
+}  // namespace fanmill::fleet
