@@ -1,7 +1,8 @@
 #!/bin/bash
 # fanmill up --slurm with a real Slurm: a controller and three nodes on this machine, in namespaces of their
-# own. Nothing outside them is touched, and all of their processes end with the test. Exits with 77 (skipped)
-# where Slurm is not installed, or namespaces are not allowed.
+# own. Nothing outside them is touched, and all of their processes end with the test. Fanmill runs as an ordinary
+# user, because Slurm shows more to root. Exits with 77 (skipped) where Slurm is not installed, or namespaces are
+# not allowed.
 #   slurm_test.sh BUILD_DIR
 # shellcheck disable=SC2317  # "check" and "within" call the functions
 set -euo pipefail
@@ -13,7 +14,7 @@ skip() {
 
 if [ -z "${FANMILL_SLURM_TEST:-}" ]; then
   [ "$(id -u)" = 0 ] || skip "only root can make namespaces"
-  for program in slurmctld slurmd sbatch unshare ip; do
+  for program in slurmctld slurmd sbatch unshare setpriv ip; do
     command -v "$program" >/dev/null || skip "there is no $program"
   done
   unshare -nmpf --mount-proc true 2>/dev/null || skip "namespaces cannot be made here"
@@ -25,9 +26,19 @@ fi
 
 bin=$(cd "$1/bin" && pwd)
 work=$FANMILL_SLURM_TEST
-export HOME=$work/home FANMILL_STATE=$work/cluster SLURM_CONF=$work/slurm.conf PATH=$bin:$PATH
+export HOME=$work/home FANMILL_STATE=$work/home/cluster SLURM_CONF=$work/slurm.conf PATH=$work/user:$PATH
 unset FANMILL_CONTROLLER FANMILL_KEY
-mkdir -p "$HOME" "$work/slurm" "$work/spool"
+umask 022
+chmod 755 "$work"
+mkdir -p "$HOME/start" "$work"/{slurm,spool,bin,user}
+chown -R nobody "$HOME"
+mount --bind "$bin" "$work/bin" # the user may have no access to the build directory
+cat >"$work/user/fanmill" <<USER
+#!/bin/sh
+exec setpriv --reuid nobody --regid $(id -g nobody) --clear-groups "$work/bin/fanmill" "\$@"
+USER
+chmod +x "$work/user/fanmill"
+cd "$HOME"
 # Slurm resolves numeric addresses only on a machine that has one besides 127.0.0.1.
 address=10.99.15.1
 ip link set lo up
@@ -49,10 +60,12 @@ SlurmdLogFile=$work/%n.log
 ProctrackType=proctrack/linuxproc
 SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU
-SlurmctldParameters=config_overrides
+SlurmdParameters=config_overrides
 MpiDefault=none
-NodeName=n[1-3] NodeHostname=$host NodeAddr=$address Port=[17001-17003] CPUs=2
+NodeName=n1 NodeHostname=$host NodeAddr=127.0.1.1 Port=17001 CPUs=2
+NodeName=n[2-3] NodeHostname=$host NodeAddr=$address Port=[17002-17003] CPUs=2
 PartitionName=main Nodes=ALL Default=YES State=UP
+PartitionName=owners Nodes=ALL Hidden=YES State=UP
 CONFIG
 
 failed=0
@@ -69,40 +82,44 @@ within() { # within SECONDS CONDITION...: waits until it holds
     sleep 0.1
   done
 }
-jobs_are() { [ "$(squeue --noheader --array --format=%i | wc -l)" = "$1" ]; }
+jobs_are() { [ "$(squeue --all --noheader --array --format=%i | wc -l)" = "$1" ]; }
 has_line() { [ -s "$1" ]; }
-status_has() { fanmill status | grep -q -- "$1"; }
+status_has() { grep -q -- "$1" <(fanmill status); }
 nodes_are_idle() { [ "$(sinfo --noheader --format=%T | sort -u)" = idle ]; }
 
 slurmctld -D 2>/dev/null &
 for node in n1 n2 n3; do slurmd -D -N $node 2>/dev/null & done
 within 30 nodes_are_idle 2>/dev/null || { tail "$work"/*.log; echo "FAILED: Slurm does not start"; exit 1; }
 
-up=(fanmill up --slurm --time 5m --max-workers 3 --idle-timeout 3s --slots 2)
-check "a cluster without workers starts" "${up[@]}" -- --partition=main
+up=(fanmill up --slurm --time 00:05:00 --max-workers 3 --idle-timeout 3s --slots 2)
+check "a cluster without workers starts" env -C start SBATCH_PARTITION=owners SBATCH_ACCOUNT=grant7 "${up[@]}"
+rmdir start # sbatch does not work in a deleted directory
 check "another Slurm cluster is refused" grep -q "login node of that cluster" <("${up[@]}" -- -M other 2>&1)
 check "it listens where the nodes reach it" grep -q "^$address:" "$FANMILL_STATE/address"
 check "it requests no job without tasks" within 10 status_has "no tasks are waiting"
 
 # Each task declares a minute, so that it needs a slot of its own, and ends once tasks run on two nodes.
 cat >"$work/task" <<TASK
-echo "\$SLURMD_NODENAME" >>"$work/nodes"
-until [ "\$(sort -u "$work/nodes" | wc -l)" -ge 2 ]; do sleep 0.1; done
+echo "\$SLURMD_NODENAME" >>"$HOME/nodes"
+until [ "\$(sort -u "$HOME/nodes" | wc -l)" -ge 2 ]; do sleep 0.1; done
+echo "\$SLURM_JOB_PARTITION \$SLURM_JOB_ACCOUNT" >"$HOME/settings"
 TASK
 check "jobs come with the tasks, on several nodes" timeout 60 fanmill submit --wait --expect 1m -- sh "$work/task" \
   ::: 1 2 3 4 5 6
+check "they have the user's partition and account" grep -qx "owners grant7" settings
 check "they end when they are idle" within 30 jobs_are 0
 
 # The first attempt waits for ever, and its job is cancelled.
 cat >"$work/task" <<TASK
-echo "\$SLURM_JOB_ID" >>"$work/attempts"
-[ "\$(wc -l <"$work/attempts")" -gt 1 ] || exec sleep 1000
+echo "\$SLURM_JOB_ID" >>"$HOME/attempts"
+[ "\$(wc -l <"$HOME/attempts")" -gt 1 ] || exec sleep 1000
 TASK
 batch=$(fanmill submit -- sh "$work/task" ::: 1)
-check "a task starts" within 30 has_line "$work/attempts"
-scancel "$(head -n 1 "$work/attempts")"
+check "a task starts" within 30 has_line "$HOME/attempts"
+check "status shows its job in the hidden partition" within 40 status_has "job [0-9_]* on n[1-3]: running"
+scancel "$(head -n 1 "$HOME/attempts")"
 check "a task whose job was cancelled does not fail" fanmill wait "$batch" --timeout 90s
-check "it ran again in another job" test "$(sort -u "$work/attempts" | wc -l)" = 2
+check "it ran again in another job" test "$(sort -u "$HOME/attempts" | wc -l)" = 2
 
 key=$(tail -n 1 "$FANMILL_STATE/cluster.key")
 check "Slurm has not stored the key" test "$(grep -rlF -- "$key" "$work/slurm" "$work/spool" | wc -l)" = 0
@@ -110,22 +127,26 @@ check "Slurm has not stored the key" test "$(grep -rlF -- "$key" "$work/slurm" "
 "${up[@]}" -- --partition=nope 2>"$work/refused"
 check "a wrong partition is reported at once" grep -q "nope" "$work/refused"
 within 30 jobs_are 0
-batch=$(fanmill submit -- true ::: 1)
+timeout 120 fanmill submit --wait -- true ::: 1 2>"$work/waiting" &
+waiting=$!
 check "and as the reason why there are no workers" within 20 status_has "nope.*next attempt in 1 min"
+check "submit --wait prints the reason" within 20 grep -q "Slurm: .*nope" "$work/waiting"
 check "it leaves no jobs" jobs_are 0
 
 "${up[@]}" -- --partition=main 2>/dev/null
-check "with the right partition the batch goes on" fanmill wait "$batch" --timeout 60s
+check "with the right partition the batch goes on" wait $waiting
 
 # Jobs that wait, and nothing that watches them.
 within 30 jobs_are 0
 for node in n1 n2 n3; do scontrol update nodename=$node state=drain reason=test; done
 fanmill submit -- true ::: 1 >/dev/null
 check "a job waits for the nodes" within 30 jobs_are 1
+check "status has the reason" within 45 status_has "cannot start: its nodes are not available"
 pid=$(awk '$3 == "allocate" {pid = $1} END {print pid}' "$FANMILL_STATE/pids")
 kill -9 "$pid"
 check "the end of fanmill allocate is reported" within 5 status_has "fanmill allocate has ended"
 check "the cluster goes down" fanmill down
 check "without a job that is left" jobs_are 0
 check "and without the key" test "$(find "$HOME" -name key | wc -l)" = 0
+check "the logs of the jobs stay" grep -q event=started "$FANMILL_STATE"/log/job-*.log
 exit $failed
