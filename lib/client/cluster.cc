@@ -25,7 +25,8 @@ MemberStatus ToMember(const v1::Member& member) {
                       Micros(static_cast<int64_t>(member.silent_us())),
                       "",
                       member.draining(),
-                      member.via()};
+                      member.via(),
+                      member.death()};
 }
 
 // The run times of the newest tasks count most, and a declared time only until one has ended.

@@ -34,9 +34,10 @@ struct MemberStatus {
   bool gone = false;
   bool confirmed = false;  // has given its receipt for a shutdown
   Duration silent{0};
-  std::string waiting;    // why a worker is not ready yet; empty for all others
-  bool draining = false;  // a worker that takes no more tasks, and leaves when it has none
-  std::string via = {};   // the relay that it is behind; empty: none
+  std::string waiting;     // why a worker is not ready yet; empty for all others
+  bool draining = false;   // a worker that takes no more tasks, and leaves when it has none
+  std::string via = {};    // the relay that it is behind; empty: none
+  std::string death = {};  // the cause, if the worker's guardian has reported its death
 };
 
 struct BatchStatus {
