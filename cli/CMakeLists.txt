@@ -13,6 +13,7 @@ add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.
 target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmill_run
                       PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
 target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)
+target_sources(fanmill_cli PRIVATE supervise.cc supervisor.cc up_address.cc up_notices.cc up_plan.cc)
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_version libzmq_on_demand)

@@ -1,11 +1,9 @@
 // fanmill down: stops the cluster that `fanmill up` started, here and on its hosts.
 #include <algorithm>
 #include <csignal>
-#include <filesystem>
-#include <fstream>
 #include <memory>
+#include <optional>
 #include <string>
-#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -14,10 +12,14 @@
 #include "cli/fleet_hosts.h"
 #include "cli/fleet_slurm.h"
 #include "cli/receipts.h"
+#include "cli/up_plan.h"
 #include "lib/daemon/flags.h"
+#include "lib/fleet/fleet_view.h"
 #include "lib/fleet/host_workers.h"
-#include "lib/net/own_cluster.h"
+#include "lib/fleet/record_machine.h"
+#include "lib/fleet/supervisor_record.h"
 #include "lib/os/clock.h"
+#include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
@@ -41,19 +43,14 @@ struct Ends {
 
 // The address is empty if no controller has written one.
 ClusterOptions ClusterIn(const std::string& state) {
-  ClusterOptions cluster;
-  std::ifstream address(absl::StrCat(state, "/", kAddressFile));
-  std::getline(address, cluster.controller);
-  const std::string key = absl::StrCat(state, "/", kClusterKeyFile);
-  std::error_code error;
-  if (std::filesystem::exists(key, error)) cluster.key = key;
-  return cluster;
+  const client::Options recorded = fleet::RecordedClient(state);
+  return {recorded.controller, recorded.key_file};
 }
 
 // Another `fanmill down` may be waiting for the running tasks. That one reports the errors.
 void StopRunningTasks(const std::string& state) {
   const ClusterOptions options = ClusterIn(state);
-  if (options.controller.empty()) return;
+  if (options.controller.empty() || !fleet::CheckMachine(state).ok()) return;
   const auto cluster = Connect(options);
   std::vector<client::MemberStatus> members;
   if (cluster.ok()) (void)(*cluster)->Shutdown(true, &members);
@@ -65,11 +62,27 @@ bool HasController(const fleet::ClusterRecord& record) {
          !record.address().empty();
 }
 
+// Prints the reason if it returns false.
+bool CanReachController(const fleet::ClusterRecord& record) {
+  std::string why;
+  if (record.Running().empty() && record.reached_hosts().empty()) {
+    Say(absl::StrCat("no cluster is running from ", record.state()));
+    return false;
+  }
+  if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(record.state())) {
+    why = gone->text;
+  } else if (!HasController(record)) {
+    why = "no controller is running";
+  }
+  if (!why.empty()) Say(why + "; stopping the remaining processes directly");
+  return why.empty();
+}
+
 // Asks the processes on this machine to end. Returns the exit code.
 int StopHere(const fleet::ClusterRecord& record, bool now, Ends& ends) {
   const std::vector<fleet::RecordedProcess> running = record.Running();
   int code = kExitOk;
-  if (HasController(record)) {
+  if (CanReachController(record)) {
     code = ShutDown(ClusterIn(record.state()), now, "", &ends.silent,
                     "fanmill down" + StateWords(record.state()));
     ends.is_complete = code == kExitOk;
@@ -95,10 +108,6 @@ int AwaitEndsHere(const fleet::ClusterRecord& record) {
 absl::Status StopThere(fleet::ClusterRecord& record, const fleet::SshOptions& ssh, bool now,
                        std::vector<std::string>& ended) {
   absl::Status recorded;
-  while (!record.hosts().empty() && recorded.ok()) {
-    recorded = record.DropHost(std::string(record.hosts().back().name));
-  }
-  if (!recorded.ok()) return recorded;
   const std::vector<fleet::Host> hosts = record.reached_hosts();
   if (hosts.empty()) return absl::OkStatus();
   if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
@@ -132,6 +141,17 @@ void SayLeft(const fleet::ClusterRecord& record) {
       ". If a host no longer exists, delete its line from ", record.ReachedHostFile()));
 }
 
+void SayHowToStartAgain(const std::string& state, bool has_key) {
+  const fleet::Request request =
+      fleet::StillApplying(RememberedRequest(state), {}, fleet::ClusterState::kNone);
+  const std::string remembered = fleet::Describe(request, request.IsRemote());
+  const bool has_journals_here = !request.settings.journal_machine.empty();
+  Say(absl::StrCat("to start the cluster again and continue its batches",
+                   has_journals_here ? ", on " + HostName() : "", ": fanmill up", StateWords(state),
+                   has_key ? "" : " --no-key"));
+  if (!remembered.empty()) Say("that command remembers: " + remembered);
+}
+
 int Down(const DownOptions& options) {
   WatchSignals();
   absl::StatusOr<fleet::ClusterRecord> record =
@@ -139,13 +159,15 @@ int Down(const DownOptions& options) {
         if (options.now) StopRunningTasks(options.state);
       });
   if (!record.ok()) return Complain(record.status());
+  fleet::StopSupervisor(*record);
   StopSlurmRequests(*record);
+  const bool had_cluster = fleet::StateOfCluster(options.state) != fleet::ClusterState::kNone;
+  const bool had_key = !ClusterIn(options.state).key.empty();
   Ends ends;
   ends.known = record->EndedWorkers();
-  if (record->Running().empty() && record->reached_hosts().empty()) {
-    Say(absl::StrCat("no cluster is running from ", options.state));
-  } else if (!HasController(*record)) {
-    Say("no controller is running; stopping the remaining processes directly");
+  // The tasks of a worker that has died here have ended with it.
+  for (const fleet::Restart& restart : fleet::RecordedRestarts(options.state)) {
+    if (fleet::RecordedProcess{.name = restart.name}.IsWorker()) ends.known.push_back(restart.name);
   }
   int code = StopHere(*record, options.now, ends);
   if (code > kExitSignalBase) return code;  // the shutdown goes on
@@ -154,11 +176,13 @@ int Down(const DownOptions& options) {
   absl::Status stopped = StopThere(*record, hosts.Ssh(*record), options.now, ends.known);
   code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins
   record->Clear();
+  fleet::ForgetRestarts(*record);
   const absl::Status jobs = EndSlurmJobs(*record);
   if (!jobs.ok()) Complain(jobs);
   code = std::max(code, ShowSilent(ends));
   if (ends.is_complete) ends.known.clear();  // the next controller begins afresh
   stopped.Update(record->SetEndedWorkers(ends.known));
+  if (had_cluster) SayHowToStartAgain(options.state, had_key);
   if (!stopped.ok()) return Complain(stopped);
   if (!record->reached_hosts().empty()) {
     SayLeft(*record);
@@ -175,7 +199,8 @@ void AddDown(CommandSpec& app, CommandLine& line) {
       "down",
       "Stop the cluster that fanmill up started.\n\n"
       "Running tasks finish first. Batches that have tasks left continue at the next fanmill up; "
-      "the command lists them. Workers on other hosts that do not hear of it are stopped over ssh. "
+      "the command lists them. That start uses the same hosts and options. Workers on other hosts "
+      "that do not hear of it are stopped over ssh. "
       "If a host cannot be reached, run the command again later.");
   down->option_group = kExecutionOptions;
   down->AddFlag("--now", options->now, "also stop the running tasks");

@@ -1,23 +1,22 @@
 // fanmill drain: single workers leave, and the cluster goes on without them.
 #include <algorithm>
-#include <filesystem>
 #include <functional>
 #include <iterator>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
-#include "cli/fleet_hosts.h"
 #include "cli/receipts.h"
+#include "cli/up_plan.h"
 #include "lib/client/ever_longer.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/fleet/cluster_record.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -26,6 +25,7 @@ namespace {
 constexpr size_t kHandlerBytesShown = 60;
 constexpr size_t kReasonBytesShown = 400;
 constexpr Duration kRecordPatience = Seconds(60);
+constexpr Duration kDrainRecordRetry = Millis(20);
 
 using Members = std::vector<client::MemberStatus>;
 
@@ -95,11 +95,16 @@ int ExplainOldController(const Members& workers) {
 // Returns the record of `fanmill up`, or nothing if `controller` belongs to another cluster.
 absl::StatusOr<std::optional<fleet::ClusterRecord>> RecordOf(const std::string& controller) {
   const std::string state = OwnState();
-  std::error_code error;
-  if (!std::filesystem::exists(absl::StrCat(state, "/", kAddressFile), error)) return std::nullopt;
-  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(state, kRecordPatience);
+  if (!fleet::IsRecordedController(state, controller)) return std::nullopt;
+  const Instant deadline = Now() + kRecordPatience;
+  const auto wait = [deadline] {
+    WaitFor(kDrainRecordRetry);
+    return SignalSeen() == 0 && Now() < deadline;
+  };
+  // A drain on another login node must be on record too.
+  absl::StatusOr<fleet::ClusterRecord> record =
+      fleet::ClusterRecord::Open(state, wait, fleet::ClusterRecord::Machine::kAny);
   if (!record.ok()) return record.status();
-  if (!controller.empty() && controller != record->address()) return std::nullopt;
   return *std::move(record);
 }
 
@@ -107,16 +112,33 @@ bool HasHost(const fleet::ClusterRecord& record, const std::string& name) {
   return std::ranges::count(record.hosts(), name, &fleet::Host::name) > 0;
 }
 
-// Otherwise, `fanmill up` would start workers there again.
-absl::Status StrikeOffHosts(const std::string& controller, const Members& workers) {
+// A cluster for this machine alone keeps its number of workers, for the next `fanmill up`.
+absl::Status StrikeOffWorkersHere(const fleet::ClusterRecord& record, const Members& workers) {
+  fleet::Request request = RememberedRequest(record.state());
+  fleet::ClusterSettings& settings = request.settings;
+  const size_t before = settings.drained.size();
+  for (const client::MemberStatus& worker : workers) {
+    const bool is_here = std::ranges::any_of(record.processes(), [&worker](const auto& process) {
+      return process.IsWorker() && process.name == worker.name;
+    });
+    if (!is_here || std::ranges::count(settings.drained, worker.name) > 0) continue;
+    settings.drained.push_back(worker.name);
+    if (request.IsRemote() && settings.workers > 0u) --*settings.workers;
+  }
+  return settings.drained.size() == before ? absl::OkStatus() : RecordSettings(record, settings);
+}
+
+// Otherwise, the supervisor or `fanmill up` would start these workers again.
+absl::Status StrikeOff(const std::string& controller, const Members& workers) {
   auto opened = RecordOf(controller);
   if (!opened.ok()) return opened.status();
   std::optional<fleet::ClusterRecord>& record = *opened;
+  if (!record.has_value()) return absl::OkStatus();
+  absl::Status recorded = StrikeOffWorkersHere(*record, workers);
   for (const client::MemberStatus& worker : workers) {
-    if (!record.has_value() || !HasHost(*record, worker.name)) continue;
-    if (absl::Status dropped = record->DropHost(worker.name); !dropped.ok()) return dropped;
+    if (HasHost(*record, worker.name)) recorded.Update(record->DropHost(worker.name));
   }
-  return absl::OkStatus();
+  return recorded;
 }
 
 // For hosts that are off or misspelled. Changes nothing if a name is not a host of the cluster.
@@ -166,9 +188,9 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
     if (!left.ok()) return Complain(left.status());
     if (std::exchange(is_first, false)) {
       ShowStranded(stranded);
-      const absl::Status struck_off = StrikeOffHosts(options.controller, called);
+      const absl::Status struck_off = StrikeOff(options.controller, called);
       if (!struck_off.ok()) {
-        Say(absl::StrCat("the next fanmill up will start workers on these hosts again: ",
+        Say(absl::StrCat("these workers may start again, because the drain is not on record: ",
                          Printable(std::string(struck_off.message()), kReasonBytesShown)));
       }
     }
@@ -192,7 +214,7 @@ void AddDrain(CommandSpec& app, CommandLine& line) {
       "drain",
       "Take workers out of the cluster.\n\n"
       "The workers take no more tasks, finish their running tasks, and exit. The command returns "
-      "when they have confirmed that they have stopped. fanmill up no longer starts a worker on a "
+      "when they have confirmed that they have stopped. Fanmill no longer starts a worker on a "
       "host that you name here, even if that host has no worker now.");
   drain
       ->AddOption("NAME", options->names,

@@ -49,12 +49,20 @@ int Status(const ClusterOptions& options, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
-  if (!status.ok()) return Complain(status.status());
+  const std::optional<fleet::FleetView> view =
+      fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members : nullptr);
+  if (!status.ok()) {
+    const int code = Complain(status.status());
+    if (!view.has_value()) return code;
+    for (const fleet::FleetProblem& problem : view->problems) Say(ProblemText(problem));
+    return code;
+  }
   const std::string slurm = SlurmStatus(options.controller);
-  if (json) return PrintOut(StatusLine(*status, slurm));
+  if (json) return PrintOut(StatusLine(*status, slurm, view));
   const size_t left_out = LeaveOutOldEnded(status->batches);
   std::string text = absl::StrCat(MemberTable(status->members), DurabilityLine(status->durability),
-                                  SlurmLines(slurm), "\n", BatchTable(status->batches));
+                                  SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
+                                  "\n", BatchTable(status->batches));
   if (left_out > 0) {
     absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
   }
@@ -213,10 +221,11 @@ void AddReport(CommandSpec& app, CommandLine& line,
 
 void AddInspect(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<InspectOptions>();
-  CommandSpec* status =
-      app.AddSubcommand("status",
-                        "Show the processes and batches of the cluster.\n\n"
-                        "If a batch makes no progress, the command shows what it is waiting for.");
+  CommandSpec* status = app.AddSubcommand(
+      "status",
+      "Show the processes and batches of the cluster.\n\n"
+      "If a batch makes no progress, the command shows what it is waiting for. For a cluster of "
+      "fanmill up, it also shows the hosts without a worker, and each restart.");
   AddBatchNumber(*status, options->batch)->text =
       "show only the batch with this number, and the causes of its failures";
   status->option_group = kOutputOptions;

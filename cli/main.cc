@@ -17,6 +17,7 @@
 #include "cli/local/continue.h"
 #include "cli/logs.h"
 #include "cli/run.h"
+#include "cli/supervise.h"
 #include "lib/core/printable.h"
 #include "lib/flags/help.h"
 #include "lib/flags/man_page.h"
@@ -86,6 +87,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddDown(app, line);
   app.lists_cluster_options = true;
   AddAllocate(app, line);
+  AddSupervise(app);
   AddSubmit(app, line);
   AddInspect(app, line);
   AddDashboard(app, line);

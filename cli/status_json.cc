@@ -57,7 +57,26 @@ Json OfMember(const client::MemberStatus& member) {
           {"silent_s", InSeconds(member.silent)},
           {"waiting", member.waiting},
           {"draining", member.draining},
-          {"via", member.via}};
+          {"via", member.via},
+          {"end", EndOf(member)},
+          {"death", member.death}};
+}
+
+void AddFleet(const fleet::FleetView& view, Json& line) {
+  Json& hosts = line["hosts"] = Json::array();
+  for (const fleet::HostView& host : view.hosts) {
+    hosts.push_back({{"name", host.name}, {"state", host.state}, {"reason", host.reason}});
+  }
+  Json& restarts = line["restarts"] = Json::array();
+  for (const fleet::Restart& restart : view.restarts) {
+    restarts.push_back(
+        {{"name", restart.name}, {"unix_s", restart.time}, {"reason", restart.reason}});
+  }
+  Json& problems = line["problems"] = Json::array();
+  for (const fleet::FleetProblem& problem : view.problems) {
+    problems.push_back({{"cause", problem.cause}, {"text", problem.text}, {"fix", problem.fix}});
+  }
+  line["supervisor"] = view.supervisor;
 }
 
 std::string LineOf(const Json& json) {
@@ -77,13 +96,15 @@ std::string BatchLines(const client::ClusterStatus& status,
   return lines;
 }
 
-std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm) {
+std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+                       const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
   for (const client::MemberStatus& member : status.members) members.push_back(OfMember(member));
   for (const client::BatchStatus& batch : status.batches) batches.push_back(OfBatch(batch));
   Json line = {{"members", members}, {"batches", batches}, {"durability", status.durability}};
   if (!slurm.empty()) line["slurm"] = slurm;
+  if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);
 }
 

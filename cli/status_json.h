@@ -3,11 +3,13 @@
 #ifndef FANMILL_CLI_STATUS_JSON_H_
 #define FANMILL_CLI_STATUS_JSON_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/client/cluster.h"
 #include "lib/details/causes.h"
+#include "lib/fleet/fleet_view.h"
 
 namespace fanmill::cli {
 
@@ -16,8 +18,10 @@ namespace fanmill::cli {
 std::string BatchLines(const client::ClusterStatus& status,
                        const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
-// "slurm", unless that is empty.
-std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm);
+// "slurm", unless that is empty. With `view`, it also has "hosts", "restarts", "problems" and
+// "supervisor".
+std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+                       const std::optional<fleet::FleetView>& view);
 
 }  // namespace fanmill::cli
 

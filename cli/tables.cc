@@ -1,6 +1,7 @@
 #include "cli/tables.h"
 
 #include <algorithm>
+#include <ctime>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -15,11 +16,21 @@ namespace {
 
 constexpr size_t kCellBytesMax = 40;
 constexpr size_t kReasonShownMax = 400;
+constexpr size_t kProblemShownMax = 800;
+constexpr size_t kRestartsShownMax = 20;
+
+std::string CalendarTime(std::time_t time) {
+  std::tm local = {};
+  char text[32] = {};
+  if (localtime_r(&time, &local) != nullptr) std::strftime(text, sizeof text, "%F %T", &local);
+  return text;
+}
 
 std::string Age(Duration age) { return absl::StrFormat("%.1fs", age.count() / 1e6); }
 
 std::string ShownStateOf(const client::MemberStatus& member) {
   const std::string state = StateOf(member);
+  if (EndOf(member) == "drained") return "drained";
   return member.draining && state == "ready" ? "draining" : state;
 }
 
@@ -29,6 +40,12 @@ std::string StateOf(const client::MemberStatus& member) {
   if (member.gone) return "gone";
   if (member.role == "worker" && !member.ready) return "joining";
   return "ready";
+}
+
+std::string EndOf(const client::MemberStatus& member) {
+  if (member.role != "worker" || !member.gone) return "";
+  if (fleet::HasLeftInOrder(member)) return "drained";
+  return member.death.empty() ? "silent" : "died";
 }
 
 std::string BatchTable(const std::vector<client::BatchStatus>& batches) {
@@ -69,10 +86,12 @@ std::string MemberTable(const std::vector<client::MemberStatus>& members) {
         member.name.empty() ? absl::StrCat(member.host, ":", member.pid) : member.name;
     const std::string via =
         member.via.empty() ? "" : " (through " + Printable(member.via, kCellBytesMax) + ")";
+    const std::string death =
+        member.death.empty() ? "" : " (died: " + Printable(member.death, kCellBytesMax) + ")";
     absl::StrAppendFormat(&table, "%-11s %4s  %-8s %6s %8s %8s  %s\n", member.role,
                           if_worker(member.number), ShownStateOf(member), if_worker(member.slots),
                           if_worker(member.running), Age(member.silent),
-                          Printable(name, kCellBytesMax) + via);
+                          absl::StrCat(Printable(name, kCellBytesMax), via, death));
     if (!member.waiting.empty()) ++joining[member.waiting];
   }
   for (const auto& [why, workers] : joining) {
@@ -86,6 +105,31 @@ std::string MemberTable(const std::vector<client::MemberStatus>& members) {
     table += "        to find the cause: fanmill doctor\n";
   }
   return table;
+}
+
+std::string ProblemText(const fleet::FleetProblem& problem) {
+  return absl::StrCat(Printable(problem.text, kProblemShownMax), ". ",
+                      Printable(problem.fix, kReasonShownMax));
+}
+
+std::string FleetLines(const fleet::FleetView& view) {
+  std::string text;
+  for (const fleet::FleetProblem& problem : view.problems) {
+    absl::StrAppend(&text, "Problem: ", Printable(problem.text, kProblemShownMax), "\n        ",
+                    Printable(problem.fix, kReasonShownMax), "\n");
+  }
+  const size_t hidden = view.restarts.size() - std::min(view.restarts.size(), kRestartsShownMax);
+  for (size_t i = hidden; i < view.restarts.size(); ++i) {
+    const fleet::Restart& restart = view.restarts[i];
+    absl::StrAppend(&text, "Restarted: ", Printable(restart.name, kCellBytesMax), " at ",
+                    CalendarTime(restart.time), ": ", Printable(restart.reason, kReasonShownMax),
+                    "\n");
+  }
+  if (hidden > 0) {
+    absl::StrAppend(&text, "        to see ", CountText(hidden, "earlier restart"),
+                    ": fanmill status --json\n");
+  }
+  return text;
 }
 
 std::string DurabilityLine(const std::string& durability) {

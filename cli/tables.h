@@ -6,13 +6,21 @@
 #include <vector>
 
 #include "lib/client/cluster.h"
+#include "lib/fleet/fleet_view.h"
 
 namespace fanmill::cli {
 
-// "ready", "joining" or "gone". A table shows "draining" for a ready worker that drains.
+// "ready", "joining" or "gone". A table shows "draining" for a ready worker that drains, and
+// "drained" for one that has left in order.
 std::string StateOf(const client::MemberStatus& member);
+// Returns "drained", "died" or "silent" for a worker that is gone, and otherwise nothing.
+std::string EndOf(const client::MemberStatus& member);
 std::string BatchTable(const std::vector<client::BatchStatus>& batches);
 std::string MemberTable(const std::vector<client::MemberStatus>& members);
+// The problem and its cure in one line.
+std::string ProblemText(const fleet::FleetProblem& problem);
+// The problems, such as hosts without a worker, and the newest restarts.
+std::string FleetLines(const fleet::FleetView& view);
 // What is lost when a machine crashes; nothing while that is not known.
 std::string DurabilityLine(const std::string& durability);
 // "Slurm: ", and the text of SlurmStatus; nothing if that is empty.

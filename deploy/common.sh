@@ -20,6 +20,11 @@ find_bin() {
   fail "fanmill-controller not found in build/bin or on the PATH. Build Fanmill first: ./run --version"
 }
 
+# These scripts remember no options after `down`, and restart nothing. Uses: state.
+new_cluster_options() {
+  [ -e "$state/address" ] || [ -e "$state/cluster.key" ] || [ -s "$state/pids" ] || echo --fresh --no-restart
+}
+
 # As the daemons have it without --state; a test holds the two together.
 default_state() {
   case ${XDG_STATE_HOME:-} in /*) base=$XDG_STATE_HOME ;; *) base=$HOME/.local/state ;; esac

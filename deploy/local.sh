@@ -12,7 +12,8 @@ Usage: $me up [-w WORKERS] [-n SLOTS] [-l HOST:PORT] [-d DIR]
        $me down [-d DIR] [--now]
 
 up    starts a controller, a ventilator, a sink and workers on this machine, and
-      waits until all are ready. fanmill up does the same, with a key.
+      waits until all are ready. fanmill up does the same with a key, and also
+      restarts the processes that die.
       -w  number of workers (default: 1)
       -n  slots per worker (default: one per usable CPU)
       -l  address of the controller (default: 127.0.0.1:21000). Port 0 selects a
@@ -69,7 +70,8 @@ done
 case $verb in
   up)
     find_bin
-    exec "$bin/fanmill" up --no-key --state "$state" "$@"
+    # shellcheck disable=SC2046  # words
+    exec "$bin/fanmill" up --no-key --state "$state" $(new_cluster_options) "$@"
     ;;
   down)
     find_bin

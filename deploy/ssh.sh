@@ -12,8 +12,9 @@ Usage: $me up [-n SLOTS] [-a ADDRESS] [-p PORT] [-d DIR] [-s SSH]
        $me down [-d DIR] [--now]
 
 up    starts a controller, a ventilator and a sink here, and a worker on each
-      HOST, as fanmill up does. HOST is any destination that ssh accepts; it must
-      allow login without a password.
+      HOST. fanmill up does the same, and also restarts the processes that die.
+      HOST is any destination that ssh accepts; it must allow login without a
+      password.
       -n  slots per worker (default: one per usable CPU of its host)
       -a  address of this machine as seen from the HOSTs (default: the one that
           ssh connects from)
@@ -59,7 +60,8 @@ case $verb in
   up)
     [ "$hosts" = 1 ] || { say "no HOST given"; usage >&2; exit 2; }
     find_bin
-    exec "$bin/fanmill" up --state "$state" "$@"
+    # shellcheck disable=SC2046  # words
+    exec "$bin/fanmill" up --state "$state" $(new_cluster_options) "$@"
     ;;
   down)
     find_bin

@@ -3,6 +3,8 @@ add_library(fanmill_fleet STATIC
   allocation.cc
   child_process.cc
   cluster_record.cc
+  cluster_settings.cc
+  fleet_view.cc
   host.cc
   host_call.cc
   host_failures.cc
@@ -12,9 +14,11 @@ add_library(fanmill_fleet STATIC
   parts.cc
   ports.cc
   program_folder.cc
+  record_machine.cc
   recorded_process.cc
   relays.cc
   remote.cc
+  restarts.cc
   slurm.cc
   slurm_job.cc
   slurm_options.cc
@@ -23,6 +27,7 @@ add_library(fanmill_fleet STATIC
   ssh_error.cc
   start_free.cc
   start_program.cc
+  supervisor_record.cc
   worker_settings.cc
 )
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)

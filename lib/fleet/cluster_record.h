@@ -4,11 +4,13 @@
 //   address        of the controller
 //   cluster.key    if the cluster has one
 //   log/NAME.log   what each process writes
-//   hosts          the other hosts of the cluster, a line for each: HOST [slots=N]
-//   reached_hosts  likewise, where a worker or the key may still be
-//   ssh            the command that reaches the hosts
+//   hosts          the other hosts of the cluster, a line for each: HOST [SETTING=VALUE...]
+//   reached_hosts  likewise, where a worker, a relay or the key may still be
+//   ssh            the command that reaches the hosts; ssh_directory names its working directory
+//   relays         the relays and tunnels on this machine (relays.h)
 //   ended_workers  a name on each line: they ended without a controller, which may still list them
 //   id             names the cluster on its hosts
+// record_machine.h, cluster_settings.h and supervisor_record.h describe further files.
 #ifndef FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
 #define FANMILL_LIB_FLEET_CLUSTER_RECORD_H_
 
@@ -18,6 +20,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "lib/client/options.h"
 #include "lib/fleet/host.h"
 #include "lib/fleet/recorded_process.h"
 #include "lib/os/file.h"
@@ -26,20 +29,26 @@ namespace fanmill::fleet {
 
 class ClusterRecord {
  public:
+  // A command that starts or stops processes works only on the machine of the cluster.
+  enum class Machine { kOfCluster, kAny };
+
   // Makes the directory if it is missing. Refuses one that others can write to: they could
   // run programs as its owner. Only one process has a record open: while another one has, this
   // function calls `wait`, and tries again if that returns true.
   static absl::StatusOr<ClusterRecord> Open(const std::string& state,
-                                            const std::function<bool()>& wait = {});
+                                            const std::function<bool()>& wait = {},
+                                            Machine machine = Machine::kOfCluster);
+  // From now on, a process that wants the record sends SIGTERM to this one.
+  void AllowInterruption() const;
 
   // All that were started, also those that have ended.
   const std::vector<RecordedProcess>& processes() const { return processes_; }
   std::vector<RecordedProcess> Running() const;
 
-  absl::Status Add(RecordedProcess process);
+  absl::Status Add(RecordedProcess process);  // replaces the process of the same name
   // Forgets the processes that have ended.
   absl::Status DropEnded();
-  // The cluster has ended here: the logs, the state of its parts and the hosts stay.
+  // Ends the cluster and its key. The logs, the journals, the hosts and the settings stay.
   void Clear();
 
   // The hosts on which `fanmill up` starts workers, whether they can be reached or not.
@@ -88,6 +97,12 @@ class ClusterRecord {
 std::vector<RecordedProcess> RecordedProcesses(const std::string& state);
 // Likewise, the hosts on which `fanmill up` starts workers.
 std::vector<Host> RecordedHosts(const std::string& state);
+// Returns the address of the controller and the key file. Each is empty if there is none.
+client::Options RecordedClient(const std::string& state);
+// Returns true if a command with this --controller, which may be empty, reaches that controller.
+bool IsRecordedController(const std::string& state, const std::string& controller);
+// Returns true if the last controller has ended because of a shutdown.
+bool HasShutDown(const std::string& state);
 
 }  // namespace fanmill::fleet
 

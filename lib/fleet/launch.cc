@@ -4,15 +4,18 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <map>
+#include <system_error>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
 #include "lib/fleet/child_process.h"
 #include "lib/os/clock.h"
-#include "lib/os/kin.h"
 #include "lib/os/process.h"
+#include "lib/os/process_stat.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -32,6 +35,21 @@ std::vector<RecordedProcess> RunningAfter(std::vector<RecordedProcess> processes
   return processes;
 }
 
+std::vector<RecordedProcess> ChildrenOfProcesses(const std::vector<RecordedProcess>& parents) {
+  std::vector<RecordedProcess> children;
+  if (parents.empty()) return children;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
+       entry.increment(error)) {
+    pid_t pid = 0;
+    if (absl::SimpleAtoi(entry->path().filename().string(), &pid) &&
+        std::ranges::count(parents, StatOf(pid).parent, &RecordedProcess::pid) > 0) {
+      children.push_back(RecordedProcess::Of(pid, "child"));
+    }
+  }
+  return children;
+}
+
 void StopAndAwait(const std::vector<RecordedProcess>& processes,
                   std::initializer_list<int> signals) {
   for (const RecordedProcess& process : processes) {
@@ -46,13 +64,8 @@ std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& proce
                                        Duration patience) {
   std::vector<RecordedProcess> killed = RunningAfter(processes, patience);
   // The child of a worker's first process outlives it, to kill the tasks and to report the death.
-  std::vector<RecordedProcess> children;
-  for (const RecordedProcess& process : killed) {
-    WalkKin(process.pid, [&](const Kin& kin) {
-      if (kin.parent == process.pid) children.push_back(RecordedProcess::Of(kin.pid, process.name));
-    });
-    process.Signal(SIGKILL);
-  }
+  const std::vector<RecordedProcess> children = ChildrenOfProcesses(killed);
+  for (const RecordedProcess& process : killed) process.Signal(SIGKILL);
   RunningAfter(killed, Duration::max());
   RunningAfter(children, kCleanupPatience);
   return killed;
@@ -64,9 +77,7 @@ absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks
   const std::vector<RecordedProcess> running = record.Running();
   const auto controller = std::ranges::find(running, "controller", &RecordedProcess::name);
   if (controller == running.end() || record.address().empty()) return absl::OkStatus();
-  client::Options options;
-  options.controller = record.address();
-  if (access(record.KeyFile().c_str(), F_OK) == 0) options.key_file = record.KeyFile();
+  client::Options options = RecordedClient(record.state());
   options.interrupted = [&] { return hooks.interrupted() || !controller->Runs(); };
   const auto cluster = client::Cluster::Connect(options);
   // Launch reports the errors, and restarts a controller that has ended.
@@ -91,18 +102,14 @@ Launch::~Launch() {
   hooks_.say("stopping the processes that were started");
   std::vector<RecordedProcess> workers, others;
   for (const RecordedProcess& process : started_) {
-    (process.name.starts_with("worker-") ? workers : others).push_back(process);
+    (process.IsWorker() ? workers : others).push_back(process);
   }
   // A worker may already run a task of a batch that continues. The second signal makes it stop and
   // return that task, and differs from the first because equal signals merge. The servers stay
   // until then, to receive the results and the returned tasks.
   StopAndAwait(workers, {SIGTERM, SIGINT});
   StopAndAwait(others, {SIGTERM});
-  if (record_.Running().empty()) {
-    record_.Clear();
-  } else {
-    (void)record_.DropEnded();
-  }
+  (void)record_.DropEnded();
   if (!last_address_.empty()) (void)ReplaceFile(record_.AddressFile(), last_address_ + "\n", false);
 }
 
@@ -114,8 +121,11 @@ absl::Status Launch::Run(Duration patience) {
   std::vector<Part> missing;
   if (status.ok()) {
     std::vector<Part> wanted = RolesOf(plan_, controller_);
-    for (uint32_t number = 1; number <= plan_.workers; ++number) {
+    // Drained workers may have left gaps in the numbers.
+    auto workers = std::ranges::count_if(record_.Running(), &RecordedProcess::IsWorker);
+    for (uint32_t number = 1; workers < plan_.workers; ++number) {
       wanted.push_back(WorkerOf(plan_, controller_, number));
+      if (!Runs(wanted.back().name)) ++workers;
     }
     if (plan_.allocates) wanted.push_back(AllocateOf(plan_, controller_));
     std::ranges::copy_if(wanted, std::back_inserter(missing),

@@ -31,7 +31,7 @@ class Launch {
   }
   Launch(const Launch&) = delete;
   Launch& operator=(const Launch&) = delete;
-  // Stops what it has started, unless all became ready.
+  // Stops what it has started, unless all became ready. The key and the last address stay.
   ~Launch();
 
   // Returns once the cluster is ready, or `patience` has passed. An error names the part at fault

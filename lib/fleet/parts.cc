@@ -21,14 +21,26 @@ constexpr uint32_t kLanesOffset = 100;
 // A worker on another host ends by itself if `fanmill down` could not reach it.
 constexpr char kLostAfter[] = "1h";
 
+// A setup may change the directory.
+std::string FullPath(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path full = std::filesystem::absolute(path, error);
+  return error ? path : full.string();
+}
+
+const std::string& JournalsOf(const Plan& plan) {
+  return plan.journals.empty() ? plan.state : plan.journals;
+}
+
 Part Make(const Plan& plan, const std::string& role, const std::string& name,
           std::vector<std::string> flags) {
   Part part{name, {absl::StrCat(plan.programs, "/fanmill-", role)}};
   part.argv.insert(part.argv.end(), flags.begin(), flags.end());
   if (!plan.log_folder.empty()) {
-    part.argv.insert(part.argv.end(), {"--log", absl::StrCat(plan.log_folder, "/", name, ".log")});
+    part.argv.insert(part.argv.end(),
+                     {"--log", absl::StrCat(FullPath(plan.log_folder), "/", name, ".log")});
   }
-  if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", plan.key_file});
+  if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", FullPath(plan.key_file)});
   return part;
 }
 
@@ -59,16 +71,16 @@ std::string OwnFolder() {
 
 Part ControllerOf(const Plan& plan, const std::string& address_file) {
   return Make(plan, "controller", "controller",
-              {"--listen", plan.listen, "--state", plan.state, "--durability", plan.durability,
-               "--address-file", address_file});
+              {"--listen", plan.listen, "--state", JournalsOf(plan), "--durability",
+               plan.durability, "--address-file", address_file});
 }
 
 std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
   std::vector<Part> roles;
   for (const char* role : {"ventilator", "sink"}) {
     std::vector<std::string> flags = ListenOf(role, plan.listen);
-    flags.insert(flags.end(), {"--controller", controller, "--state", plan.state, "--durability",
-                               plan.durability});
+    flags.insert(flags.end(), {"--controller", controller, "--state", JournalsOf(plan),
+                               "--durability", plan.durability});
     roles.push_back(Make(plan, role, role, std::move(flags)));
   }
   return roles;
@@ -88,6 +100,23 @@ Part AllocateOf(const Plan& plan, const std::string& controller) {
   return {kAllocate,
           {plan.programs + "/fanmill", kAllocate, "--slurm", "--state", plan.state, "--controller",
            controller, "--key", plan.key_file}};
+}
+
+std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {
+  if (name == "controller") return ControllerOf(plan, absl::StrCat(plan.state, "/", kAddressFile));
+  if (name == kAllocate) return AllocateOf(plan, plan.listen);
+  for (Part& role : RolesOf(plan, plan.listen)) {
+    if (role.name == name) return std::move(role);
+  }
+  uint32_t number = 0;
+  if (!absl::SimpleAtoi(name.substr(name.rfind('-') + 1), &number)) return std::nullopt;
+  Part worker = WorkerOf(plan, plan.listen, number);
+  if (worker.name != name) return std::nullopt;
+  return worker;
+}
+
+Part SupervisorOf(const std::string& state) {
+  return {"supervisor", {OwnFolder() + "/fanmill", "supervise", "--state", FullPath(state)}};
 }
 
 Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,

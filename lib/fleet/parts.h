@@ -3,6 +3,7 @@
 #define FANMILL_LIB_FLEET_PARTS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ struct Plan {
   uint32_t slots = 0;      // of each worker; 0: one per usable CPU
   bool allocates = false;  // workers run as Slurm jobs too
   WorkerSettings worker = {};
+  std::string journals = {};  // the directory of the servers' journals; empty: `state`
 };
 
 struct Part {
@@ -44,6 +46,13 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number);
 // Requests Slurm jobs with workers.
 inline constexpr char kAllocate[] = "allocate";
 Part AllocateOf(const Plan& plan, const std::string& controller);
+
+// Returns the part on this machine that has this name, if there is one. The controller is at
+// `plan.listen`.
+std::optional<Part> PartNamed(const Plan& plan, const std::string& name);
+
+// Restarts the other parts.
+Part SupervisorOf(const std::string& state);
 
 // The worker on another host, to be run in the home there. `program` and `folder` lie below
 // ~/.cache/fanmill.

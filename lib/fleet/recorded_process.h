@@ -21,6 +21,7 @@ struct RecordedProcess {
   static RecordedProcess Of(pid_t pid, std::string name);
 
   bool Runs() const;
+  bool IsWorker() const { return name.starts_with("worker-"); }
   // Whether the machine was restarted since: then its tasks have ended too.
   bool IsBeforeReboot() const;
   // Does nothing if it has ended.

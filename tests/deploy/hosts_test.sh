@@ -73,7 +73,7 @@ check "a dry run shows all command lines" test "$(grep -c '"argv"' "$work/plan")
 
 # One host is off; a file from Windows; every login shell; greetings.
 check "the others work if a host is off" code_of 6 \
-  fanmill up "${mock[@]}" off alice@n3 "${shells[@]}" --hosts "$work/windows"
+  fanmill up --no-restart "${mock[@]}" off alice@n3 "${shells[@]}" --hosts "$work/windows"
 check "that host is named" says "off: connect to host off port 22: No route to host"
 check "so are those that are ready" says "n1: ready (2 slots)"
 count=$((3 + ${#shells[@]}))
@@ -132,7 +132,7 @@ check "down ends the workers without a controller" code_of 6 fanmill down
 check "and reports that" says "no controller is running"
 check "but for the host that is off" test "$(alive "${left[@]}")" = 1
 check "which is named" says "workers may still be running on: off"
-check "a cluster without it comes up" code_of 0 fanmill up
+check "a cluster without it comes up" code_of 0 fanmill up --fresh
 check "on this machine" test "$(ready)" = 1
 : >"$MOCK_HOMES/off.on"
 check "the next down reaches that host too, and misses no worker of the time before" code_of 0 fanmill down
@@ -195,7 +195,7 @@ until grep -q 'to stop it now: fanmill down' "$work/first"; do sleep 0.01; done
 check "down --now stops the task that another down waits for" code_of 0 fanmill down --now
 wait "$first" || { cat "$work/first"; echo "FAILED: the first down"; failed=1; }
 check "the program came once" test "$(find "$MOCK_HOMES/shared/.cache/fanmill" -name start | wc -l)" = 1
-check "the cluster starts without workers" code_of 0 fanmill up --workers 0 --address "$own"
+check "the cluster starts without workers" code_of 0 fanmill up --fresh --workers 0 --address "$own"
 check "and names the batch, which no part has counted yet" says " continues; to drop it"
 check "it ends" code_of 0 fanmill down
 exit $failed

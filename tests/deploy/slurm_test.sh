@@ -144,8 +144,12 @@ check "a job waits for the nodes" within 30 jobs_are 1
 check "status has the reason" within 45 status_has "cannot start: its nodes are not available"
 pid=$(awk '$3 == "allocate" {pid = $1} END {print pid}' "$FANMILL_STATE/pids")
 kill -9 "$pid"
-check "the end of fanmill allocate is reported" within 5 status_has "fanmill allocate has ended"
+check "fanmill allocate starts again" within 10 status_has "Restarted: allocate"
 check "the cluster goes down" fanmill down
+check "a plain up uses Slurm again" test "$(fanmill up 2>&1 | grep -c "remembered: --slurm --time 5m")" = 1
+check "for the batch that continues" within 30 jobs_are 1
+check "and starts no worker here" test "$(grep -c worker- "$FANMILL_STATE/pids")" = 0
+check "that cluster goes down too" fanmill down
 check "without a job that is left" jobs_are 0
 check "and without the key" test "$(find "$HOME" -name key | wc -l)" = 0
 check "the logs of the jobs stay" grep -q event=started "$FANMILL_STATE"/log/job-*.log

@@ -306,7 +306,7 @@ check "both networks go down" code_of 0 fanmill down
 ip -n "$id-h2" addr add 10.99.0.12/24 dev eth0
 
 # Local clusters have no place for hosts.
-check "a cluster on this machine" code_of 0 fanmill up
+check "a cluster on this machine" code_of 0 fanmill up --fresh
 check "takes no hosts" code_of 6 fanmill add h1
 check "and says what to do" says 'accepts only workers on this machine. To use other hosts: fanmill down'
 check "down it goes" code_of 0 fanmill down
@@ -320,7 +320,8 @@ check "with an address and a key for other commands" test \
 check "it goes down with receipts" code_of 0 "$programs/deploy/ssh.sh" down -d "$home/script"
 check "and leaves nothing" test "$(left)" = 0
 check "no cluster comes up if no host can be reached" code_of 5 "${ssh_up[@]}" h9
-check "and no record of it is left" test ! -e "$(home_of 0)/script/pids" -a ! -e "$(home_of 0)/script/hosts"
+check "and no record of it is left" refused grep -qs h9 "$(home_of 0)/script/hosts"
+check "nor of its processes" test ! -e "$(home_of 0)/script/pids"
 
 # By hand, the ventilator and the sink choose an address that the other machine can reach.
 by_hand() {

@@ -5,10 +5,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <csignal>
 
+#include "lib/fleet/record_machine.h"
+#include "lib/fleet/supervisor_record.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fleet {
@@ -117,6 +120,61 @@ TEST(ClusterRecord, OpensOnceTheOtherProcessHasClosedIt) {
     return true;
   };
   EXPECT_TRUE(ClusterRecord::Open(dir / "s", close_other).ok());
+}
+
+TEST(ClusterRecord, KeepsOneLineForAPartThatStartsAgain) {
+  const TempDir dir;
+  ClusterRecord record = OpenRecord(dir / "s");
+  for (const pid_t pid : {1, 2}) ASSERT_TRUE(record.Add({pid, 5, "sink", 7}).ok());
+  EXPECT_EQ(ReadFile(dir / "s/pids"), "2 5 sink 7\n");
+}
+
+TEST(ClusterRecord, BelongsToTheMachineThatHasClaimedIt) {
+  const TempDir dir;
+  std::filesystem::create_directories(dir / "s");
+  WriteFile(dir / "s/machine", "another-login-node\n");
+  EXPECT_THAT(WhyNot(dir / "s"), HasSubstr("another machine, another-login-node."));
+  EXPECT_FALSE(ClaimMachine(dir / "s").ok());
+  EXPECT_TRUE(ClusterRecord::Open(dir / "s", {}, ClusterRecord::Machine::kAny).ok());
+  WriteFile(dir / "s/pids", RecordedProcess::Of(getpid(), "sink").Line() + "\n");
+  EXPECT_TRUE(ClaimMachine(dir / "s").ok()) << "this machine has only got a new name";
+  WriteFile(dir / "s/pids", "1 1 sink 1\n");
+  EXPECT_EQ(WhyNot(dir / "s"), "") << "this machine has restarted";
+  OpenRecord(dir / "s").Clear();
+  EXPECT_FALSE(std::filesystem::exists(dir / "s/machine"));
+}
+
+TEST(ClusterRecord, EndsAHolderThatAllowsIt) {
+  const TempDir dir;
+  int ready[2];
+  ASSERT_EQ(pipe(ready), 0);
+  const pid_t holder = fork();
+  if (holder == 0) {
+    const ClusterRecord record = OpenRecord(dir / "s");
+    record.AllowInterruption();
+    close(ready[1]);
+    pause();
+    _exit(0);
+  }
+  close(ready[1]);
+  char byte = 0;
+  EXPECT_EQ(read(ready[0], &byte, 1), 0);
+  close(ready[0]);
+  EXPECT_TRUE(ClusterRecord::Open(dir / "s", [] { return true; }).ok());
+  int status = 0;
+  ASSERT_EQ(waitpid(holder, &status, 0), holder);
+  EXPECT_EQ(WTERMSIG(status), SIGTERM);
+}
+
+TEST(ClusterRecord, KeepsTheNewestRestarts) {
+  const TempDir dir;
+  const ClusterRecord record = OpenRecord(dir / "s");
+  ASSERT_TRUE(
+      RecordRestarts(record, std::vector<Restart>(kRestartsKeptMax, {1, "sink", "x"})).ok());
+  ASSERT_TRUE(RecordRestarts(record, {{2, "n1", "two\nlines here"}}).ok());
+  const std::vector<Restart> restarts = RecordedRestarts(dir / "s");
+  ASSERT_THAT(restarts, SizeIs(kRestartsKeptMax));
+  EXPECT_EQ(restarts.back().reason, "two\\nlines here");
 }
 
 TEST(ClusterRecord, RefusesADirectoryThatOthersCanWriteTo) {

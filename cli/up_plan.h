@@ -1,0 +1,33 @@
+// What the record of a cluster says about its processes: for `fanmill up`, which starts them, and
+// for the supervisor, which starts them again.
+#ifndef FANMILL_CLI_UP_PLAN_H_
+#define FANMILL_CLI_UP_PLAN_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "lib/fleet/cluster_record.h"
+#include "lib/fleet/cluster_settings.h"
+#include "lib/fleet/parts.h"
+
+namespace fanmill::cli {
+
+// Returns what earlier commands have asked for.
+fleet::Request RememberedRequest(const std::string& state);
+
+// Returns the plan of the running cluster.
+fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
+                         const fleet::ClusterSettings& settings);
+
+// Returns the directory on a local disk that takes the journals if `state` is on a network file
+// system, and otherwise nothing. `cluster` is the cluster's id.
+std::string LocalJournals(const std::string& state, const std::string& cluster);
+
+// Prepares that directory if the cluster needs it, and prints where it is. Links in the cluster's
+// directory lead there, so that `fanmill verify` finds the journals.
+absl::Status PlaceJournals(const fleet::ClusterRecord& record, const std::string& last_machine,
+                           fleet::ClusterSettings& settings, fleet::Plan& plan);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_UP_PLAN_H_
