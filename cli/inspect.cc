@@ -58,7 +58,7 @@ int Status(const ClusterOptions& options, bool json) {
     return code;
   }
   const std::string slurm = SlurmStatus(options.controller);
-  if (json) return PrintOut(StatusLine(*status, slurm, view));
+  if (json) return PrintOut(StatusLine(*status, slurm, SlurmReportOf(options.controller), view));
   const size_t left_out = LeaveOutOldEnded(status->batches);
   std::string text = absl::StrCat(MemberTable(status->members), DurabilityLine(status->durability),
                                   SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
@@ -123,9 +123,11 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& batch) {
 }
 
 int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
-               const std::string& timeout_text) {
-  absl::StatusOr<client::BatchStatus> status =
-      AwaitEnd(cluster, batch, [deadline] { return SignalSeen() != 0 || Now() >= deadline; });
+               const std::string& timeout_text, SlurmNotices& slurm) {
+  absl::StatusOr<client::BatchStatus> status = AwaitEnd(cluster, batch, [deadline, &slurm] {
+    slurm.Update();
+    return SignalSeen() != 0 || Now() >= deadline;
+  });
   if (!status.ok()) return Complain(status.status());
   if (status->ended) {
     SaySetAside(*status);
@@ -146,9 +148,10 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
   const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
+  SlurmNotices slurm(options.controller);
   int code = kExitOk;
   for (const uint32_t batch : batches) {
-    const int of_batch = AwaitBatch(**cluster, batch, deadline, timeout_text);
+    const int of_batch = AwaitBatch(**cluster, batch, deadline, timeout_text, slurm);
     if (of_batch > kExitSignalBase) return of_batch;  // else others would seem to have ended
     if (code == kExitOk) code = of_batch;
   }

@@ -23,9 +23,10 @@ std::vector<PlannedPart> PartsOf(const fleet::Plan& plan, const std::vector<flee
   }
   if (plan.allocates) parts.push_back({"", fleet::AllocateOf(plan, plan.listen)});
   for (const fleet::Host& host : hosts) {
-    parts.push_back(
-        {host.name, fleet::WorkerOn(host, kProgramOnHost,
-                                    absl::StrCat(kFolderOnHost, "/", host.name), plan.listen)});
+    fleet::Part worker = fleet::WorkerOn(host, kProgramOnHost,
+                                         absl::StrCat(kFolderOnHost, "/", host.name), plan.listen);
+    worker.argv = fleet::WithSettings(std::move(worker.argv), host.worker);
+    parts.push_back({host.name, std::move(worker)});
   }
   return parts;
 }

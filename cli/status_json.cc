@@ -62,6 +62,19 @@ Json OfMember(const client::MemberStatus& member) {
           {"death", member.death}};
 }
 
+void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& line) {
+  line["slurm"] = text;
+  Json& jobs = line["slurm_jobs"] = Json::array();
+  for (const fleet::ReportedJob& job : report.jobs) {
+    jobs.push_back(
+        {{"job", job.id}, {"state", job.state}, {"node", job.node}, {"reason", job.reason}});
+  }
+  Json& problems = line["slurm_problems"] = Json::array();
+  for (const fleet::SlurmProblem& problem : report.problems) {
+    problems.push_back({{"cause", problem.cause}, {"text", problem.text}, {"fix", problem.fix}});
+  }
+}
+
 void AddFleet(const fleet::FleetView& view, Json& line) {
   Json& hosts = line["hosts"] = Json::array();
   for (const fleet::HostView& host : view.hosts) {
@@ -97,13 +110,14 @@ std::string BatchLines(const client::ClusterStatus& status,
 }
 
 std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+                       const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
   for (const client::MemberStatus& member : status.members) members.push_back(OfMember(member));
   for (const client::BatchStatus& batch : status.batches) batches.push_back(OfBatch(batch));
   Json line = {{"members", members}, {"batches", batches}, {"durability", status.durability}};
-  if (!slurm.empty()) line["slurm"] = slurm;
+  if (!slurm.empty()) AddSlurm(slurm, report, line);
   if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);
 }

@@ -10,6 +10,7 @@
 #include "lib/client/cluster.h"
 #include "lib/details/causes.h"
 #include "lib/fleet/fleet_view.h"
+#include "lib/fleet/slurm_report.h"
 
 namespace fanmill::cli {
 
@@ -18,9 +19,10 @@ namespace fanmill::cli {
 std::string BatchLines(const client::ClusterStatus& status,
                        const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
-// "slurm", unless that is empty. With `view`, it also has "hosts", "restarts", "problems" and
-// "supervisor".
+// "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is empty. With
+// `view`, it also has "hosts", "restarts", "problems" and "supervisor".
 std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+                       const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view);
 
 }  // namespace fanmill::cli
