@@ -76,6 +76,9 @@ class Controller final : public Node {
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
   std::vector<std::string> TakeNotices() override;
 
+  // Returns true if a shutdown has ended the whole cluster.
+  bool HasShutDown() const { return over_durable_; }
+
  private:
   using Batch = control::Batch;
   using Member = control::Member;

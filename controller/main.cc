@@ -1,7 +1,10 @@
 // fanmill-controller: the one whom everybody finds first.
+#include <unistd.h>
+
 #include "controller/controller.h"
 #include "lib/daemon/daemon.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/file.h"
 
 namespace fanmill {
 namespace {
@@ -36,7 +39,12 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags) {
   options.signal = *signal;
   options.boot = BootId();
   Controller controller(options);
-  return (*daemon)->Run(controller);
+  // By this file, the supervisor of `fanmill up` tells a shutdown from a crash.
+  const std::string marker = (*daemon)->state().path() + "/shut_down";
+  unlink(marker.c_str());
+  absl::StatusOr<int> code = (*daemon)->Run(controller);
+  if (controller.HasShutDown()) (void)ReplaceFile(marker, "", false);
+  return code;
 }
 
 int Main(int argc, char** argv) {

@@ -125,6 +125,7 @@ check "and names the machine" says "is running on another machine, $(hostname), 
 cp pids "$state/pids"
 first=$(keeper)
 check "the cluster shuts down" code_of 0 fanmill shutdown
+check "the controller leaves its mark" test -e "$state/controller/shut_down"
 check "the supervisor ends too" soon has_ended "$first"
 check "and has started no controller" soon has_ended "$(awk '$3 == "controller" {print $1}' pids)"
 check "nor any other part" cmp pids "$state/pids"
