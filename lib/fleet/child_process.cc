@@ -33,7 +33,7 @@ absl::StatusOr<ChildProcess> ChildProcess::Start(const std::vector<std::string>&
   });
   if (started.error == 0) return ChildProcess(started.pid, std::move(log));
   return absl::UnavailableError(
-      absl::StrCat("cannot start ", argv[0], ": ", ErrorText(started.error)));
+      absl::StrCat("cannot start ", argv[0], ": ", StartErrorText(started.error)));
 }
 
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept

@@ -89,7 +89,7 @@ absl::Status StartFree(const std::vector<Part>& parts, const StartHooks& hooks) 
     StartAll(prepared, reporting.get());
   }
   if (starter < 0) {
-    return absl::UnavailableError(absl::StrCat("cannot start processes: ", ErrorText(errno)));
+    return absl::UnavailableError(absl::StrCat("cannot start processes: ", StartErrorText(errno)));
   }
   reporting = FileDescriptor();
   absl::Status status;
@@ -101,7 +101,7 @@ absl::Status StartFree(const std::vector<Part>& parts, const StartHooks& hooks) 
     if (size == 0) break;
     if (size > 0 && report.started.error != 0) {
       status = absl::UnavailableError(absl::StrCat("cannot start ", parts[report.part].argv[0],
-                                                   ": ", ErrorText(report.started.error)));
+                                                   ": ", StartErrorText(report.started.error)));
     } else if (size > 0) {
       const absl::Status told =
           hooks.on_started(RecordedProcess::Of(report.started.pid, parts[report.part].name));

@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <csignal>
 
+#include "lib/os/process.h"
+
 namespace fanmill::fleet {
 namespace {
 
@@ -45,6 +47,10 @@ Started StartProgram(char* const* argv, const char* log, const std::function<voi
   close(ends[0]);
   if (failed) waitpid(pid, nullptr, 0);
   return {pid, error};
+}
+
+std::string StartErrorText(int error) {
+  return ErrorText(error) + (error == EAGAIN ? "; raise the limit of processes (ulimit -u)" : "");
 }
 
 std::vector<char*> Pointers(const std::vector<std::string>& words) {

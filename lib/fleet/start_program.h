@@ -19,6 +19,9 @@ struct Started {
 // Returns when the program runs or has failed to start. `prepare` is called in its process.
 Started StartProgram(char* const* argv, const char* log, const std::function<void()>& prepare);
 
+// Returns the text for an errno with which a process could not start.
+std::string StartErrorText(int error);
+
 // The words as exec takes them. Valid as long as `words`.
 std::vector<char*> Pointers(const std::vector<std::string>& words);
 
