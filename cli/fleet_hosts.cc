@@ -15,6 +15,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
+#include "lib/flags/checks.h"
 #include "lib/fleet/host_list.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -67,6 +68,7 @@ void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
     const auto takes = each.is_repeatable ? Option::Takes::kManyValues : Option::Takes::kOneValue;
     Option* const option = app.Add(each.name, takes, each.help);
     option->Check(NotEmpty)->Check(CheckSetting)->ValueName(each.value_name);
+    if (option->value_name == "SIZE") option->Check(Bytes(1, uint64_t{1} << 40));
     option->store = [&worker, name = each.name](const Option::Values& values) {
       for (const std::string& value : values) {
         worker.options.insert(worker.options.end(), {name, value});

@@ -247,7 +247,7 @@ void StopSlurmRequests(const fleet::ClusterRecord& record) {
 absl::Status EndSlurmJobs(const fleet::ClusterRecord& record) {
   const std::optional<fleet::SlurmPlan> plan = RecordedSlurm(record.state());
   if (!plan.has_value()) return absl::OkStatus();
-  const absl::Status cancelled = fleet::SlurmOf(*plan).CancelAll();
+  absl::Status cancelled = fleet::SlurmOf(*plan).CancelAll();
   fleet::CloseJobFolder(*plan, record.LogFolder());
   if (cancelled.ok()) return cancelled;
   return absl::UnavailableError(absl::StrCat(

@@ -129,7 +129,7 @@ absl::Status PrepareSlurm(const fleet::ClusterRecord& record, const Requests& re
   if (has_moved) {
     if (absl::Status ended = EndSlurmJobs(record); !ended.ok()) return ended;
   }
-  const absl::Status recorded = RecordSlurm(record, *requests.all.slurm, listen);
+  absl::Status recorded = RecordSlurm(record, *requests.all.slurm, listen);
   const bool is_unchanged = requests.state != fleet::ClusterState::kNone && !has_moved &&
                             !requests.typed.slurm.has_value();
   if (recorded.ok() || !is_unchanged) return recorded;

@@ -28,7 +28,7 @@ size_t AddCause(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure>& f
   std::string_view text = ResultBytes(chunk).err(index);
   text = text.substr(0, text.find_last_not_of('\n') + 1);
   // R147: the task has run, and the worker's note is the last line.
-  if (failure->code() == kOutputLostCode) text.remove_prefix(text.rfind('\n') + 1);
+  if (IsOutputLost(failure->host_error())) text.remove_prefix(text.rfind('\n') + 1);
   failure->set_cause(Printable(text, kNameBytesMax));
   return failure->cause().size();
 }

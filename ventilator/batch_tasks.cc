@@ -245,7 +245,7 @@ Loss BatchTasks::JudgeFailure(Instant now, const std::string& host,
     hosts_.OnFailure(host, failure);
     return Loss::kFailed;
   }
-  const bool may_move = !spec_->no_rerun() || failure.code() != kOutputLostCode;  // R151
+  const bool may_move = !spec_->no_rerun() || !IsOutputLost(failure.host_error());  // R151
   if (may_move && hosts_.OnNotStarted(now, host, failure.cause(), tried)) {
     return Loss::kElsewhere;  // R114
   }
@@ -262,7 +262,8 @@ bool BatchTasks::Lose(Instant now, const Lane& lane, uint64_t task, uint32_t att
   if (loss == Loss::kStopped) {
     PlaceStarted(task, "it was stopped with its worker");
   } else if (MayLeaveCopy(loss)) {
-    PlaceStarted(task, lane.death.empty() ? "its worker stopped responding" : "its worker died");
+    PlaceStarted(task,
+                 lane.death.empty() ? "the contact with its worker was lost" : "its worker died");
   } else if (loss != Loss::kFailed || troubles_.Verdict(id_, task).has_value()) {
     Place(task);
   } else if (const auto ready = back_off_.Add(now, task, troubles_.Failures(task))) {  // R108
@@ -306,6 +307,15 @@ void BatchTasks::RestBelowFrontier() {
   if (!live() || next_ == 0) return;
   resting_.Add(0, next_);
   copies_.Suspect(0, next_);
+}
+
+bool BatchTasks::Rewind() {  // R151
+  const bool may_have_started = held() > 0 || resting() > 0 || !finalising_.empty();
+  if (!spec_->no_rerun() || may_have_started || allowed_ <= ended_through_) return false;
+  again_.Clear();
+  ahead_ = {};
+  next_ = allowed_ = ended_through_;
+  return true;
 }
 
 void BatchTasks::WakeResting() {

@@ -95,6 +95,9 @@ class BatchTasks {
   // ---- handing out ----------------------------------------------------------------------------
   // Everything below may have been handed out before a restart; below `allowed` it may be now.
   void SetFrontier(uint64_t below) { allowed_ = std::max(allowed_, below); }
+  // If no task without an end can have started, makes all of them fresh again, takes the frontier
+  // back to the first one, and returns true. A restart then loses none of them. R151
+  bool Rewind();
   uint64_t next() const { return next_; }
   uint64_t allowed() const { return allowed_; }
   bool HasWork() const;  // something could be handed out now
@@ -151,11 +154,16 @@ class BatchTasks {
   bool Lose(Instant now, const Lane& lane, uint64_t task, uint32_t attempt, Loss loss);
   // A task that the host holds failed there. Returns what that means for the task.
   Loss JudgeFailure(Instant now, const std::string& host, const pb::AttemptFailure& failure);
+  // The next attempt gets a higher number. A worker finds the processes of an attempt by it.
+  void NoteAttempt(uint64_t task, uint32_t attempt) {
+    if (!IsTerminal(task)) troubles_.Used(task, attempt);
+  }
   // A worker holds it that nobody knew of. False: it is held already, or terminal. R38, R39
   bool Adopt(uint64_t task);
 
   // ---- after a restart ------------------------------------------------------------------------
   void Blame(uint64_t task, const std::string& death) { troubles_.Blame(task, death); }
+  void RecoverFrontier(uint64_t below) { allowed_ = below; }
   void RestBelowFrontier();  // R56: once the manifest was read
   void WakeResting();        // a lease later
   uint64_t resting() const { return resting_.size(); }

@@ -17,9 +17,10 @@ void Copies::Note(uint64_t task, uint64_t chunk, Instant at) {
 
 // A worker that was cut off may start its copy after the later one was handed out. Stopping that
 // copy could leave its files half written, so both run to their ends.
-bool Copies::IsReplaced(uint64_t task, uint64_t chunk, Instant started) const {
+uint64_t Copies::ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const {
   const auto latest = latest_.find(task);
-  return latest != latest_.end() && chunk < latest->second.chunk && started <= latest->second.at;
+  if (latest == latest_.end() || started > latest->second.at) return 0;
+  return chunk < latest->second.chunk ? latest->second.chunk : 0;
 }
 
 bool Copies::OnRequest(uint64_t sequence) {

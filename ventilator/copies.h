@@ -27,8 +27,8 @@ class Copies {
   void Suspect(uint64_t begin, uint64_t end);
   // Notes an attempt that was handed out, or that a worker reports as running since `at`.
   void Note(uint64_t task, uint64_t chunk, Instant at);
-  // Returns true if a later copy was handed out after this attempt had started.
-  bool IsReplaced(uint64_t task, uint64_t chunk, Instant started) const;
+  // Returns the chunk of a copy that was handed out after this attempt had started, or 0.
+  uint64_t ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const;
 
   Stage stage() const { return stage_; }
   void set_stage(Stage stage) { stage_ = stage; }

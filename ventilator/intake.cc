@@ -138,6 +138,7 @@ void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
   opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));
   opened.set_token_high(open.token_high());
   opened.set_token_low(open.token_low());
+  opened.set_no_rerun(open.spec().no_rerun());
   outbox.Send(to, std::move(envelope));
 }
 
@@ -342,14 +343,18 @@ void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
     if (!batch->live() || !batch->started()) continue;
     uint64_t& asked = frontiers_[id];
     asked = std::max(asked, batch->allowed());
-    if (asked >= batch->accepted()) continue;
-    // A restart loses the tasks below the frontier, so it covers only those that start now.
-    const uint64_t wanted =
-        batch->spec().no_rerun()
-            ? std::min(batch->next() + (batch->HasWork() ? 0 : idle_slots(*batch)),
-                       batch->durable())
-            : FrontierAhead(*batch, asked);
-    if (wanted <= asked) continue;
+    uint64_t wanted = asked;
+    if (mill_.IsShuttingDown()) {
+      if (asked == batch->allowed() && batch->Rewind()) wanted = batch->allowed();
+    } else if (asked >= batch->accepted()) {
+      continue;
+    } else if (!batch->spec().no_rerun()) {
+      wanted = FrontierAhead(*batch, asked);
+    } else if (!batch->HasWork()) {
+      // A restart loses the tasks below the frontier, so it covers only those that start now.
+      wanted = std::max(asked, std::min(batch->next() + idle_slots(*batch), batch->durable()));
+    }
+    if (wanted == asked) continue;
     asked = wanted;
     Record record;
     record.set_batch(id);

@@ -64,7 +64,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       if (record.sealed().tasks() != batch->accepted()) break;
       return batch->Seal();
     case Record::kFrontier:
-      return batch->SetFrontier(record.frontier().below());
+      return batch->RecoverFrontier(record.frontier().below());
     case Record::kStarted:
       return batch->Start();
     case Record::kClosed:

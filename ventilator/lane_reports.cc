@@ -118,10 +118,33 @@ void Lanes::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
       Copies& copies = batch->copies();
       copies.Note(task.task(), task.chunk(), since);
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
-      if (!copies.IsReplaced(task.task(), task.chunk(), since)) continue;
+      const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
+      if (later == 0) continue;
+      HandOver(lane, task, later);
     }
     mill_.Count("R149");
     *reply.add_stop() = task;
+  }
+}
+
+// After a restart, the earlier copy may have been adopted. The later one then holds the task
+// instead, so that no third one starts.
+void Lanes::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later) {
+  const auto from = lane.chunks.find(earlier.chunk());
+  const auto has_task = [&earlier](const Chunk& chunk, uint64_t index) {
+    return chunk.batch == earlier.batch() && index < chunk.tasks.size() &&
+           chunk.tasks[index] == earlier.task();
+  };
+  if (from == lane.chunks.end() || !has_task(from->second, earlier.index())) return;
+  mill_.Find(earlier.batch())->NoteAttempt(earlier.task(), from->second.attempt(earlier.index()));
+  Lane* other = HolderOf(later);
+  if (other == nullptr || from->second.gone.Contains(earlier.index())) return;
+  Chunk& to = other->chunks.at(later);
+  for (const Lane::Running& running : other->running) {
+    if (running.chunk != later || !has_task(to, running.index)) continue;
+    from->second.gone.Add(earlier.index());
+    to.gone.Remove(running.index);
+    to.late = false;
   }
 }
 

@@ -98,6 +98,7 @@ class Lanes {
   Row JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
                     const ReconcileTimes& times);
   void TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report, pb::LeaseReply& reply);
+  void HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later);
   void TakeReturned(Instant now, Lane& lane, Chunk& chunk, const pb::HeldChunk& held);
   void JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report,
                        const ReconcileTimes& times);

@@ -26,7 +26,8 @@ bool IsHungry(const BatchTasks& batch) {
 }
 
 std::string WorkerText(const Lane& lane) {
-  return "worker " + Printable(lane.name, 64) + " on " + Printable(lane.host, 64);
+  const std::string host = lane.host == lane.name ? "" : " on " + Printable(lane.host, 64);
+  return "worker " + Printable(lane.name, 64) + host;
 }
 
 // Returns a reason if all outstanding tasks are on silent workers. R150

@@ -242,6 +242,12 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   if (!answer.ok()) return answer.status();
   const v1::BatchOpened& opened = answer->batch_opened();
   if (opened.batch() == 0) return absl::FailedPreconditionError(opened.error());
+  if (spec.no_rerun && !opened.no_rerun()) {  // R151
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster runs an older version of Fanmill, which ignores --no-rerun. Drop the empty "
+        "batch with fanmill cancel ",
+        opened.batch(), ", then run fanmill down and fanmill up"));
+  }
   return std::unique_ptr<BatchWriter>(new BatchWriter(
       std::make_unique<State>(connection, opened.batch(), opened.room_bytes(), durable)));
 }

@@ -3,6 +3,7 @@
 #ifndef FANMILL_LIB_CORE_OUTCOME_CODE_H_
 #define FANMILL_LIB_CORE_OUTCOME_CODE_H_
 
+#include <cerrno>
 #include <cstdint>
 
 namespace fanmill {
@@ -17,6 +18,11 @@ constexpr int32_t WithHostError(int32_t code, int32_t error) {
 constexpr int32_t CodeIn(int32_t outcome_code) { return outcome_code % kHostErrorUnit; }
 constexpr uint32_t HostErrorIn(int32_t outcome_code) {
   return static_cast<uint32_t>(outcome_code / kHostErrorUnit);
+}
+
+// Returns true if an attempt with the status FAILED has run, and its host has lost its output. R147
+constexpr bool IsOutputLost(uint32_t host_error) {
+  return host_error == ENOSPC || host_error == EIO;
 }
 
 }  // namespace fanmill

@@ -220,6 +220,9 @@ class _Submission:
             self.pid = 0
             raise Error(printable(opened.error))
         self.batch = opened.batch
+        if request.spec.no_rerun and not opened.no_rerun:  # R151
+            raise Error("the cluster runs an older version of Fanmill, which ignores no_rerun; "
+                        "run fanmill down, then fanmill up")
         return opened
 
     def abandon(self, connection: Connection) -> None:

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "absl/strings/str_cat.h"
 #include "tests/cli/made_commands.h"
 
 namespace fanmill::cli {
@@ -192,7 +193,7 @@ TEST(OrdinaryFiles, WithOneJsonArrayAreNamedWithTheCommandThatConvertsThem) {
   const std::string object = R"({"a": 1, "b c": 2})";
   for (const std::string& text :
        {"[" + object + "]", "[" + object + "]\n", "[\n" + object + "\n]\n",
-        "[" + object + "," + std::string(2 << 20, ' ') + object + "]"}) {
+        absl::StrCat("[", object, ",", std::string(2 << 20, ' '), object, "]")}) {
     for (const Words& words : {Words{"--jsonl", "echo", "{a}"},
                                {"--jsonl", "echo", "{b c}"},
                                {"--jsonl", "echo"},

@@ -62,8 +62,7 @@ std::vector<std::string> Samples() {
       "a b c\n{\"a\": 1, \"b\": [\"]\", {}], \"c\": \"\\\\\", \"a\": \"last\"}\n",
       "\n[NaN, \"\\\\NaN\", {\"Infinity\": -Infinity}]\nInfinity\n",
       "k\xc3\xa9y\n {\"k\\u00e9y\" : true , \"x\":\"}\"}\t\n",
-      "\n\xef\xbb\xbf"
-      "12345678901234567890123\n[ ]\n\xef\xbb\xbf[[\"\\\\\\\"\"],[]]"};
+      "\n\357\273\27712345678901234567890123\n[ ]\n\xef\xbb\xbf[[\"\\\\\\\"\"],[]]"};
 }
 
 bool Holds(std::string_view input) {

@@ -88,6 +88,26 @@ TEST(Copies, TheEarlierOneStopsWhenItsWorkerReturns) {  // R149
   EXPECT_EQ(rig.Counted("R149"), 1u);
 }
 
+TEST(Copies, TheLaterOneKeepsTheTaskAfterARestartWhicheverReturnsFirst) {  // R149
+  const TwoCopies two;
+  DispatcherOptions options = RigOptions();
+  options.epoch = kEpoch + 1;
+  Rig rig(options, two.rig.journal);
+  rig.Tell();
+  pb::KnownFacts known;
+  known.set_batch(two.batch);
+  known.set_answered_through(1);
+  rig.Facts(known);
+  rig.Echo(rig.Hello(1, 1, {Unfinished(two.first)}).lane());
+  rig.Hello(2, 1, {Unfinished(two.second)});
+  ReportRunning(rig, 2, two.second, Seconds(1));
+  ReportRunning(rig, 1, two.first, Seconds(7));
+  EXPECT_EQ(rig.Reply().stop_size(), 1);
+  rig.Report(1, [&](pb::LeaseReport& report) { report.set_lane_through(two.first.chunk()); });
+  EXPECT_TRUE(rig.Chunks().empty());
+  EXPECT_EQ(rig.Progress(two.batch).outstanding(), 1u);
+}
+
 TEST(Copies, NoneStopsIfTheSilentWorkerStartedItsCopyLater) {  // R149
   TwoCopies two;
   two.rig.Hello(1, 1, {Unfinished(two.first)});
@@ -131,7 +151,7 @@ pb::TaskChunk FallSilentAfter(Rig& rig, Duration age) {
   rig.Tell();
   rig.Ready(1, 1);
   rig.Batch(1);
-  const pb::TaskChunk chunk = rig.Chunks().at(0);
+  pb::TaskChunk chunk = rig.Chunks().at(0);
   ReportRunning(rig, 1, chunk, age);
   return chunk;
 }
@@ -194,7 +214,7 @@ TEST(NoRerun, LosesTheTasksOfASilentWorkerAndNoOthers) {  // R151
   ASSERT_EQ(facts.finalise_size(), 2);
   EXPECT_EQ(facts.finalise(0).status(), pb::LOST);
   EXPECT_EQ(facts.finalise(0).cause(),
-            "its worker stopped responding, and --no-rerun forbids a second start");
+            "the contact with its worker was lost, and --no-rerun forbids a second start");
   rig.Ready(2, 1);
   EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{2});
 }
@@ -217,6 +237,32 @@ TEST(NoRerun, LosesOnlyTasksThatWereHandedOutBeforeARestart) {  // R151
   EXPECT_EQ(rig.FactsOf(batch).finalise_size(), 2);
   rig.Ready(2, 1);
   EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{2});
+}
+
+TEST(NoRerun, LosesNoTaskThatWasReturnedInAShutdown) {  // R151
+  Rig before;
+  before.Tell();
+  before.Ready(1, 1);
+  const uint32_t batch = BatchWithoutRerun(before, 100);
+  const pb::TaskChunk chunk = before.Chunks().at(0);
+  before.state.set_wish(pb::DRAIN);
+  before.Tell();
+  before.Report(1, [&](pb::LeaseReport& report) {
+    pb::HeldChunk& held = *report.add_held();
+    held.set_chunk(chunk.chunk());
+    held.mutable_returned()->add_step(0);
+    held.mutable_returned()->add_step(1);
+  });
+  DispatcherOptions options = RigOptions();
+  options.epoch = kEpoch + 1;
+  Rig rig(options, before.journal);
+  rig.Tell();
+  pb::KnownFacts known;
+  known.set_batch(batch);
+  known.set_answered_through(100);
+  rig.Facts(known);
+  rig.Ready(2, 1);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{0});
 }
 
 TEST(NoRerun, ExcludesRetries) {  // R151

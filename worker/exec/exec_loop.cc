@@ -54,6 +54,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
       orders_(orders),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
       slots_(tools.table.slots()),
+      shared_term_(tools),
       tool_slots_(
           tools, shared_term_,
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),

@@ -78,9 +78,8 @@ class ExecLoop {
   enum class Phase { kIdle, kWaiting, kRunning, kTrailing, kTimedOut, kStopping, kStopped };
   // kTrailing: what the first process left running in its group.
   struct Rest {
-    Ending first{};  // how the first process ended,
-    Instant since;   // and when
-    Duration term_patience{0};
+    Ending first{};    // how the first process ended,
+    Instant since;     // and when
     std::string text;  // for a person, if it had to be killed
   };
   struct Slot {
@@ -135,6 +134,7 @@ class ExecLoop {
   void LookAtRest(uint32_t slot_number);
   static void KillRest(const Slot& slot);
   bool AwaitsStop(Slot& slot, Instant now);
+  static SharedTerm::Attempt AttemptIn(const Slot& slot);
   TaskOutcome OutcomeOf(Slot& slot, const Ending& ending, Instant ended);
   void TakeOutput(Slot& slot, TaskOutcome& outcome);
   void NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended);

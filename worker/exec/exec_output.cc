@@ -92,9 +92,10 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
   slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
   if (outcome.status == pb::CANCELLED) return;  // its output interests nobody
   const std::string loss = LossText(tools_, output);
-  if (!loss.empty() && outcome.status == pb::OK) {  // R147
+  if (!loss.empty() && (outcome.status == pb::OK || outcome.status == pb::FAILED)) {  // R147
     outcome.status = pb::FAILED;
-    outcome.code = WithHostError(kOutputLostCode, tools_.host.empty() ? 0 : ENOSPC);
+    outcome.code = WithHostError(outcome.code == 0 ? kOutputLostCode : outcome.code,
+                                 tools_.host.empty() ? 0 : ENOSPC);
     output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
   }
   output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);

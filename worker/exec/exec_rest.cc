@@ -37,7 +37,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   if (!ending.has_value()) return;
   const bool trails = spares_rest && IsLeftOf(ending->group);
   const Instant now = Now();
-  slot.rest = {*ending, now, TermPatience(*ending, now - slot.began), ""};
+  slot.rest = {*ending, now, ""};
   if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, *ending);
   slot.phase = Phase::kTrailing;
   watch_output_.Set(slot_number, kNever);
@@ -59,8 +59,7 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
     return timers_.Set(slot_number, std::min(After(now, wait), end));
   }
   if (AwaitsStop(slot, now)) {
-    const Duration left = slot.rest.term_patience - trailed;
-    return timers_.Set(slot_number, After(now, std::clamp(left, kLookAgainMin, kLookAgainMax)));
+    return timers_.Set(slot_number, shared_term_.NextLook(AttemptIn(slot), now));
   }
   if (GraceOf(*slot.work.spec) > Duration{0} && IsLeftOf(group)) {
     slot.rest.text = NoteOf(FindLeftovers(group));
@@ -72,11 +71,14 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
 // Notes whether the task that has ended received a SIGTERM together with its worker. Returns true
 // if it is too early to know.
 bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
-  const EndsWithWorker verdict = shared_term_.Judge(
-      {slot.work.tasks[slot.next].attempt, slot.began, slot.rest.since, slot.rest.term_patience},
-      closed_, now);
+  const EndsWithWorker verdict = shared_term_.Judge(AttemptIn(slot), closed_, now);
   slot.was_stopped = verdict == EndsWithWorker::kYes;
   return verdict == EndsWithWorker::kNotKnownYet;
+}
+
+SharedTerm::Attempt ExecLoop::AttemptIn(const Slot& slot) {
+  return {slot.work.batch, slot.work.tasks[slot.next].attempt, slot.began, slot.rest.since,
+          slot.rest.first};
 }
 
 void ExecLoop::KillRest(const Slot& slot) {

@@ -12,7 +12,6 @@ using ToolPhase = ToolProcess::Phase;
 
 constexpr int kIdleBatchToolsMax = 8;  // in a slot; the worker's own tools do not count
 constexpr Duration kLookForBatchEnd = Millis(250);
-constexpr Duration kLookForDrain = Millis(5);
 
 }  // namespace
 
@@ -80,9 +79,10 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   const bool has_answers = !answers_.empty();
   // R66: a tool may answer early when it receives SIGTERM.
   const EndsWithWorker with_worker =
-      has_answers ? term_.Judge(tasks.Running(answered_, Duration{0}), drains, now)
-                  : EndsWithWorker::kNo;
-  if (with_worker == EndsWithWorker::kNotKnownYet) return After(now, kLookForDrain);
+      has_answers ? term_.Judge(tasks.Running(answered_), drains, now) : EndsWithWorker::kNo;
+  if (with_worker == EndsWithWorker::kNotKnownYet) {
+    return term_.NextLook(tasks.Running(answered_), now);
+  }
   if (with_worker == EndsWithWorker::kYes) {
     answers_.clear();
     is_cancelled_ = true;
@@ -122,12 +122,13 @@ Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
 
 Instant ToolSlot::OnGone(ToolTasks& tasks, Instant now, bool drains) {
   const ToolEnd& end = busy_->process->end();
-  const Duration patience = TermPatience(end.ending, busy_->gone - busy_->started);
   const EndsWithWorker with_worker =
       end.cause == ToolEnd::Cause::kDied
-          ? term_.Judge(tasks.Running(busy_->gone, patience), drains, now)
+          ? term_.Judge(tasks.Running(busy_->gone, end.ending), drains, now)
           : EndsWithWorker::kNo;
-  if (with_worker == EndsWithWorker::kNotKnownYet) return After(now, kLookForDrain);
+  if (with_worker == EndsWithWorker::kNotKnownYet) {
+    return term_.NextLook(tasks.Running(busy_->gone, end.ending), now);
+  }
   if (is_cancelled_ || with_worker == EndsWithWorker::kYes) {
     tasks.GiveBack(now);
   } else if (end.was_ready) {

@@ -37,8 +37,8 @@ class ToolTasks {
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
   bool Runs(const StopAttempt& attempt) const;
   // Returns the first attempt without an end. REQUIRES: !IsDone().
-  SharedTerm::Attempt Running(Instant ended, Duration patience) const {
-    return {work_.tasks[next_].attempt, since_, ended, patience};
+  SharedTerm::Attempt Running(Instant ended, Ending ending = {}) const {
+    return {work_.batch, work_.tasks[next_].attempt, since_, ended, ending};
   }
   const RunTasks& work() const { return work_; }
 
