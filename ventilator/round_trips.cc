@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/doctor/padding.h"
+
 namespace fanmill::ventilator {
 namespace {
 
@@ -34,6 +36,7 @@ void RoundTrips::OnRequest(Instant now, PeerId from, const pb::ProbeRequest& req
     found = measurements_.emplace(measurements_.end());
     found->times.set_doctor(request.doctor());
     found->incarnation = request.incarnation();
+    found->is_large = doctor::IsPadded(request);
     found->began = found->repeat_at = now;
   }
   Lane* const lane = lanes_.ByIncarnation(found->incarnation);
@@ -73,6 +76,7 @@ void RoundTrips::Probe(Instant now, Measurement& measurement, Lane* lane, Outbox
   envelope.mutable_probe()->set_lane(lane->token);
   envelope.mutable_probe()->set_nonce(measurement.NonceAt(now));
   envelope.mutable_probe()->set_timed(true);
+  if (measurement.is_large) doctor::Pad(*envelope.mutable_probe(), doctor::kLargeProbeBytes);
   outbox.Send(PeerId{Channel::kLane, lane->token}, std::move(envelope));
 }
 

@@ -26,6 +26,7 @@ class RoundTrips {
   struct Measurement {
     pb::ProbeReply times;
     uint64_t incarnation = 0;
+    bool is_large = false;  // its probes on the lane are padded
     Instant began{};
     Instant repeat_at{};
     uint64_t lane = 0;  // its token

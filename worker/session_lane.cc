@@ -4,9 +4,21 @@
 
 #include "lib/core/limits.h"
 #include "lib/core/task_set.h"
+#include "lib/doctor/padding.h"
 #include "worker/session.h"
 
 namespace fanmill {
+namespace {
+
+pb::Envelope EchoOnLane(const Identity& worker, uint64_t lane, uint64_t nonce, bool timed) {
+  pb::Envelope envelope = NewEnvelope(worker);
+  envelope.mutable_probe_echo()->set_lane(lane);
+  envelope.mutable_probe_echo()->set_nonce(nonce);
+  envelope.mutable_probe_echo()->set_timed(timed);
+  return envelope;
+}
+
+}  // namespace
 
 void Session::OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox) {
   const uint64_t lane = envelope->has_probe() ? envelope->probe().lane() : envelope->tasks().lane();
@@ -22,7 +34,10 @@ void Session::OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, 
 void Session::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {
   if (probe.timed()) {  // R138
     Report(now, 0, outbox, probe.nonce());
-    return Echo(probe.nonce(), true, outbox);
+    pb::Envelope echo = EchoOnLane(member_.identity(), lane_.token(), probe.nonce(), true);
+    // The sink copies the echo into its ack, so the padding goes into the envelope.
+    if (doctor::IsPadded(probe)) doctor::Pad(echo, doctor::kLargeProbeBytes);
+    return outbox.Send(PeerId{Channel::kResults}, std::move(echo));
   }
   Count("R23");  // R23
   // Where results wait, R42 minds the socket.
@@ -36,11 +51,8 @@ void Session::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {
 }
 
 void Session::Echo(uint64_t nonce, bool timed, Outbox& outbox) {
-  pb::Envelope envelope = NewEnvelope(member_.identity());
-  envelope.mutable_probe_echo()->set_lane(lane_.token());
-  envelope.mutable_probe_echo()->set_nonce(nonce);
-  envelope.mutable_probe_echo()->set_timed(timed);
-  outbox.Send(PeerId{Channel::kResults}, std::move(envelope));
+  outbox.Send(PeerId{Channel::kResults},
+              EchoOnLane(member_.identity(), lane_.token(), nonce, timed));
 }
 
 void Session::OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox) {
@@ -113,7 +125,10 @@ void Session::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox)
   if (!lane_.IsOfLane(envelope.epoch())) return Count("stale_epoch");
   if (!reply.ask()) lane_.Answered();
   lane_.SetReady(now, reply.ready());
-  if (reply.ready()) accounts_.BecomeReady(now);
+  if (reply.ready()) {
+    accounts_.BecomeReady(now);
+    Count("ready");  // shows a doctor that the ring has worked
+  }
   RangeSet dry;
   RangeSet backing_off;
   if (RangeSet::Unpack(reply.dry(), UINT32_MAX, &dry) &&

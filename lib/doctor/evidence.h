@@ -14,6 +14,13 @@ namespace fanmill::doctor {
 // How far the doctor got as a worker without handlers. R137
 enum class VisitStage { kNotGranted, kGranted, kProbed, kPassed, kNoLane };
 
+// The second measurement of a worker, with large probes. It begins after a small one has arrived.
+struct LargeProbe {
+  pb::ProbeReply times;
+  Instant began{};
+  Duration waited{0};  // until the newest reply
+};
+
 struct Evidence {
   std::string refusal;      // by the controller (R2); empty: none
   pb::CommandReply status;  // the newest, with the examined workers; `done`: there is one
@@ -26,6 +33,7 @@ struct Evidence {
   std::string lane;  // the endpoint that the visit was granted
   // The ventilator's newest reply, by the worker's incarnation; 0 is the way to the sink. R138
   std::map<uint64_t, pb::ProbeReply> probes;
+  std::map<uint64_t, LargeProbe> large_probes;
 
   // Returns the ventilator or the sink, or null if none has joined.
   const pb::Member* Find(pb::Role role) const {

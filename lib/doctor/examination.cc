@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/doctor/padding.h"
+
 namespace fanmill::doctor {
 namespace {
 
@@ -43,10 +45,7 @@ void Examination::Handle(Instant now, PeerId from, const Message& message, Outbo
   } else if (envelope.cluster() != self_.cluster) {
     return;  // R3
   } else if (envelope.has_probe_reply()) {
-    const uint64_t incarnation = envelope.probe_reply().doctor() ^ options_.id;
-    if (std::ranges::count(probed_, incarnation) > 0) {
-      evidence_.probes[incarnation] = envelope.probe_reply();
-    }
+    OnProbeReply(now, envelope.probe_reply());
   } else if (envelope.has_read_reply()) {
     evidence_.sink_replied = true;
   } else {
@@ -72,6 +71,21 @@ void Examination::OnControl(Instant now, const pb::Envelope& envelope, Outbox& o
     evidence_.status_asked = began_ + std::min(Micros(asked_us), now - began_);
     evidence_.status_arrived = now;
     OnStatus(outbox);
+  }
+}
+
+// The id of a large measurement is the complement of the small one's.
+void Examination::OnProbeReply(Instant now, const pb::ProbeReply& reply) {
+  const uint64_t incarnation = reply.doctor() ^ options_.id;
+  if (std::ranges::count(probed_, incarnation) > 0) {
+    evidence_.probes[incarnation] = reply;
+    if (reply.lane_us() != 0 || reply.ring_us() != 0) {
+      evidence_.large_probes.try_emplace(incarnation, LargeProbe{{}, now});
+    }
+  } else if (const auto large = evidence_.large_probes.find(~incarnation);
+             large != evidence_.large_probes.end()) {
+    large->second.times = reply;
+    large->second.waited = now - large->second.began;
   }
 }
 
@@ -141,12 +155,17 @@ void Examination::AskVentilatorAndSink(Outbox& outbox) {
     outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
   }
   if (!CanProbe()) return;
-  for (const uint64_t incarnation : probed_) {
-    if (IsMeasured(incarnation)) continue;
+  const auto request = [&](uint64_t incarnation, bool is_large) {
     pb::Envelope envelope = NewEnvelope(self_);
-    envelope.mutable_probe_request()->set_doctor(options_.id ^ incarnation);
-    envelope.mutable_probe_request()->set_incarnation(incarnation);
+    pb::ProbeRequest& probe = *envelope.mutable_probe_request();
+    probe.set_doctor(options_.id ^ (is_large ? ~incarnation : incarnation));
+    probe.set_incarnation(incarnation);
+    if (is_large) Pad(probe, kPaddedBytesMin);
     outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  };
+  for (const uint64_t incarnation : probed_) {
+    if (!IsMeasured(incarnation)) request(incarnation, false);
+    if (AwaitsLargeProbe(incarnation)) request(incarnation, true);
   }
   if (IsLive(pb::SINK) && !evidence_.AreLanesFull()) visit_.Ask(self_.cluster, outbox);
 }
@@ -167,6 +186,12 @@ bool Examination::IsMeasured(uint64_t incarnation) const {
   return incarnation == 0 ? probe.sink_us() != 0 : probe.lease_us() != 0 && probe.ring_us() != 0;
 }
 
+bool Examination::AwaitsLargeProbe(uint64_t incarnation) const {
+  const auto large = evidence_.large_probes.find(incarnation);
+  return IsLive(pb::SINK) && large != evidence_.large_probes.end() &&
+         large->second.times.ring_us() == 0;
+}
+
 bool Examination::IsComplete() const {
   const pb::CommandReply& status = evidence_.status;
   if (!status.done()) return false;
@@ -180,8 +205,9 @@ bool Examination::IsComplete() const {
   if (!CanProbe()) return true;
   const bool is_visit_over =
       evidence_.IsVisitOver() || !IsLive(pb::SINK) || evidence_.AreLanesFull();
-  return is_visit_over &&
-         std::ranges::all_of(probed_, [this](uint64_t each) { return IsMeasured(each); });
+  return is_visit_over && std::ranges::all_of(probed_, [this](uint64_t each) {
+           return IsMeasured(each) && !AwaitsLargeProbe(each);
+         });
 }
 
 }  // namespace fanmill::doctor

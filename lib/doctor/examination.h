@@ -45,6 +45,7 @@ class Examination final : public Node {
 
  private:
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  void OnProbeReply(Instant now, const pb::ProbeReply& reply);
   void OnStatus(Outbox& outbox);
   void ChooseWorkers();
   void LeadTo(Channel channel, const std::string& endpoint, Outbox& outbox);
@@ -53,6 +54,7 @@ class Examination final : public Node {
   bool IsLive(pb::Role role) const;
   bool CanProbe() const;
   bool IsMeasured(uint64_t incarnation) const;
+  bool AwaitsLargeProbe(uint64_t incarnation) const;
 
   const ExaminationOptions options_;
   Identity self_;
