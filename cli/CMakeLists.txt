@@ -10,13 +10,14 @@ add_subdirectory(local)
 add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.cc demo.cc down.cc drain.cc
   fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc receipts.cc results.cc run.cc
   status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc zsh_completion.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_cli_doctor fanmill_fleet fanmill_run
-                      PRIVATE fanmill_verify_files nlohmann_json::nlohmann_json)
+target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run nlohmann_json::nlohmann_json
+                      PRIVATE fanmill_verify_files)
 target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)
 target_sources(fanmill_cli PRIVATE supervise.cc supervisor.cc up_address.cc up_notices.cc up_plan.cc)
 
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_version libzmq_on_demand)
+target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_cli_doctor
+                      fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)

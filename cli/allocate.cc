@@ -63,7 +63,7 @@ class Allocator {
       // Without the queue, it could request jobs that exist already.
       if (!jobs.ok()) {
         fleet::SlurmReport report = allocation_.Report(Now());
-        report.Add({"slurm-silent", std::string(jobs.status().message()),
+        report.Add({"slurm_silent", std::string(jobs.status().message()),
                     "check that squeue works on this machine; Fanmill retries every 30 s"},
                    true);
         Write(report);
@@ -108,14 +108,14 @@ class Allocator {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
     if (!program.ok()) {
-      Fail("slurm-not-shared", program.status(),
+      Fail("slurm_not_shared", program.status(),
            "name another directory for the jobs' files: fanmill up --slurm --shared DIR");
       return false;
     }
     const absl::StatusOr<std::vector<std::string>> jobs =
         slurm_.Submit(fleet::JobsOf(plan_, cluster_.controller, *program), count);
     if (!jobs.ok()) {
-      Fail("slurm-refused", jobs.status(),
+      Fail("slurm_refused", jobs.status(),
            "if an option for sbatch is wrong, run fanmill up --slurm again with the right one");
       return false;
     }

@@ -118,7 +118,7 @@ class Follower {
     }
     const bool is_trouble = !output_.HoldsBack() && !batch.passing;
     if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch.waiting)) {
-      SayWaiting(batch_, batch.waiting);
+      SayWaiting(batch_, watch_.reword(batch.waiting));
     }
   }
 
@@ -187,10 +187,11 @@ std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, ui
 }
 
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
-                                             const std::function<bool()>& stop) {
+                                             const std::function<bool()>& stop,
+                                             const Reword& reword) {
   client::WaitingReasons reasons;
-  const auto say_reason = [&reasons](const client::BatchStatus& status) {
-    if (reasons.IsNew(status.waiting)) SayWaiting(status.batch, status.waiting);
+  const auto say_reason = [&](const client::BatchStatus& status) {
+    if (reasons.IsNew(status.waiting)) SayWaiting(status.batch, reword(status.waiting));
   };
   return client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
 }

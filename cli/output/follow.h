@@ -16,6 +16,9 @@
 
 namespace fanmill::cli {
 
+// Returns the text to print for the reason why a batch waits.
+using Reword = std::function<std::string(std::string waiting)>;
+
 // Whoever watches a batch being followed; each may be left out. All are called by the thread that
 // follows.
 struct Watch {
@@ -25,6 +28,7 @@ struct Watch {
   // Why no more is read, since the output is full, or why nothing moves; empty: it goes on. Without
   // this it is said on stderr, and so is, in any case, what is the matter where nothing moves.
   std::function<void(const std::string& why)> on_pause = nullptr;
+  Reword reword = std::identity();
   // The batch was just opened: its sink is waited for though it has never answered.
   bool is_new = false;
   // Only tasks that failed are read, and the sink goes on treating the results as unread.
@@ -60,7 +64,8 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
 // Until the end or `stop`, by the controller's word alone: no result is read. Says likewise why
 // nothing moves, and waits out the controller's silence.
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
-                                             const std::function<bool()>& stop);
+                                             const std::function<bool()>& stop,
+                                             const Reword& reword = std::identity());
 
 // Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
 // or does not reply.

@@ -209,7 +209,7 @@ bool Allocation::IsTooLong(const client::BatchStatus& batch, Duration passed) {
   } else {
     return false;
   }
-  too_long_.push_back({"slurm-job-too-short",
+  too_long_.push_back({"slurm_job_too_short",
                        absl::StrCat("batch ", batch.batch, " gets no jobs: ", why,
                                     ", and a job ends after ", AboutText(options_.job_time)),
                        "run fanmill up --slurm again with a longer --time"});

@@ -75,7 +75,7 @@ bool JobLog::HasWorkerStarted() const { return ContainsAny(end, {" event=started
 std::optional<SlurmProblem> ObstacleOf(const Job& job) {
   if (job.phase() == JobPhase::kSuspended) {
     return SlurmProblem{
-        "slurm-suspended", absl::StrCat("Slurm has suspended job ", job.id),
+        "slurm_suspended", absl::StrCat("Slurm has suspended job ", job.id),
         absl::StrCat("wait until Slurm resumes the job, or replace it: scancel ", job.id)};
   }
   if (job.phase() != JobPhase::kWaiting) return std::nullopt;
@@ -84,24 +84,24 @@ std::optional<SlurmProblem> ObstacleOf(const Job& job) {
         cause, absl::StrCat("job ", job.id, " cannot start: ", why, " (", job.reason, ")"), fix};
   };
   if (ContainsAny(job.reason, {"PartitionTimeLimit", "MaxWallDuration"})) {
-    return problem("slurm-time-limit", "--time is above Slurm's limit",
+    return problem("slurm_time_limit", "--time is above Slurm's limit",
                    "run fanmill up --slurm again with a shorter --time or another partition; sinfo "
                    "shows the limits of the partitions");
   }
   if (ContainsAny(job.reason, {"Reserved for maintenance"})) {
-    return problem("slurm-nodes-down", "it would not end before a maintenance",
+    return problem("slurm_nodes_down", "it would not end before a maintenance",
                    "wait, or run fanmill up --slurm again with a shorter --time; to see the "
                    "maintenance: scontrol show reservation");
   }
   if (ContainsAny(job.reason, {"May be reserved for other job"})) return std::nullopt;
   if (ContainsAny(job.reason, {"ReqNodeNotAvail", "are DOWN", "NodeDown", "PartitionDown",
                                "PartitionInactive"})) {
-    return problem("slurm-nodes-down", "its nodes are not available",
+    return problem("slurm_nodes_down", "its nodes are not available",
                    "wait for the nodes, or run fanmill up --slurm again with another partition; to "
                    "see why nodes are down: sinfo -R");
   }
   if (ContainsAny(job.reason, {"JobHeld"})) {
-    return problem("slurm-held", "a user or an administrator has held it",
+    return problem("slurm_held", "a user or an administrator has held it",
                    absl::StrCat("release it: scontrol release ", job.id));
   }
   if (ContainsAny(job.reason,
@@ -109,7 +109,7 @@ std::optional<SlurmProblem> ObstacleOf(const Job& job) {
                    "PartitionNodeLimit", "NeverSatisfied", "ReservationDeleted", "PerJob",
                    "PerNode", "MaxMemPerLimit", "QOSMin", "MinutesLimit"}) &&
       !ContainsAny(job.reason, {"RunMinutes"})) {  // that limit passes when other jobs end
-    return problem("slurm-request", "Slurm does not grant its request",
+    return problem("slurm_request", "Slurm does not grant its request",
                    "run fanmill up --slurm again with other options for sbatch; man squeue "
                    "explains the reason");
   }
@@ -117,7 +117,7 @@ std::optional<SlurmProblem> ObstacleOf(const Job& job) {
 }
 
 SlurmProblem FailureOf(const Job& job, const JobLog& log, const std::string& controller) {
-  constexpr char kFailed[] = "slurm-job-failed";
+  constexpr char kFailed[] = "slurm_job_failed";
   constexpr char kAvoidNode[] =
       "if this happens again, avoid the node with sbatch's --exclude, or ask Slurm's administrator";
   if (job.IsHeldAfterFailure()) {
@@ -126,7 +126,7 @@ SlurmProblem FailureOf(const Job& job, const JobLog& log, const std::string& con
   const std::string last = LastMessageOf(log);
   if (job.phase() == JobPhase::kRunning ||
       ContainsAny(last, {"(--idle-timeout)", "(--controller-timeout)"})) {
-    return {"slurm-unreachable", absl::StrCat("its worker got no reply from ", controller),
+    return {"slurm_unreachable", absl::StrCat("its worker got no reply from ", controller),
             "name an address of this machine that the nodes reach: fanmill down, then fanmill up "
             "--slurm with --address HOST. If the address is right, open its ports in the firewall"};
   }
@@ -139,7 +139,7 @@ SlurmProblem FailureOf(const Job& job, const JobLog& log, const std::string& con
     return {kFailed, "it was cancelled", "to stop all requests for jobs: fanmill down"};
   }
   if (!log.exists && IsAnyOf(job.state, {"FAILED", "COMPLETED"})) {
-    return {"slurm-not-shared", absl::StrCat("there is no ", log.path),
+    return {"slurm_not_shared", absl::StrCat("there is no ", log.path),
             "if Slurm's nodes do not share this directory, name another one: fanmill up --slurm "
             "--shared DIR"};
   }

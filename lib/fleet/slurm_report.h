@@ -9,7 +9,7 @@
 namespace fanmill::fleet {
 
 struct SlurmProblem {
-  std::string cause;  // a fixed word for programs, such as "slurm-time-limit"
+  std::string cause;  // a fixed word for programs, such as "slurm_time_limit"
   std::string text;
   std::string fix;
 

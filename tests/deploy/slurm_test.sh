@@ -142,6 +142,7 @@ for node in n1 n2 n3; do scontrol update nodename=$node state=drain reason=test;
 fanmill submit -- true ::: 1 >/dev/null
 check "a job waits for the nodes" within 30 jobs_are 1
 check "status has the reason" within 45 status_has "cannot start: its nodes are not available"
+check "so has the doctor" grep -q "PROBLEM  slurm .*its nodes are not available" <(fanmill doctor)
 pid=$(awk '$3 == "allocate" {pid = $1} END {print pid}' "$FANMILL_STATE/pids")
 kill -9 "$pid"
 check "fanmill allocate starts again" within 10 status_has "Restarted: allocate"

@@ -259,7 +259,7 @@ TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Summary(),
               HasSubstr("batch 1 gets no jobs: a task takes about 6 h, and a job ends after 4 h"));
-  EXPECT_THAT(Causes(), ElementsAre("slurm-job-too-short"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
 }
 
 TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
@@ -278,7 +278,7 @@ TEST_F(AllocationTest, ReplacesAJobThatSlurmHoldsAfterAFailure) {
   Look();
   queue_[0].reason = "launch failed requeued held";
   EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
-  EXPECT_THAT(Causes(), ElementsAre("slurm-job-failed"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_job_failed"));
   EXPECT_EQ(LookAtQueue().submit, 1u);
 }
 
@@ -293,9 +293,9 @@ TEST_F(AllocationTest, AWaitingJobThatVanishesWasCancelled) {
 TEST_F(AllocationTest, ReadsTheQueueBeforeItRepeatsASubmissionThatFailed) {
   AddBatch(1000, kMinute);
   EXPECT_EQ(allocation_.Next(now_, &queue_, status_).submit, 1u);
-  allocation_.OnSubmitFailed(now_, {"slurm-refused", "timed out", ""});
+  allocation_.OnSubmitFailed(now_, {"slurm_refused", "timed out", ""});
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  EXPECT_THAT(Causes(), ElementsAre("slurm-refused"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_refused"));
   now_ += kMinute;
   queue_ = {{"9_1"}};  // Slurm has handled the request at last
   EXPECT_EQ(allocation_.Next(now_, nullptr, status_).submit, 0u);
@@ -307,7 +307,7 @@ TEST_F(AllocationTest, ReadsTheQueueBeforeItRepeatsASubmissionThatFailed) {
 TEST_F(AllocationTest, RepeatsASubmissionThatMadeNoJob) {
   AddBatch(1000, kMinute);
   EXPECT_EQ(allocation_.Next(now_, &queue_, status_).submit, 1u);
-  allocation_.OnSubmitFailed(now_, {"slurm-refused", "invalid partition", ""});
+  allocation_.OnSubmitFailed(now_, {"slurm_refused", "invalid partition", ""});
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_EQ(LookAtQueue().submit, 1u);
 }
@@ -321,7 +321,7 @@ TEST_F(AllocationTest, WaitsForALongSetupButNotForAWorkerWithoutAReply) {
   logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
   EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
   EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
-  EXPECT_THAT(Causes(), ElementsAre("slurm-unreachable"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_unreachable"));
   EXPECT_THAT(JobLines(),
               ElementsAre("job 1_1 on n2: failed (its worker got no reply from 10.0.0.1:21000)"));
 }
@@ -348,7 +348,7 @@ TEST_F(AllocationTest, ReportsASuspendedJobSoonAfterItsWorkerFallsSilent) {
   EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job silent"));
   Look();
   EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job suspended"));
-  EXPECT_THAT(Causes(), ElementsAre("slurm-suspended"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_suspended"));
 }
 
 TEST_F(AllocationTest, AJobThatCannotStartIsAProblemOnlyWithoutWorkers) {
@@ -356,7 +356,7 @@ TEST_F(AllocationTest, AJobThatCannotStartIsAProblemOnlyWithoutWorkers) {
   Look();
   queue_[0].reason = "PartitionTimeLimit";
   Look();
-  EXPECT_THAT(Causes(), ElementsAre("slurm-time-limit"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_time_limit"));
   EXPECT_TRUE(allocation_.Report(now_).is_awaited);
   AddWorker("here");
   Look();

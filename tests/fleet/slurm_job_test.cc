@@ -12,14 +12,14 @@ using ::testing::HasSubstr;
 
 TEST(SlurmJob, SeparatesObstaclesFromWaitingItsTurn) {
   const std::pair<const char*, const char*> cases[] = {
-      {"PartitionTimeLimit", "slurm-time-limit"},
-      {"QOSMaxWallDurationPerJobLimit", "slurm-time-limit"},
-      {"ReqNodeNotAvail, UnavailableNodes:n[1-3]", "slurm-nodes-down"},
-      {"Nodes required for job are DOWN, DRAINED or reserved", "slurm-nodes-down"},
-      {"PartitionDown", "slurm-nodes-down"},
-      {"JobHeldUser", "slurm-held"},
-      {"InvalidAccount", "slurm-request"},
-      {"AssocGrpCPUMinutesLimit", "slurm-request"},
+      {"PartitionTimeLimit", "slurm_time_limit"},
+      {"QOSMaxWallDurationPerJobLimit", "slurm_time_limit"},
+      {"ReqNodeNotAvail, UnavailableNodes:n[1-3]", "slurm_nodes_down"},
+      {"Nodes required for job are DOWN, DRAINED or reserved", "slurm_nodes_down"},
+      {"PartitionDown", "slurm_nodes_down"},
+      {"JobHeldUser", "slurm_held"},
+      {"InvalidAccount", "slurm_request"},
+      {"AssocGrpCPUMinutesLimit", "slurm_request"},
       {"AssocGrpCPURunMinutesLimit", ""},
       {"ReqNodeNotAvail, May be reserved for other job", ""},
       {"QOSMaxJobsPerUserLimit", ""},
@@ -56,7 +56,7 @@ TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
 TEST(SlurmReport, IsTheSameAfterItWasRead) {
   SlurmReport report;
   report.jobs = {{"7_1", "running", "n1", ""}, {"7_2", "waiting", "", "Resources"}};
-  report.Add({"slurm-held", "text", "fix"}, true);
+  report.Add({"slurm_held", "text", "fix"}, true);
   EXPECT_EQ(SlurmReport::Parse(report.Text()), report);
   report.summary = {"job\ta\tb\tc\td\ne"};
   EXPECT_EQ(SlurmReport::Parse(report.Text()).jobs, report.jobs);
