@@ -260,17 +260,21 @@ void ForgetSlurm(const fleet::ClusterRecord& record) {
   unlink(ReportFileIn(record.state()).c_str());
 }
 
-fleet::SlurmReport SlurmReportOf(const std::string& controller) {
+std::optional<fleet::SlurmPlan> SlurmPlanOf(const std::string& controller) {
   const std::string state = OwnState();
-  if (!RecordedSlurm(state).has_value()) return {};
-  std::string own = ReadText(absl::StrCat(state, "/", kAddressFile));
-  if (!own.empty()) own.pop_back();  // the line break
-  if (own.empty() || (!controller.empty() && controller != own)) return {};
+  std::optional<fleet::SlurmPlan> plan = RecordedSlurm(state);
+  if (plan.has_value() && !fleet::IsRecordedController(state, controller)) return std::nullopt;
+  return plan;
+}
+
+fleet::SlurmReport SlurmReportOf(const std::string& controller) {
+  if (!SlurmPlanOf(controller).has_value()) return {};
+  const std::string state = OwnState();
   fleet::SlurmReport report;
   // Another login node sees the report, but none of the processes.
   const std::vector<fleet::RecordedProcess> processes = fleet::RecordedProcesses(state);
   if (IsRunning(processes, "controller") && !IsRunning(processes, fleet::kAllocate)) {
-    report.Add({"slurm-allocate-ended", "no jobs are requested, because fanmill allocate has ended",
+    report.Add({"slurm_allocate_ended", "no jobs are requested, because fanmill allocate has ended",
                 "start it again: fanmill up"},
                true);
     return report;
@@ -288,8 +292,18 @@ std::string SlurmStatus(const std::string& controller) {
   return text;
 }
 
-std::vector<fleet::SlurmProblem> SlurmProblems(const std::string& controller) {
-  return SlurmReportOf(controller).problems;
+std::string WaitingInFleet(const std::string& controller, std::string waiting) {
+  constexpr char kAdvice[] = "none is ready; start one";
+  if (waiting.find(kAdvice) == std::string::npos) return waiting;
+  if (SlurmPlanOf(controller).has_value()) {
+    return absl::StrReplaceAll(waiting, {{kAdvice, "none is ready; they run as Slurm jobs"}});
+  }
+  const std::string state = OwnState();
+  if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {
+    return waiting;
+  }
+  return absl::StrReplaceAll(waiting,
+                             {{kAdvice, "none is ready; to find the cause: fanmill doctor"}});
 }
 
 void SlurmNotices::Update() {

@@ -62,11 +62,14 @@ void ForgetSlurm(const fleet::ClusterRecord& record);
 // uses no Slurm jobs, or is not the user's own. They are a few seconds old, and Slurm's states up
 // to 30 s.
 
+std::optional<fleet::SlurmPlan> SlurmPlanOf(const std::string& controller);
 fleet::SlurmReport SlurmReportOf(const std::string& controller);
 // Returns the report's summary and a line for each job.
 std::string SlurmStatus(const std::string& controller);
-// Returns the reasons why a batch gets no job, each with its fix.
-std::vector<fleet::SlurmProblem> SlurmProblems(const std::string& controller);
+
+// Returns the reason why a batch waits. If Fanmill itself starts the workers, as Slurm jobs or on
+// hosts, the result lacks the ventilator's advice to start one.
+std::string WaitingInFleet(const std::string& controller, std::string waiting);
 
 // Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
 class SlurmNotices {

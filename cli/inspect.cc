@@ -1,5 +1,6 @@
 // The commands that only look: list, status, wait, report.
 #include <algorithm>
+#include <functional>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -37,12 +38,19 @@ size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
   return all;
 }
 
+std::string BatchTableFor(const ClusterOptions& options, std::vector<client::BatchStatus> batches) {
+  for (client::BatchStatus& batch : batches) {
+    batch.waiting = WaitingInFleet(options.controller, batch.waiting);
+  }
+  return BatchTable(batches);
+}
+
 int List(const ClusterOptions& options, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  return PrintOut(json ? BatchLines(*status) : BatchTable(status->batches));
+  return PrintOut(json ? BatchLines(*status) : BatchTableFor(options, status->batches));
 }
 
 int Status(const ClusterOptions& options, bool json) {
@@ -62,7 +70,7 @@ int Status(const ClusterOptions& options, bool json) {
   const size_t left_out = LeaveOutOldEnded(status->batches);
   std::string text = absl::StrCat(MemberTable(status->members), DurabilityLine(status->durability),
                                   SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
-                                  "\n", BatchTable(status->batches));
+                                  "\n", BatchTableFor(options, status->batches));
   if (left_out > 0) {
     absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
   }
@@ -88,7 +96,7 @@ int StatusOfBatch(const ClusterOptions& options, uint32_t number, bool json) {
     causes = ReadCauses(**cluster, number);
   }
   if (json) return PrintOut(BatchLines(*status, causes.has_value() ? &*causes : nullptr));
-  std::string text = BatchTable(status->batches);
+  std::string text = BatchTableFor(options, status->batches);
   if (!causes.has_value()) return PrintOut(text);
   WorkerHosts hosts;
   const size_t shown = std::min(causes->size(), kFailuresShownMax);
@@ -123,11 +131,12 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& batch) {
 }
 
 int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
-               const std::string& timeout_text, SlurmNotices& slurm) {
-  absl::StatusOr<client::BatchStatus> status = AwaitEnd(cluster, batch, [deadline, &slurm] {
+               const std::string& timeout_text, SlurmNotices& slurm, const Reword& reword) {
+  const auto stop = [deadline, &slurm] {
     slurm.Update();
     return SignalSeen() != 0 || Now() >= deadline;
-  });
+  };
+  absl::StatusOr<client::BatchStatus> status = AwaitEnd(cluster, batch, stop, reword);
   if (!status.ok()) return Complain(status.status());
   if (status->ended) {
     SaySetAside(*status);
@@ -149,9 +158,10 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
   const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
   SlurmNotices slurm(options.controller);
+  const Reword reword = std::bind_front(WaitingInFleet, options.controller);
   int code = kExitOk;
   for (const uint32_t batch : batches) {
-    const int of_batch = AwaitBatch(**cluster, batch, deadline, timeout_text, slurm);
+    const int of_batch = AwaitBatch(**cluster, batch, deadline, timeout_text, slurm, reword);
     if (of_batch > kExitSignalBase) return of_batch;  // else others would seem to have ended
     if (code == kExitOk) code = of_batch;
   }
@@ -180,7 +190,7 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::
     // Such as the sink, which knows the figures.
     const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(batch);
     const bool waits = status.ok() && !status->batches.empty() && !report->ended;
-    if (waits) SayWaiting(batch, status->batches[0].waiting);
+    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->batches[0].waiting));
   }
   if (!html.empty()) return WritePage(**cluster, batch, html);
   return PrintOut(json ? report->json : report->text);

@@ -2,6 +2,7 @@
 #include "cli/submit.h"
 
 #include <csignal>
+#include <functional>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -200,7 +201,10 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
       slurm->Update();
       return SignalSeen() != 0;
     };
-    follow.emplace(*std::move(second), batch, **output, Watch{.stop = stop, .is_new = true});
+    follow.emplace(*std::move(second), batch, **output,
+                   Watch{.stop = stop,
+                         .reword = std::bind_front(WaitingInFleet, options.controller),
+                         .is_new = true});
   }
   absl::Status sent = source->AddTo(
       **writer, [&over] { return SignalSeen() != 0 || over(); },
