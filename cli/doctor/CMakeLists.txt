@@ -1,10 +1,10 @@
 # Judges what lib/doctor has collected.
-add_library(fanmill_doctor_checks STATIC findings.cc host_checks.cc parts.cc ports.cc ring_checks.cc
-            worker_checks.cc)
-target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_doctor absl::str_format
-                      nlohmann_json::nlohmann_json)
+add_library(fanmill_doctor_checks STATIC batch_checks.cc findings.cc fleet_checks.cc host_checks.cc
+            parts.cc ports.cc ring_checks.cc worker_checks.cc)
+target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_doctor fanmill_fleet
+                      absl::str_format nlohmann_json::nlohmann_json)
 
 # The command: gets into the cluster, runs the examination, and prints the findings.
 add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc)
-target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli_base fanmill_doctor_checks)
+target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli fanmill_doctor_checks)
 fanmill_cold(fanmill_doctor_checks fanmill_cli_doctor)

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -13,10 +14,14 @@
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/entrance.h"
+#include "cli/doctor/fleet_checks.h"
+#include "cli/fleet_hosts.h"
+#include "cli/fleet_slurm.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/doctor/examination.h"
 #include "lib/net/loop.h"
+#include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -25,6 +30,11 @@ namespace {
 
 // A knock follows a whole timeout without a message, and only has to find the reason.
 constexpr Duration kKnockPatience = Seconds(2);
+// `fanmill allocate` needs 5 s to see a new batch, and 5 s more to see the state of its job.
+constexpr Duration kSlurmReportPatience = Seconds(13);
+constexpr Duration kSlurmReportEvery = Millis(500);
+// A look at a host includes a test of its connection to the controller.
+constexpr Duration kLookPatience = Seconds(5);
 
 struct DoctorOptions {
   std::string worker;
@@ -58,10 +68,66 @@ bool Judge(const doctor::Evidence& evidence, const Address& controller,
   if (is_found) {
     CheckWorkers(examined, findings);
   } else {
-    findings.Skip("workers", "there is no such worker");
+    findings.Skip("workers", "there is no worker " + options.worker);
   }
   CheckHosts(examined, findings);
   return is_found;
+}
+
+// `cluster` is null if the controller has not replied.
+FleetFacts ReadFleetFacts(const std::string& controller, client::Cluster* cluster,
+                          const doctor::Evidence& evidence) {
+  FleetFacts facts;
+  if (cluster != nullptr) {
+    if (auto status = cluster->Status(); status.ok()) facts.status = *std::move(status);
+  }
+  for (const pb::BatchProgress& batch : evidence.status.batches()) {
+    if (batch.start_timeout_us() != 0) facts.with_start_timeout.insert(batch.batch());
+  }
+  facts.view =
+      fleet::ViewOwnFleet(controller, facts.status.has_value() ? &facts.status->members : nullptr);
+  facts.slurm = SlurmPlanOf(controller);
+  facts.report = SlurmReportOf(controller);
+  return facts;
+}
+
+FleetFacts JudgeFleet(const ClusterOptions& cluster, const DoctorOptions& options,
+                      const doctor::Evidence& evidence, Findings& findings) {
+  const bool is_running = evidence.status.done() && evidence.status.wish() == pb::RUN;
+  std::unique_ptr<client::Cluster> client;
+  if (is_running) client = Connect(cluster).value_or(nullptr);
+  if (client != nullptr) client->SetPatience(options.timeout);
+  FleetFacts facts = ReadFleetFacts(cluster.controller, client.get(), evidence);
+  if (IsSlurmReportBehind(facts)) Say("waiting a few seconds for the state of the Slurm jobs");
+  const Instant give_up = Now() + kSlurmReportPatience;
+  while (IsSlurmReportBehind(facts) && Now() < give_up) {
+    WaitFor(kSlurmReportEvery);
+    facts = ReadFleetFacts(cluster.controller, client.get(), evidence);
+  }
+  CheckRecord(facts, options.worker, findings);
+  CheckSlurm(facts, findings);
+  CheckBatches(facts, findings);
+  if (is_running && !facts.status.has_value()) {
+    findings.Postpone("batches", "the controller has stopped replying");
+  }
+  return facts;
+}
+
+// Returns false if the user has not named a host on record.
+bool JudgeHost(const FleetFacts& facts, const DoctorOptions& options, Findings& findings) {
+  if (!facts.view.has_value() || options.worker.empty()) return false;
+  const std::string state = OwnState();
+  const std::vector<fleet::Host> hosts = fleet::RecordedHosts(state);
+  const fleet::Host* const host = fleet::FindHost(hosts, options.worker);
+  if (host == nullptr) return false;
+  std::string id;
+  std::ifstream(state + "/id") >> id;
+  WatchSignals();
+  CheckLogin(facts, *host,
+             fleet::LookAtHost(SshOf(state, ""), id, *host, options.timeout + kLookPatience,
+                               HooksOfCommand()),
+             findings);
+  return true;
 }
 
 absl::Status WriteBundle(const std::string& path, const std::string& text) {
@@ -84,6 +150,9 @@ int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
     if (!evidence.ok()) return Complain(evidence.status());
     is_found = Judge(*evidence, entrance->controller, options, findings);
   }
+  const FleetFacts facts = JudgeFleet(cluster, options, *evidence, findings);
+  is_found = JudgeHost(facts, options, findings) || is_found;
+  if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   constexpr auto kReplace = nlohmann::ordered_json::error_handler_t::replace;
   const int printed = PrintOut(
       options.json ? findings.ToJson().dump(-1, ' ', false, kReplace) + "\n" : findings.ToText());
@@ -95,8 +164,8 @@ int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
   if (is_found) return findings.ExitCode();
   return Complain(absl::NotFoundError(absl::StrCat(
       "no worker has the number, name or host '", Printable(options.worker, kTypedBytesShown),
-      "'; fanmill status lists the workers. If one does not join, run fanmill doctor on its "
-      "machine")));
+      "'; fanmill status lists the workers. If one that you started by hand does not join, run "
+      "fanmill doctor on its machine")));
 }
 
 }  // namespace
@@ -108,13 +177,15 @@ void AddDoctor(CommandSpec& app, CommandLine& line) {
       "Find out why a cluster or a worker does not answer.\n\n"
       "The command checks the way from this machine to the cluster and back: address, ports, key, "
       "signals, and the way of tasks and results through each worker. It also checks versions, "
-      "limits, disks and clocks of all hosts. It prints one line for each check, with a fix for "
-      "each "
+      "limits, disks and clocks of all hosts, and whether each batch can run. For a cluster of "
+      "fanmill up, it checks the hosts and Slurm jobs too. It prints one line for each check, with "
+      "a fix for each "
       "problem. It runs no task and changes no batch. Run it on the machine that has the trouble.");
   command
-      ->AddOption("WORKER", options->worker,
-                  "check only the workers with this number, name or host, and show the round trip "
-                  "of each leg")
+      ->AddOption(
+          "WORKER", options->worker,
+          "check only the workers with this number, name or host, and show the round trip "
+          "of each leg. For a host of fanmill up, also log in and show the state of its worker")
       ->Check(NotEmpty)
       ->ValueName("");
   command->option_group = kOutputOptions;

@@ -41,6 +41,22 @@ void Findings::Note(const std::string& check, std::string text) {
   lines_.push_back({check, Result::kFine, {"", std::move(text), ""}});
 }
 
+void Findings::Remark(const std::string& check, std::string text) {
+  lines_.push_back({check, Result::kRemark, {"", std::move(text), ""}});
+}
+
+void Findings::Postpone(const std::string& check, std::string why) {
+  lines_.push_back({check, Result::kSkipped, {"", std::move(why), ""}});
+  is_postponed_ = true;
+}
+
+bool Findings::Withdraw(const std::string& check, const std::string& worker) {
+  const size_t removed = std::erase_if(lines_, [&](const Line& line) {
+    return line.result == Result::kProblem && line.check == check && line.says.worker == worker;
+  });
+  return removed > 0;
+}
+
 bool Findings::Has(const std::string& check) const {
   return std::ranges::count(lines_, check, &Line::check) > 0;
 }
@@ -50,11 +66,11 @@ size_t Findings::Count(Result result) const {
 }
 
 const char* Findings::NameOf(Result result) {
-  return result == Result::kFine ? "fine" : result == Result::kProblem ? "problem" : "skipped";
+  return result == Result::kProblem ? "problem" : result == Result::kSkipped ? "skipped" : "fine";
 }
 
 int Findings::ExitCode() const {
-  if (Count(Result::kProblem) > 0) return kExitTaskFailed;
+  if (HasProblem()) return kExitTaskFailed;
   return Count(Result::kSkipped) > 0 ? kExitUnable : kExitOk;
 }
 
@@ -63,12 +79,15 @@ std::string Findings::ToText() const {
   std::string text;
   for (const auto& [check, result, says] : lines_) {
     if (result != Result::kProblem) {
-      text += Row(NameOf(result), check, says.text);
+      text += Row(result == Result::kRemark ? "note" : NameOf(result), check, says.text);
     } else if (++by_cause[says.cause] <= kSameCauseShownMax) {
       text += Row("PROBLEM", check, absl::StrCat(says.text, ". To fix: ", says.fix));
     }
   }
   const size_t problems = Count(Result::kProblem);
+  if (problems == 0 && is_postponed_) {
+    return text + "It is not known yet whether all batches can run; try again in a minute.\n";
+  }
   if (problems == 0) {
     return text + (Count(Result::kSkipped) == 0 ? "No problem found.\n"
                                                 : "No problem found, but not all checks ran.\n");

@@ -14,6 +14,7 @@ struct Problem {
   std::string cause;  // a fixed word for programs; docs/DOCTOR.md lists all
   std::string text;
   std::string fix;
+  std::string worker = {};  // the name of a worker that is silent
 };
 
 // Texts may contain any bytes. They are escaped when they are printed.
@@ -29,15 +30,23 @@ class Findings {
   void Skip(const std::string& check, std::string why);
   // Adds a line of figures.
   void Note(const std::string& check, std::string text);
+  // Adds a line that is no problem, but that the user should read.
+  void Remark(const std::string& check, std::string text);
+  // Adds a check that has no result yet. It counts as skipped.
+  void Postpone(const std::string& check, std::string why);
+  // Removes the problems of this check and this worker, because another check explains them.
+  // Returns true if there was one.
+  bool Withdraw(const std::string& check, const std::string& worker = "");
 
   bool Has(const std::string& check) const;
+  bool HasProblem() const { return Count(Result::kProblem) > 0; }
   // Returns 1 if there is a problem, otherwise 5 if a check was skipped, otherwise 0.
   int ExitCode() const;
   std::string ToText() const;
   nlohmann::ordered_json ToJson() const;
 
  private:
-  enum class Result { kFine, kProblem, kSkipped };
+  enum class Result { kFine, kRemark, kProblem, kSkipped };
   struct Line {
     std::string check;
     Result result;
@@ -48,6 +57,7 @@ class Findings {
   size_t Count(Result result) const;
 
   std::vector<Line> lines_;
+  bool is_postponed_ = false;
 };
 
 // Returns "0.35 ms", "120 ms" or "3.2 s".

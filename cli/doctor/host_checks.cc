@@ -111,7 +111,8 @@ void CheckDisk(const Part& part, const pb::Health& health, Findings& findings) {
   const std::string folder = absl::StrCat(disk.folder(), " on ", part.host);
   const std::string move =
       part.IsWorker()
-          ? "restart the workers there with --spill-dir DIR on another disk"
+          ? "restart the workers there with --spill-dir DIR on another disk, such as with "
+            "fanmill add --spill-dir DIR HOST or fanmill up --spill-dir DIR"
           : "stop " + part.name + ", move its state to another disk, and pass --state DIR";
   const std::string time = RoughTime(Reported(disk.sync_us()));
   if (disk.hangs()) {

@@ -66,6 +66,13 @@ std::string FirewallFix(const std::string& endpoint, const std::string& from) {
                       " in the firewall, such as with ufw allow ", address->port, "/tcp");
 }
 
+std::string MtuFix(const std::string& endpoint, const std::string& host) {
+  return absl::StrCat("compare the MTU (ip link) of ", host, ", of ",
+                      ParseEndpoint(endpoint).value_or(Address()).host,
+                      " and of the switches and tunnels between them, and set all to the smallest. "
+                      "ping -M do -s 1472 tests an MTU of 1500");
+}
+
 // Unless the user has chosen others, a cluster at port N000 has the lanes N100 to N999.
 std::string LaneFirewallFix(const std::string& endpoint, const std::string& from) {
   const int thousand = ParseEndpoint(endpoint).value_or(Address()).port / 1000 * 1000;

@@ -27,6 +27,8 @@ std::string EndpointText(const std::string& endpoint);
 std::string FirewallFix(const std::string& endpoint, const std::string& from);
 // The same for a lane, whose port is another one for each worker.
 std::string LaneFirewallFix(const std::string& endpoint, const std::string& from);
+// Returns the advice for a network that loses large packets between `host` and `endpoint`.
+std::string MtuFix(const std::string& endpoint, const std::string& host);
 
 }  // namespace fanmill::cli
 

@@ -167,6 +167,12 @@ bool CheckController(const Examined& examined, Findings& findings) {
     findings.Add("controller",
                  {"versions_differ", "the controller refuses this command: " + evidence.refusal,
                   "install the cluster's version of Fanmill on this machine"});
+  } else if (!status.done() && !evidence.signal.empty() && !IsLocal(examined.controller)) {
+    findings.Add("controller",
+                 {"large_packets_lost",
+                  "the controller's short replies reach this machine, and its long ones do not. "
+                  "The likely cause is a wrong MTU",
+                  MtuFix(examined.controller.Endpoint(), "this machine")});
   } else if (!status.done()) {
     findings.Add(
         "controller",

@@ -11,14 +11,55 @@
 namespace fanmill::cli {
 namespace {
 
+// A large probe counts as lost after this time, and after so many round trips of a small one.
+constexpr Duration kLargeProbePatience = Millis(1500);
+constexpr int64_t kLargeProbeRoundTrips = 10;
+
 std::string ProcessOf(const Part& worker) {
   return absl::StrCat("process ", worker.member.pid(), " on ", worker.host);
 }
 
 Problem SilenceOf(const Part& worker) {
-  return {"worker_silent", absl::StrCat(worker.name, " does not answer the controller"),
-          SilenceFix(worker.member,
-                     "start it again, or wait 10 minutes until the controller drops it")};
+  return {
+      "worker_silent", absl::StrCat(worker.name, " does not answer the controller"),
+      SilenceFix(worker.member, "start it again, or wait 10 minutes until the controller drops it"),
+      worker.member.name()};
+}
+
+// Returns the problem if a small probe has passed a leg, and a large one has not.
+std::optional<Problem> LostLargeProbe(const doctor::Evidence& evidence, const Part& worker) {
+  const pb::ProbeReply& small = evidence.ProbeOf(worker.member.incarnation());
+  const auto found = evidence.large_probes.find(worker.member.incarnation());
+  if (found == evidence.large_probes.end()) return std::nullopt;
+  const doctor::LargeProbe& large = found->second;
+  const auto round_trips_us = static_cast<uint64_t>(large.waited.count() / kLargeProbeRoundTrips);
+  const bool is_overdue = large.waited >= kLargeProbePatience &&
+                          round_trips_us >= std::max(small.lane_us(), small.ring_us());
+  // Without a report over the lease, the worker may just have ended.
+  if (!is_overdue || large.times.lease_us() == 0 || large.times.ring_us() != 0) return std::nullopt;
+  const bool has_arrived = large.times.lane_us() != 0;
+  if (has_arrived && small.ring_us() == 0) return std::nullopt;
+  return Problem{
+      "large_packets_lost",
+      absl::StrCat("small messages ",
+                   has_arrived ? "from " + worker.name + " reach the sink"
+                               : "from the ventilator reach " + worker.name,
+                   ", and large ones do not. The likely cause is a wrong MTU"),
+      MtuFix(has_arrived ? evidence.status.state().sink().results() : small.lane(), worker.host)};
+}
+
+// A lost packet blocks all later messages of its connection, so it looks like a closed port.
+Problem WithMtuIfItWorked(Problem problem, const Part& worker, const std::string& endpoint) {
+  const bool was_ready =
+      worker.health.has_value() &&
+      std::ranges::count(worker.health->counters(), "ready", &pb::Counter::name) > 0;
+  if (!was_ready && !worker.member.ready()) return problem;
+  problem.text +=
+      ". This connection has worked before, so the likely cause is a wrong MTU, which "
+      "blocks it at the first large message";
+  problem.fix =
+      absl::StrCat(MtuFix(endpoint, worker.host), ". If the firewall has changed, ", problem.fix);
+  return problem;
 }
 
 // Returns the first leg that fails, or nullopt if none does or the cause is not this worker's.
@@ -41,25 +82,31 @@ std::optional<Problem> BrokenLeg(const doctor::Evidence& evidence, const Part& w
             absl::StrCat(worker.name, " does not reach the ventilator at ", EndpointText(lease)),
             FirewallFix(lease, worker.host)});
   }
+  if (std::optional<Problem> lost = LostLargeProbe(evidence, worker)) return lost;
   if (probe.ring_us() != 0) return std::nullopt;
   const std::string lane = link(Channel::kLane, probe.lane());
   if (!worker.member.reports_health()) {  // it does not report whether a probe has arrived
     return Problem{"ring_blocked",
                    absl::StrCat(worker.name, " does not reach its lane at ", EndpointText(lane),
                                 ", or the sink at ", EndpointText(results)),
-                   "run fanmill doctor on " + worker.host};
+                   absl::StrCat(LaneFirewallFix(lane, worker.host), ", and ",
+                                FirewallFix(results, worker.host))};
   }
   if (probe.lane_us() == 0) {
-    return Problem{"lane_blocked",
-                   absl::StrCat(worker.name, " gets no tasks: nothing arrives over its lane at ",
-                                EndpointText(lane)),
-                   LaneFirewallFix(lane, worker.host)};
+    return WithMtuIfItWorked(
+        {"lane_blocked",
+         absl::StrCat(worker.name, " gets no tasks: nothing arrives over its lane at ",
+                      EndpointText(lane)),
+         LaneFirewallFix(lane, worker.host)},
+        worker, lane);
   }
   return LoopbackProblem(pb::SINK, results, controller)
-      .value_or(Problem{"results_blocked",
-                        absl::StrCat("results of ", worker.name, " do not reach the sink at ",
-                                     EndpointText(results)),
-                        FirewallFix(results, worker.host)});
+      .value_or(
+          WithMtuIfItWorked({"results_blocked",
+                             absl::StrCat("results of ", worker.name, " do not reach the sink at ",
+                                          EndpointText(results)),
+                             FirewallFix(results, worker.host)},
+                            worker, results));
 }
 
 void ShowRoundTrips(const Part& worker, const pb::ProbeReply& probe, Findings& findings) {

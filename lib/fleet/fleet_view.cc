@@ -40,7 +40,8 @@ FleetProblem ProblemOfHost(const HostView& host, bool is_supervised) {
   const bool returns = is_supervised && host.state != "left";
   return {"host_missing", absl::StrCat("host ", host.name, ": ", host.reason),
           absl::StrCat(returns ? "Fanmill keeps trying. To try now" : "To start its worker",
-                       ": fanmill add ", name, ". To remove the host: fanmill drain ", name)};
+                       ": fanmill add ", name, ". To remove the host: fanmill drain ", name),
+          host.name};
 }
 
 // A line of the log without a level is the error with which a program has ended.
@@ -50,7 +51,8 @@ FleetProblem ProblemOfPart(const std::string& state, const std::string& name, bo
   const bool is_error = !last.empty() && !last.starts_with("time=");
   return {"part_ended", absl::StrCat(name, " is not running", is_error ? ": " + last : ""),
           absl::StrCat(is_supervised ? "Fanmill starts it again" : "To start it: fanmill up",
-                       ". Its log is ", log)};
+                       ". Its log is ", log),
+          name};
 }
 
 void AddEndedParts(const std::string& state, const Members* members, FleetView& view) {

@@ -26,6 +26,7 @@ struct FleetProblem {
   std::string cause;
   std::string text;
   std::string fix;
+  std::string name = {};  // of the part or the host, if the problem has one
 };
 
 struct FleetView {

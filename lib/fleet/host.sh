@@ -1,8 +1,8 @@
 # shellcheck shell=sh disable=SC2154
-# What `fanmill up`, `add`, `logs` and `down` do on another host. They send this script over ssh, behind lines
-# that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
+# What `fanmill up`, `add`, `logs`, `doctor` and `down` do on another host. They send this script over ssh,
+# behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
-#   verb         client, start, relay, why, log or stop
+#   verb         client, start, relay, why, look, log or stop
 #   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
 #   folder       of the worker of this cluster on this host: CLUSTER/HOST
 #   patience     seconds from SIGTERM to SIGKILL
@@ -225,9 +225,12 @@ start_relay() {
   if [ -s "$here/address" ]; then answer "listening $(cat "$here/address")"; else report_end; fi
 }
 
-# Whether this host cannot connect to the controller. Only bash can try that by itself.
+# Only bash can open a connection by itself.
+can_connect() { command -v bash >/dev/null && command -v timeout >/dev/null; }
+
+# Whether this host cannot connect to the controller.
 is_blocked() {
-  command -v bash >/dev/null && command -v timeout >/dev/null || return 1
+  can_connect || return 1
   # shellcheck disable=SC2016  # variables of that bash
   ! timeout 3 bash -c ': <"/dev/tcp/$0/$1"' "$controller_host" "$controller_port" 2>/dev/null
 }
@@ -246,6 +249,19 @@ explain() {
   else
     answer running
   fi
+}
+
+# Answers "looked WAY CONTROLLER PID", with the last lines of the log. It tests the address that the worker got
+# at its last start, which may be a relay's.
+look() {
+  way=untested
+  ask_begun
+  controller_host=${its_controller%:*} controller_port=${its_controller##*:}
+  if [ -n "$controller_port" ] && can_connect; then
+    if is_blocked; then way=blocked; else way=open; fi
+  fi
+  runs || pid=
+  answer_with_text "looked $way $its_controller $pid" "$(end_of_log | tail -n 5)"
 }
 
 end_of_log() { tail -c 1048576 "$here/log" 2>/dev/null; }
@@ -269,6 +285,7 @@ case $verb in
     start_relay "$@"
     ;;
   why) explain ;;
+  look) look ;;
   log) answer_with_text log "$(end_of_log)" ;;
   stop)
     end_worker

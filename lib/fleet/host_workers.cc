@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
 #include "lib/fleet/parts.h"
@@ -317,6 +318,23 @@ absl::StatusOr<std::string> ReadHostLog(const SshOptions& ssh, const std::string
   const HostAnswer got(*answer);
   if (got.failed()) return absl::UnavailableError(absl::StrCat(host.name, ": ", got.rest));
   return std::move(answer->text);
+}
+
+absl::StatusOr<HostLook> LookAtHost(const SshOptions& ssh, const std::string& cluster,
+                                    const Host& host, Duration patience, const LaunchHooks& hooks) {
+  RemoteCall call = CallOf(cluster, host, "look");
+  call.patience = patience;
+  const absl::StatusOr<RemoteAnswer> answer = AskHost(ssh, std::move(call), hooks);
+  if (!answer.ok()) return answer.status();
+  const HostAnswer got(*answer);
+  if (got.failed()) return absl::UnavailableError(absl::StrCat(host.name, ": ", got.rest));
+  std::vector<std::string> words = absl::StrSplit(got.rest, ' ');
+  words.resize(3);
+  HostLook look{.controller = words[1], .pid = words[2]};
+  if (words[0] == "open") look.way = HostLook::Way::kOpen;
+  if (words[0] == "blocked") look.way = HostLook::Way::kBlocked;
+  look.log = absl::StrSplit(answer->text, '\n', absl::SkipWhitespace());
+  return look;
 }
 
 std::string KeptHostLog(const std::string& state, const Host& host) {

@@ -95,6 +95,18 @@ absl::StatusOr<std::string> ReadHostLog(const SshOptions& ssh, const std::string
 // Returns the file in which StopHosts keeps the log of a host.
 std::string KeptHostLog(const std::string& state, const Host& host);
 
+// The state of a host's worker, as a login shows it.
+struct HostLook {
+  enum class Way { kUntested, kOpen, kBlocked };
+  Way way = Way::kUntested;           // from the host to `controller`
+  std::string controller = {};        // the address that the worker got at its last start
+  std::string pid = {};               // empty: no worker is running
+  std::vector<std::string> log = {};  // the last lines
+};
+// Changes nothing on the host. `patience`: for the login.
+absl::StatusOr<HostLook> LookAtHost(const SshOptions& ssh, const std::string& cluster,
+                                    const Host& host, Duration patience, const LaunchHooks& hooks);
+
 // Returns the address of this machine from which ssh reaches these hosts, or their gateways. It is
 // a loopback address only if no host sees another one. Hosts with a tunnel need none.
 absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const SshOptions& ssh,

@@ -126,6 +126,35 @@ class Firewalls(TwoMachines):
         self.finds("acks_lost", says=f"{self.head}:{PORT + 3}")
 
 
+class Mtu(TwoMachines):
+    def setUp(self):
+        super().setUp()
+        self.client = "head"
+        self.start_cluster()
+
+    def lose_large_packets(self, direction):
+        rules = (
+            f"table inet mtu {{ chain lose {{ type filter hook {direction}put priority 0; "
+            f"{direction[0]}ifname eth0 meta length > 1400 drop; }}; }}"
+        )
+        subprocess.run([*self.machine_of("controller"), "nft", rules], check=True)
+
+    def test_towards_the_worker(self):
+        self.finds(None, *PATIENT)
+        self.lose_large_packets("out")
+        self.finds("large_packets_lost", says="from the ventilator reach worker 1")
+
+    def test_towards_the_sink(self):
+        self.lose_large_packets("in")
+        self.finds("large_packets_lost", says="from worker 1 (worker) reach the sink")
+
+    def test_after_a_large_output_has_blocked_the_results(self):
+        self.lose_large_packets("in")
+        self.fanmill("submit", "--", "head", "-c", "100000", ":::", "/dev/zero")
+        self.await_members(1, "joining")
+        self.assertIn("likely cause is a wrong MTU", self.run_doctor("--timeout", "3s").stdout)
+
+
 if __name__ == "__main__":
     if subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True).returncode != 0:
         print("skipped: network namespaces cannot be made here")

@@ -1,0 +1,42 @@
+// The checks of the batches, and of what `fanmill up` has recorded: its processes, hosts and Slurm
+// jobs. They run after the other checks, and withdraw problems that the record explains better.
+#ifndef FANMILL_CLI_DOCTOR_FLEET_CHECKS_H_
+#define FANMILL_CLI_DOCTOR_FLEET_CHECKS_H_
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "cli/doctor/findings.h"
+#include "lib/client/cluster.h"
+#include "lib/fleet/fleet_view.h"
+#include "lib/fleet/host_workers.h"
+#include "lib/fleet/slurm_plan.h"
+#include "lib/fleet/slurm_report.h"
+
+namespace fanmill::cli {
+
+struct FleetFacts {
+  std::optional<client::ClusterStatus> status;  // empty: the controller has not replied
+  std::set<uint32_t> with_start_timeout;        // batches
+  std::optional<fleet::FleetView> view;         // empty: fanmill up has not started this cluster
+  std::optional<fleet::SlurmPlan> slurm;        // empty: it uses no Slurm jobs
+  fleet::SlurmReport report;
+};
+
+// `worker`: the name that the user gave, or empty. Other hosts are left out.
+void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& findings);
+void CheckSlurm(const FleetFacts& facts, Findings& findings);
+void CheckBatches(const FleetFacts& facts, Findings& findings);
+// Returns true if the Slurm report does not show yet whether a batch gets its workers.
+bool IsSlurmReportBehind(const FleetFacts& facts);
+
+// Judges what a login to a host on record has shown.
+void CheckLogin(const FleetFacts& facts, const fleet::Host& host,
+                const absl::StatusOr<fleet::HostLook>& look, Findings& findings);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_DOCTOR_FLEET_CHECKS_H_

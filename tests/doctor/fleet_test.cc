@@ -1,0 +1,131 @@
+// The doctor's judgements of batches, of Slurm's report and of the record of `fanmill up`.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/doctor/fleet_checks.h"
+
+namespace fanmill::cli {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Not;
+
+class DoctorFleet : public testing::Test {
+ protected:
+  DoctorFleet() {
+    facts_.status.emplace().batches.emplace_back();
+    batch().batch = 1;
+    batch().phase = "forming";
+    batch().tasks = 3;
+    batch().age = Seconds(30);
+    batch().waiting = "waiting for workers with handler 'exec': 0 of 1 ready";
+  }
+
+  client::ClusterStatus& status() { return facts_.status.value(); }
+  client::BatchStatus& batch() { return status().batches.front(); }
+  void AddReadyWorker() {
+    client::MemberStatus& worker = status().members.emplace_back();
+    worker.role = "worker";
+    worker.ready = true;
+  }
+  void UseSlurm(const std::string& state, const std::string& reason) {
+    fleet::SlurmPlan& plan = facts_.slurm.emplace();
+    plan.workers_max = 2;
+    plan.job_time = Seconds(300);
+    facts_.report = {{"0 workers"}, {{"7", state, "", reason}}, true, {}};
+  }
+  Findings Judge() const {
+    Findings findings = earlier_;
+    CheckRecord(facts_, "", findings);
+    CheckSlurm(facts_, findings);
+    CheckBatches(facts_, findings);
+    return findings;
+  }
+  std::vector<std::string> Causes() const {
+    std::vector<std::string> causes;
+    const nlohmann::ordered_json json = Judge().ToJson();
+    for (const auto& check : json["checks"]) {
+      if (check["result"] == "problem") causes.push_back(check["cause"].get<std::string>());
+    }
+    return causes;
+  }
+
+  FleetFacts facts_;
+  Findings earlier_;
+};
+
+TEST_F(DoctorFleet, ReportsABatchWithoutWorkersUnlessItIsHeld) {
+  EXPECT_THAT(Causes(), ElementsAre("no_worker"));
+  AddReadyWorker();
+  EXPECT_THAT(Judge().ToText(), HasSubstr("start workers that offer"));
+  batch().held = true;
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("note     batches     batch 1 is held"));
+}
+
+TEST_F(DoctorFleet, ReportsTooFewWorkersUnlessTheBatchStartsWithoutThem) {
+  AddReadyWorker();
+  batch().min_workers = 2;
+  batch().waiting = "waiting for workers with handler 'exec': 1 of 2 ready";
+  EXPECT_THAT(Causes(), ElementsAre("too_few_workers"));
+  facts_.with_start_timeout = {1};
+  EXPECT_THAT(Causes(), IsEmpty());
+}
+
+TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
+  batch().waiting.clear();
+  batch().set_aside = {"n1: no such directory; its tasks go to other hosts"};
+  EXPECT_THAT(Causes(), IsEmpty());
+  batch().set_aside = {"n1: no such directory; its tasks wait for other hosts"};
+  EXPECT_THAT(Causes(), ElementsAre("hosts_set_aside"));
+}
+
+TEST_F(DoctorFleet, AcceptsANormalWaitInSlurmsQueue) {
+  UseSlurm("waiting", "Priority");
+  EXPECT_FALSE(IsSlurmReportBehind(facts_));
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("job 7: waiting (Priority)"));
+  batch().min_workers = 3;
+  EXPECT_THAT(Causes(), ElementsAre("too_few_workers"));
+}
+
+TEST_F(DoctorFleet, DoesNotPassABatchThatSlurmsReportDoesNotCoverYet) {
+  UseSlurm("waiting", "");
+  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  EXPECT_EQ(Judge().ExitCode(), 5);
+  EXPECT_THAT(Judge().ToText(), Not(HasSubstr("No problem found")));
+  facts_.report = {};
+  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  EXPECT_THAT(Causes(), ElementsAre("no_worker"));
+  UseSlurm("waiting", "Priority");
+  batch().age = Seconds(5);
+  batch().cost = Seconds(301);
+  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  facts_.report.Add({"slurm_job_too_short", "too long", "a longer --time"}, true);
+  EXPECT_FALSE(IsSlurmReportBehind(facts_));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
+}
+
+TEST_F(DoctorFleet, ExplainsTheSilenceOfASuspendedJob) {
+  UseSlurm("suspended", "");
+  facts_.report.summary.emplace_back("Slurm has suspended job 7");
+  batch().waiting.clear();
+  earlier_.Add("workers", {"worker_silent", "silent", "kill -CONT", "slurm-7"});
+  EXPECT_THAT(Causes(), ElementsAre("slurm_suspended"));
+}
+
+TEST_F(DoctorFleet, ReplacesAClosedPortByTheCauseOnRecord) {
+  facts_.status.reset();
+  earlier_.Add("port", {"port_unreachable", "no route", "a firewall rule"});
+  for (const char* cause : {"address_gone", "other_machine"}) {
+    facts_.view.emplace().problems = {{cause, "text", "fix"}};
+    EXPECT_THAT(Causes(), ElementsAre(cause));
+  }
+}
+
+}  // namespace
+}  // namespace fanmill::cli
