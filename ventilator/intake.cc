@@ -138,7 +138,8 @@ void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
   opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));
   opened.set_token_high(open.token_high());
   opened.set_token_low(open.token_low());
-  opened.set_no_rerun(open.spec().no_rerun());
+  const BatchTasks* known = mill_.Find(batch);  // `open` may have only the token
+  opened.set_no_rerun((known != nullptr ? known->spec() : open.spec()).no_rerun());
   outbox.Send(to, std::move(envelope));
 }
 

@@ -265,6 +265,17 @@ TEST(NoRerun, LosesNoTaskThatWasReturnedInAShutdown) {  // R151
   EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{0});
 }
 
+TEST(NoRerun, IsConfirmedToTheSubmitter) {  // R151
+  Rig rig;
+  rig.Tell();
+  rig.Say(rig.client, pb::CLIENT, 1, [](pb::Envelope& e) {
+    e.mutable_open_batch()->set_token_low(1);
+    e.mutable_open_batch()->mutable_spec()->set_handler("noop");
+    e.mutable_open_batch()->mutable_spec()->set_no_rerun(true);
+  });
+  EXPECT_TRUE(rig.Sent(pb::Envelope::kBatchOpened).at(0).batch_opened().no_rerun());
+}
+
 TEST(NoRerun, ExcludesRetries) {  // R151
   Rig rig;
   pb::Spec spec;
