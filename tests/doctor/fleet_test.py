@@ -30,7 +30,7 @@ class Fleet(DoctorTest):
         ssh.write_text(SSH)
         ssh.chmod(0o755)
         self.env["FANMILL_STATE"] = str(state)
-        self.addCleanup(self.run_fanmill, "down", "--now", "--timeout", "1s")
+        self.addCleanup(self.run_fanmill, "down", "--now")
         up = self.run_fanmill(
             "up", "--ssh", ssh, "--address", self.head, "--port", "0", "--no-restart", "n1"
         )
