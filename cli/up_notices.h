@@ -1,4 +1,4 @@
-// What `fanmill up` prints about the cluster and its settings.
+// Prints the notices of `fanmill up` about the cluster and its settings.
 #ifndef FANMILL_CLI_UP_NOTICES_H_
 #define FANMILL_CLI_UP_NOTICES_H_
 

@@ -1,5 +1,5 @@
-// What the record of a cluster says about its processes: for `fanmill up`, which starts them, and
-// for the supervisor, which starts them again.
+// Reads from the record of a cluster how its processes start. `fanmill up` starts them this way,
+// and the supervisor starts them again.
 #ifndef FANMILL_CLI_UP_PLAN_H_
 #define FANMILL_CLI_UP_PLAN_H_
 

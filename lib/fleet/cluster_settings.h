@@ -1,5 +1,5 @@
-// What `fanmill up` remembers of its options, also after `fanmill down`, and how the next command
-// combines that with its own options. Hosts and Slurm jobs have their settings in their own files.
+// Keeps the options of `fanmill up`, also after `fanmill down`, and combines them with the options
+// of the next command. Hosts and Slurm jobs have their settings in their own files.
 #ifndef FANMILL_LIB_FLEET_CLUSTER_SETTINGS_H_
 #define FANMILL_LIB_FLEET_CLUSTER_SETTINGS_H_
 

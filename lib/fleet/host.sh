@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# What `fanmill up`, `add`, `logs`, `doctor` and `down` do on another host. They send this script over ssh,
+# This script acts on another host for `fanmill up`, `add`, `logs`, `doctor` and `down`. They send it over ssh,
 # behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
 #   verb         client, start, relay, why, look, log or stop

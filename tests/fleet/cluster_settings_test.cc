@@ -1,4 +1,4 @@
-// What `fanmill up` remembers, and what its options replace.
+// Tests which options `fanmill up` remembers, and which ones a later command replaces.
 #include "lib/fleet/cluster_settings.h"
 
 #include <gtest/gtest.h>

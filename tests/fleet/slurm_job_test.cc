@@ -1,4 +1,4 @@
-// What Slurm's states and reasons, and the log of a job, mean for the user.
+// Tests how we explain the state, the reason and the log of a Slurm job to the user.
 #include "lib/fleet/slurm_job.h"
 
 #include <gmock/gmock.h>
