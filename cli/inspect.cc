@@ -12,7 +12,6 @@
 #include "cli/output/html_report.h"
 #include "cli/output/text_file.h"
 #include "cli/output/worker_hosts.h"
-#include "cli/results.h"
 #include "cli/status_json.h"
 #include "cli/tables.h"
 #include "lib/client/await.h"

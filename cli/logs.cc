@@ -1,6 +1,4 @@
 // This command does not open the cluster's record, so it works while `fanmill up` or `down` waits.
-#include "cli/logs.h"
-
 #include <cerrno>
 #include <filesystem>
 #include <fstream>

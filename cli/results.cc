@@ -1,5 +1,4 @@
-#include "cli/results.h"
-
+// fanmill results: prints the outputs of a batch, with the output options of `fanmill run`.
 #include <csignal>
 #include <functional>
 #include <memory>
@@ -9,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
+#include "cli/base/command.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/outage.h"

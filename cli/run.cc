@@ -1,5 +1,4 @@
-#include "cli/run.h"
-
+// fanmill run: a batch on this machine alone, in a cluster of its own inside this process.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"

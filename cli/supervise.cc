@@ -2,8 +2,6 @@
 // starts this command.
 //
 // It is two processes, and each replaces the other after a kill. The parent only waits.
-#include "cli/supervise.h"
-
 #include <spdlog/spdlog.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -16,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/base/command.h"
 #include "cli/fleet_hosts.h"
 #include "cli/supervisor.h"
 #include "lib/daemon/flags.h"

@@ -39,6 +39,13 @@ struct CommandLine {
 void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster);
 
 // Each registers its subcommands.
+void AddRun(CommandSpec& app, CommandLine& line);
+void AddContinue(CommandSpec& app, CommandLine& line);
+void AddResults(CommandSpec& app, CommandLine& line);
+void AddDashboard(CommandSpec& app, CommandLine& line);
+void AddDoctor(CommandSpec& app, CommandLine& line);
+void AddLogs(CommandSpec& app);
+void AddSupervise(CommandSpec& app);
 void AddSubmit(CommandSpec& app, CommandLine& line);
 void AddInspect(CommandSpec& app, CommandLine& line);  // status, list, wait, results, report
 void AddSteer(CommandSpec& app, CommandLine& line);    // start, cancel

@@ -1,5 +1,4 @@
-#include "cli/dashboard/dashboard.h"
-
+// fanmill dashboard: serves a live page of the cluster on this machine. It changes nothing there.
 #include <unistd.h>
 
 #include <memory>
@@ -9,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/dashboard/http_server.h"
 #include "cli/dashboard/sampler.h"

@@ -1,5 +1,4 @@
-#include "cli/doctor/doctor.h"
-
+// fanmill doctor: checks the way from this machine to the cluster and back.
 #include <fcntl.h>
 #include <spdlog/spdlog.h>
 
@@ -10,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"

@@ -1,5 +1,4 @@
-#include "cli/local/continue.h"
-
+// fanmill continue: a run that did not end well, taken up where it was left.
 #include <unistd.h>
 
 #include <cerrno>
@@ -10,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/local/earlier_outputs.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/failed_tasks.h"
