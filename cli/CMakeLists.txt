@@ -7,9 +7,9 @@ add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(local)
 
-add_library(fanmill_cli STATIC add.cc allocate.cc bash_completion.cc completion.cc demo.cc down.cc drain.cc
-  fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc receipts.cc results.cc run.cc
-  status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc zsh_completion.cc)
+add_library(fanmill_cli STATIC add.cc allocate.cc demo.cc down.cc drain.cc
+  fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc results.cc run.cc
+  status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc)
 target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run nlohmann_json::nlohmann_json
                       PRIVATE fanmill_verify_files)
 target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)

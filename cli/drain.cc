@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
-#include "cli/receipts.h"
+#include "cli/base/receipts.h"
 #include "cli/up_plan.h"
 #include "lib/client/ever_longer.h"
 #include "lib/command/shell_quote.h"

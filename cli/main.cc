@@ -9,9 +9,9 @@
 
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
+#include "cli/base/completion.h"
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
-#include "cli/completion.h"
 #include "lib/core/printable.h"
 #include "lib/flags/help.h"
 #include "lib/flags/man_page.h"

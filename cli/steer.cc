@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
-#include "cli/receipts.h"
+#include "cli/base/receipts.h"
 #include "lib/client/ever_longer.h"
 #include "lib/core/count_text.h"
 #include "lib/daemon/flags.h"

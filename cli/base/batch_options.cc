@@ -190,7 +190,7 @@ void AddCommand(const BatchOptions& options, const Words& command, client::Batch
   }
 }
 
-std::string NameOf(const BatchOptions& options, const Words& command) {
+std::string BatchNameOf(const BatchOptions& options, const Words& command) {
   if (!options.name.empty() || command.empty()) return options.name;
   return Printable(command[0], kTypedBytesShown);
 }
@@ -341,7 +341,7 @@ absl::StatusOr<client::BatchSpec> BatchOptions::ToSpec() const {
   spec.handler = handler;
   spec.min_workers = min_workers;
   spec.hold = hold;
-  spec.name = NameOf(*this, words->command);
+  spec.name = BatchNameOf(*this, words->command);
   if (absl::Status durations = AddDurations(*this, spec); !durations.ok()) return durations;
   if (absl::Status again = AddRetries(*this, spec); !again.ok()) return again;
   if (absl::Status environment = AddEnvironment(*this, spec); !environment.ok()) return environment;

@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command_words.h"
-#include "cli/completion.h"
+#include "cli/base/completion.h"
 #include "lib/flags/option_text.h"
 
 namespace fanmill::cli {

@@ -1,6 +1,6 @@
 // Receipts: shows which members of a cluster confirm that they have stopped, each fact once.
-#ifndef FANMILL_CLI_RECEIPTS_H_
-#define FANMILL_CLI_RECEIPTS_H_
+#ifndef FANMILL_CLI_BASE_RECEIPTS_H_
+#define FANMILL_CLI_BASE_RECEIPTS_H_
 
 #include <set>
 #include <string>
@@ -38,4 +38,4 @@ class Receipts {
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_RECEIPTS_H_
+#endif  // FANMILL_CLI_BASE_RECEIPTS_H_

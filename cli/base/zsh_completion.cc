@@ -3,13 +3,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/base/command_words.h"
-#include "cli/completion.h"
+#include "cli/base/completion.h"
 #include "lib/flags/option_text.h"
 
 namespace fanmill::cli {
 namespace {
 
-std::string Quoted(const std::string& text) {
+std::string ZshQuoted(const std::string& text) {
   return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", "'\\''"}}), "'");
 }
 
@@ -45,8 +45,9 @@ std::vector<std::string> SpecificationsOf(const Option& option) {
   std::vector<std::string> specifications;
   for (const std::string& name : option.names) {
     const char* joined = value.empty() ? "" : name.starts_with("--") ? "=" : "+";
-    specifications.push_back(Quoted(absl::StrCat(Against(option), Repeats(option) ? "*" : "", name,
-                                                 joined, "[", Escaped(option.text), "]", value)));
+    specifications.push_back(
+        ZshQuoted(absl::StrCat(Against(option), Repeats(option) ? "*" : "", name, joined, "[",
+                               Escaped(option.text), "]", value)));
   }
   return specifications;
 }
@@ -55,7 +56,7 @@ std::vector<std::string> SpecificationsOfPositional(const Option& option) {
   if (option.Name() == kCommandName) {  // behind it no option is ours
     return {"'(-):command: _command_names -e'", "'(-)*::arguments: _normal'"};
   }
-  return {Quoted(absl::StrCat(option.is_required ? "" : ":", Value(option)))};
+  return {ZshQuoted(absl::StrCat(option.is_required ? "" : ":", Value(option)))};
 }
 
 // "_arguments -s -S OPTIONS...", each on a line of its own.
@@ -81,7 +82,7 @@ std::string ZshCompletion(const CommandSpec& app) {
   std::string cases;
   for (const CommandSpec* command : ListedCommandsOf(app)) {
     const std::string& name = command->name;
-    absl::StrAppend(&names, "    ", Quoted(absl::StrCat(name, ":", Escaped(BriefOf(*command)))),
+    absl::StrAppend(&names, "    ", ZshQuoted(absl::StrCat(name, ":", Escaped(BriefOf(*command)))),
                     "\n");
     absl::StrAppend(&cases, "        ", name, ")\n", Arguments(*command, "-s -S", "          "),
                     " && ret=0 ;;\n");

@@ -1,8 +1,8 @@
 // Completion of `fanmill` in shells, made of the same definitions as its --help: subcommands,
 // options, values that are one of a few, files where FILE or DIR is meant. Behind the first word of
 // COMMAND the completion is that command's own.
-#ifndef FANMILL_CLI_COMPLETION_H_
-#define FANMILL_CLI_COMPLETION_H_
+#ifndef FANMILL_CLI_BASE_COMPLETION_H_
+#define FANMILL_CLI_BASE_COMPLETION_H_
 
 #include <string>
 #include <vector>
@@ -20,4 +20,4 @@ void AddCompletionFlag(CommandSpec& app);
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_COMPLETION_H_
+#endif  // FANMILL_CLI_BASE_COMPLETION_H_

@@ -1,4 +1,4 @@
-#include "cli/receipts.h"
+#include "cli/base/receipts.h"
 
 #include <algorithm>
 #include <iterator>
