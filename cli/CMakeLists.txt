@@ -5,6 +5,7 @@ add_subdirectory(doctor)
 add_subdirectory(dashboard)
 add_subdirectory(input)
 add_subdirectory(output)
+add_subdirectory(page)
 add_subdirectory(local)
 
 add_library(fanmill_cli STATIC add.cc allocate.cc demo.cc down.cc drain.cc

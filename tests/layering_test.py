@@ -11,7 +11,7 @@ ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
 PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
-    "lib/page": "fanmill_page",
+    "cli/page": "fanmill_page",
     "lib/details": "fanmill_details",
     "lib/doctor": "fanmill_doctor",
     "lib/report": "fanmill_report",

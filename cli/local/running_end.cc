@@ -9,7 +9,7 @@
 #include "cli/base/progress.h"
 #include "cli/base/stdout.h"
 #include "cli/local/running.h"
-#include "cli/output/html_report.h"
+#include "cli/page/html_report.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
 

@@ -1,7 +1,7 @@
 #include "lib/dashboard/live_page.h"
 
+#include "cli/page/html.h"
 #include "lib/dashboard/embedded.h"
-#include "lib/page/html.h"
 
 namespace fanmill::dashboard {
 

@@ -1,5 +1,5 @@
 // The way of user text into a page.
-#include "lib/page/html.h"
+#include "cli/page/html.h"
 
 #include <gtest/gtest.h>
 

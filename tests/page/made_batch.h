@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "lib/page/report_page.h"
+#include "cli/page/report_page.h"
 
 namespace fanmill::page {
 

@@ -1,5 +1,5 @@
 // The replay of a batch, against a second batch in which the change is real.
-#include "lib/page/replay.h"
+#include "cli/page/replay.h"
 
 #include <gtest/gtest.h>
 

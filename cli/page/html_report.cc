@@ -1,4 +1,4 @@
-#include "cli/output/html_report.h"
+#include "cli/page/html_report.h"
 
 #include <set>
 #include <utility>

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "cli/page/sections.h"
+#include "cli/page/slot_pictures.h"
+#include "cli/page/words.h"
 #include "lib/details/limits.h"
-#include "lib/page/sections.h"
-#include "lib/page/slot_pictures.h"
-#include "lib/page/words.h"
 #include "lib/report/figures.h"
 
 namespace fanmill::page {

@@ -1,4 +1,4 @@
-#include "lib/page/replay.h"
+#include "cli/page/replay.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,13 +1,13 @@
 // The pictures of the timeline: what the slots of one worker did, as an SVG element that stretches
 // to the width of the page.
-#ifndef FANMILL_LIB_PAGE_SLOT_PICTURES_H_
-#define FANMILL_LIB_PAGE_SLOT_PICTURES_H_
+#ifndef FANMILL_CLI_PAGE_SLOT_PICTURES_H_
+#define FANMILL_CLI_PAGE_SLOT_PICTURES_H_
 
 #include <cstddef>
 #include <vector>
 
-#include "lib/page/batch_view.h"
-#include "lib/page/html.h"
+#include "cli/page/batch_view.h"
+#include "cli/page/html.h"
 
 namespace fanmill::page {
 
@@ -28,4 +28,4 @@ Html FilmPicture(const BatchView& batch, const Film& film);
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_SLOT_PICTURES_H_
+#endif  // FANMILL_CLI_PAGE_SLOT_PICTURES_H_

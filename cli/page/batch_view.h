@@ -1,16 +1,16 @@
 // BatchView: the controller's report and the sink's details of a batch, joined by worker. The
 // sections of the page and the replay read it. All times are in seconds since the batch's START.
-#ifndef FANMILL_LIB_PAGE_BATCH_VIEW_H_
-#define FANMILL_LIB_PAGE_BATCH_VIEW_H_
+#ifndef FANMILL_CLI_PAGE_BATCH_VIEW_H_
+#define FANMILL_CLI_PAGE_BATCH_VIEW_H_
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/page/html.h"
+#include "cli/page/report_page.h"
 #include "lib/core/sketch.h"
-#include "lib/page/html.h"
-#include "lib/page/report_page.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::page {
@@ -63,4 +63,4 @@ struct BatchView {
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_BATCH_VIEW_H_
+#endif  // FANMILL_CLI_PAGE_BATCH_VIEW_H_

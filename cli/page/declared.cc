@@ -4,9 +4,9 @@
 #include <cmath>
 #include <vector>
 
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 #include "lib/details/limits.h"
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
 
 namespace fanmill::page {
 namespace {

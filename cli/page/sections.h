@@ -1,12 +1,12 @@
 // The sections of the report page. Each function returns a section without a title if the batch
 // has no data for it.
-#ifndef FANMILL_LIB_PAGE_SECTIONS_H_
-#define FANMILL_LIB_PAGE_SECTIONS_H_
+#ifndef FANMILL_CLI_PAGE_SECTIONS_H_
+#define FANMILL_CLI_PAGE_SECTIONS_H_
 
 #include <cstddef>
 
-#include "lib/page/batch_view.h"
-#include "lib/page/html.h"
+#include "cli/page/batch_view.h"
+#include "cli/page/html.h"
 
 namespace fanmill::page {
 
@@ -42,4 +42,4 @@ Section SlowestSection(const BatchView& batch);
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_SECTIONS_H_
+#endif  // FANMILL_CLI_PAGE_SECTIONS_H_

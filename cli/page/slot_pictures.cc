@@ -1,4 +1,4 @@
-#include "lib/page/slot_pictures.h"
+#include "cli/page/slot_pictures.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,11 +1,11 @@
 // Numbers, times and axes as the page writes them. All times are in seconds.
-#ifndef FANMILL_LIB_PAGE_WORDS_H_
-#define FANMILL_LIB_PAGE_WORDS_H_
+#ifndef FANMILL_CLI_PAGE_WORDS_H_
+#define FANMILL_CLI_PAGE_WORDS_H_
 
 #include <cstdint>
 #include <vector>
 
-#include "lib/page/html.h"
+#include "cli/page/html.h"
 
 namespace fanmill::page {
 
@@ -42,4 +42,4 @@ Html AxisLabel(double percent, const Html& text, bool only_if_wide = false);
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_WORDS_H_
+#endif  // FANMILL_CLI_PAGE_WORDS_H_

@@ -1,13 +1,13 @@
-#include "lib/page/report_page.h"
+#include "cli/page/report_page.h"
 
 #include <algorithm>
 #include <cstdlib>
 #include <vector>
 
+#include "cli/page/embedded.h"
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 #include "lib/details/causes.h"
-#include "lib/page/embedded.h"
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
 
 namespace fanmill::page {
 namespace {

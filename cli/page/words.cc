@@ -1,4 +1,4 @@
-#include "lib/page/words.h"
+#include "cli/page/words.h"
 
 #include <algorithm>
 #include <chrono>

@@ -2,8 +2,8 @@
 // findings, and it needs no script. Its size does not grow beyond 10,000 attempts.
 //
 // The page leaves out each section for which it lacks the data.
-#ifndef FANMILL_LIB_PAGE_REPORT_PAGE_H_
-#define FANMILL_LIB_PAGE_REPORT_PAGE_H_
+#ifndef FANMILL_CLI_PAGE_REPORT_PAGE_H_
+#define FANMILL_CLI_PAGE_REPORT_PAGE_H_
 
 #include <cstdint>
 #include <functional>
@@ -36,4 +36,4 @@ std::string ReportPage(const PageFacts& facts);
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_REPORT_PAGE_H_
+#endif  // FANMILL_CLI_PAGE_REPORT_PAGE_H_

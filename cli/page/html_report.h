@@ -1,13 +1,13 @@
 // Collects what the report page needs from a cluster, and writes the page.
-#ifndef FANMILL_CLI_OUTPUT_HTML_REPORT_H_
-#define FANMILL_CLI_OUTPUT_HTML_REPORT_H_
+#ifndef FANMILL_CLI_PAGE_HTML_REPORT_H_
+#define FANMILL_CLI_PAGE_HTML_REPORT_H_
 
 #include <cstdint>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "cli/page/report_page.h"
 #include "lib/client/cluster.h"
-#include "lib/page/report_page.h"
 
 namespace fanmill::cli {
 
@@ -18,4 +18,4 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_OUTPUT_HTML_REPORT_H_
+#endif  // FANMILL_CLI_PAGE_HTML_REPORT_H_

@@ -7,13 +7,13 @@
 //
 // It assumes that tasks are available from the start, and that their run time does not depend on
 // how many of them run at once.
-#ifndef FANMILL_LIB_PAGE_REPLAY_H_
-#define FANMILL_LIB_PAGE_REPLAY_H_
+#ifndef FANMILL_CLI_PAGE_REPLAY_H_
+#define FANMILL_CLI_PAGE_REPLAY_H_
 
 #include <optional>
 #include <vector>
 
-#include "lib/page/batch_view.h"
+#include "cli/page/batch_view.h"
 
 namespace fanmill::page {
 
@@ -41,4 +41,4 @@ std::vector<Estimate> Estimates(const BatchView& batch);
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_REPLAY_H_
+#endif  // FANMILL_CLI_PAGE_REPLAY_H_

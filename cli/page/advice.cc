@@ -3,9 +3,9 @@
 #include <cmath>
 #include <vector>
 
-#include "lib/page/replay.h"
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
+#include "cli/page/replay.h"
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 
 namespace fanmill::page {
 namespace {

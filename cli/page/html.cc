@@ -1,11 +1,11 @@
-#include "lib/page/html.h"
+#include "cli/page/html.h"
 
 #include <cmath>
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "cli/page/embedded.h"
 #include "lib/core/printable.h"
-#include "lib/page/embedded.h"
 
 namespace fanmill::page {
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 #include "lib/report/figures.h"
 
 namespace fanmill::page {

@@ -3,9 +3,9 @@
 #include <map>
 #include <vector>
 
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 #include "lib/details/causes.h"
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
 
 namespace fanmill::page {
 namespace {

@@ -3,8 +3,8 @@
 #include <cmath>
 #include <map>
 
-#include "lib/page/sections.h"
-#include "lib/page/words.h"
+#include "cli/page/sections.h"
+#include "cli/page/words.h"
 
 namespace fanmill::page {
 namespace {

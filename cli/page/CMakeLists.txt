@@ -5,3 +5,8 @@ target_link_libraries(fanmill_page PUBLIC fanmill_details fanmill_report
                       PRIVATE absl::str_format absl::strings)
 fanmill_embed(fanmill_page fanmill::page kBaseCss base.css kReportCss report.css kReportJs report.js)
 fanmill_cold(fanmill_page)
+
+# Collects the data of the page from the cluster.
+add_library(fanmill_cli_page STATIC html_report.cc)
+target_link_libraries(fanmill_cli_page PUBLIC fanmill_cli_output fanmill_page)
+fanmill_cold(fanmill_cli_page)

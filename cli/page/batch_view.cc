@@ -1,4 +1,4 @@
-#include "lib/page/batch_view.h"
+#include "cli/page/batch_view.h"
 
 #include <algorithm>
 #include <cmath>
@@ -6,8 +6,8 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "cli/page/words.h"
 #include "lib/core/limits.h"
-#include "lib/page/words.h"
 
 namespace fanmill::page {
 namespace {

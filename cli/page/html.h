@@ -3,8 +3,8 @@
 // text that has not passed Escape().
 //
 // It does not check that the literals are well-formed HTML.
-#ifndef FANMILL_LIB_PAGE_HTML_H_
-#define FANMILL_LIB_PAGE_HTML_H_
+#ifndef FANMILL_CLI_PAGE_HTML_H_
+#define FANMILL_CLI_PAGE_HTML_H_
 
 #include <concepts>
 #include <cstddef>
@@ -72,4 +72,4 @@ Html BaseStyle();
 
 }  // namespace fanmill::page
 
-#endif  // FANMILL_LIB_PAGE_HTML_H_
+#endif  // FANMILL_CLI_PAGE_HTML_H_
