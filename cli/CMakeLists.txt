@@ -7,17 +7,17 @@ add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(page)
 add_subdirectory(local)
+add_subdirectory(verify)
 
 add_library(fanmill_cli STATIC add.cc allocate.cc demo.cc down.cc drain.cc
   fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc results.cc run.cc
-  status_json.cc steer.cc submit.cc tables.cc up.cc verify.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run nlohmann_json::nlohmann_json
-                      PRIVATE fanmill_verify_files)
+  status_json.cc steer.cc submit.cc tables.cc up.cc)
+target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run nlohmann_json::nlohmann_json)
 target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)
 target_sources(fanmill_cli PRIVATE supervise.cc supervisor.cc up_address.cc up_notices.cc up_plan.cc)
 
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_cli_doctor
+target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
                       fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.

@@ -16,7 +16,7 @@ PURE_TARGETS = {
     "lib/doctor": "fanmill_doctor",
     "lib/report": "fanmill_report",
     "lib/dashboard": "fanmill_dashboard",
-    "lib/verify": "fanmill_verify",
+    "cli/verify": "fanmill_verify",
     "ventilator": "ventilator_core",
     "worker": "worker_core",
     "sink": "sink_core",

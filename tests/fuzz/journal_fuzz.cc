@@ -4,9 +4,9 @@
 #include <array>
 #include <filesystem>
 
+#include "cli/verify/row_file.h"
 #include "lib/core/check.h"
 #include "lib/journal/row_store.h"
-#include "lib/verify/row_file.h"
 #include "tests/fuzz/target.h"
 #include "tests/os/temp_dir.h"
 

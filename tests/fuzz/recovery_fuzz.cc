@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <memory>
 
+#include "cli/verify/proof_text.h"
 #include "controller/controller.h"
 #include "lib/core/check.h"
 #include "lib/core/describe.h"
 #include "lib/core/wire.h"
-#include "lib/verify/proof_text.h"
 #include "sink/ledger.h"
 #include "tests/fuzz/target.h"
 #include "tests/verify/journals.h"

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/verify/proving.h"
+#include "cli/verify/proving.h"
 #include "tests/verify/whole_batch.h"
 
 namespace fanmill::verify {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/verify/proving.h"
 #include "lib/core/limits.h"
 #include "lib/core/task_set.h"
-#include "lib/verify/proving.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::verify {

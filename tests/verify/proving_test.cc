@@ -1,5 +1,5 @@
 // Every rule, broken once by rows made by hand: exactly that finding, and where it is.
-#include "lib/verify/proving.h"
+#include "cli/verify/proving.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // The durable files as they are found on disk: beside their writer, closed in order, left by a
 // crash, damaged, or none at all.
-#include "lib/verify/row_file.h"
+#include "cli/verify/row_file.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -10,9 +10,9 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cli/verify/prove.h"
 #include "lib/journal/crc32c.h"
 #include "lib/journal/row_store.h"
-#include "lib/verify/prove.h"
 #include "tests/os/temp_dir.h"
 #include "tests/verify/journals.h"
 

@@ -1,6 +1,6 @@
 // LargeParts: which parts of large outputs have come, of tasks that have no end yet.
-#ifndef FANMILL_LIB_VERIFY_LARGE_PARTS_H_
-#define FANMILL_LIB_VERIFY_LARGE_PARTS_H_
+#ifndef FANMILL_CLI_VERIFY_LARGE_PARTS_H_
+#define FANMILL_CLI_VERIFY_LARGE_PARTS_H_
 
 #include <compare>
 #include <cstdint>
@@ -36,4 +36,4 @@ class LargeParts {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_LARGE_PARTS_H_
+#endif  // FANMILL_CLI_VERIFY_LARGE_PARTS_H_

@@ -1,15 +1,15 @@
 // Proving: takes the rows of the three files, as of one instant, and proves what they say. The book
 // comes first, then the manifest, which says what tasks there are, then the ledger.
-#ifndef FANMILL_LIB_VERIFY_PROVING_H_
-#define FANMILL_LIB_VERIFY_PROVING_H_
+#ifndef FANMILL_CLI_VERIFY_PROVING_H_
+#define FANMILL_CLI_VERIFY_PROVING_H_
 
 #include <cstdint>
 #include <utility>
 
-#include "lib/verify/batch_check.h"
-#include "lib/verify/file_check.h"
-#include "lib/verify/proof_text.h"
-#include "lib/verify/row.h"
+#include "cli/verify/batch_check.h"
+#include "cli/verify/file_check.h"
+#include "cli/verify/proof_text.h"
+#include "cli/verify/row.h"
 
 namespace fanmill::verify {
 
@@ -50,4 +50,4 @@ class Proving {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_PROVING_H_
+#endif  // FANMILL_CLI_VERIFY_PROVING_H_

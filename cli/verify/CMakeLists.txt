@@ -8,4 +8,7 @@ target_link_libraries(fanmill_verify PUBLIC fanmill_core PRIVATE absl::strings
 
 add_library(fanmill_verify_files STATIC prove.cc row_file.cc)
 target_link_libraries(fanmill_verify_files PUBLIC fanmill_verify fanmill_journal)
-fanmill_cold(fanmill_verify fanmill_verify_files)
+
+add_library(fanmill_cli_verify STATIC verify.cc)
+target_link_libraries(fanmill_cli_verify PUBLIC fanmill_cli_base PRIVATE fanmill_verify_files)
+fanmill_cold(fanmill_verify fanmill_verify_files fanmill_cli_verify)

@@ -1,13 +1,13 @@
 // Prove: reads the durable files of a cluster as of one instant, whether it runs, was stopped or
 // was killed, and proves its batches.
-#ifndef FANMILL_LIB_VERIFY_PROVE_H_
-#define FANMILL_LIB_VERIFY_PROVE_H_
+#ifndef FANMILL_CLI_VERIFY_PROVE_H_
+#define FANMILL_CLI_VERIFY_PROVE_H_
 
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "lib/verify/proof_text.h"
-#include "lib/verify/row.h"
+#include "cli/verify/proof_text.h"
+#include "cli/verify/row.h"
 
 namespace fanmill::verify {
 
@@ -24,4 +24,4 @@ absl::StatusOr<Proofs> Prove(const States& states, const Wanted& wanted);
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_PROVE_H_
+#endif  // FANMILL_CLI_VERIFY_PROVE_H_

@@ -1,4 +1,4 @@
-#include "lib/verify/large_parts.h"
+#include "cli/verify/large_parts.h"
 
 namespace fanmill::verify {
 namespace {

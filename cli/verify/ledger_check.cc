@@ -1,4 +1,4 @@
-#include "lib/verify/ledger_check.h"
+#include "cli/verify/ledger_check.h"
 
 #include <algorithm>
 #include <string>

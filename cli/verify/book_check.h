@@ -1,13 +1,13 @@
 // BookCheck: the rules of the controller's file, and what it says of each batch. It may tell of the
 // end of a batch several times, and always the same.
-#ifndef FANMILL_LIB_VERIFY_BOOK_CHECK_H_
-#define FANMILL_LIB_VERIFY_BOOK_CHECK_H_
+#ifndef FANMILL_CLI_VERIFY_BOOK_CHECK_H_
+#define FANMILL_CLI_VERIFY_BOOK_CHECK_H_
 
 #include <cstdint>
 #include <map>
 
-#include "lib/verify/findings.h"
-#include "lib/verify/row.h"
+#include "cli/verify/findings.h"
+#include "cli/verify/row.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::verify {
@@ -45,4 +45,4 @@ class BookCheck {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_BOOK_CHECK_H_
+#endif  // FANMILL_CLI_VERIFY_BOOK_CHECK_H_

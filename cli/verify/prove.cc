@@ -1,11 +1,11 @@
-#include "lib/verify/prove.h"
+#include "cli/verify/prove.h"
 
 #include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "lib/verify/proving.h"
-#include "lib/verify/row_file.h"
+#include "cli/verify/proving.h"
+#include "cli/verify/row_file.h"
 
 namespace fanmill::verify {
 namespace {

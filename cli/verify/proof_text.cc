@@ -1,5 +1,5 @@
 // Fields of the JSON are added, never renamed or removed, within one schema.
-#include "lib/verify/proof_text.h"
+#include "cli/verify/proof_text.h"
 
 #include <nlohmann/json.hpp>
 

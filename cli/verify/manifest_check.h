@@ -1,15 +1,15 @@
 // ManifestCheck: the rules of the ventilator's file, and what it says of each batch. A batch is
 // opened, its tasks are appended one behind the other, it is sealed at their number, and closed
 // with the sink's words.
-#ifndef FANMILL_LIB_VERIFY_MANIFEST_CHECK_H_
-#define FANMILL_LIB_VERIFY_MANIFEST_CHECK_H_
+#ifndef FANMILL_CLI_VERIFY_MANIFEST_CHECK_H_
+#define FANMILL_CLI_VERIFY_MANIFEST_CHECK_H_
 
 #include <cstdint>
 #include <map>
 #include <optional>
 
-#include "lib/verify/findings.h"
-#include "lib/verify/row.h"
+#include "cli/verify/findings.h"
+#include "cli/verify/row.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::verify {
@@ -49,4 +49,4 @@ class ManifestCheck {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_MANIFEST_CHECK_H_
+#endif  // FANMILL_CLI_VERIFY_MANIFEST_CHECK_H_

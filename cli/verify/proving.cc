@@ -1,4 +1,4 @@
-#include "lib/verify/proving.h"
+#include "cli/verify/proving.h"
 
 #include <set>
 #include <utility>

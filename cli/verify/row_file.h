@@ -1,8 +1,8 @@
 // RowFile: reads the rows of one journal, and nothing else: the only place that knows how they lie
 // in the file. It never writes, nor keeps the writer from writing; a file of a daemon that was
 // killed it reads as the daemon would. Not thread-safe.
-#ifndef FANMILL_LIB_VERIFY_ROW_FILE_H_
-#define FANMILL_LIB_VERIFY_ROW_FILE_H_
+#ifndef FANMILL_CLI_VERIFY_ROW_FILE_H_
+#define FANMILL_CLI_VERIFY_ROW_FILE_H_
 
 #include <cstdint>
 #include <optional>
@@ -11,10 +11,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cli/verify/row.h"
 #include "lib/journal/database.h"
 #include "lib/journal/last_row.h"
 #include "lib/os/file.h"
-#include "lib/verify/row.h"
 
 namespace fanmill::verify {
 
@@ -63,4 +63,4 @@ class RowFile {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_ROW_FILE_H_
+#endif  // FANMILL_CLI_VERIFY_ROW_FILE_H_

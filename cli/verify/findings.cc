@@ -1,4 +1,4 @@
-#include "lib/verify/findings.h"
+#include "cli/verify/findings.h"
 
 #include "absl/strings/str_cat.h"
 

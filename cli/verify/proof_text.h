@@ -1,12 +1,12 @@
 // What is told of proofs: a line for each batch behind what is wrong, or JSON.
-#ifndef FANMILL_LIB_VERIFY_PROOF_TEXT_H_
-#define FANMILL_LIB_VERIFY_PROOF_TEXT_H_
+#ifndef FANMILL_CLI_VERIFY_PROOF_TEXT_H_
+#define FANMILL_CLI_VERIFY_PROOF_TEXT_H_
 
 #include <string>
 #include <vector>
 
-#include "lib/verify/batch_check.h"
-#include "lib/verify/findings.h"
+#include "cli/verify/batch_check.h"
+#include "cli/verify/findings.h"
 
 namespace fanmill::verify {
 
@@ -20,4 +20,4 @@ std::string ToJson(const Proofs& proofs);
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_PROOF_TEXT_H_
+#endif  // FANMILL_CLI_VERIFY_PROOF_TEXT_H_

@@ -1,4 +1,4 @@
-#include "lib/verify/batch_check.h"
+#include "cli/verify/batch_check.h"
 
 #include <string>
 #include <utility>

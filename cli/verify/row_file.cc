@@ -1,4 +1,4 @@
-#include "lib/verify/row_file.h"
+#include "cli/verify/row_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "lib/verify/file_check.h"
+#include "cli/verify/file_check.h"
 
 #include "absl/strings/str_cat.h"
 

@@ -1,4 +1,4 @@
-#include "lib/verify/book_check.h"
+#include "cli/verify/book_check.h"
 
 #include <string>
 #include <utility>

@@ -5,11 +5,11 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
+#include "cli/verify/prove.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/user.h"
-#include "lib/verify/prove.h"
 
 namespace fanmill::cli {
 namespace {

@@ -1,8 +1,8 @@
 // FileCheck: what holds of the rows of any journal, whatever they say: each is what was written,
 // and none is missing but for those of whole batches that were forgotten. Which these were no file
 // says; so it is told at the end whether there are any.
-#ifndef FANMILL_LIB_VERIFY_FILE_CHECK_H_
-#define FANMILL_LIB_VERIFY_FILE_CHECK_H_
+#ifndef FANMILL_CLI_VERIFY_FILE_CHECK_H_
+#define FANMILL_CLI_VERIFY_FILE_CHECK_H_
 
 #include <cstdint>
 #include <set>
@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "lib/verify/findings.h"
-#include "lib/verify/row.h"
+#include "cli/verify/findings.h"
+#include "cli/verify/row.h"
 
 namespace fanmill::verify {
 
@@ -46,4 +46,4 @@ class FileCheck {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_FILE_CHECK_H_
+#endif  // FANMILL_CLI_VERIFY_FILE_CHECK_H_

@@ -1,6 +1,6 @@
 // Row: one row of a journal as it was read, and which batches' rows are to be looked into.
-#ifndef FANMILL_LIB_VERIFY_ROW_H_
-#define FANMILL_LIB_VERIFY_ROW_H_
+#ifndef FANMILL_CLI_VERIFY_ROW_H_
+#define FANMILL_CLI_VERIFY_ROW_H_
 
 #include <cstdint>
 #include <set>
@@ -24,4 +24,4 @@ struct Wanted {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_ROW_H_
+#endif  // FANMILL_CLI_VERIFY_ROW_H_

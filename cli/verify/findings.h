@@ -1,7 +1,7 @@
 // Findings: what is wrong, each as a sentence that names file, row, batch and task. Of one rule and
 // batch only the first few are kept, and the rest counted: a lost file has a million of them.
-#ifndef FANMILL_LIB_VERIFY_FINDINGS_H_
-#define FANMILL_LIB_VERIFY_FINDINGS_H_
+#ifndef FANMILL_CLI_VERIFY_FINDINGS_H_
+#define FANMILL_CLI_VERIFY_FINDINGS_H_
 
 #include <cstdint>
 #include <map>
@@ -69,4 +69,4 @@ class Findings {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_FINDINGS_H_
+#endif  // FANMILL_CLI_VERIFY_FINDINGS_H_

@@ -1,4 +1,4 @@
-#include "lib/verify/manifest_check.h"
+#include "cli/verify/manifest_check.h"
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"

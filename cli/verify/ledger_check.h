@@ -2,19 +2,19 @@
 // FINAL_FAILED of a task in the order of the rows is its end, what comes later or after CLOSED is
 // late, and in a cancelled batch a task without an end is CANCELLED. Of a batch that is not closed
 // it keeps two bits for each task, of a closed one the counts.
-#ifndef FANMILL_LIB_VERIFY_LEDGER_CHECK_H_
-#define FANMILL_LIB_VERIFY_LEDGER_CHECK_H_
+#ifndef FANMILL_CLI_VERIFY_LEDGER_CHECK_H_
+#define FANMILL_CLI_VERIFY_LEDGER_CHECK_H_
 
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 
-#include "lib/verify/findings.h"
-#include "lib/verify/large_parts.h"
-#include "lib/verify/manifest_check.h"
-#include "lib/verify/row.h"
-#include "lib/verify/task_bits.h"
+#include "cli/verify/findings.h"
+#include "cli/verify/large_parts.h"
+#include "cli/verify/manifest_check.h"
+#include "cli/verify/row.h"
+#include "cli/verify/task_bits.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::verify {
@@ -97,4 +97,4 @@ class LedgerCheck {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_LEDGER_CHECK_H_
+#endif  // FANMILL_CLI_VERIFY_LEDGER_CHECK_H_

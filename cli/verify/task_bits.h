@@ -1,7 +1,7 @@
 // TaskBits: a set of tasks, in pages that exist where one is set; so a number out of nowhere costs
 // a page, and ten million tasks in a row little more than a bit each.
-#ifndef FANMILL_LIB_VERIFY_TASK_BITS_H_
-#define FANMILL_LIB_VERIFY_TASK_BITS_H_
+#ifndef FANMILL_CLI_VERIFY_TASK_BITS_H_
+#define FANMILL_CLI_VERIFY_TASK_BITS_H_
 
 #include <bitset>
 #include <cstdint>
@@ -41,4 +41,4 @@ class TaskBits {
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_TASK_BITS_H_
+#endif  // FANMILL_CLI_VERIFY_TASK_BITS_H_

@@ -1,15 +1,15 @@
 // BatchCheck: what the three files, as of one instant, say of one batch: whether they agree, and so
 // whether it is proven that every task of it has exactly one end.
-#ifndef FANMILL_LIB_VERIFY_BATCH_CHECK_H_
-#define FANMILL_LIB_VERIFY_BATCH_CHECK_H_
+#ifndef FANMILL_CLI_VERIFY_BATCH_CHECK_H_
+#define FANMILL_CLI_VERIFY_BATCH_CHECK_H_
 
 #include <cstdint>
 #include <string>
 
-#include "lib/verify/book_check.h"
-#include "lib/verify/findings.h"
-#include "lib/verify/ledger_check.h"
-#include "lib/verify/manifest_check.h"
+#include "cli/verify/book_check.h"
+#include "cli/verify/findings.h"
+#include "cli/verify/ledger_check.h"
+#include "cli/verify/manifest_check.h"
 
 namespace fanmill::verify {
 
@@ -52,4 +52,4 @@ bool WasDropped(const Evidence& evidence);
 
 }  // namespace fanmill::verify
 
-#endif  // FANMILL_LIB_VERIFY_BATCH_CHECK_H_
+#endif  // FANMILL_CLI_VERIFY_BATCH_CHECK_H_
