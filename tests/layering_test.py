@@ -15,7 +15,7 @@ PURE_TARGETS = {
     "lib/details": "fanmill_details",
     "lib/doctor": "fanmill_doctor",
     "lib/report": "fanmill_report",
-    "lib/dashboard": "fanmill_dashboard",
+    "cli/dashboard": "fanmill_dashboard",
     "cli/verify": "fanmill_verify",
     "ventilator": "ventilator_core",
     "worker": "worker_core",

@@ -11,10 +11,10 @@
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/dashboard/http_server.h"
+#include "cli/dashboard/metrics.h"
 #include "cli/dashboard/sampler.h"
+#include "cli/dashboard/state_json.h"
 #include "lib/daemon/flags.h"
-#include "lib/dashboard/metrics.h"
-#include "lib/dashboard/state_json.h"
 #include "lib/net/key_file.h"
 #include "lib/os/process.h"
 

@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/dashboard/live_page.h"
+#include "cli/dashboard/requests.h"
 #include "lib/core/check.h"
-#include "lib/dashboard/live_page.h"
-#include "lib/dashboard/requests.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"

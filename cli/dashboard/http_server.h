@@ -1,6 +1,6 @@
 // HttpServer: serves the dashboard on 127.0.0.1, on a thread of libmicrohttpd. It replies with the
 // texts that were published last, so a request never waits for the cluster and costs it nothing.
-// lib/dashboard/requests.h decides what each request gets.
+// cli/dashboard/requests.h decides what each request gets.
 #ifndef FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
 #define FANMILL_CLI_DASHBOARD_HTTP_SERVER_H_
 

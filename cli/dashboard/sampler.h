@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "cli/base/command.h"
-#include "lib/dashboard/watch.h"
+#include "cli/dashboard/watch.h"
 
 namespace fanmill::cli {
 

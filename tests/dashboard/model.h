@@ -7,8 +7,8 @@
 #include <cmath>
 #include <vector>
 
+#include "cli/dashboard/watch.h"
 #include "lib/core/sketch.h"
-#include "lib/dashboard/watch.h"
 #include "lib/details/limits.h"
 
 namespace fanmill::dashboard {

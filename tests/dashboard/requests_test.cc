@@ -1,5 +1,5 @@
 // Which HTTP request gets what.
-#include "lib/dashboard/requests.h"
+#include "cli/dashboard/requests.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

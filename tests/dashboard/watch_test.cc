@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/dashboard/metrics.h"
-#include "lib/dashboard/state_json.h"
+#include "cli/dashboard/metrics.h"
+#include "cli/dashboard/state_json.h"
 #include "tests/dashboard/model.h"
 
 namespace fanmill::dashboard {

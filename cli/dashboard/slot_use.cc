@@ -1,4 +1,4 @@
-#include "lib/dashboard/slot_use.h"
+#include "cli/dashboard/slot_use.h"
 
 #include <algorithm>
 #include <cmath>

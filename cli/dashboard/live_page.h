@@ -1,6 +1,6 @@
 // The reply to GET /: a page without any data. Its script reads /state and draws it.
-#ifndef FANMILL_LIB_DASHBOARD_LIVE_PAGE_H_
-#define FANMILL_LIB_DASHBOARD_LIVE_PAGE_H_
+#ifndef FANMILL_CLI_DASHBOARD_LIVE_PAGE_H_
+#define FANMILL_CLI_DASHBOARD_LIVE_PAGE_H_
 
 #include <string>
 
@@ -12,4 +12,4 @@ std::string LivePagePolicy();
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_LIVE_PAGE_H_
+#endif  // FANMILL_CLI_DASHBOARD_LIVE_PAGE_H_

@@ -1,7 +1,7 @@
 // Timeline: the last minute of each worker, slot by slot. If the cluster has too many slots, or its
 // tasks end faster than the samples can follow, only the count of busy slots is of use.
-#ifndef FANMILL_LIB_DASHBOARD_TIMELINE_H_
-#define FANMILL_LIB_DASHBOARD_TIMELINE_H_
+#ifndef FANMILL_CLI_DASHBOARD_TIMELINE_H_
+#define FANMILL_CLI_DASHBOARD_TIMELINE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "lib/dashboard/sample.h"
+#include "cli/dashboard/sample.h"
 
 namespace fanmill::dashboard {
 
@@ -72,4 +72,4 @@ class Timeline {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_TIMELINE_H_
+#endif  // FANMILL_CLI_DASHBOARD_TIMELINE_H_

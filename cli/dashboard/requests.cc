@@ -1,9 +1,9 @@
-#include "lib/dashboard/requests.h"
+#include "cli/dashboard/requests.h"
 
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
-#include "lib/dashboard/live_page.h"
+#include "cli/dashboard/live_page.h"
 
 namespace fanmill::dashboard {
 namespace {

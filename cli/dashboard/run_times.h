@@ -4,8 +4,8 @@
 // cost is 1. A draw repeats one of the n known factors, or exceeds all of them with a chance of
 // 1 in n + 1 (Hill's assumption A(n)). Running tasks count too, because the tasks that end first
 // are the short ones. The class does not foresee that later tasks differ from earlier ones.
-#ifndef FANMILL_LIB_DASHBOARD_RUN_TIMES_H_
-#define FANMILL_LIB_DASHBOARD_RUN_TIMES_H_
+#ifndef FANMILL_CLI_DASHBOARD_RUN_TIMES_H_
+#define FANMILL_CLI_DASHBOARD_RUN_TIMES_H_
 
 #include <cstddef>
 #include <vector>
@@ -73,4 +73,4 @@ class RunTimes {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_RUN_TIMES_H_
+#endif  // FANMILL_CLI_DASHBOARD_RUN_TIMES_H_

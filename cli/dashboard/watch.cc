@@ -1,4 +1,4 @@
-#include "lib/dashboard/watch.h"
+#include "cli/dashboard/watch.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "lib/dashboard/state_json.h"
+#include "cli/dashboard/state_json.h"
 
 #include <algorithm>
 #include <cmath>

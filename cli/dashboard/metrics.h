@@ -1,11 +1,11 @@
 // The reply to GET /metrics, in the text format of Prometheus. No label contains the value or the
 // output of a task. docs/SEEING.md lists the metrics.
-#ifndef FANMILL_LIB_DASHBOARD_METRICS_H_
-#define FANMILL_LIB_DASHBOARD_METRICS_H_
+#ifndef FANMILL_CLI_DASHBOARD_METRICS_H_
+#define FANMILL_CLI_DASHBOARD_METRICS_H_
 
 #include <string>
 
-#include "lib/dashboard/watch.h"
+#include "cli/dashboard/watch.h"
 
 namespace fanmill::dashboard {
 
@@ -14,4 +14,4 @@ std::string MetricsText(const View& view);
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_METRICS_H_
+#endif  // FANMILL_CLI_DASHBOARD_METRICS_H_

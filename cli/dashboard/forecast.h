@@ -3,13 +3,13 @@
 //
 // It does not foresee workers that join or die, or batches that start later.
 // docs/PERFORMANCE.md has the measured accuracy.
-#ifndef FANMILL_LIB_DASHBOARD_FORECAST_H_
-#define FANMILL_LIB_DASHBOARD_FORECAST_H_
+#ifndef FANMILL_CLI_DASHBOARD_FORECAST_H_
+#define FANMILL_CLI_DASHBOARD_FORECAST_H_
 
 #include <optional>
 
-#include "lib/dashboard/sample.h"
-#include "lib/dashboard/slot_use.h"
+#include "cli/dashboard/sample.h"
+#include "cli/dashboard/slot_use.h"
 
 namespace fanmill::dashboard {
 
@@ -50,4 +50,4 @@ class Forecaster {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_FORECAST_H_
+#endif  // FANMILL_CLI_DASHBOARD_FORECAST_H_

@@ -1,7 +1,7 @@
-#include "lib/dashboard/live_page.h"
+#include "cli/dashboard/live_page.h"
 
+#include "cli/dashboard/embedded.h"
 #include "cli/page/html.h"
-#include "lib/dashboard/embedded.h"
 
 namespace fanmill::dashboard {
 

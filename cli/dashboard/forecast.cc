@@ -1,4 +1,4 @@
-#include "lib/dashboard/forecast.h"
+#include "cli/dashboard/forecast.h"
 
 #include <algorithm>
 #include <cmath>
@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-#include "lib/dashboard/run_times.h"
+#include "cli/dashboard/run_times.h"
 
 namespace fanmill::dashboard {
 namespace {

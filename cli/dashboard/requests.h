@@ -1,8 +1,8 @@
 // RequestGuard: decides what each HTTP request gets. Loopback is not private: every user of the
 // machine reaches it, and so does any web page whose name resolves to 127.0.0.1. So the data needs
 // the key in a header, and the Host header must name this machine.
-#ifndef FANMILL_LIB_DASHBOARD_REQUESTS_H_
-#define FANMILL_LIB_DASHBOARD_REQUESTS_H_
+#ifndef FANMILL_CLI_DASHBOARD_REQUESTS_H_
+#define FANMILL_CLI_DASHBOARD_REQUESTS_H_
 
 #include <array>
 #include <cstddef>
@@ -56,4 +56,4 @@ class RequestGuard {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_REQUESTS_H_
+#endif  // FANMILL_CLI_DASHBOARD_REQUESTS_H_

@@ -1,6 +1,6 @@
 // WatchedBatch: what the dashboard knows about one batch, from all samples so far.
-#ifndef FANMILL_LIB_DASHBOARD_WATCHED_BATCH_H_
-#define FANMILL_LIB_DASHBOARD_WATCHED_BATCH_H_
+#ifndef FANMILL_CLI_DASHBOARD_WATCHED_BATCH_H_
+#define FANMILL_CLI_DASHBOARD_WATCHED_BATCH_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "cli/dashboard/events.h"
+#include "cli/dashboard/forecast.h"
+#include "cli/dashboard/sample.h"
 #include "lib/core/names.h"
-#include "lib/dashboard/events.h"
-#include "lib/dashboard/forecast.h"
-#include "lib/dashboard/sample.h"
 #include "lib/details/causes.h"
 
 namespace fanmill::dashboard {
@@ -59,4 +59,4 @@ struct WatchedBatch {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_WATCHED_BATCH_H_
+#endif  // FANMILL_CLI_DASHBOARD_WATCHED_BATCH_H_

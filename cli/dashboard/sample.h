@@ -1,8 +1,8 @@
 // Sample: the replies of the cluster to one round of questions. The dashboard takes one a second.
 //
-// All times in lib/dashboard are seconds; a point in time counts from 1970.
-#ifndef FANMILL_LIB_DASHBOARD_SAMPLE_H_
-#define FANMILL_LIB_DASHBOARD_SAMPLE_H_
+// All times in cli/dashboard are seconds; a point in time counts from 1970.
+#ifndef FANMILL_CLI_DASHBOARD_SAMPLE_H_
+#define FANMILL_CLI_DASHBOARD_SAMPLE_H_
 
 #include <cstdint>
 #include <map>
@@ -26,4 +26,4 @@ struct Sample {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_SAMPLE_H_
+#endif  // FANMILL_CLI_DASHBOARD_SAMPLE_H_

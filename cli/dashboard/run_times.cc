@@ -1,4 +1,4 @@
-#include "lib/dashboard/run_times.h"
+#include "cli/dashboard/run_times.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,11 +1,11 @@
 // The reply to GET /state: everything that the page draws. docs/SEEING.md lists the fields.
-#ifndef FANMILL_LIB_DASHBOARD_STATE_JSON_H_
-#define FANMILL_LIB_DASHBOARD_STATE_JSON_H_
+#ifndef FANMILL_CLI_DASHBOARD_STATE_JSON_H_
+#define FANMILL_CLI_DASHBOARD_STATE_JSON_H_
 
 #include <cstddef>
 #include <string>
 
-#include "lib/dashboard/watch.h"
+#include "cli/dashboard/watch.h"
 
 namespace fanmill::dashboard {
 
@@ -17,4 +17,4 @@ std::string StateJson(const View& view);
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_STATE_JSON_H_
+#endif  // FANMILL_CLI_DASHBOARD_STATE_JSON_H_

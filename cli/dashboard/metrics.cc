@@ -1,4 +1,4 @@
-#include "lib/dashboard/metrics.h"
+#include "cli/dashboard/metrics.h"
 
 #include <algorithm>
 #include <initializer_list>

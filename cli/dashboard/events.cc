@@ -1,4 +1,4 @@
-#include "lib/dashboard/events.h"
+#include "cli/dashboard/events.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,6 @@
 // EventLog: the newest things that happened in the cluster, in the order of time.
-#ifndef FANMILL_LIB_DASHBOARD_EVENTS_H_
-#define FANMILL_LIB_DASHBOARD_EVENTS_H_
+#ifndef FANMILL_CLI_DASHBOARD_EVENTS_H_
+#define FANMILL_CLI_DASHBOARD_EVENTS_H_
 
 #include <cstddef>
 #include <string>
@@ -30,4 +30,4 @@ class EventLog {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_EVENTS_H_
+#endif  // FANMILL_CLI_DASHBOARD_EVENTS_H_

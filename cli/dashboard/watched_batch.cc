@@ -1,4 +1,4 @@
-#include "lib/dashboard/watched_batch.h"
+#include "cli/dashboard/watched_batch.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
 // Watch: folds the samples of a cluster into what the dashboard shows. The cluster keeps no history
 // for it, so the curves begin when the watch begins. Any reply may be missing in any sample.
-#ifndef FANMILL_LIB_DASHBOARD_WATCH_H_
-#define FANMILL_LIB_DASHBOARD_WATCH_H_
+#ifndef FANMILL_CLI_DASHBOARD_WATCH_H_
+#define FANMILL_CLI_DASHBOARD_WATCH_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "lib/dashboard/events.h"
-#include "lib/dashboard/sample.h"
-#include "lib/dashboard/timeline.h"
-#include "lib/dashboard/watched_batch.h"
+#include "cli/dashboard/events.h"
+#include "cli/dashboard/sample.h"
+#include "cli/dashboard/timeline.h"
+#include "cli/dashboard/watched_batch.h"
 
 namespace fanmill::dashboard {
 
@@ -71,4 +71,4 @@ class Watch {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_WATCH_H_
+#endif  // FANMILL_CLI_DASHBOARD_WATCH_H_

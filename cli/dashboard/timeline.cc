@@ -1,4 +1,4 @@
-#include "lib/dashboard/timeline.h"
+#include "cli/dashboard/timeline.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,7 +1,7 @@
 // SlotUse: how much slot time a batch needs beside its run time, measured over its recent past.
 // That time goes to other batches, and to the gaps between two tasks.
-#ifndef FANMILL_LIB_DASHBOARD_SLOT_USE_H_
-#define FANMILL_LIB_DASHBOARD_SLOT_USE_H_
+#ifndef FANMILL_CLI_DASHBOARD_SLOT_USE_H_
+#define FANMILL_CLI_DASHBOARD_SLOT_USE_H_
 
 #include <deque>
 
@@ -41,4 +41,4 @@ class SlotUse {
 
 }  // namespace fanmill::dashboard
 
-#endif  // FANMILL_LIB_DASHBOARD_SLOT_USE_H_
+#endif  // FANMILL_CLI_DASHBOARD_SLOT_USE_H_
