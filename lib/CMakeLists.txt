@@ -10,7 +10,6 @@ add_subdirectory(api)
 
 if(FANMILL_BUILD_PROGRAMS)
   add_subdirectory(journal)
-  add_subdirectory(doctor)
   add_subdirectory(flags)
   add_subdirectory(daemon)
   add_subdirectory(fleet)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/doctor/padding.h"
+#include "lib/core/padding.h"
 
 namespace fanmill::ventilator {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "lib/core/limits.h"
+#include "lib/core/padding.h"
 #include "lib/core/task_set.h"
-#include "lib/doctor/padding.h"
 #include "worker/session.h"
 
 namespace fanmill {

@@ -1,4 +1,8 @@
-# Judges what lib/doctor has collected.
+# The doctor's own node, which collects the evidence. Pure.
+add_library(fanmill_doctor STATIC examination.cc visit.cc)
+target_link_libraries(fanmill_doctor PUBLIC fanmill_core fanmill_health_proto)
+
+# Judges the evidence.
 add_library(fanmill_doctor_checks STATIC batch_checks.cc findings.cc fleet_checks.cc host_checks.cc
             parts.cc ports.cc ring_checks.cc worker_checks.cc)
 target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_doctor fanmill_fleet
@@ -7,4 +11,4 @@ target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_docto
 # The command: gets into the cluster, runs the examination, and prints the findings.
 add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc)
 target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli fanmill_doctor_checks)
-fanmill_cold(fanmill_doctor_checks fanmill_cli_doctor)
+fanmill_cold(fanmill_doctor fanmill_doctor_checks fanmill_cli_doctor)

@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "cli/doctor/evidence.h"
 #include "cli/doctor/findings.h"
-#include "lib/doctor/evidence.h"
 
 namespace fanmill::cli {
 

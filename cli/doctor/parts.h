@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/doctor/evidence.h"
 #include "lib/core/peer.h"
-#include "lib/doctor/evidence.h"
 #include "proto/health.pb.h"
 
 namespace fanmill::cli {

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "lib/doctor/health_reporter.h"
+#include "lib/daemon/health_reporter.h"
 
 namespace fanmill {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "lib/doctor/examination.h"
-#include "lib/doctor/health_reporter.h"
+#include "cli/doctor/examination.h"
+#include "lib/daemon/health_reporter.h"
 
 namespace fanmill::sim {
 namespace {

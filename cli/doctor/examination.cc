@@ -1,9 +1,9 @@
-#include "lib/doctor/examination.h"
+#include "cli/doctor/examination.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "lib/doctor/padding.h"
+#include "lib/core/padding.h"
 
 namespace fanmill::doctor {
 namespace {

@@ -1,6 +1,6 @@
 // Evidence: everything that an Examination has seen of a cluster, without any judgement.
-#ifndef FANMILL_LIB_DOCTOR_EVIDENCE_H_
-#define FANMILL_LIB_DOCTOR_EVIDENCE_H_
+#ifndef FANMILL_CLI_DOCTOR_EVIDENCE_H_
+#define FANMILL_CLI_DOCTOR_EVIDENCE_H_
 
 #include <cstdint>
 #include <map>
@@ -60,4 +60,4 @@ inline bool OwesHealth(const pb::Member& member) {
 
 }  // namespace fanmill::doctor
 
-#endif  // FANMILL_LIB_DOCTOR_EVIDENCE_H_
+#endif  // FANMILL_CLI_DOCTOR_EVIDENCE_H_

@@ -1,4 +1,4 @@
-#include "lib/doctor/health_reporter.h"
+#include "lib/daemon/health_reporter.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,7 +1,7 @@
 // HealthReporter: makes a node answer checkups (R136). It watches the node's messages and adds a
 // Health to one of them. It sends nothing of its own, so the node behaves as without it.
-#ifndef FANMILL_LIB_DOCTOR_HEALTH_REPORTER_H_
-#define FANMILL_LIB_DOCTOR_HEALTH_REPORTER_H_
+#ifndef FANMILL_LIB_DAEMON_HEALTH_REPORTER_H_
+#define FANMILL_LIB_DAEMON_HEALTH_REPORTER_H_
 
 #include <cstdint>
 #include <deque>
@@ -59,4 +59,4 @@ class HealthReporter final : public WrappedNode {
 
 }  // namespace fanmill
 
-#endif  // FANMILL_LIB_DOCTOR_HEALTH_REPORTER_H_
+#endif  // FANMILL_LIB_DAEMON_HEALTH_REPORTER_H_

@@ -1,8 +1,8 @@
 // Examination: the node of `fanmill doctor`. It uses every channel of the cluster, and repeats each
 // request until it has the reply or its time is over. It collects Evidence and judges nothing.
 // It changes no batch, and never receives a task. R136 to R138
-#ifndef FANMILL_LIB_DOCTOR_EXAMINATION_H_
-#define FANMILL_LIB_DOCTOR_EXAMINATION_H_
+#ifndef FANMILL_CLI_DOCTOR_EXAMINATION_H_
+#define FANMILL_CLI_DOCTOR_EXAMINATION_H_
 
 #include <cstdint>
 #include <map>
@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/doctor/evidence.h"
+#include "cli/doctor/visit.h"
 #include "lib/core/node.h"
-#include "lib/doctor/evidence.h"
-#include "lib/doctor/visit.h"
 
 namespace fanmill::doctor {
 
@@ -73,4 +73,4 @@ class Examination final : public Node {
 
 }  // namespace fanmill::doctor
 
-#endif  // FANMILL_LIB_DOCTOR_EXAMINATION_H_
+#endif  // FANMILL_CLI_DOCTOR_EXAMINATION_H_

@@ -1,4 +1,4 @@
-#include "lib/doctor/visit.h"
+#include "cli/doctor/visit.h"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 // Padding makes a probe large, so that it finds a network that loses large packets. It is a field
 // that no message defines, so every version skips it. R138
-#ifndef FANMILL_LIB_DOCTOR_PADDING_H_
-#define FANMILL_LIB_DOCTOR_PADDING_H_
+#ifndef FANMILL_LIB_CORE_PADDING_H_
+#define FANMILL_LIB_CORE_PADDING_H_
 
 #include <google/protobuf/message_lite.h>
 
@@ -33,4 +33,4 @@ inline bool IsPadded(const google::protobuf::MessageLite& message) {
 
 }  // namespace fanmill::doctor
 
-#endif  // FANMILL_LIB_DOCTOR_PADDING_H_
+#endif  // FANMILL_LIB_CORE_PADDING_H_

@@ -1,12 +1,12 @@
 // Visit: the doctor as a worker without handlers. It asks for a lane and echoes the probe, so that
 // one message takes the whole way of a task and its result. R137
-#ifndef FANMILL_LIB_DOCTOR_VISIT_H_
-#define FANMILL_LIB_DOCTOR_VISIT_H_
+#ifndef FANMILL_CLI_DOCTOR_VISIT_H_
+#define FANMILL_CLI_DOCTOR_VISIT_H_
 
 #include <cstdint>
 
+#include "cli/doctor/evidence.h"
 #include "lib/core/wire.h"
-#include "lib/doctor/evidence.h"
 
 namespace fanmill::doctor {
 
@@ -29,4 +29,4 @@ class Visit {
 
 }  // namespace fanmill::doctor
 
-#endif  // FANMILL_LIB_DOCTOR_VISIT_H_
+#endif  // FANMILL_CLI_DOCTOR_VISIT_H_
