@@ -6,15 +6,14 @@ add_subdirectory(dashboard)
 add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(page)
+add_subdirectory(fleet)
 add_subdirectory(local)
 add_subdirectory(verify)
 
-add_library(fanmill_cli STATIC add.cc allocate.cc demo.cc down.cc drain.cc
-  fleet_hosts.cc fleet_slurm.cc inspect.cc keygen.cc plan_text.cc prune.cc results.cc run.cc
-  status_json.cc steer.cc submit.cc tables.cc up.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_fleet fanmill_run nlohmann_json::nlohmann_json)
-target_sources(fanmill_cli PRIVATE host_start.cc logs.cc)
-target_sources(fanmill_cli PRIVATE supervise.cc supervisor.cc up_address.cc up_notices.cc up_plan.cc)
+add_library(fanmill_cli STATIC
+  inspect.cc prune.cc results.cc run.cc
+  status_json.cc steer.cc submit.cc tables.cc)
+target_link_libraries(fanmill_cli PUBLIC fanmill_cli_fleet fanmill_run nlohmann_json::nlohmann_json)
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify

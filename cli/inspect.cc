@@ -7,7 +7,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
-#include "cli/fleet_slurm.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/text_file.h"
 #include "cli/output/worker_hosts.h"

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "cli/fleet/fleet_view.h"
+#include "cli/fleet/slurm/slurm_report.h"
 #include "lib/client/cluster.h"
 #include "lib/details/causes.h"
-#include "lib/fleet/fleet_view.h"
-#include "lib/fleet/slurm_report.h"
 
 namespace fanmill::cli {
 

@@ -10,7 +10,7 @@
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
-#include "cli/fleet_slurm.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/input/dry_run.h"
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/fleet/fleet_view.h"
 #include "lib/client/cluster.h"
-#include "lib/fleet/fleet_view.h"
 
 namespace fanmill::cli {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/doctor/fleet_checks.h"
-#include "lib/fleet/slurm_job.h"
+#include "cli/fleet/slurm/slurm_job.h"
 
 namespace fanmill::cli {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/fleet/slurm/slurm_job.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
-#include "lib/fleet/slurm_job.h"
 
 namespace fanmill::cli {
 namespace {

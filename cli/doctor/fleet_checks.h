@@ -10,11 +10,11 @@
 
 #include "absl/status/statusor.h"
 #include "cli/doctor/findings.h"
+#include "cli/fleet/fleet_view.h"
+#include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/slurm/slurm_plan.h"
+#include "cli/fleet/slurm/slurm_report.h"
 #include "lib/client/cluster.h"
-#include "lib/fleet/fleet_view.h"
-#include "lib/fleet/host_workers.h"
-#include "lib/fleet/slurm_plan.h"
-#include "lib/fleet/slurm_report.h"
 
 namespace fanmill::cli {
 

@@ -32,7 +32,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kStateOfLastResort[] = "/var/tmp";
 constexpr char kLeftFile[] = "left";
 constexpr size_t kPathShownBytesMax = 300;
 constexpr size_t kReasonShownBytesMax = 1000;
@@ -112,14 +111,6 @@ void SayLeftovers(std::vector<Leftover> leftovers, const SlotTable& table) {
 }
 
 }  // namespace
-
-std::string LocalState(const std::string& state) {
-  const DiskKind kind = state.empty() ? DiskKind::kNetwork : DiskAt(state).kind;
-  if (kind == DiskKind::kLocal) return state;
-  const bool is_better =
-      kind == DiskKind::kNetwork || DiskAt(kStateOfLastResort).kind == DiskKind::kLocal;
-  return is_better ? absl::StrCat(kStateOfLastResort, "/fanmill-", geteuid()) : state;
-}
 
 std::vector<std::string> StatesWithRuns(const std::string& state) {
   std::vector<std::string> states = {LocalState(state)};

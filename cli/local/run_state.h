@@ -10,10 +10,7 @@
 
 namespace fanmill::cli {
 
-// Returns the directory that new runs use. It is `state`, or a directory of this user in /var/tmp
-// if that is better: if `state` is empty (no HOME), or not on a known local file system.
-std::string LocalState(const std::string& state);
-// Returns that directory, then `state` if earlier runs are still there. Their numbers differ.
+// Returns LocalState(state), then `state` if earlier runs are still there. Their numbers differ.
 std::vector<std::string> StatesWithRuns(const std::string& state);
 
 // Gives the run a place where it is kept, and outputs that wait one too. Where there is none it

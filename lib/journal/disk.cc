@@ -2,6 +2,7 @@
 
 #include <linux/magic.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <filesystem>
 
@@ -71,6 +72,14 @@ std::string DiskWarning(const std::string& directory) {
       directory,
       " is not on a known local file system, so its lock may not stop processes on other machines. "
       "Never use this directory on two machines at once, or choose a local one with --state DIR");
+}
+
+std::string LocalState(const std::string& state) {
+  const DiskKind kind = state.empty() ? DiskKind::kNetwork : DiskAt(state).kind;
+  if (kind == DiskKind::kLocal) return state;
+  const bool is_better =
+      kind == DiskKind::kNetwork || DiskAt(kStateOfLastResort).kind == DiskKind::kLocal;
+  return is_better ? absl::StrCat(kStateOfLastResort, "/fanmill-", geteuid()) : state;
 }
 
 }  // namespace fanmill

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "lib/fleet/child_process.h"
-#include "lib/fleet/parts.h"
+#include "cli/fleet/launch/child_process.h"
+#include "cli/fleet/launch/parts.h"
 #include "tests/process/marked.h"
 
 namespace fanmill {

@@ -1,6 +1,6 @@
 // What is on record about a cluster's processes, and that a stranger is never taken for one of
 // them.
-#include "lib/fleet/cluster_record.h"
+#include "cli/fleet/record/cluster_record.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 
 #include <csignal>
 
-#include "lib/fleet/record_machine.h"
-#include "lib/fleet/supervisor_record.h"
+#include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/supervisor/supervisor_record.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fleet {

@@ -1,5 +1,5 @@
 // Tests which options `fanmill up` remembers, and which ones a later command replaces.
-#include "lib/fleet/cluster_settings.h"
+#include "cli/fleet/record/cluster_settings.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // Hosts as users write them, and what ssh says when it cannot reach one.
-#include "lib/fleet/host.h"
+#include "cli/fleet/hosts/host.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cli/fleet/hosts/host_call.h"
+#include "cli/fleet/hosts/host_list.h"
+#include "cli/fleet/hosts/ssh_error.h"
 #include "lib/core/check.h"
-#include "lib/fleet/host_call.h"
-#include "lib/fleet/host_list.h"
-#include "lib/fleet/ssh_error.h"
 
 namespace fanmill::fleet {
 namespace {

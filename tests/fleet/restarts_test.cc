@@ -1,5 +1,5 @@
 // Which parts and hosts start again, and when.
-#include "lib/fleet/restarts.h"
+#include "cli/fleet/supervisor/restarts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Tests how we explain the state, the reason and the log of a Slurm job to the user.
-#include "lib/fleet/slurm_job.h"
+#include "cli/fleet/slurm/slurm_job.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

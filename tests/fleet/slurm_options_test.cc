@@ -1,5 +1,5 @@
 // The user's times, options and variables for Slurm.
-#include "lib/fleet/slurm_options.h"
+#include "cli/fleet/slurm/slurm_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

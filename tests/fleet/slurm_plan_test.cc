@@ -1,5 +1,5 @@
 // The request for Slurm jobs as a file, and as what sbatch gets.
-#include "lib/fleet/slurm_plan.h"
+#include "cli/fleet/slurm/slurm_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

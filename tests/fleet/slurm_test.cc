@@ -1,5 +1,5 @@
 // The calls of Slurm's commands. Scripts take their place.
-#include "lib/fleet/slurm.h"
+#include "cli/fleet/slurm/slurm.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

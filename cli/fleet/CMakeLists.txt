@@ -1,0 +1,23 @@
+# Starts and ends the processes of a cluster. Uses the client library; knows no role from inside.
+add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc hosts/host_failures.cc
+  hosts/host_list.cc hosts/host_workers.cc hosts/program_folder.cc hosts/relays.cc hosts/remote.cc
+  hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
+  launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
+  record/record_machine.cc record/recorded_process.cc record/worker_settings.cc slurm/allocation.cc
+  slurm/slurm.cc slurm/slurm_job.cc slurm/slurm_options.cc slurm/slurm_plan.cc slurm/slurm_report.cc
+  supervisor/restarts.cc supervisor/supervisor_record.cc)
+target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
+
+# host.sh becomes a part of the executable. Its comments are not for the hosts.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hosts/host.sh)
+file(READ hosts/host.sh FANMILL_HOST_SCRIPT)
+string(REGEX REPLACE "(^|\n) *#[^\n]*" "" FANMILL_HOST_SCRIPT "${FANMILL_HOST_SCRIPT}")
+configure_file(hosts/host_script.h.in ${PROJECT_BINARY_DIR}/cli/fleet/hosts/host_script.h @ONLY)
+target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})
+
+# The commands.
+add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet_hosts.cc hosts/host_start.cc
+  keygen.cc logs.cc plan_text.cc slurm/allocate.cc slurm/fleet_slurm.cc supervisor/supervise.cc
+  supervisor/supervisor.cc up.cc up_address.cc up_notices.cc up_plan.cc)
+target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)
+fanmill_cold(fanmill_fleet fanmill_cli_fleet)

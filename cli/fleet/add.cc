@@ -1,0 +1,89 @@
+// fanmill add: further hosts for a running cluster.
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/batch_options.h"
+#include "cli/base/command.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "lib/core/limits.h"
+#include "lib/daemon/flags.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::cli {
+namespace {
+
+struct AddOptions {
+  std::string state;
+  HostOptions hosts;
+  std::string timeout = "30s";
+};
+
+int Add(const AddOptions& options) {
+  const absl::StatusOr<std::optional<Duration>> timeout =
+      DurationOption("--timeout", options.timeout);
+  if (!timeout.ok()) return Complain(timeout.status());
+  const Duration patience = timeout->value_or(kNever - Now());
+  WatchSignals();
+  const absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
+  if (!hosts.ok()) return Complain(hosts.status());
+  if (hosts->empty()) {
+    return Complain(absl::InvalidArgumentError("HOST is missing; see fanmill add --help"));
+  }
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
+  if (!record.ok()) return Complain(record.status());
+  if (record->Running().empty() || record->address().empty()) {
+    return Complain(absl::UnavailableError(absl::StrCat(
+        "no cluster is running from ", options.state, "; to start one: fanmill up HOST...")));
+  }
+  std::error_code error;
+  if (!std::filesystem::exists(record->KeyFile(), error)) {
+    return Complain(absl::FailedPreconditionError(
+        "the running cluster has no key, and takes no workers on other hosts. To start one that "
+        "does: fanmill down, then fanmill up HOST..."));
+  }
+  ClusterOptions own;
+  own.controller = record->address();
+  own.key = record->KeyFile();
+  const auto cluster = Connect(own);
+  if (!cluster.ok()) return Complain(cluster.status());
+  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster, patience);
+}
+
+}  // namespace
+
+void AddAdd(CommandSpec& app, CommandLine& line) {
+  auto options = std::make_shared<AddOptions>();
+  CommandSpec* add = app.AddSubcommand(
+      "add",
+      "Start workers of a running cluster on further hosts.\n\n"
+      "Use it for a new host, or for one that was restarted. A host of the cluster keeps the "
+      "settings that you do not pass again. A worker that is running already stays.");
+  add->option_group = kExecutionOptions;
+  options->hosts.AddTo(*add);
+  add->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->Default("one per CPU")
+      ->ValueName("N");
+  add->option_group = kTimeOptions;
+  add->AddOption("--timeout", options->timeout,
+                 "give up on a login or a worker that takes longer to get ready")
+      ->Check(NotEmpty)
+      ->ShowDefault()
+      ->ValueName("DURATION");
+  add->option_group = kGeneralOptions;
+  AddStateOption(*add, options->state);
+  add->footer =
+      "  fanmill add node17\n"
+      "  fanmill add 'node[20-23]:8'            # four hosts with 8 slots each\n"
+      "  fanmill add --via gw1 inner1 inner2    # hosts behind a gateway\n"
+      "  fanmill add --tunnel cloud1            # only ssh gets through\n\n"
+      "Exit codes: 0 the workers are ready, 2 wrong usage, 5 no cluster is running, 6 hosts are "
+      "missing, 128+N ended by signal N.";
+  add->run = [options] { return Add(*options); };
+}
+
+}  // namespace fanmill::cli

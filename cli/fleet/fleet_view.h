@@ -1,0 +1,52 @@
+// FleetView: what the record of `fanmill up` adds to the controller's status. `fanmill status` and
+// the doctor show it. It reads the files without a lock, and changes nothing.
+#ifndef FANMILL_CLI_FLEET_FLEET_VIEW_H_
+#define FANMILL_CLI_FLEET_FLEET_VIEW_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/fleet/supervisor/restarts.h"
+#include "cli/fleet/supervisor/supervisor_record.h"
+
+namespace fanmill::fleet {
+
+struct HostView {
+  std::string name;
+  // With a worker: "ready", "joining" or "draining". Without one: "failed" if the last start has
+  // failed, "left" if the worker has left in order, and otherwise "lost".
+  std::string state;
+  std::string reason;  // why it has no worker
+};
+
+struct FleetProblem {
+  // A fixed word for programs: "other_machine", "address_gone", "part_ended", "host_missing" or
+  // "no_supervisor".
+  std::string cause;
+  std::string text;
+  std::string fix;
+  std::string name = {};  // of the part or the host, if the problem has one
+};
+
+struct FleetView {
+  std::vector<HostView> hosts;  // all on record; empty if the controller has not replied
+  std::vector<Restart> restarts;
+  std::string supervisor;  // "running", "ended", or "off" after --no-restart
+  std::vector<FleetProblem> problems;
+};
+
+// Returns the view of the user's own cluster. Returns nothing if `fanmill up` has started none, or
+// if `controller` names another one. `controller` is as typed, and may be empty. `members` is null
+// if the controller has not replied.
+std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Members* members);
+
+// The same for the cluster in this directory.
+FleetView ViewFleet(const std::string& state, const Members* members);
+
+// Returns the problem if the cluster listens at an address that this machine no longer has.
+std::optional<FleetProblem> AddressProblem(const std::string& state);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_CLI_FLEET_FLEET_VIEW_H_

@@ -1,0 +1,68 @@
+// The hosts of `fanmill up` and `fanmill add`, and how ssh reaches them.
+#ifndef FANMILL_CLI_FLEET_HOSTS_FLEET_HOSTS_H_
+#define FANMILL_CLI_FLEET_HOSTS_FLEET_HOSTS_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/fleet/hosts/host.h"
+#include "cli/fleet/hosts/remote.h"
+#include "cli/fleet/launch/launch.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/worker_settings.h"
+#include "lib/client/cluster.h"
+#include "lib/core/instant.h"
+#include "lib/flags/command_spec.h"
+
+namespace fanmill::cli {
+
+struct HostOptions {
+  std::vector<std::string> words;  // HOST...
+  std::string file;                // "-": stdin
+  uint32_t slots = 0;              // for hosts that name none; 0: one per CPU
+  std::string ssh;                 // empty: the recorded command, or ssh
+  uint32_t fanout = fleet::SshOptions().fanout;
+  fleet::WorkerSettings worker;
+  std::string dir;      // on each host
+  std::string gateway;  // empty: none
+  bool tunnel = false;
+  const CommandSpec* command =
+      nullptr;  // its --address or --listen binds the hosts to that address
+
+  // Adds HOST..., and the options for ssh and for workers, to the group that `app` is at.
+  void AddTo(CommandSpec& app);
+  // An error names the line at fault.
+  absl::StatusOr<std::vector<fleet::Host>> Read() const;
+  fleet::SshOptions Ssh(const fleet::ClusterRecord& record) const;
+};
+
+// Returns the ssh command that was typed, or else the recorded one with its directory. Needs no
+// open record.
+fleet::SshOptions SshOf(const std::string& state, const std::string& typed);
+absl::Status RecordSsh(fleet::ClusterRecord& record, const fleet::SshOptions& ssh);
+
+// --state. A cluster is a directory.
+void AddStateOption(CommandSpec& app, std::string& state);
+
+// " --state DIR", if the other commands would not find the cluster without it.
+std::string StateWords(const std::string& state);
+
+// Opens the record of a cluster. If another command has it open, prints that, calls `on_wait`, and
+// waits up to `patience`.
+absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Duration patience,
+                                                const std::function<void()>& on_wait = {});
+
+// The signals of this command, and its messages.
+fleet::LaunchHooks HooksOfCommand();
+
+// Starts workers on the hosts and puts these on record. A host keeps the recorded settings that it
+// does not name. Returns kExitOk if all workers are ready, or kExitNoReceipt if hosts are missing.
+int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
+               const std::vector<fleet::Host>& hosts, client::Cluster& cluster, Duration patience);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_FLEET_HOSTS_FLEET_HOSTS_H_

@@ -1,0 +1,72 @@
+// The calls of host.sh on another host, and its answers.
+#ifndef FANMILL_CLI_FLEET_HOSTS_HOST_CALL_H_
+#define FANMILL_CLI_FLEET_HOSTS_HOST_CALL_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/fleet/hosts/host.h"
+#include "cli/fleet/hosts/program_folder.h"
+#include "cli/fleet/hosts/remote.h"
+#include "cli/fleet/launch/launch.h"
+#include "lib/core/instant.h"
+#include "lib/net/address.h"
+
+namespace fanmill::fleet {
+
+inline constexpr Duration kAnswerWait = Millis(50);
+
+// The cluster that a host joins.
+struct HostPlan {
+  SshOptions ssh;
+  std::string cluster;  // ClusterRecord::Id
+  Address controller;
+  std::string key;  // the content of the cluster's key file
+  ProgramFolder program;
+  std::vector<Host> outdated = {};  // the earlier settings of the hosts whose worker is replaced
+  std::vector<Host> relays = {};    // for the gateways of the hosts
+};
+
+// The variables of host.sh.
+using HostVariables = std::map<std::string, std::string>;
+
+// Returns the folder of a host's files, below Fanmill's folder there.
+std::string FolderOn(const std::string& cluster, const Host& host);
+
+// `arguments` become the script's "$@".
+RemoteCall CallOf(const std::string& cluster, const Host& host, const std::string& verb,
+                  HostVariables variables = {}, const std::vector<std::string>& arguments = {});
+
+HostVariables VariablesOf(const Address& controller);
+
+// Returns the call that installs the key and `program`, and runs `argv`. Unless the archive is
+// sent, a host without the program answers "program".
+enum class Archive { kNotSent, kSent };
+RemoteCall StartCallOf(const HostPlan& plan, const Host& host, const std::string& verb,
+                       const ProgramFolder& program, Archive archive, HostVariables variables,
+                       const std::vector<std::string>& argv);
+
+// "started 4711" as two parts. A call without an answer has the word "failed".
+struct HostAnswer {
+  explicit HostAnswer(const RemoteAnswer& answer);
+  bool failed() const { return word == "failed"; }
+
+  std::string word;
+  std::string rest;
+};
+
+// Makes one call. Fails only if the user interrupts it.
+absl::StatusOr<RemoteAnswer> AskHost(const SshOptions& ssh, RemoteCall call,
+                                     const LaunchHooks& hooks);
+
+// Returns the lines that explain why a process has ended, as one line. `log`: the end of its log.
+std::string CauseInLog(const std::string& log);
+
+// Returns the rule that a firewall needs for a cluster or a relay at this port.
+std::string FirewallAdvice(uint16_t port);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_CLI_FLEET_HOSTS_HOST_CALL_H_

@@ -1,0 +1,201 @@
+// StartHosts, which fleet_hosts.h declares.
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/hosts/host_failures.h"
+#include "cli/fleet/hosts/host_workers.h"
+#include "lib/command/shell_quote.h"
+#include "lib/core/printable.h"
+#include "lib/net/address.h"
+#include "lib/net/own_cluster.h"
+
+namespace fanmill::cli {
+namespace {
+
+using fleet::FindHost;
+using fleet::Host;
+
+constexpr size_t kSettingsBytesShown = 200;
+constexpr size_t kDoublesNamed = 4;
+
+std::string TextOfFile(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+// Returns the name of each ready worker's machine, by the worker's name.
+std::map<std::string, std::string> MachinesOfWorkers(client::Cluster& cluster) {
+  std::map<std::string, std::string> machines;
+  const absl::StatusOr<client::ClusterStatus> status = cluster.Status();
+  if (!status.ok()) return machines;
+  for (const client::MemberStatus& member : status->members) {
+    if (member.role == "worker" && member.ready && !member.gone)
+      machines[member.name] = member.host;
+  }
+  return machines;
+}
+
+// A new host gets the setup and the worker options on which all recorded hosts agree: without them,
+// the tasks of a batch would run in different environments.
+std::vector<Host> WithRecordedSettings(std::vector<Host> hosts, const std::vector<Host>& recorded) {
+  Host common;
+  const auto is_like_first = [&](const Host& host) { return host.worker == recorded[0].worker; };
+  if (!recorded.empty() && std::ranges::all_of(recorded, is_like_first)) {
+    common.worker = recorded[0].worker;
+  }
+  bool is_inherited = false;
+  for (Host& host : hosts) {
+    const Host* const known = FindHost(recorded, host.name);
+    const Host complete = host.WithDefaults(known != nullptr ? *known : common);
+    is_inherited |= known == nullptr && !complete.HasSameWorker(host);
+    host = complete;
+  }
+  if (is_inherited) {
+    Say("new hosts get the settings of the other hosts, unless you pass others:" +
+        Printable(common.Line(), kSettingsBytesShown));
+  }
+  return hosts;
+}
+
+// New settings need a new worker. A ready worker stays, with its settings, because it may run
+// tasks. So does a relay that a ready worker uses.
+void PlanChanges(const fleet::ClusterRecord& record, client::Cluster& cluster,
+                 std::vector<Host>& hosts, fleet::HostPlan& plan) {
+  const std::vector<Host>& reached = record.reached_hosts();
+  const std::map<std::string, std::string> ready = MachinesOfWorkers(cluster);
+  std::set<std::string> in_use;
+  for (const Host& host : reached) {
+    if (ready.contains(host.name)) in_use.insert({host.name, fleet::RelayOf(host).name});
+  }
+  // Returns false if `wanted` has to keep its last settings.
+  const auto change = [&](Host& wanted) {
+    const Host* const last = FindHost(reached, wanted.name);
+    if (last == nullptr || wanted.HasSameWorker(*last)) return true;
+    if (in_use.contains(wanted.name)) {
+      wanted = *last;
+      return false;
+    }
+    plan.outdated.push_back(*last);
+    return true;
+  };
+  const std::string state = StateWords(record.state());
+  for (Host& host : hosts) {
+    if (const std::string line = host.Line(); !change(host)) {
+      Say(absl::StrCat(host.name, ": its running worker keeps its settings. To change them: ",
+                       state.empty() ? "" : "FANMILL_STATE=" + ShellQuote(record.state()) + " ",
+                       "fanmill drain ", ShellQuote(host.name), "; fanmill add", state, " ",
+                       ShellQuote(line)));
+    }
+    if (host.route.kind != fleet::Route::kGateway) continue;
+    Host relay = fleet::RelayOf(host);
+    if (FindHost(plan.relays, relay.name) != nullptr) continue;
+    change(relay);
+    plan.relays.push_back(std::move(relay));
+  }
+}
+
+// Workers elsewhere cannot reach a controller that listens on 127.0.0.1 only.
+absl::Status CheckReach(const Address& controller, const std::vector<Host>& hosts,
+                        const fleet::SshOptions& ssh) {
+  const auto has_tunnel = [](const Host& host) { return host.route.kind == fleet::Route::kTunnel; };
+  if (std::ranges::any_of(hosts, has_tunnel) && !fleet::CallsSsh(ssh)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a tunnel needs options of ssh, but '", Printable(ssh.command, kTypedBytesShown),
+        "' is another program; pass --ssh a command that contains ssh"));
+  }
+  if (!IsLocal(controller) || std::ranges::all_of(hosts, has_tunnel)) return absl::OkStatus();
+  const absl::StatusOr<std::string> seen = fleet::AddressSeenBy(hosts, ssh, HooksOfCommand());
+  if (!seen.ok()) return seen.status();
+  if (controller.tcp() && IsLocal(Address{*seen, 0, ""})) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the cluster at ", controller.ForPeople(),
+      " accepts only workers on this machine. To use other hosts: fanmill down, then fanmill up "
+      "HOST...; its batches continue. Or pass --tunnel"));
+}
+
+// Whatever happens after this, `fanmill down` looks for the workers and relays.
+absl::Status PutOnRecord(fleet::ClusterRecord& record, const fleet::HostPlan& plan,
+                         const std::vector<Host>& hosts) {
+  absl::Status recorded = RecordSsh(record, plan.ssh);
+  for (const Host& host : hosts) {
+    recorded.Update(record.PutHost(host));
+    recorded.Update(record.PutReachedHost(host));
+  }
+  for (const Host& relay : plan.relays) recorded.Update(record.PutReachedHost(relay));
+  return recorded;
+}
+
+// Different machines may have the same host name, so both workers stay.
+void ReportDoubles(const fleet::ClusterRecord& record, const std::vector<Host>& started,
+                   client::Cluster& cluster) {
+  std::map<std::string, std::vector<std::string>> by_machine;
+  const std::map<std::string, std::string> machines = MachinesOfWorkers(cluster);
+  for (const Host& host : record.hosts()) {
+    const auto machine = machines.find(host.name);
+    if (machine != machines.end()) by_machine[machine->second].push_back(host.name);
+  }
+  const auto is_started = [&](const std::string& name) {
+    return FindHost(started, name) != nullptr;
+  };
+  for (auto& [machine, names] : by_machine) {
+    const size_t count = names.size();
+    if (count < 2 || std::ranges::none_of(names, is_started)) continue;
+    if (count > kDoublesNamed) names.erase(names.begin() + kDoublesNamed - 1, names.end() - 1);
+    const std::string last = std::move(names.back());
+    names.pop_back();
+    Say(absl::StrCat(absl::StrJoin(names, ", "), count > kDoublesNamed ? ", ..." : "", " and ",
+                     last, " seem to be the same machine (", Printable(machine, kTypedBytesShown),
+                     "), which now runs ", count, " workers; to remove one: fanmill drain ",
+                     ShellQuote(last)));
+  }
+}
+
+}  // namespace
+
+int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
+               const std::vector<Host>& hosts, client::Cluster& cluster, Duration patience) {
+  const auto missing = [](const absl::Status& why) {
+    const int code = Complain(why);
+    return std::max<int>(code, kExitNoReceipt);  // the cluster itself is running
+  };
+  absl::StatusOr<Address> controller = ParseAddress(record.address(), kControlPort);
+  if (!controller.ok()) return missing(controller.status());
+  if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return missing(usable);
+  const absl::StatusOr<std::string> id = record.Id();
+  if (!id.ok()) return missing(id.status());
+  absl::StatusOr<fleet::ProgramFolder> program =
+      fleet::PackWorker(fleet::OwnFolder() + "/fanmill-worker");
+  if (!program.ok()) return missing(program.status());
+  fleet::HostPlan plan{ssh, *id, *controller, TextOfFile(record.KeyFile()), *std::move(program)};
+  std::vector<Host> wanted = WithRecordedSettings(hosts, record.hosts());
+  PlanChanges(record, cluster, wanted, plan);
+  if (absl::Status reach = CheckReach(*controller, wanted, ssh); !reach.ok()) return missing(reach);
+
+  const std::vector<Host> reached_before = record.reached_hosts();
+  absl::Status recorded = PutOnRecord(record, plan, wanted);
+  if (!recorded.ok()) return missing(recorded);
+  fleet::HostStart start(plan, cluster, HooksOfCommand());
+  const absl::StatusOr<size_t> failed = start.Run(wanted, patience);
+  for (const std::string& name : start.unreached()) {
+    const Host* const before = FindHost(reached_before, name);
+    recorded.Update(before != nullptr ? record.PutReachedHost(*before)
+                                      : record.DropReachedHost(name));
+  }
+  recorded.Update(fleet::UpdateHostFailures(record.state(), start.outcomes()));
+  if (!failed.ok()) return missing(failed.status());
+  if (!recorded.ok()) return missing(recorded);
+  ReportDoubles(record, wanted, cluster);
+  if (*failed == 0) return kExitOk;
+  Say("if ssh works and a worker does not become ready, fanmill doctor finds the cause");
+  return kExitNoReceipt;
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,138 @@
+#include "cli/fleet/hosts/program_folder.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <cstdio>
+#include <fstream>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
+#include "lib/command/shell_quote.h"
+#include "lib/journal/crc32c.h"
+#include "lib/os/process.h"
+
+namespace fanmill::fleet {
+namespace {
+
+constexpr size_t kTarBlock = 512;
+
+struct Libraries {
+  std::map<std::string, std::string> paths;  // by name; with the loader
+  std::string loader;                        // its name
+};
+
+std::string NameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+std::string OutputOf(const std::string& command) {
+  std::string output;
+  FILE* const pipe = popen(command.c_str(), "re");
+  if (pipe == nullptr) return output;
+  char bytes[4096];
+  while (const size_t size = fread(bytes, 1, sizeof bytes, pipe)) output.append(bytes, size);
+  pclose(pipe);
+  return output;
+}
+
+// The loader lists the libraries and does not run the program (ld.so(8)). It prints
+// "\tlibzmq.so.5 => /lib/libzmq.so.5 (0x7f00)", and a path instead of a name for itself.
+absl::StatusOr<Libraries> LibrariesOf(const std::string& executable) {
+  Libraries libraries;
+  const std::string list = OutputOf(absl::StrCat("LD_PRELOAD= LD_TRACE_LOADED_OBJECTS=1 ",
+                                                 ShellQuote(executable), " --version 2>/dev/null"));
+  const std::vector<std::string> lines = absl::StrSplit(list, '\n');
+  for (const std::string& line : lines) {
+    if (absl::EndsWith(line, "not found")) {
+      return absl::UnavailableError(absl::StrCat("cannot pack ", executable, " for other hosts:",
+                                                 line.substr(1), " on this machine; install it"));
+    }
+    const size_t end = line.rfind(" (0x");
+    if (end == std::string::npos) continue;
+    const size_t arrow = line.find(" => ");
+    const size_t begin = arrow == std::string::npos ? 1 : arrow + 4;
+    const std::string path = line.substr(begin, end - begin);
+    if (path[0] != '/') continue;  // the kernel's own
+    const std::string name = NameOf(line.substr(1, std::min(arrow, end) - 1));
+    if (line[1] == '/') libraries.loader = name;
+    libraries.paths[name] = path;
+  }
+  if (!libraries.loader.empty()) return libraries;
+  return absl::UnavailableError(
+      absl::StrCat("cannot pack ", executable,
+                   " for other hosts: cannot list its libraries. Check that ldd shows them"));
+}
+
+// The tasks inherit no variable from this script. The loader replaces $ORIGIN by the folder, also
+// if the folder's path contains a colon.
+std::string StartScript(const std::string& loader, const std::string& program) {
+  return absl::StrCat("#!/bin/sh\nexec \"${0%start}./", loader,
+                      "\" --library-path '$ORIGIN' \"${0%start}./", program, "\" \"$@\"\n");
+}
+
+// A file as POSIX describes it under "ustar Interchange Format". Owner and time are constant, so
+// that equal files give equal bytes. GNU tar warns about the time 0.
+std::string TarEntry(const std::string& name, const std::string& content) {
+  std::string entry(kTarBlock, '\0');
+  const auto put = [&entry](size_t at, const std::string& text) {
+    entry.replace(at, text.size(), text);
+  };
+  put(0, name);
+  put(100, "0000755");  // mode
+  put(108, "0000000");  // user
+  put(116, "0000000");  // group
+  put(124, absl::StrFormat("%011o", content.size()));
+  put(136, "00000000001");  // time
+  put(148, "        ");     // the sum counts its own field as spaces
+  put(156, "0");            // a regular file
+  put(257, "ustar");
+  put(263, "00");
+  uint32_t sum = 0;
+  for (const char byte : entry) sum += static_cast<unsigned char>(byte);
+  put(148, absl::StrFormat("%07o", sum));
+  entry[155] = '\0';
+  entry += content;
+  entry.resize((entry.size() + kTarBlock - 1) / kTarBlock * kTarBlock);
+  return entry;
+}
+
+}  // namespace
+
+absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
+                                          const std::string& program) {
+  absl::StatusOr<Libraries> libraries = LibrariesOf(executable);
+  if (!libraries.ok()) return libraries.status();
+  libraries->paths[program] = executable;
+  std::string archive = TarEntry("start", StartScript(libraries->loader, program));
+  ProgramFolder folder;
+  folder.files = {"start"};
+  for (const auto& [name, path] : libraries->paths) {
+    std::ifstream file(path, std::ios::binary | std::ios::ate);
+    std::string content(file ? static_cast<size_t>(file.tellg()) : 0, '\0');
+    file.seekg(0).read(content.data(), static_cast<std::streamsize>(content.size()));
+    if (!file || content.empty()) {
+      return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno)));
+    }
+    archive += TarEntry(name, content);
+    folder.files.push_back(name);
+  }
+  archive.append(2 * kTarBlock, '\0');
+
+  folder.name = absl::StrFormat("%s-%s-%08x", program, Version(), Crc32c(archive));
+  folder.file = FileDescriptor(memfd_create(program.c_str(), MFD_CLOEXEC));
+  if (folder.file.get() < 0 || !WriteAll(folder.file.get(), archive)) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot pack ", executable, " for other hosts: ", ErrorText(errno)));
+  }
+  folder.archive = absl::StrCat("/proc/", getpid(), "/fd/", folder.file.get());
+  return folder;
+}
+
+}  // namespace fanmill::fleet

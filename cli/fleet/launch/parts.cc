@@ -1,0 +1,136 @@
+#include "cli/fleet/launch/parts.h"
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "cli/fleet/launch/ports.h"
+#include "lib/net/own_cluster.h"
+
+namespace fanmill::fleet {
+namespace {
+
+// From the port of the controller.
+constexpr uint32_t kSinkOffset = 2;
+constexpr uint32_t kVentilatorOffset = 3;
+constexpr uint32_t kLanesOffset = 100;
+
+// A worker on another host ends by itself if `fanmill down` could not reach it.
+constexpr char kLostAfter[] = "1h";
+
+// A setup may change the directory.
+std::string FullPath(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path full = std::filesystem::absolute(path, error);
+  return error ? path : full.string();
+}
+
+const std::string& JournalsOf(const Plan& plan) {
+  return plan.journals.empty() ? plan.state : plan.journals;
+}
+
+Part Make(const Plan& plan, const std::string& role, const std::string& name,
+          std::vector<std::string> flags) {
+  Part part{name, {absl::StrCat(plan.programs, "/fanmill-", role)}};
+  part.argv.insert(part.argv.end(), flags.begin(), flags.end());
+  if (!plan.log_folder.empty()) {
+    part.argv.insert(part.argv.end(),
+                     {"--log", absl::StrCat(FullPath(plan.log_folder), "/", name, ".log")});
+  }
+  if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", FullPath(plan.key_file)});
+  return part;
+}
+
+// The flags with which a role listens. Beside a controller at port N, a multiple of 1000, all ports
+// of the cluster are from N to N+999: one line in a firewall. Beside another port they take free
+// ones.
+std::vector<std::string> ListenOf(const std::string& role, const std::string& listen) {
+  if (absl::StartsWith(listen, "ipc://")) return {"--listen", "127.0.0.1:0"};
+  const size_t colon = listen.rfind(':');
+  const bool has_port = colon != std::string::npos && listen.find(']', colon) == std::string::npos;
+  const std::string host = has_port ? listen.substr(0, colon) : listen;
+  uint32_t port = 0;
+  if (!has_port || (absl::SimpleAtoi(listen.substr(colon + 1), &port) && port == kControlPort)) {
+    return {"--listen", host};  // the usual ports
+  }
+  if (!HasOwnPorts(port)) return {"--listen", host + ":0"};
+  if (role == "sink") return {"--listen", absl::StrCat(host, ":", port + kSinkOffset)};
+  return {"--listen", absl::StrCat(host, ":", port + kVentilatorOffset), "--lane-ports",
+          absl::StrCat(port + kLanesOffset, "-", port + kPortsOfCluster - 1)};
+}
+
+}  // namespace
+
+std::string OwnFolder() {
+  std::error_code error;
+  return std::filesystem::read_symlink("/proc/self/exe", error).parent_path().string();
+}
+
+Part ControllerOf(const Plan& plan, const std::string& address_file) {
+  return Make(plan, "controller", "controller",
+              {"--listen", plan.listen, "--state", JournalsOf(plan), "--durability",
+               plan.durability, "--address-file", address_file});
+}
+
+std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
+  std::vector<Part> roles;
+  for (const char* role : {"ventilator", "sink"}) {
+    std::vector<std::string> flags = ListenOf(role, plan.listen);
+    flags.insert(flags.end(), {"--controller", controller, "--state", JournalsOf(plan),
+                               "--durability", plan.durability});
+    roles.push_back(Make(plan, role, role, std::move(flags)));
+  }
+  return roles;
+}
+
+Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) {
+  const std::string name = absl::StrCat("worker-", number);
+  Part worker = Make(plan, "worker", name, {"--controller", controller, "--name", name});
+  if (plan.slots > 0) {
+    worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
+  }
+  worker.argv = WithSettings(std::move(worker.argv), plan.worker);
+  return worker;
+}
+
+Part AllocateOf(const Plan& plan, const std::string& controller) {
+  return {kAllocate,
+          {plan.programs + "/fanmill", kAllocate, "--slurm", "--state", plan.state, "--controller",
+           controller, "--key", plan.key_file}};
+}
+
+std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {
+  if (name == "controller") return ControllerOf(plan, absl::StrCat(plan.state, "/", kAddressFile));
+  if (name == kAllocate) return AllocateOf(plan, plan.listen);
+  for (Part& role : RolesOf(plan, plan.listen)) {
+    if (role.name == name) return std::move(role);
+  }
+  uint32_t number = 0;
+  if (!absl::SimpleAtoi(name.substr(name.rfind('-') + 1), &number)) return std::nullopt;
+  Part worker = WorkerOf(plan, plan.listen, number);
+  if (worker.name != name) return std::nullopt;
+  return worker;
+}
+
+Part SupervisorOf(const std::string& state) {
+  return {"supervisor", {OwnFolder() + "/fanmill", "supervise", "--state", FullPath(state)}};
+}
+
+Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,
+              const std::string& controller) {
+  const std::string cache = ".cache/fanmill/";
+  const std::string own = absl::StrCat(cache, folder);
+  Part worker{
+      host.name,
+      {absl::StrCat(cache, program, "/start"), "--controller", controller, "--key", own + "/key",
+       "--name", host.name, "--log", own + "/log", "--controller-timeout", kLostAfter}};
+  if (host.slots > 0) {
+    worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(host.slots)});
+  }
+  return worker;
+}
+
+}  // namespace fanmill::fleet

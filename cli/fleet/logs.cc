@@ -1,0 +1,165 @@
+// This command does not open the cluster's record, so it works while `fanmill up` or `down` waits.
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "cli/base/command.h"
+#include "cli/base/stdout.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/hosts/host_failures.h"
+#include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/slurm/allocation.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "lib/core/printable.h"
+#include "lib/daemon/flags.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kLogBytesAtOnce = 1 << 16;
+
+struct LogsOptions {
+  std::string state;
+  std::string name;
+  std::string ssh;
+};
+
+// Returns the hosts and relays that may have a log of the cluster.
+std::vector<fleet::Host> HostsWithLog(const std::string& state) {
+  std::vector<fleet::Host> hosts;
+  std::ifstream file(state + "/reached_hosts");
+  for (std::string line; std::getline(file, line);) {
+    const std::optional<fleet::Host> host = fleet::ParseHost(line).value_or(std::nullopt);
+    if (host.has_value()) hosts.push_back(*host);
+  }
+  return hosts;
+}
+
+// Returns the files that may hold the log with this name, the most recent one first.
+std::vector<std::string> LogFilesOf(const std::string& state, const std::string& name) {
+  const std::string file = fleet::Host{name}.FileName();
+  const std::string job(absl::StripPrefix(file, fleet::WorkerNameOf("")));
+  std::vector<std::string> files = {absl::StrCat(state, "/log/", file, ".log"),
+                                    fleet::KeptHostLog(state, {name})};
+  if (const std::optional<fleet::SlurmPlan> slurm = RecordedSlurm(state)) {
+    files.push_back(slurm->LogOf(job));
+  }
+  files.push_back(absl::StrCat(state, "/log/job-", job, ".log"));
+  return files;
+}
+
+void AddLogNames(const std::string& folder, std::set<std::string>& names) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  for (fs::directory_iterator file(folder, error); !error && file != fs::end(file);
+       file.increment(error)) {
+    if (file->path().extension() != ".log") continue;
+    const std::string stem = file->path().stem().string();
+    const bool is_kept = stem.starts_with("host-") || stem.starts_with("job-");
+    names.insert(is_kept ? stem.substr(stem.find('-') + 1) : stem);
+  }
+}
+
+int ListLogs(const std::string& state) {
+  std::set<std::string> names;
+  AddLogNames(state + "/log", names);
+  if (const std::optional<fleet::SlurmPlan> slurm = RecordedSlurm(state)) {
+    AddLogNames(slurm->JobFolder(), names);
+  }
+  for (const fleet::Host& host : HostsWithLog(state)) {
+    names.erase(host.FileName());
+    names.insert(host.name);
+  }
+  if (!names.empty()) return PrintOut(absl::StrJoin(names, "\n") + "\n");
+  return Complain(absl::UnavailableError(
+      absl::StrCat("there are no logs in ", state, "; to start a cluster: fanmill up")));
+}
+
+int PrintLogFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes(kLogBytesAtOnce, '\0');
+  while (file.read(bytes.data(), kLogBytesAtOnce) || file.gcount() > 0) {
+    const int code = PrintOut(bytes.substr(0, static_cast<size_t>(file.gcount())));
+    if (code != kExitOk) return code;
+  }
+  if (file.eof()) return kExitOk;
+  return Complain(
+      absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno))));
+}
+
+int PrintHostLog(const LogsOptions& options, const fleet::Host& host) {
+  WatchSignals();
+  const fleet::SshOptions ssh = SshOf(options.state, options.ssh);
+  if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return Complain(usable);
+  std::string cluster;
+  std::ifstream(options.state + "/id") >> cluster;
+  const absl::StatusOr<std::string> log = fleet::ReadHostLog(ssh, cluster, host, HooksOfCommand());
+  if (!log.ok()) return Complain(log.status());
+  if (log->empty()) Say(absl::StrCat("the log on ", host.name, " is empty"));
+  return PrintOut(*log);
+}
+
+int Logs(const LogsOptions& options) {
+  if (options.name.empty()) return ListLogs(options.state);
+  const std::vector<fleet::Host> hosts = HostsWithLog(options.state);
+  if (const fleet::Host* const host = fleet::FindHost(hosts, options.name)) {
+    return PrintHostLog(options, *host);
+  }
+  for (const std::string& file : LogFilesOf(options.state, options.name)) {
+    std::error_code error;
+    if (std::filesystem::exists(file, error)) return PrintLogFile(file);
+  }
+  const std::string name = Printable(options.name, kTypedBytesShown);
+  const fleet::HostFailures failures = fleet::ReadHostFailures(options.state);
+  if (const auto failure = failures.find(options.name); failure != failures.end()) {
+    return Complain(absl::UnavailableError(
+        absl::StrCat(name, " has no log, because no worker has started there: ", failure->second)));
+  }
+  return Complain(absl::NotFoundError(absl::StrCat("there is no log of '", name,
+                                                   "'; to list all logs: fanmill logs",
+                                                   StateWords(options.state))));
+}
+
+}  // namespace
+
+void AddLogs(CommandSpec& app) {
+  auto options = std::make_shared<LogsOptions>();
+  CommandSpec* logs = app.AddSubcommand(
+      "logs",
+      "Print the log of a host, a Slurm job or a local process.\n\n"
+      "The command reads the last MiB of a host's log over ssh. The logs of a cluster that fanmill "
+      "up started are still there after fanmill down. Without a name, it lists all logs.");
+  logs->option_group = kGeneralOptions;
+  Option* const name =
+      logs->AddOption("NAME", options->name,
+                      "a host, the id of a Slurm job, or a process such as controller or worker-1")
+          ->Check(NotEmpty)
+          ->ValueName("");
+  logs->AddOption("--host", options->name, "the same as NAME")
+      ->Check(NotEmpty)
+      ->Excludes(name)
+      ->ValueName("NAME");
+  logs->AddOption("--ssh", options->ssh, "ssh command")
+      ->Check(NotEmpty)
+      ->Default("that of fanmill up")
+      ->ValueName("COMMAND");
+  AddStateOption(*logs, options->state);
+  logs->footer =
+      "  fanmill logs --host node3\n"
+      "  fanmill logs 4711_2                    # a Slurm job\n\n"
+      "Exit codes: 0 success, 2 wrong usage or no such log, 5 the log cannot be read, 128+N ended "
+      "by signal N.";
+  logs->run = [options] { return Logs(*options); };
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,87 @@
+// Keeps the options of `fanmill up`, also after `fanmill down`, and combines them with the options
+// of the next command. Hosts and Slurm jobs have their settings in their own files.
+#ifndef FANMILL_CLI_FLEET_RECORD_CLUSTER_SETTINGS_H_
+#define FANMILL_CLI_FLEET_RECORD_CLUSTER_SETTINGS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/fleet/hosts/host.h"
+#include "cli/fleet/launch/parts.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/worker_settings.h"
+#include "cli/fleet/slurm/slurm_plan.h"
+
+namespace fanmill::fleet {
+
+// The options --listen, --address and --port.
+struct Place {
+  std::string listen = {};
+  std::string address = {};
+  std::optional<uint16_t> port = {};
+
+  bool empty() const { return listen.empty() && address.empty() && !port.has_value(); }
+  bool operator==(const Place&) const = default;
+};
+
+// An empty value stands for the default.
+struct ClusterSettings {
+  std::optional<uint32_t> workers = {};  // on this machine
+  uint32_t slots = 0;                    // of each of them
+  WorkerSettings worker = {};            // of each of them
+  std::string durability = {};
+  std::optional<bool> restarts = {};
+  Place place = {};
+  std::vector<std::string> drained = {};  // the names of the workers here that must not start again
+  std::string journal_machine = {};       // it has the journals, if they are not in the directory
+
+  // The file `settings` in the cluster's directory has these lines: NAME VALUE.
+  std::vector<std::string> Lines() const;
+  static ClusterSettings Parse(const std::vector<std::string>& lines);
+  bool operator==(const ClusterSettings&) const = default;
+};
+
+// If an earlier version has started the cluster, the settings come from the running processes.
+ClusterSettings RecordedSettings(const std::string& state);
+absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& settings);
+
+// Returns the settings with those of `typed` in place of the same ones in `earlier`.
+WorkerSettings Overridden(const WorkerSettings& earlier, const WorkerSettings& typed);
+
+// All that one or several `fanmill up` have asked for.
+struct Request {
+  ClusterSettings settings = {};
+  std::vector<Host> hosts = {};
+  std::optional<SlurmPlan> slurm = {};
+
+  bool IsRemote() const { return !hosts.empty() || slurm.has_value(); }
+};
+
+enum class ClusterState {
+  kNone,     // no cluster has started, or `fanmill down` has ended it
+  kStopped,  // by a crash or a shutdown
+  kRunning,
+};
+ClusterState StateOfCluster(const std::string& state);
+
+// Returns the part of `remembered` that still applies beside `typed`. For a new cluster, typed
+// hosts or Slurm options replace all earlier ones. Otherwise they are added.
+Request StillApplying(Request remembered, const Request& typed, ClusterState state);
+// Returns both in one, with the number of workers. If `typed` has neither hosts, jobs nor a number
+// of workers, its slots and worker settings apply to all workers. REQUIRES: `kept` is from
+// StillApplying.
+Request Combined(const Request& kept, const Request& typed);
+
+// Returns the request in the words of a command line, without defaults. Long lists are cut.
+// `is_remote`: whether the cluster has hosts or jobs, so that its default is no worker here.
+std::string Describe(const Request& request, bool is_remote);
+
+// Fills in the parts of `plan` that the settings decide.
+void Apply(const ClusterSettings& settings, Plan& plan);
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_CLI_FLEET_RECORD_CLUSTER_SETTINGS_H_

@@ -1,0 +1,64 @@
+#include "cli/fleet/slurm/slurm_report.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "lib/core/printable.h"
+
+namespace fanmill::fleet {
+namespace {
+
+constexpr size_t kReportFieldBytesMax = 1000;
+
+std::string ReportLine(std::vector<std::string> fields) {
+  for (std::string& field : fields) field = Printable(field, kReportFieldBytesMax);
+  return absl::StrJoin(fields, "\t") + "\n";
+}
+
+}  // namespace
+
+std::string ReportedJob::Line() const {
+  return absl::StrCat("job ", id, node.empty() ? "" : " on " + node, ": ", state,
+                      reason.empty() ? "" : " (" + reason + ")");
+}
+
+void SlurmReport::Add(const SlurmProblem& problem, bool blocks) {
+  summary.push_back(problem.text);
+  summary.push_back("  fix: " + problem.fix);
+  if (!blocks) return;
+  is_awaited = true;
+  problems.push_back(problem);
+}
+
+std::string SlurmReport::Text() const {
+  std::string text;
+  for (const std::string& line : summary) text += ReportLine({line});
+  for (const ReportedJob& job : jobs) {
+    text += ReportLine({"job", job.id, job.state, job.node, job.reason});
+  }
+  if (is_awaited) text += ReportLine({"awaited", "yes"});
+  for (const SlurmProblem& problem : problems) {
+    text += ReportLine({"problem", problem.cause, problem.text, problem.fix});
+  }
+  return text;
+}
+
+SlurmReport SlurmReport::Parse(const std::string& text) {
+  SlurmReport report;
+  const std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
+  for (const std::string& line : lines) {
+    const std::vector<std::string> fields = absl::StrSplit(line, '\t');
+    if (fields.size() == 1) {
+      report.summary.push_back(line);
+    } else if (fields[0] == "job" && fields.size() >= 5) {
+      report.jobs.push_back({fields[1], fields[2], fields[3], fields[4]});
+    } else if (fields[0] == "awaited") {
+      report.is_awaited = true;
+    } else if (fields[0] == "problem" && fields.size() >= 4) {
+      report.problems.push_back({fields[1], fields[2], fields[3]});
+    }
+  }
+  return report;
+}
+
+}  // namespace fanmill::fleet

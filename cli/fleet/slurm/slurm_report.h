@@ -1,0 +1,49 @@
+// SlurmReport: what `fanmill allocate` knows about the cluster's jobs. It keeps the report in a
+// file, so that other commands show it without a request to Slurm.
+#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_
+#define FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_
+
+#include <string>
+#include <vector>
+
+namespace fanmill::fleet {
+
+struct SlurmProblem {
+  std::string cause;  // a fixed word for programs, such as "slurm_time_limit"
+  std::string text;
+  std::string fix;
+
+  bool operator==(const SlurmProblem&) const = default;
+};
+
+struct ReportedJob {
+  std::string id;
+  std::string
+      state;  // waiting, starting, running, silent (without a worker), suspended, ending or failed
+  std::string node;    // empty: none, or not known
+  std::string reason;  // why it waits or has failed
+
+  // "job 12_1 on n3: failed (REASON)"
+  std::string Line() const;
+  bool operator==(const ReportedJob&) const = default;
+};
+
+struct SlurmReport {
+  std::vector<std::string> summary;    // lines: the number of jobs, and why there are no more
+  std::vector<ReportedJob> jobs;       // those in Slurm's queue, then the last ones that failed
+  bool is_awaited = false;             // a batch cannot go on without a further job
+  std::vector<SlurmProblem> problems;  // why that job does not come
+
+  // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.
+  void Add(const SlurmProblem& problem, bool blocks);
+
+  // The file has the lines of the summary, and other lines whose fields are separated by tabs.
+  std::string Text() const;
+  static SlurmReport Parse(const std::string& text);
+
+  bool operator==(const SlurmReport&) const = default;
+};
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_

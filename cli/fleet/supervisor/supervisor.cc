@@ -1,0 +1,331 @@
+#include "cli/fleet/supervisor/supervisor.h"
+
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <ctime>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/hosts/host_call.h"
+#include "cli/fleet/launch/start_free.h"
+#include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/supervisor/supervisor_record.h"
+#include "cli/fleet/up_plan.h"
+#include "lib/net/trace.h"
+#include "lib/os/await_events.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr Duration kWatchEvery = Millis(500);
+constexpr Duration kWatchPerPart = Millis(1);  // this bounds the cost of many workers
+constexpr Duration kWatchEveryInRepair = Millis(100);
+constexpr Duration kRereadEvery = Seconds(2);
+constexpr Duration kControllerPatience = Seconds(1);
+constexpr Duration kHostStartPatience = Seconds(60);
+// After this time, starts that still wait are repeated together with those of further hosts.
+constexpr Duration kHostStartTurn = Seconds(10);
+constexpr Duration kHostStartEndPatience = Seconds(2);
+constexpr Duration kBusyRecordRetry = Millis(100);
+constexpr uint32_t kProbeFanout = 32;
+constexpr char kProbeScript[] =
+    "read -r up rest </proc/uptime; printf '\\n@fanmill %s\\n' \"${up%.*}\"\n";
+
+fleet::HostRestarts::Probe ProbeOf(const fleet::RemoteAnswer& answer) {
+  using Result = fleet::HostRestarts::Probe::Result;
+  if (answer.lines.empty()) {
+    // A site may block a machine whose logins fail every few seconds.
+    const bool is_refused =
+        absl::StrContains(answer.error, "password") || absl::StrContains(answer.error, "host key");
+    return {is_refused ? Result::kRefused : Result::kUnreached};
+  }
+  uint32_t uptime = 0;
+  if (!absl::SimpleAtoi(answer.lines.front(), &uptime)) return {};
+  return {Result::kReplied, Seconds(uptime)};
+}
+
+std::string WhyRestarted(const client::MemberStatus* worker, const char* otherwise) {
+  if (worker == nullptr || worker->death.empty()) return otherwise;
+  return absl::StrCat("the worker died (", worker->death, ")");
+}
+
+}  // namespace
+
+Supervisor::Supervisor(std::string state, pid_t keeper)
+    : state_(std::move(state)),
+      keeper_(keeper),
+      part_restarts_(fleet::RecordedLeft(state_)),
+      host_restarts_(fleet::RecordedLeft(state_)),
+      left_(fleet::RecordedLeft(state_)) {}
+
+Supervisor::~Supervisor() { StopHostStarts(); }
+
+void Supervisor::Run() {
+  std::vector<pollfd> nothing;  // unlike a sleep, this wait ends at a signal
+  while (Look()) {
+    const bool is_hurried = Now() < hurry_until_;
+    AwaitEvents(nothing, (is_hurried ? kWatchEveryInRepair : kWatchEvery) +
+                             kWatchPerPart * static_cast<int64_t>(parts_.size()));
+  }
+}
+
+// Returns false if the supervisor's work is over.
+bool Supervisor::Look() {
+  if (SignalSeen() != 0 || (getppid() != keeper_ && ReplaceKeeper())) return false;
+  const bool is_due = Now() >= read_due_;
+  if (is_due) {
+    if (!IsOnRecord()) return false;
+    ReadRecord();
+  }
+  std::vector<fleet::PartRestarts::Process> parts;
+  parts.reserve(parts_.size());
+  for (const fleet::RecordedProcess& part : parts_) {
+    parts.push_back({part.name, static_cast<uint64_t>(part.pid), part.Runs(), part.IsWorker()});
+  }
+  if (parts.front().runs) Listen();
+  absl::StatusOr<client::ClusterStatus> status;
+  if (parts.front().runs && cluster_ != nullptr &&
+      (part_restarts_.NeedsMembers(parts) || (is_due && !hosts_.empty()))) {
+    status = cluster_->Status();
+  }
+  if (cluster_ != nullptr && cluster_->ShutdownHeard()) return false;
+  const fleet::Members* const members = status.ok() ? &status->members : nullptr;
+  const std::vector<std::string> ended = part_restarts_.Next(Now(), parts, members);
+  if (!ended.empty() && fleet::HasShutDown(state_)) return false;
+  if (!ended.empty()) RestartParts(ended, members);
+  TakeProbes();
+  if (members != nullptr) LookAtHosts(*members);
+  WriteNews();
+  return true;
+}
+
+void Supervisor::ReadRecord() {
+  read_due_ = Now() + kRereadEvery;
+  hosts_ = fleet::RecordedHosts(state_);
+  parts_ = {{.name = "controller"}, {.name = "ventilator"}, {.name = "sink"}};
+  const std::vector<std::string> drained = fleet::RecordedSettings(state_).drained;
+  for (fleet::RecordedProcess& process : fleet::RecordedProcesses(state_)) {
+    const auto server = std::ranges::find(parts_.begin(), parts_.begin() + 3, process.name,
+                                          &fleet::RecordedProcess::name);
+    if (server != parts_.begin() + 3) {
+      *server = std::move(process);
+    } else if (std::ranges::count(drained, process.name) == 0) {
+      parts_.push_back(std::move(process));
+    }
+  }
+}
+
+bool Supervisor::IsOnRecord() const {
+  const std::optional<fleet::RecordedProcess> recorded = fleet::RecordedSupervisor(state_);
+  return recorded.has_value() && recorded->pid == keeper_;
+}
+
+// Returns nothing while a command of the user has the record open.
+std::optional<fleet::ClusterRecord> Supervisor::TryRecord() const {
+  if (!IsOnRecord()) return std::nullopt;  // Open would make a deleted directory again
+  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state_);
+  if (!record.ok() || !IsOnRecord()) return std::nullopt;
+  return *std::move(record);
+}
+
+// Returns true if a new keeper runs. It has a child of its own, so this process then ends.
+bool Supervisor::ReplaceKeeper() const {
+  const std::optional<fleet::ClusterRecord> record = TryRecord();
+  return record.has_value() && fleet::StartSupervisor(*record).ok();
+}
+
+// A new controller may publish its signals at another port, so each one gets a new client.
+void Supervisor::Listen() {
+  if (cluster_ == nullptr || controller_.Line() != parts_.front().Line()) {
+    controller_ = parts_.front();
+    client::Options options = fleet::RecordedClient(state_);
+    options.patience = kControllerPatience;
+    options.interrupted = [this] { return SignalSeen() != 0 || !controller_.Runs(); };
+    cluster_ =
+        options.controller.empty() ? nullptr : client::Cluster::Connect(options).value_or(nullptr);
+  }
+  if (cluster_ != nullptr && !cluster_->Listen().ok()) cluster_.reset();
+}
+
+void Supervisor::RestartParts(const std::vector<std::string>& names,
+                              const fleet::Members* members) {
+  read_due_ = Now();
+  std::optional<fleet::ClusterRecord> record = TryRecord();
+  if (!record.has_value()) return;
+  const fleet::ClusterSettings settings = fleet::RecordedSettings(state_);
+  const fleet::Plan plan = RecordedPlan(*record, settings);
+  const std::vector<fleet::RecordedProcess> running = record->Running();
+  std::vector<fleet::Part> parts;
+  for (const std::string& name : names) {
+    part_restarts_.OnAttempt(Now(), name);
+    const bool is_needed = std::ranges::count(running, name, &fleet::RecordedProcess::name) == 0 &&
+                           std::ranges::count(settings.drained, name) == 0;
+    std::optional<fleet::Part> part = fleet::PartNamed(plan, name);
+    if (is_needed && part.has_value()) parts.push_back(*std::move(part));
+  }
+  if (parts.empty() || plan.listen.empty()) return;
+  std::vector<fleet::Restart> restarts;
+  const fleet::WorkersByName workers(members);
+  fleet::StartHooks hooks;
+  hooks.log = [&record](const std::string& name) { return record->LogOf(name); };
+  hooks.interrupted = [] { return SignalSeen() != 0; };
+  hooks.on_started = [&](const fleet::RecordedProcess& process) {
+    spdlog::warn("event=restarted name={} process={}", process.name, process.pid);
+    restarts.push_back({std::time(nullptr), process.name,
+                        WhyRestarted(workers.Find(process.name), "its process had ended")});
+    // On a full disk, a part without a line in the record is better than none.
+    if (const absl::Status added = record->Add(process); !added.ok()) Complain(added);
+    return absl::OkStatus();
+  };
+  absl::Status status = fleet::StartFree(parts, hooks);
+  status.Update(fleet::RecordRestarts(*record, restarts));
+  if (!status.ok()) Complain(status);
+  hurry_until_ = Now() + kRereadEvery;
+}
+
+void Supervisor::LookAtHosts(const fleet::Members& members) {
+  if (host_starts_.has_value() && host_restarts_.HasReached() &&
+      Now() >= host_starts_began_ + kHostStartTurn) {
+    StopHostStarts();
+  }
+  if (host_starts_.has_value() && !host_starts_->Running()) {
+    host_starts_.reset();
+    host_restarts_.OnStartsEnded(Now());
+  }
+  // A worker that was cut off returns by itself.
+  const fleet::WorkersByName workers(&members);
+  for (const auto& [name, reason] : fleet::ReadHostFailures(state_)) {
+    const client::MemberStatus* const worker = workers.Find(name);
+    if (worker != nullptr && worker->ready && !worker->gone) failures_[name] = "";
+  }
+  std::vector<std::string> names;
+  names.reserve(hosts_.size());
+  for (const fleet::Host& host : hosts_) names.push_back(host.name);
+  Probe(host_restarts_.Next(Now(), names, members));
+  if (!host_starts_.has_value() && host_restarts_.HasReached()) StartReachedHosts();
+}
+
+void Supervisor::Probe(const std::vector<std::string>& names) {
+  if (names.empty()) return;
+  if (!probes_.has_value()) {
+    fleet::SshOptions ssh = SshOf(state_, "");
+    ssh.fanout = kProbeFanout;
+    probes_.emplace(std::move(ssh));
+  }
+  for (const std::string& name : names) {
+    fleet::RemoteCall call = fleet::CallOf("", *fleet::FindHost(hosts_, name), "");
+    call.script = kProbeScript;
+    probes_->Add(std::move(call));
+  }
+  TakeProbes();  // it also starts them
+}
+
+void Supervisor::TakeProbes() {
+  if (!probes_.has_value()) return;
+  while (const std::optional<fleet::RemoteAnswer> answer = probes_->Next(Duration{0})) {
+    host_restarts_.OnProbe(Now(), answer->host, ProbeOf(*answer));
+    if (answer->lines.empty()) {
+      failures_[answer->host] = answer->error;
+    } else {
+      failures_.erase(answer->host);
+      read_due_ = Now();
+    }
+  }
+  if (probes_->Done()) probes_.reset();
+}
+
+// A child does this, because a start may take a minute.
+void Supervisor::StartReachedHosts() {
+  const std::vector<std::string> names = host_restarts_.TakeReached();
+  spdlog::info("event=starting hosts={}", Quoted(absl::StrJoin(names, " ")));
+  fleet::Part child = fleet::SupervisorOf(state_);
+  child.argv.insert(child.argv.end(), names.begin(), names.end());
+  absl::StatusOr<fleet::ChildProcess> started =
+      fleet::ChildProcess::Start(child.argv, absl::StrCat(state_, "/log/", child.name, ".log"));
+  if (!started.ok()) {
+    Complain(started.status());
+    return host_restarts_.OnStartsEnded(Now());
+  }
+  host_starts_ = *std::move(started);
+  host_starts_began_ = Now();
+}
+
+// Unlike a kill, the signal lets the child end its logins.
+void Supervisor::StopHostStarts() {
+  if (!host_starts_.has_value()) return;
+  host_starts_->Signal(SIGTERM);
+  host_starts_->WaitUntilEnded(kHostStartEndPatience);
+}
+
+// For `fanmill status`, and for the next supervisor.
+void Supervisor::WriteNews() {
+  std::set<std::string> left = host_restarts_.left();
+  left.insert(part_restarts_.left().begin(), part_restarts_.left().end());
+  if (left != left_ && IsOnRecord() && fleet::RecordLeft(state_, left).ok()) left_ = left;
+  if (failures_.empty() || host_starts_.has_value()) return;  // Open would end that child
+  fleet::HostFailures recorded = fleet::ReadHostFailures(state_);
+  std::erase_if(failures_,
+                [&recorded](const auto& each) { return recorded[each.first] == each.second; });
+  if (failures_.empty()) return;
+  if (const std::optional<fleet::ClusterRecord> record = TryRecord(); record.has_value()) {
+    (void)fleet::UpdateHostFailures(state_, failures_);
+  }
+  failures_.clear();  // the next look finds them again
+}
+
+int RestartHosts(const std::string& state, const std::vector<std::string>& names) {
+  WatchSignals();
+  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state, [] {
+    WaitFor(kBusyRecordRetry);
+    return SignalSeen() == 0;
+  });
+  if (!record.ok()) return Complain(record.status());
+  record->AllowInterruption();
+  const client::Options own = fleet::RecordedClient(state);
+  const auto cluster = Connect({own.controller, own.key_file});
+  if (!cluster.ok()) return Complain(cluster.status());
+  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  const absl::StatusOr<client::ClusterStatus> before = (*cluster)->Status();
+  if (!before.ok()) return Complain(before.status());
+  const fleet::WorkersByName earlier(&before->members);
+  std::vector<fleet::Host> hosts = record->hosts();
+  std::erase_if(hosts, [&](const fleet::Host& host) {
+    const client::MemberStatus* const worker = earlier.Find(host.name);
+    return std::ranges::count(names, host.name) == 0 || (worker != nullptr && !worker->gone);
+  });
+  if (hosts.empty() || (*cluster)->ShutdownHeard()) return kExitOk;
+  const fleet::HostFailures failures = fleet::ReadHostFailures(state);
+  const int code = StartHosts(*record, SshOf(state, ""), hosts, **cluster, kHostStartPatience);
+  // This client still works after a signal, which may have ended the wait for another host.
+  client::Options quick = own;
+  quick.patience = kControllerPatience;
+  const auto last = client::Cluster::Connect(quick);
+  const auto after = last.ok() ? (*last)->Status() : last.status();
+  if (!after.ok()) return Complain(after.status());
+  const fleet::WorkersByName later(&after->members);
+  std::vector<fleet::Restart> restarts;
+  for (const fleet::Host& host : hosts) {
+    const client::MemberStatus* const old = earlier.Find(host.name);
+    const client::MemberStatus* const now = later.Find(host.name);
+    // A worker that was only cut off has stayed the same process.
+    if (now == nullptr || now->gone || (old != nullptr && old->number == now->number)) continue;
+    const auto failure = failures.find(host.name);
+    restarts.push_back(
+        {std::time(nullptr), host.name,
+         failure != failures.end() ? failure->second : WhyRestarted(old, "it had no worker")});
+  }
+  const absl::Status recorded = fleet::RecordRestarts(*record, restarts);
+  return recorded.ok() ? code : Complain(recorded);
+}
+
+}  // namespace fanmill::cli

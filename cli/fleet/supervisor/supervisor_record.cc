@@ -1,0 +1,88 @@
+#include "cli/fleet/supervisor/supervisor_record.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/fleet/launch/launch.h"
+#include "cli/fleet/launch/parts.h"
+#include "cli/fleet/launch/start_free.h"
+#include "cli/fleet/record/record_file.h"
+#include "lib/core/printable.h"
+#include "lib/os/file.h"
+
+namespace fanmill::fleet {
+namespace {
+
+constexpr char kSupervisorFile[] = "/supervisor";
+constexpr char kRestartFile[] = "/restarts";
+constexpr char kLeftFile[] = "/left";
+constexpr Duration kSupervisorEndPatience = Seconds(5);
+constexpr size_t kRestartReasonBytesMax = 300;
+
+}  // namespace
+
+std::optional<RecordedProcess> RecordedSupervisor(const std::string& state) {
+  return RecordedProcess::Parse(FirstRecordLine(state + kSupervisorFile));
+}
+
+absl::Status StartSupervisor(const ClusterRecord& record) {
+  StartHooks hooks;
+  hooks.log = [&record](const std::string& name) { return record.LogOf(name); };
+  hooks.interrupted = [] { return false; };
+  hooks.on_started = [&record](const RecordedProcess& process) {
+    return ReplaceFile(record.state() + kSupervisorFile, process.Line() + "\n", false);
+  };
+  return StartFree({SupervisorOf(record.state())}, hooks);
+}
+
+void StopSupervisor(const ClusterRecord& record) {
+  const std::optional<RecordedProcess> supervisor = RecordedSupervisor(record.state());
+  unlink((record.state() + kSupervisorFile).c_str());
+  if (!supervisor.has_value()) return;
+  supervisor->Signal(SIGTERM);
+  AwaitEnds({*supervisor}, kSupervisorEndPatience);
+}
+
+std::vector<Restart> RecordedRestarts(const std::string& state) {
+  std::vector<Restart> restarts;
+  for (const std::string& line : RecordLines(state + kRestartFile)) {
+    const std::vector<std::string> words = absl::StrSplit(line, absl::MaxSplits(' ', 2));
+    int64_t time = 0;
+    if (words.size() == 3 && absl::SimpleAtoi(words[0], &time)) {
+      restarts.push_back({time, words[1], words[2]});
+    }
+  }
+  return restarts;
+}
+
+absl::Status RecordRestarts(const ClusterRecord& record, const std::vector<Restart>& restarts) {
+  const std::string file = record.state() + kRestartFile;
+  std::vector<std::string> lines = RecordLines(file);
+  for (const Restart& restart : restarts) {
+    lines.push_back(absl::StrCat(restart.time, " ", restart.name, " ",
+                                 Printable(restart.reason, kRestartReasonBytesMax)));
+  }
+  lines.erase(lines.begin(), lines.end() - std::min(lines.size(), kRestartsKeptMax));
+  return WriteRecordLines(file, lines);
+}
+
+void ForgetRestarts(const ClusterRecord& record) {
+  for (const char* name : {kRestartFile, kLeftFile}) unlink((record.state() + name).c_str());
+}
+
+std::set<std::string> RecordedLeft(const std::string& state) {
+  const std::vector<std::string> names = RecordLines(state + kLeftFile);
+  return {names.begin(), names.end()};
+}
+
+absl::Status RecordLeft(const std::string& state, const std::set<std::string>& names) {
+  return WriteRecordLines(state + kLeftFile, {names.begin(), names.end()});
+}
+
+}  // namespace fanmill::fleet

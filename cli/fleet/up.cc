@@ -1,0 +1,346 @@
+// fanmill up: starts what is missing of a cluster, on this machine and on other hosts.
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/batch_options.h"
+#include "cli/base/command.h"
+#include "cli/base/stdout.h"
+#include "cli/fleet/fleet_view.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/plan_text.h"
+#include "cli/fleet/record/record_file.h"
+#include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/supervisor/supervisor_record.h"
+#include "cli/fleet/up_address.h"
+#include "cli/fleet/up_notices.h"
+#include "cli/fleet/up_plan.h"
+#include "lib/core/limits.h"
+#include "lib/daemon/flags.h"
+#include "lib/net/keys.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr uint32_t kWorkersMax = 5000;
+
+struct UpOptions {
+  std::string state;
+  fleet::ClusterSettings settings;
+  HostOptions hosts;
+  SlurmOptions slurm;
+  bool fresh = false;
+  bool restart = false;
+  bool no_restart = false;
+  bool no_key = false;
+  bool dry_run = false;
+  bool json = false;
+  std::string timeout = "30s";
+};
+
+struct Requests {
+  fleet::ClusterState state = fleet::ClusterState::kNone;
+  bool is_fresh = false;
+  fleet::Request remembered;
+  fleet::Request typed;
+  fleet::Request kept = {};  // the part of `remembered` that applies
+  fleet::Request all = {};   // `typed` and `kept` together
+};
+
+absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
+  absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
+  if (!hosts.ok()) return hosts.status();
+  absl::StatusOr<std::optional<fleet::SlurmPlan>> slurm =
+      options.slurm.Read(options.hosts.slots, options.hosts.worker);
+  if (!slurm.ok()) return slurm.status();
+  fleet::Request typed{options.settings, *std::move(hosts), *std::move(slurm)};
+  if (options.restart || options.no_restart) typed.settings.restarts = options.restart;
+  if (!typed.IsRemote() || typed.settings.workers.has_value()) {
+    typed.settings.slots = options.hosts.slots;
+    typed.settings.worker = options.hosts.worker;
+  }
+  return typed;
+}
+
+absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request typed) {
+  Requests requests{fleet::StateOfCluster(options.state), options.fresh,
+                    RememberedRequest(options.state), std::move(typed)};
+  if (options.fresh && requests.state != fleet::ClusterState::kNone) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("--fresh starts a new cluster; end this one first: fanmill down",
+                     StateWords(options.state), ". Its batches continue afterwards"));
+  }
+  if (!options.fresh) {
+    requests.kept = fleet::StillApplying(requests.remembered, requests.typed, requests.state);
+  }
+  requests.all = fleet::Combined(requests.kept, requests.typed);
+  for (fleet::Host& host : requests.all.hosts) {
+    const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
+    if (known != nullptr && !options.fresh) host = host.WithDefaults(*known);
+  }
+  if (options.no_key && requests.all.IsRemote()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "this cluster has hosts or Slurm jobs, which need a key; drop --no-key. To start without "
+        "them: fanmill up --no-key --fresh",
+        StateWords(options.state)));
+  }
+  return requests;
+}
+
+fleet::Plan PlanOf(const UpOptions& options, const fleet::Request& request) {
+  fleet::Plan plan;
+  fleet::Apply(request.settings, plan);
+  plan.state = options.state;
+  plan.allocates = request.slurm.has_value();
+  return plan;
+}
+
+// Only `fanmill down` ends a key, because workers that outlive the servers still have it. Parts
+// that join a running cluster never go without its key.
+absl::Status ChooseKey(const fleet::ClusterRecord& record, bool no_key, std::string& key_file) {
+  const std::string file = record.KeyFile();
+  if (access(file.c_str(), F_OK) == 0) {
+    if (no_key) Say("ignoring --no-key: the cluster keeps its key until fanmill down");
+  } else if (no_key) {
+    return absl::OkStatus();
+  } else if (!record.Running().empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the running cluster has no key in ", file,
+                     ". To go on without one: fanmill up --no-key. To get one: fanmill down, then "
+                     "fanmill up"));
+  } else if (absl::Status made = MakeKeyFile(file); !made.ok()) {
+    return made;
+  }
+  key_file = file;
+  return absl::OkStatus();
+}
+
+// Jobs of a cluster that has moved would hold their nodes, and look for it at its old address.
+absl::Status PrepareSlurm(const fleet::ClusterRecord& record, const Requests& requests,
+                          const std::string& listen) {
+  if (!requests.all.slurm.has_value()) return absl::OkStatus();
+  const bool has_moved = !record.address().empty() && record.address() != listen;
+  if (has_moved) {
+    if (absl::Status ended = EndSlurmJobs(record); !ended.ok()) return ended;
+  }
+  absl::Status recorded = RecordSlurm(record, *requests.all.slurm, listen);
+  const bool is_unchanged = requests.state != fleet::ClusterState::kNone && !has_moved &&
+                            !requests.typed.slurm.has_value();
+  if (recorded.ok() || !is_unchanged) return recorded;
+  Complain(recorded);  // the servers are needed also while Slurm is down
+  return absl::OkStatus();
+}
+
+// Completes `plan`, and makes the files that its parts need.
+absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& record,
+                     const fleet::SshOptions& ssh, Requests& requests, fleet::Plan& plan) {
+  if (!requests.all.hosts.empty()) {
+    if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
+  }
+  absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh);
+  if (!listen.ok()) return listen.status();
+  plan.listen = *std::move(listen);
+  absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
+                                      requests.all.settings, plan);
+  if (status.ok()) status = ChooseKey(record, options.no_key, plan.key_file);
+  if (status.ok()) status = PrepareSlurm(record, requests, plan.listen);
+  return status;
+}
+
+// StartHosts and RecordSlurm put the new hosts and jobs on record.
+absl::Status Remember(fleet::ClusterRecord& record, const Requests& requests) {
+  absl::Status status = RecordSettings(record, requests.all.settings);
+  for (const fleet::Host& host : requests.remembered.hosts) {
+    if (!requests.is_fresh && fleet::FindHost(requests.all.hosts, host.name) != nullptr) continue;
+    status.Update(record.DropHost(host.name));
+  }
+  if (requests.remembered.slurm.has_value() && !requests.all.slurm.has_value()) ForgetSlurm(record);
+  return status;
+}
+
+// Returns the hosts without a ready worker, and those with new settings. The others need no login.
+std::vector<fleet::Host> HostsToVisit(const Requests& requests, const fleet::Members& members) {
+  const fleet::WorkersByName workers(&members);
+  std::vector<fleet::Host> hosts = requests.all.hosts;
+  std::erase_if(hosts, [&](const fleet::Host& host) {
+    const client::MemberStatus* const worker = workers.Find(host.name);
+    const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
+    return worker != nullptr && worker->ready && !worker->gone && known != nullptr &&
+           host.HasSameWorker(*known);
+  });
+  return hosts;
+}
+
+// The new supervisor has the environment of this command, such as its ssh agent, and no pauses.
+absl::Status ReplaceSupervisor(const fleet::ClusterRecord& record, bool restarts) {
+  fleet::StopSupervisor(record);
+  absl::Status status = fleet::RecordLeft(record.state(), {});
+  if (restarts) status.Update(fleet::StartSupervisor(record));
+  return status;
+}
+
+int ShowPlan(const UpOptions& options, const fleet::Request& typed) {
+  const absl::StatusOr<Requests> requests = WithRemembered(options, typed);
+  if (!requests.ok()) return Complain(requests.status());
+  fleet::Plan plan = PlanOf(options, requests->all);
+  if (!options.no_key) plan.key_file = options.state + "/cluster.key";
+  const std::string id = fleet::FirstRecordLine(options.state + "/id");
+  plan.journals = LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
+  plan.listen = PlannedListen(options.state, requests->all, typed);
+  const std::vector<PlannedPart> parts = PartsOf(plan, requests->all.hosts);
+  return PrintOut(options.json ? ToJson(parts) : ToText(parts));
+}
+
+int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Requests& requests,
+                 Duration patience) {
+  const fleet::SshOptions ssh = options.hosts.Ssh(record);
+  fleet::Plan plan = PlanOf(options, requests.all);
+  const absl::Status prepared = Prepare(options, record, ssh, requests, plan);
+  if (!prepared.ok()) return Complain(prepared);
+  const std::vector<fleet::RecordedProcess> earlier = record.Running();
+  std::erase_if(requests.all.settings.drained, [&earlier](const std::string& name) {
+    return std::ranges::count(earlier, name, &fleet::RecordedProcess::name) == 0;
+  });
+  fleet::Launch launch(record, plan, HooksOfCommand());
+  if (const absl::Status ready = launch.Run(patience); !ready.ok()) return Complain(ready);
+  absl::Status recorded = Remember(record, requests);
+  if (!options.hosts.ssh.empty()) recorded.Update(RecordSsh(record, ssh));
+  const client::ClusterStatus status = launch.cluster().Status().value_or(client::ClusterStatus());
+  if (!options.fresh) SayForgotten(requests.remembered, requests.all);
+  SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
+               status);
+  SayContinued(status);
+  const std::vector<fleet::Host> hosts = HostsToVisit(requests, status.members);
+  int code = kExitOk;
+  if (!hosts.empty()) code = StartHosts(record, ssh, hosts, launch.cluster(), patience);
+  recorded.Update(ReplaceSupervisor(record, requests.all.settings.restarts.value_or(true)));
+  SayHowToUse(record, plan, launch.controller(), requests.all);
+  return recorded.ok() ? code : std::max(code, Complain(recorded));
+}
+
+int Up(const UpOptions& options) {
+  const absl::StatusOr<std::optional<Duration>> timeout =
+      DurationOption("--timeout", options.timeout);
+  if (!timeout.ok()) return Complain(timeout.status());
+  const Duration patience = timeout->value_or(kNever - Now());
+  WatchSignals();
+  const absl::StatusOr<fleet::Request> typed = TypedRequest(options);
+  if (!typed.ok()) return Complain(typed.status());
+  if (options.dry_run) return ShowPlan(options, *typed);
+
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
+  if (!record.ok()) return Complain(record.status());
+  if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(options.state)) {
+    return Complain(absl::FailedPreconditionError(absl::StrCat(gone->text, ". ", gone->fix)));
+  }
+  const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), patience);
+  if (!ended.ok()) return Complain(ended);
+  absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
+  if (!requests.ok()) return Complain(requests.status());
+  if (absl::Status own = fleet::ClaimMachine(options.state); !own.ok()) return Complain(own);
+  if (requests->state != fleet::ClusterState::kRunning) {
+    SayRemembered(options.state, requests->kept, requests->all);
+  }
+  const int code = StartCluster(options, *record, *requests, patience);
+  if (requests->state == fleet::ClusterState::kNone && record->Running().empty()) record->Clear();
+  return code;
+}
+
+void AddPlaceOptions(CommandSpec& up, UpOptions& options) {
+  auto* const listen =
+      up.AddOption("--listen", options.settings.place.listen,
+                   "address of the controller: HOST[:PORT]; port 0 takes a free port")
+          ->Check(NotEmpty)
+          ->ValueName("ADDRESS")
+          ->Default("as --address and --port say");
+  up.AddOption("--address", options.settings.place.address,
+               "address of this machine that the hosts connect to")
+      ->Check(NotEmpty)
+      ->Excludes(listen)
+      ->ValueName("HOST")
+      ->Default("the one that they see, or 127.0.0.1 without any");
+  up.AddOption("--port", options.settings.place.port,
+               "port of the controller. A cluster at a multiple of 1000 uses that thousand alone")
+      ->Range(0, UINT16_MAX)
+      ->Excludes(listen)
+      ->ValueName("N")
+      ->Default("21000, or the next free thousand");
+}
+
+}  // namespace
+
+void AddUp(CommandSpec& app, CommandLine& line) {
+  auto options = std::make_shared<UpOptions>();
+  CommandSpec* up = app.AddSubcommand(
+      "up",
+      "Start a cluster on this machine and other hosts.\n\n"
+      "The command starts a controller, a ventilator and a sink here, and a worker on each HOST, "
+      "over ssh. It returns when all of them are ready. They continue after you log out. All other "
+      "commands then find the cluster without --controller and --key.\n\n"
+      "A HOST needs a login without a password, and no installation. Parts that die and hosts that "
+      "fail start again by themselves. If you repeat the command, it starts what is missing, and "
+      "further hosts join the cluster. Unfinished batches continue.\n\n"
+      "The command remembers its hosts and options, also after fanmill down. For a new cluster, a "
+      "HOST or --slurm replaces the earlier hosts and jobs.");
+  up->option_group = kExecutionOptions;
+  options->hosts.AddTo(*up);
+  up->AddOption("-w,--workers", options->settings.workers, "start N workers on this machine")
+      ->Range(0, kWorkersMax)
+      ->Default("1, or 0 with a HOST or --slurm")
+      ->ValueName("N");
+  options->slurm.AddTo(*up);
+  up->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->Default("one per CPU")
+      ->ValueName("N");
+  up->AddFlag("--fresh", options->fresh, "forget the hosts and options of the last cluster");
+  up->AddFlag("--dry-run", options->dry_run, "show the commands, and start nothing");
+  up->AddFlag("--json", options->json, "with --dry-run: as JSON")
+      ->Needs(up->FindOption("--dry-run"));
+  up->option_group = kFailureOptions;
+  Option* const no_restart =
+      up->AddFlag("--no-restart", options->no_restart,
+                  "do not restart parts that die, or bring back hosts that fail");
+  up->AddFlag("--restart", options->restart, "undo an earlier --no-restart")->Excludes(no_restart);
+  up->option_group = kTimeOptions;
+  up->AddOption("--timeout", options->timeout,
+                "give up on a login or a process that takes longer to get ready")
+      ->Check(NotEmpty)
+      ->ShowDefault()
+      ->ValueName("DURATION");
+  up->option_group = kClusterOptions;
+  AddPlaceOptions(*up, *options);
+  up->AddFlag("--no-key", options->no_key,
+              "use no key; every user of this machine can then run commands as you")
+      ->Excludes(up->FindOption("HOST"))
+      ->Excludes(up->FindOption("--slurm"))
+      ->Excludes(up->FindOption("--hosts"));
+  up->option_group = kGeneralOptions;
+  AddStateOption(*up, options->state);
+  OneOf(up->AddOption("--durability", options->settings.durability,
+                      "full: acknowledged data survives a crash of the machine; os: only a crash "
+                      "of a process, which is faster on a slow disk"),
+        {"full", "os"})
+      ->Default("full");
+  up->footer =
+      "  fanmill up --workers 2 --slots 4\n"
+      "  fanmill up node1 alice@node2\n"
+      "  fanmill up --hosts hosts.txt           # lines such as: node3 slots=8\n"
+      "  fanmill up --slurm --time 4h --max-workers 20 -- --partition=p1\n"
+      "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
+      "  fanmill down\n\n"
+      "Exit codes: 0 all workers are ready, 2 wrong usage, 5 no cluster is running, 6 the cluster "
+      "is running, but hosts are missing, 128+N ended by signal N.";
+  up->run = [&line, options] {
+    options->slurm.sbatch = line.command;
+    return Up(*options);
+  };
+}
+
+}  // namespace fanmill::cli

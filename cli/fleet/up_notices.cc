@@ -1,0 +1,126 @@
+#include "cli/fleet/up_notices.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/supervisor/restarts.h"
+#include "lib/command/shell_quote.h"
+#include "lib/core/count_text.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kBatchesNamed = 10;
+constexpr size_t kWorkersNamed = 4;
+
+}  // namespace
+
+void SayRemembered(const std::string& state, const fleet::Request& kept,
+                   const fleet::Request& all) {
+  const std::string words = fleet::Describe(kept, all.IsRemote());
+  if (words.empty()) return;
+  const std::string where = StateWords(state);
+  Say(absl::StrCat("remembered: ", words, "; to start without that: fanmill down", where,
+                   ", then fanmill up --fresh", where));
+}
+
+void SayForgotten(const fleet::Request& remembered, const fleet::Request& all) {
+  fleet::Request forgotten = {.hosts = remembered.hosts};
+  std::erase_if(forgotten.hosts, [&all](const fleet::Host& host) {
+    return fleet::FindHost(all.hosts, host.name) != nullptr;
+  });
+  if (!all.slurm.has_value()) forgotten.slurm = remembered.slurm;
+  if (all.settings.place.empty() && remembered.IsRemote()) {
+    forgotten.settings.place = remembered.settings.place;
+  }
+  const std::string words = fleet::Describe(forgotten, true);
+  if (!words.empty()) Say("the cluster no longer uses: " + words);
+}
+
+void SayUnapplied(const std::string& state, const fleet::ClusterSettings& remembered,
+                  const fleet::ClusterSettings& typed,
+                  const std::vector<fleet::RecordedProcess>& earlier,
+                  const client::ClusterStatus& status) {
+  const std::string where = StateWords(state);
+  if (!typed.durability.empty() && !status.durability.empty() &&
+      typed.durability != status.durability) {
+    Say(absl::StrCat("the running servers keep --durability ", status.durability,
+                     "; to change it: fanmill down", where, ", then fanmill up", where));
+  }
+  const bool has_other_settings =
+      fleet::Overridden(remembered.worker, typed.worker) != remembered.worker;
+  const fleet::WorkersByName workers(&status.members);
+  std::vector<std::string> outdated;
+  size_t staying = 0;
+  for (const fleet::RecordedProcess& process : earlier) {
+    const client::MemberStatus* const worker = workers.Find(process.name);
+    if (!process.IsWorker() || worker == nullptr || worker->gone || worker->draining) continue;
+    ++staying;
+    if (has_other_settings || (typed.slots > 0 && typed.slots != worker->slots)) {
+      outdated.push_back(process.name);
+    }
+  }
+  if (typed.workers.has_value() && staying > *typed.workers) {
+    Say(absl::StrCat("this machine keeps its ", CountText(staying, "running worker"),
+                     "; to stop one: fanmill drain NAME"));
+  }
+  if (outdated.empty()) return;
+  Say(absl::StrCat("the running workers here keep their earlier settings. To change them: ",
+                   outdated.size() > kWorkersNamed || !where.empty()
+                       ? "fanmill down" + where
+                       : "fanmill drain " + absl::StrJoin(outdated, " "),
+                   ", then repeat this command"));
+}
+
+void SayContinued(const client::ClusterStatus& status) {
+  // A worker is ready only after the ventilator has read its tasks, and counted them.
+  const bool is_counted = std::ranges::any_of(
+      status.members, [](const auto& member) { return member.role == "worker" && member.ready; });
+  size_t count = 0;
+  for (const client::BatchStatus& batch : status.batches) {
+    const uint64_t ended = batch.ok + batch.failed + batch.cancelled;
+    if (batch.ended || batch.phase == "draining" || ++count > kBatchesNamed) continue;
+    const std::string left =
+        is_counted ? absl::StrCat(" (tasks left: ", batch.tasks - ended, ")") : "";
+    Say(absl::StrCat("batch ", batch.batch, " continues", left, "; to drop it: fanmill cancel ",
+                     batch.batch));
+  }
+  if (count > kBatchesNamed) {
+    Say(absl::StrCat("further batches that continue: ", count - kBatchesNamed));
+  }
+}
+
+void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
+                 const std::string& controller, const fleet::Request& request) {
+  if (plan.key_file.empty()) {
+    Say("the cluster has no key: every user of this machine can run commands on it as you");
+  }
+  const std::string state = StateWords(record.state());
+  const std::string found =
+      state.empty()
+          ? ""
+          : absl::StrCat(" --controller ", controller,
+                         plan.key_file.empty() ? "" : " --key " + ShellQuote(plan.key_file));
+  // Tasks run in the directory of this command, which other hosts may lack.
+  const std::string place = request.IsRemote() ? " --cwd /" : "";
+  // Also those of an earlier `fanmill up`. Each host has had a line of its own.
+  const auto here = std::ranges::count_if(record.Running(), &fleet::RecordedProcess::IsWorker);
+  const std::string workers =
+      here == 0 ? "" : absl::StrCat(" with ", CountText(here, "worker"), " here");
+  Say(absl::StrCat("the cluster is running at ", controller, workers, "; its logs are in ",
+                   record.LogFolder()));
+  if (plan.allocates) {
+    Say("workers run as Slurm jobs while tasks wait; to see them: fanmill status");
+  }
+  if (here == 0 && !request.IsRemote()) {
+    Say(absl::StrCat("fanmill up has started no worker; to start one here: fanmill up", state,
+                     " --workers 1"));
+  }
+  Say(absl::StrCat("to try it: seq 10 | fanmill submit --wait", found, place, " echo {}"));
+  Say(absl::StrCat("to stop it: fanmill down", state));
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,31 @@
+// Prints the notices of `fanmill up` about the cluster and its settings.
+#ifndef FANMILL_CLI_FLEET_UP_NOTICES_H_
+#define FANMILL_CLI_FLEET_UP_NOTICES_H_
+
+#include <string>
+#include <vector>
+
+#include "cli/fleet/launch/parts.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/cluster_settings.h"
+#include "lib/client/cluster.h"
+
+namespace fanmill::cli {
+
+// Names the earlier settings that apply. `all` also has the typed ones.
+void SayRemembered(const std::string& state, const fleet::Request& kept, const fleet::Request& all);
+// Names the earlier hosts and jobs that no longer apply.
+void SayForgotten(const fleet::Request& remembered, const fleet::Request& all);
+// Names the typed settings that the processes in `earlier` lack, because they were running already.
+void SayUnapplied(const std::string& state, const fleet::ClusterSettings& remembered,
+                  const fleet::ClusterSettings& typed,
+                  const std::vector<fleet::RecordedProcess>& earlier,
+                  const client::ClusterStatus& status);
+// Names the batches that an earlier shutdown left unfinished.
+void SayContinued(const client::ClusterStatus& status);
+void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
+                 const std::string& controller, const fleet::Request& request);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_FLEET_UP_NOTICES_H_
