@@ -1,5 +1,4 @@
-# The `fanmill` command: a file for each subcommand, on the folders below and lib/client. All but
-# main.cc is a library, for its tests.
+# The `fanmill` command: a folder for each feature. All but main.cc are libraries, for their tests.
 add_subdirectory(base)
 add_subdirectory(doctor)
 add_subdirectory(dashboard)
@@ -7,16 +6,12 @@ add_subdirectory(input)
 add_subdirectory(output)
 add_subdirectory(page)
 add_subdirectory(fleet)
+add_subdirectory(batch)
 add_subdirectory(local)
 add_subdirectory(verify)
 
-add_library(fanmill_cli STATIC
-  inspect.cc prune.cc results.cc run.cc
-  status_json.cc steer.cc submit.cc tables.cc)
-target_link_libraries(fanmill_cli PUBLIC fanmill_cli_fleet fanmill_run nlohmann_json::nlohmann_json)
-
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
+target_link_libraries(fanmill PRIVATE fanmill_run fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
                       fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
@@ -27,4 +22,4 @@ fanmill_man_pages(fanmill demo run continue up add drain down submit start cance
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)
-fanmill_cold(fanmill fanmill_cli)
+fanmill_cold(fanmill)

@@ -10,5 +10,5 @@ target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_docto
 
 # The command: gets into the cluster, runs the examination, and prints the findings.
 add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc)
-target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli fanmill_doctor_checks)
+target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli_fleet fanmill_doctor_checks)
 fanmill_cold(fanmill_doctor fanmill_doctor_checks fanmill_cli_doctor)

@@ -3,7 +3,7 @@ add_executable(cli_test append_queue_test.cc array_range_test.cc batch_options_t
                command_words_test.cc connection_test.cc foreign_options_test.cc line_reader_test.cc
                names_test.cc ordinary_files_test.cc sleep_value_test.cc slot_count_test.cc
                table_header_test.cc task_source_test.cc why_joining_test.cc)
-target_link_libraries(cli_test PRIVATE fanmill_cli nlohmann_json::nlohmann_json GTest::gmock
+target_link_libraries(cli_test PRIVATE fanmill_run nlohmann_json::nlohmann_json GTest::gmock
                       GTest::gtest_main)
 add_test(NAME cli_test COMMAND cli_test)
 
@@ -12,13 +12,13 @@ add_executable(outputs_test output/failures_test.cc output/in_order_test.cc outp
   output/json_printer_test.cc output/output_test.cc output/reading_pause_test.cc
   output/result_directory_test.cc output/task_values_test.cc output/task_words_test.cc
   output/text_printer_test.cc)
-target_link_libraries(outputs_test PRIVATE fanmill_cli nlohmann_json::nlohmann_json GTest::gmock
+target_link_libraries(outputs_test PRIVATE fanmill_run nlohmann_json::nlohmann_json GTest::gmock
                       GTest::gtest_main)
 add_test(NAME outputs_test COMMAND outputs_test)
 
 # What is told of a batch that goes on, and when it is to be halted.
 add_executable(watch_test halt_test.cc outage_test.cc progress_line_test.cc)
-target_link_libraries(watch_test PRIVATE fanmill_cli GTest::gmock GTest::gtest_main)
+target_link_libraries(watch_test PRIVATE fanmill_run GTest::gmock GTest::gtest_main)
 add_test(NAME watch_test COMMAND watch_test)
 
 # --help, and what is made of the same definitions.

@@ -1,4 +1,4 @@
-#include "cli/tables.h"
+#include "cli/batch/tables.h"
 
 #include <algorithm>
 #include <ctime>

@@ -1,7 +1,7 @@
 // What list and status say, for programs: one JSON object a line, with the names of the report.
 // Times are in seconds.
-#ifndef FANMILL_CLI_STATUS_JSON_H_
-#define FANMILL_CLI_STATUS_JSON_H_
+#ifndef FANMILL_CLI_BATCH_STATUS_JSON_H_
+#define FANMILL_CLI_BATCH_STATUS_JSON_H_
 
 #include <optional>
 #include <string>
@@ -27,4 +27,4 @@ std::string StatusLine(const client::ClusterStatus& status, const std::string& s
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_STATUS_JSON_H_
+#endif  // FANMILL_CLI_BATCH_STATUS_JSON_H_

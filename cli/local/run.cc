@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
+#include "cli/batch/submit.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"
-#include "cli/submit.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {

@@ -1,8 +1,8 @@
-#include "cli/status_json.h"
+#include "cli/batch/status_json.h"
 
 #include <nlohmann/json.hpp>
 
-#include "cli/tables.h"
+#include "cli/batch/tables.h"
 #include "lib/core/names.h"
 
 namespace fanmill::cli {

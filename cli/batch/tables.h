@@ -1,6 +1,6 @@
 // The tables that list and status print.
-#ifndef FANMILL_CLI_TABLES_H_
-#define FANMILL_CLI_TABLES_H_
+#ifndef FANMILL_CLI_BATCH_TABLES_H_
+#define FANMILL_CLI_BATCH_TABLES_H_
 
 #include <string>
 #include <vector>
@@ -28,4 +28,4 @@ std::string SlurmLines(const std::string& text);
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_TABLES_H_
+#endif  // FANMILL_CLI_BATCH_TABLES_H_

@@ -1,6 +1,6 @@
 // fanmill submit, for those who ask for the same by another name.
-#ifndef FANMILL_CLI_SUBMIT_H_
-#define FANMILL_CLI_SUBMIT_H_
+#ifndef FANMILL_CLI_BATCH_SUBMIT_H_
+#define FANMILL_CLI_BATCH_SUBMIT_H_
 
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
@@ -14,4 +14,4 @@ int SubmitAndWait(const ClusterOptions& cluster, const BatchOptions& batch,
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_SUBMIT_H_
+#endif  // FANMILL_CLI_BATCH_SUBMIT_H_

@@ -1,5 +1,5 @@
 // fanmill submit: streams tasks to a cluster, and with --wait their outputs back.
-#include "cli/submit.h"
+#include "cli/batch/submit.h"
 
 #include <csignal>
 #include <functional>
