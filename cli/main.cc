@@ -83,9 +83,14 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddAllocate(app, line);
   AddSupervise(app);
   AddSubmit(app, line);
-  AddInspect(app, line);
+  AddStatus(app, line);
+  AddList(app, line);
+  AddWait(app, line);
+  AddResults(app, line);
+  AddReport(app, line);
   AddDashboard(app, line);
-  AddSteer(app, line);
+  AddStart(app, line);
+  AddCancel(app, line);
   app.lists_cluster_options = false;
   app.heading = "Cluster maintenance";
   AddLogs(app);

@@ -38,7 +38,7 @@ struct CommandLine {
 // --controller, --key, --insecure-network.
 void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster);
 
-// Each registers its subcommands.
+// Each function registers one subcommand.
 void AddRun(CommandSpec& app, CommandLine& line);
 void AddContinue(CommandSpec& app, CommandLine& line);
 void AddResults(CommandSpec& app, CommandLine& line);
@@ -47,8 +47,12 @@ void AddDoctor(CommandSpec& app, CommandLine& line);
 void AddLogs(CommandSpec& app);
 void AddSupervise(CommandSpec& app);
 void AddSubmit(CommandSpec& app, CommandLine& line);
-void AddInspect(CommandSpec& app, CommandLine& line);  // status, list, wait, results, report
-void AddSteer(CommandSpec& app, CommandLine& line);    // start, cancel
+void AddStatus(CommandSpec& app, CommandLine& line);
+void AddList(CommandSpec& app, CommandLine& line);
+void AddWait(CommandSpec& app, CommandLine& line);
+void AddReport(CommandSpec& app, CommandLine& line);
+void AddStart(CommandSpec& app, CommandLine& line);
+void AddCancel(CommandSpec& app, CommandLine& line);
 void AddShutdown(CommandSpec& app, CommandLine& line);
 void AddUp(CommandSpec& app, CommandLine& line);
 void AddAdd(CommandSpec& app, CommandLine& line);

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "cli/output/task_words.h"
 #include "lib/client/cluster.h"
 #include "lib/client/result_reader.h"
 
@@ -29,6 +30,12 @@ class WorkerHosts {
   Instant ask_at_{};  // not before
   std::map<uint32_t, std::string> hosts_;
 };
+
+inline TaskWords HostWords(WorkerHosts& hosts) {
+  TaskWords words;
+  words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
+  return words;
+}
 
 }  // namespace fanmill::cli
 

@@ -1,0 +1,75 @@
+// fanmill report: shows where the time of a batch went.
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/base/stdout.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/text_file.h"
+#include "cli/page/html_report.h"
+#include "lib/client/await.h"
+
+namespace fanmill::cli {
+namespace {
+
+int WritePage(client::Cluster& cluster, uint32_t batch, const std::string& path) {
+  const absl::StatusOr<std::string> page = HtmlReport(cluster, batch);
+  if (!page.ok()) return Complain(page.status());
+  absl::StatusOr<TextFile> file = TextFile::CreatePrivate(path);
+  absl::Status written = file.ok() ? file->Append(*page) : file.status();
+  if (written.ok()) written = file->Flush();
+  return written.ok() ? kExitOk : Complain(written);
+}
+
+int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::string& html) {
+  auto cluster = Connect(options);
+  if (!cluster.ok()) return Complain(cluster.status());
+  absl::StatusOr<client::Report> report = client::AwaitReport(**cluster, batch);
+  if (!report.ok()) return Complain(report.status());
+  if (!report->complete) {
+    Say(absl::StrCat("batch ", batch,
+                     !report->ended  ? " has not ended yet; this is the report so far"
+                     : report->final ? ": timing data from some workers is missing"
+                                     : ": timing data from some workers has not arrived yet"));
+    // Such as the sink, which knows the figures.
+    const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(batch);
+    const bool waits = status.ok() && !status->batches.empty() && !report->ended;
+    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->batches[0].waiting));
+  }
+  if (!html.empty()) return WritePage(**cluster, batch, html);
+  return PrintOut(json ? report->json : report->text);
+}
+
+}  // namespace
+
+void AddReport(CommandSpec& app, CommandLine& line) {
+  struct Options {
+    uint32_t batch = 0;
+    bool json = false;
+    std::string html;
+  };
+  auto options = std::make_shared<Options>();
+  CommandSpec* report = app.AddSubcommand(
+      "report",
+      "Show where the time of a batch went.\n\n"
+      "Run time and the causes of lost time add up to the time for which the slots were available. "
+      "For a batch that is still running, the report covers the time so far.");
+  AddBatchNumber(*report, options->batch)->Required();
+  report->footer =
+      "  fanmill report 3\n"
+      "  fanmill report 3 --html report.html\n"
+      "  fanmill report 3 --json | jq .efficiency";
+  report->option_group = kOutputOptions;
+  Option* json = report->AddFlag("--json", options->json, "print the report as JSON");
+  report
+      ->AddOption("--html", options->html,
+                  "write the report to FILE as a web page. Only you can read the file, because it "
+                  "contains commands, values and error messages")
+      ->Check(NamesFile)
+      ->ValueName("FILE")
+      ->Excludes(json);
+  report->run = [&line, options] {
+    return Report(line.cluster, options->batch, options->json, options->html);
+  };
+}
+
+}  // namespace fanmill::cli
