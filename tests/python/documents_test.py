@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the Python programs of examples/, docs/API.md and proto/PROTOCOL.md."""
+"""Runs the Python programs of examples/, docs/PYTHON.md and proto/PROTOCOL.md."""
 import math
 import re
 import subprocess
@@ -30,7 +30,7 @@ class Documents(rig.Test):
 
     def test_the_programs_of_the_manual_print_what_their_comments_show(self):
         self.enterContext(rig.Parts(self.folder))
-        texts = {text.split()[1]: text for text in programs("docs/API.md")}
+        texts = {text.split()[1]: text for text in programs("docs/PYTHON.md")}
         for name, text in texts.items():
             self.script(text, name)
         worker = self.enterContext(subprocess.Popen(
