@@ -1,0 +1,6 @@
+# The commands of the tutorial and the recipes.
+foreach(page tutorial recipes)
+  add_test(NAME manual_${page}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/isolated.sh
+           python3 ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py ${PROJECT_BINARY_DIR} Checker Pages.test_${page})
+  set_tests_properties(manual_${page}_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 240 LABELS cluster)
+endforeach()
