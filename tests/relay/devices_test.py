@@ -14,7 +14,7 @@ import zmq
 
 from rig import CONTROL, FACTS, PORT, RESULTS, SIGNAL, RelayTest, envelope, own_loopback, pb
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/GUIDE.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/ZEROMQ.md"
 
 
 class Queue(RelayTest):
@@ -81,7 +81,7 @@ class Forwarder(RelayTest):
         trace = self.log("relay")
         self.assertIn('signal   -> subscribe "w/1 "', trace)
         self.assertIn("streamer  PUSH->PULL     results  -> ProbeEcho", trace)
-        shown = re.findall(r"(?m)^fanmill-relay .* (?:<-|->) \w+", GUIDE.read_text())
+        shown = re.findall(r"(?m)^fanmill-relay .* (?:<-|->) \w+", PAGE.read_text())
         self.assertEqual({line.split()[1] for line in shown}, {"queue", "forwarder", "streamer"})
         self.assertEqual([line for line in shown if line not in trace], [])
 
