@@ -16,10 +16,12 @@ import pathlib
 import random
 import statistics
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 
 import ring
+import rows
 
 # Draws the run time of a task, with a mean of about 1, from its place in the batch (0 to 1).
 Shape = Callable[[random.Random, float], float]
@@ -107,9 +109,9 @@ def submit(fanmill: list[str], kind: Kind, dice: random.Random, slots: int, seco
                           text=True).stdout.strip()
 
 
-def record(bin_dir: str, tape: pathlib.Path, kind: Kind) -> None:
+def record(bin_dir: str, tape: pathlib.Path, kind: Kind, scale: float) -> None:
     dice = random.Random(tape.name)
-    slots, seconds = dice.choice([4, 6, 8, 12, 16, 24]), dice.uniform(15, 45)
+    slots, seconds = dice.choice([4, 6, 8, 12, 16, 24]), scale * dice.uniform(15, 45)
     with contextlib.ExitStack() as stack:
         _, address = stack.enter_context(ring.cluster(bin_dir, 1, "os"))
         fanmill = [bin_dir + "/fanmill", "--controller", address]
@@ -156,34 +158,37 @@ def replay(bin_dir: str, tape: pathlib.Path) -> list[list[Second]]:
     lines = [line.split() for line in out.splitlines()]
     ends = {line[1]: float(line[2]) for line in lines if line[0] == "end"}
     if ends.keys() != {line[0] for line in lines} - {"end"}:
-        raise SystemExit(f"{tape} lacks the end of a batch; record it again")
+        print(f"{tape} lacks the end of a batch, and is left out", file=sys.stderr)
+        return []
     return [[Second(float(line[1]), end, [float(word) for word in line[2:]])
              for line in lines if line[0] == batch and float(line[1]) < end]
             for batch, end in ends.items()]
 
 
-def row(name: str, batches: list[list[Second]]) -> str:
+def show(name: str, batches: list[list[Second]]) -> None:
     seconds = [second for batch in batches for second in batch]
     known = [second for second in seconds if second.band]
+    if not known:
+        return
     early = sum(second.end < second.band[0] for second in known) / len(known)
     late = sum(second.end > second.band[2] for second in known) / len(known)
     width = statistics.median((s.band[2] - s.band[0]) / (s.end - s.now) for s in known)
     error = statistics.median(abs(s.band[1] - s.end) / (s.end - s.now) for s in known)
     shares = (len(known) / len(seconds), 1 - early - late, early, late, width, error)
-    return f"{name:<15}{len(batches):>8}{len(seconds):>8}" + "".join(f"{s:>9.1%}" for s in shares)
+    rows.show(["kind", "batches", "seconds", "with a band", "inside", "earlier", "later", "width",
+               "error"], name, str(len(batches)), f"{len(seconds):,}",
+              *(f"{share:.0%}" for share in shares))
 
 
 def judge(bin_dir: str, folder: pathlib.Path) -> None:
     """The width of the band and the error of its middle are medians, as shares of the time left."""
-    print(f"{'kind':<15} batches seconds has band   inside  earlier    later    width    error")
     everything = []
     for name in KINDS:
         batches = [batch for tape in sorted(folder.glob(name + ".*.tape"))
                    for batch in replay(bin_dir, tape)]
         everything += batches
-        if batches:
-            print(row(name, batches))
-    print(row("all", everything))
+        show(name, batches)
+    show("all", everything)
 
 
 def main() -> None:
@@ -192,18 +197,22 @@ def main() -> None:
     parser.add_argument("folder", type=pathlib.Path, help="folder of the recordings")
     parser.add_argument("--seed", type=int, default=1, help="decides the batches (default: 1)")
     parser.add_argument("--each", type=int, default=7, help="recordings of each kind (default: 7)")
+    parser.add_argument("--only", choices=KINDS, action="append", help="record only this kind")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the time of a batch")
     parser.add_argument("--clusters", type=int, default=16, help="clusters at a time (default: 16)")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the programs")
     options = parser.parse_args()
+    jobs = []
     if options.verb == "record":
         options.folder.mkdir(parents=True, exist_ok=True)
         with concurrent.futures.ThreadPoolExecutor(options.clusters) as pool:
             jobs = [pool.submit(record, options.bin,
-                                options.folder / f"{name}.{options.seed}.{number}.tape", kind)
-                    for number in range(options.each) for name, kind in KINDS.items()]
-        for job in jobs:
-            job.result()
+                                options.folder / f"{name}.{options.seed}.{number}.tape",
+                                KINDS[name], options.scale)
+                    for number in range(options.each) for name in options.only or KINDS]
     judge(options.bin, options.folder)
+    for job in jobs:
+        job.result()  # raises the error of a recording that has failed
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""What many workers cost their cluster, all of them on this machine: processor time of controller and
-ventilator while nothing is to be done; and how long it takes, while a task runs in each, from a kill to
-the last worker's receipt, and until no process is left.
+"""Measures many workers of one slot, all on this machine: the time until they are ready, the
+processor time of the idle controller and ventilator, the time until each worker has a task, and the
+time from a kill to the last worker's receipt.
 
-  bench/fleet.py [--workers N] [--idle SECONDS] [--bin DIR]
+  bench/fleet.py [--workers N...] [--idle SECONDS] [--bin DIR]
 """
 import argparse
 import datetime
@@ -13,17 +13,15 @@ import subprocess
 import time
 
 import ring
+import rows
+
+HEADER = ["workers", "ready, s", "idle, % of a core", "all have a task, s", "kill, ms"]
 
 
 def processor_seconds(pid):
     with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
         fields = file.read().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def pids_of(state):
-    with open(state + "/pids", encoding="utf-8") as file:
-        return {name: int(pid) for pid, _, name, *_ in map(str.split, file)}
 
 
 def tasks_out(fanmill, batch):
@@ -39,35 +37,43 @@ def last_leave(state):
     return datetime.datetime.fromisoformat(leaves[-1].split()[0].removeprefix("time=")).timestamp()
 
 
+def measure(bin_dir, workers, idle_s):
+    """Yields the figures in the order of HEADER."""
+    began = time.time()
+    with ring.cluster(bin_dir, workers) as (state, address):
+        yield time.time() - began
+        servers = [ring.parts(state)[name] for name in ("controller", "ventilator")]
+        time.sleep(idle_s / 5)  # the last workers still open their lanes
+        before = sum(map(processor_seconds, servers))
+        time.sleep(idle_s)
+        yield f"{100 * (sum(map(processor_seconds, servers)) - before) / idle_s:.1f}"
+        fanmill = [bin_dir + "/fanmill", "--controller", address]
+        began = time.time()
+        batch = subprocess.run(fanmill + ["submit", "--array", f"1-{workers}", "--min-workers",
+                                          str(workers), "--", "sleep", "1000"],
+                               check=True, capture_output=True, text=True).stdout.strip()
+        while tasks_out(fanmill, batch) < workers:
+            time.sleep(0.1)
+        yield time.time() - began
+        began = time.time()
+        shutdown = subprocess.run(fanmill + ["shutdown", "--now"], check=False, capture_output=True)
+        yield "not confirmed" if shutdown.returncode else (last_leave(state) - began) * 1e3
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--workers", type=int, default=200)
-    parser.add_argument("--idle", type=float, default=20, help="how long that is looked at")
+    parser.add_argument("--workers", type=int, nargs="+", default=[200])
+    parser.add_argument("--idle", type=float, default=10, help="how long that is looked at")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the executables")
     args = parser.parse_args()
-    with ring.cluster(os.path.abspath(args.bin), args.workers) as (state, address):
-        pids = pids_of(state)
-        print(f"{args.workers} workers of one slot")
-        before = {name: processor_seconds(pids[name]) for name in ("controller", "ventilator")}
-        time.sleep(args.idle)
-        for name, seconds in before.items():
-            share = (processor_seconds(pids[name]) - seconds) / args.idle
-            print(f"idle: {name} {share:.1%} of a core")
-        fanmill = [args.bin + "/fanmill", "--controller", address]
-        batch = subprocess.run(fanmill + ["submit", "--array", f"1-{args.workers}", "--min-workers",
-                                          str(args.workers), "--", "sleep", "1000"],
-                               check=True, capture_output=True, text=True).stdout.strip()
-        while tasks_out(fanmill, batch) < args.workers:
-            time.sleep(0.1)
-        began = time.time()
-        shutdown = subprocess.run(fanmill + ["shutdown", "--now"], check=False, capture_output=True,
-                                  text=True)
-        ended = time.time()
-        if shutdown.returncode != 0:
-            print(shutdown.stderr.splitlines()[-1])
-        print(f"kill: the last receipt after {(last_leave(state) - began) * 1e3:.0f} ms, "
-              f"all processes gone after {(ended - began) * 1e3:.0f}")
+    for workers in args.workers:
+        cells = [f"{workers:,}"]
+        try:
+            for figure in measure(os.path.abspath(args.bin), workers, args.idle):
+                cells.append(figure)
+        finally:
+            rows.show(HEADER, *cells, *[rows.FAILED] * (len(HEADER) - len(cells)))
 
 
 if __name__ == "__main__":

@@ -1,17 +1,16 @@
 #!/usr/bin/python3
 """Measures Python functions on Fanmill and on its peers, each with two processes that work.
 
-  PYTHONPATH=build/python bench/functions.py [--only PART]... [--scale FACTOR]
+  PYTHONPATH=build/python bench/functions.py [--only PART]... [--scale FACTOR] [--bin DIR]
 
 Fanmill runs as `fanmill up` starts it: over TCP, encrypted, each result synced to the disk. Its
 times include the start of the batch and of the tools. The peers are running when the clock starts,
-and keep everything in memory. A peer that is not installed is left out. To install all of them:
+and keep everything in memory. To install all of them:
 
   apt-get install python3-ipyparallel python3-distributed python3-celery python3-redis redis-server
 """
 import argparse
 import contextlib
-import functools
 import math
 import os
 import shlex
@@ -21,28 +20,31 @@ import sys
 import tempfile
 import time
 import timeit
+import traceback
 import warnings
 from typing import Any, Callable, Iterable, Iterator
 
 import fanmill
+import rows
 from function_peers import HERE, PEERS, SLOTS, Map
 from function_work import nap, same, spin
 
 PACKAGES = os.path.dirname(os.path.dirname(os.path.abspath(fanmill.__file__)))
-BIN = f"{PACKAGES}/../bin"
 NOOPS = 300_000
 CHUNK = 4096
+RATES = ["items/s", "1 in a task", "4,096 in a task", "50,000 in a task", "one call, ms"]
+EVENTS = ["Fanmill", "measured"]
 
 
 @contextlib.contextmanager
-def ring() -> Iterator[fanmill.Cluster]:
+def ring(bin_dir: str) -> Iterator[fanmill.Cluster]:
     tool = shlex.join([sys.executable, "-m", "fanmill", "function_work", "same", "json"])
     with tempfile.TemporaryDirectory(dir="/var/tmp") as state:
-        subprocess.run([f"{BIN}/fanmill", "up", "--state", state, "--listen", "127.0.0.1:0",
+        subprocess.run([f"{bin_dir}/fanmill", "up", "--state", state, "--listen", "127.0.0.1:0",
                         "--workers", "0"], check=True, capture_output=True)
         with open(f"{state}/address", encoding="utf-8") as file:
             address, key = file.read().strip(), f"{state}/cluster.key"
-        with subprocess.Popen([f"{BIN}/fanmill-worker", "--controller", address, "--key", key,
+        with subprocess.Popen([f"{bin_dir}/fanmill-worker", "--controller", address, "--key", key,
                                "--slots", str(SLOTS), "--tool", f"same={tool}",
                                "--log", f"{state}/worker.log"]) as worker:
             try:
@@ -50,7 +52,7 @@ def ring() -> Iterator[fanmill.Cluster]:
                     list(cluster.map("noop", [""], timeout=60))
                     yield cluster
             finally:
-                subprocess.run([f"{BIN}/fanmill", "down", "--now", "--state", state],
+                subprocess.run([f"{bin_dir}/fanmill", "down", "--now", "--state", state],
                                capture_output=True)
                 worker.terminate()
 
@@ -65,11 +67,6 @@ def rate(run: Callable[[list[Any]], Iterable[Any]], items: list[Any], runs: int 
     return len(items) / seconds(checked, runs)
 
 
-def show(what: str, measured: str, target: str = "") -> None:
-    print(f"| {what} | {measured} | {target} |", flush=True)
-
-
-@functools.cache
 def function_rate(cluster: fanmill.Cluster, scale: float, size: int) -> float:
     count = NOOPS if size == 1 else 5 * NOOPS
     return rate(lambda items: cluster.map(same, items, chunksize=size),
@@ -77,12 +74,14 @@ def function_rate(cluster: fanmill.Cluster, scale: float, size: int) -> float:
 
 
 def noop(cluster: fanmill.Cluster, scale: float) -> None:
-    show("no-op function", f"{function_rate(cluster, scale, 1):,.0f} tasks/s", "400,000")
-    show(f"the same with chunksize={CHUNK}", f"{function_rate(cluster, scale, CHUNK):,.0f} items/s")
+    with cluster.caller(same) as remote:
+        one = seconds(lambda: remote(0), int(200 * scale) + 1)
+    rows.show(RATES, "**Fanmill**, `map` and `caller`", function_rate(cluster, scale, 1),
+              function_rate(cluster, scale, CHUNK), "", one * 1e3)
     script = fanmill.Tool(sys.executable, f"{HERE}/function_work.py")
-    plain = rate(lambda items: cluster.map(script, items),
-                 [b"%d" % n for n in range(int(NOOPS * scale))])
-    show("no-op script without a library", f"{plain:,.0f} tasks/s", "200,000")
+    rows.show(RATES, "**Fanmill**, a plain script",
+              rate(lambda items: cluster.map(script, items),
+                   [b"%d" % n for n in range(int(NOOPS * scale))]))
 
 
 def rates_by_size(run: Map, scale: float) -> dict[int, float]:
@@ -96,47 +95,39 @@ def rates_by_size(run: Map, scale: float) -> dict[int, float]:
     return rates
 
 
-def peers(cluster: fanmill.Cluster, scale: float) -> None:
-    single, chunked = function_rate(cluster, scale, 1), function_rate(cluster, scale, CHUNK)
+def peers(_: fanmill.Cluster, scale: float) -> None:
     for name, start in PEERS.items():
         try:
             with start() as run:
                 run(list(range(20)), 1)
                 rates = rates_by_size(run, scale)
                 one = seconds(lambda: run([0], 1), 20)
-        except (ModuleNotFoundError, FileNotFoundError) as missing:
-            print(f"{name} is left out: {missing}", file=sys.stderr)
-            continue
-        for size, theirs in rates.items():
-            target = "0.25 times" if name == "multiprocessing.Pool" else "4 times"
-            show(f"{name}, batches of {size:,}",
-                 f"{theirs:,.0f} items/s; Fanmill: {single / theirs:,.2f} times, "
-                 f"with chunksize {chunked / theirs:,.2f}",
-                 target if theirs == max(rates.values()) else "")
-        show(f"{name}, one call", f"{one * 1e3:.2f} ms")
+        except (ModuleNotFoundError, FileNotFoundError):
+            rows.show(RATES, name, rows.NOT_INSTALLED)
+        except Exception:  # the next peer may work
+            traceback.print_exc()
+            rows.show(RATES, name, rows.FAILED)
+        else:
+            rows.show(RATES, name, rates[1], rates[CHUNK], rates[50_000], one * 1e3)
 
 
 def call(cluster: fanmill.Cluster, scale: float) -> None:
-    runs = int(200 * scale) + 1
-    with cluster.caller(same) as remote:
-        show("one call, with caller()", f"{seconds(lambda: remote(0), runs) * 1e3:.2f} ms", "5")
+    runs = int(100 * scale) + 1
     own = seconds(lambda: list(cluster.map("same", [0], codec="json")), runs)
-    show("one call as a batch, with a worker's tool", f"{own * 1e3:.2f} ms")
+    rows.show(EVENTS, "a batch of one call, worker's tool", f"{own * 1e3:.0f} ms")
     fresh = seconds(lambda: list(cluster.map(same, [0])), runs // 10 + 1)
-    show("one call as a batch that starts its tool", f"{fresh * 1e3:.2f} ms")
+    rows.show(EVENTS, "the same, starting a tool", f"{fresh * 1e3:.0f} ms")
 
 
 def crash(cluster: fanmill.Cluster, scale: float) -> None:
-    items = [n % 100 == 99 for n in range(int(10_000 * scale))]
+    items = [n % 100 == 99 for n in range(max(100, int(800 * scale)))]
     begun = time.monotonic()
     values = list(cluster.map(nap, items, return_exceptions=True))
     elapsed = time.monotonic() - begun
     assert all("SIGABRT" in str(value) if crashes else value is None
                for value, crashes in zip(values, items, strict=True))
-    calm = 10 * seconds(lambda: list(cluster.map(nap, [False] * (len(items) // 10))), 1)
-    show(f"{len(items):,} tasks of 10 ms, every 100th crashes",
-         f"exactly those fail with SIGABRT; {elapsed:.1f} s, {calm / elapsed:.2f} of the speed",
-         "0.5")
+    calm = seconds(lambda: list(cluster.map(nap, [False] * len(items))), 1)
+    rows.show(EVENTS, "every 100th task of 10 ms crashes", f"{calm / elapsed:.2f} of the speed")
 
 
 def cancel(cluster: fanmill.Cluster, scale: float) -> None:
@@ -148,21 +139,20 @@ def cancel(cluster: fanmill.Cluster, scale: float) -> None:
                 time.sleep(0.01)
             times.append(seconds(batch.cancel, 1) * 1e3)
             assert not set(os.listdir(folder)) & set(os.listdir("/proc"))
-    show("cancel of running functions, until none runs",
-         f"{statistics.median(times):.0f} ms; at most {max(times):.0f}", "100")
+    rows.show(EVENTS, "cancelling running functions", f"{statistics.median(times):.0f} ms")
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (noop, call, cancel, crash, peers)}
+    parts = {part.__name__: part for part in (call, cancel, crash, noop, peers)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, action="append")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of tasks")
+    parser.add_argument("--bin", default=f"{PACKAGES}/../bin", help="folder of the executables")
     args = parser.parse_args()
     os.environ["PYTHONPATH"] = f"{PACKAGES}:{HERE}"
     warnings.simplefilter("ignore")  # Dask warns of large batches
-    print("| what | measured | target |\n|---|---|---|")
-    with ring() as cluster:
+    with ring(args.bin) as cluster:
         for name in args.only or parts:
             parts[name](cluster, args.scale)
 

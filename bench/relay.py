@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator
 
 import ring
+import rows
 
 
 class Cluster:
@@ -66,7 +67,7 @@ def paired_runs(args: argparse.Namespace) -> Iterator[tuple[float, ...]]:
 
 
 def idle_share(args: argparse.Namespace) -> float:
-    seconds = 10
+    seconds: float = args.idle
     with contextlib.ExitStack() as stack:
         cluster = Cluster(args.bin, stack, args.idle_workers, True)
         before = cluster.relay_cpu_s()
@@ -81,14 +82,16 @@ def main() -> None:
     parser.add_argument("--tasks", type=int, default=10_000_000)
     parser.add_argument("--runs", type=int, default=7)
     parser.add_argument("--idle-workers", type=int, default=200)
+    parser.add_argument("--idle", type=float, default=10, help="seconds to watch the idle relay")
     args = parser.parse_args()
     rate, relayed_rate, trip, worker_trip, both_trip = (
         statistics.median(column) for column in zip(*paired_runs(args)))
-    print(f"no-op tasks a second: {rate:,.0f} direct, {relayed_rate:,.0f} through the relay "
-          f"({relayed_rate / rate:.2f})")
-    print(f"one task there and back: {trip:.2f} ms direct, {worker_trip - trip:+.2f} ms with the "
-          f"workers behind the relay, {both_trip - trip:+.2f} ms with the client there too")
-    print(f"{args.idle_workers} idle workers: the relay uses {idle_share(args):.1%} of a core")
+    header = ["through a relay", "cost"]
+    rows.show(header, "no-op tasks", f"{relayed_rate / rate:.2f} of the direct rate")
+    rows.show(header, "round trip, workers behind it", f"{worker_trip - trip:+.2f} ms")
+    rows.show(header, "round trip, client behind it too", f"{both_trip - trip:+.2f} ms")
+    rows.show(header, f"{args.idle_workers} idle workers",
+              f"{100 * idle_share(args):.1f} % of a core")
 
 
 if __name__ == "__main__":

@@ -13,49 +13,15 @@ import statistics
 import sys
 
 import ring
-
-
-def peak_mib(pid):
-    with open(f"/proc/{pid}/status", encoding="utf-8") as file:
-        for line in file:
-            if line.startswith("VmHWM"):
-                return int(line.split()[1]) / 1024
-    return 0.0
-
-
-def children_of(pid):
-    try:
-        with open(f"/proc/{pid}/task/{pid}/children", encoding="utf-8") as file:
-            return [int(word) for word in file.read().split()]
-    except FileNotFoundError:
-        return []
-
-
-def tree(pid):
-    return [pid] + [p for child in children_of(pid) for p in tree(child)]
-
+import rows
 
 # What the ring is measured with: --durability, and the folder of its state (None: the usual one).
 MODES = {
-    "Fanmill, every result synced to the disk (full)": ("full", None),
-    "Fanmill, what was written is the system's (os)": ("os", None),
-    "Fanmill, state in memory (os, on a tmpfs)": ("os", "/dev/shm"),
+    "`--durability full`": ("full", None),
+    "`--durability os`": ("os", None),
+    "`--durability os`, state in memory": ("os", "/dev/shm"),
 }
-
-
-def note_peaks(state, peaks):
-    """Of each part's memory, by its name."""
-    with open(state + "/pids", encoding="utf-8") as file:
-        for line in file:
-            pid, _, name, *_ = line.split()  # with the time of its start between
-            peak = max(peak_mib(p) for p in tree(int(pid)))
-            peaks[name] = max(peaks.get(name, 0.0), peak)
-
-
-def row(name, rates, against):
-    median = statistics.median(rates)
-    return (f"| {name} | {median:,.0f} | {min(rates):,.0f} to {max(rates):,.0f} | "
-            f"{median / against:.2f} |")
+HEADER = ["no-op tasks", "tasks/s", "range", "relative to the Guide's", "relative to `full`"]
 
 
 def main():
@@ -69,21 +35,17 @@ def main():
     bin_dir = os.path.abspath(args.bin)
     if not os.path.exists(bin_dir + "/guide_pipeline"):
         sys.exit("bench/ring_bench.py: build first, with ./test or cmake --build build")
-    guides, rings, peaks = [], {mode: [] for mode in MODES}, {}
+    guides, rings = [], {mode: [] for mode in MODES}
     for _ in range(args.runs):
         guides.append(ring.guide(bin_dir, args.tasks, args.workers))
         for mode, (durability, parent) in MODES.items():
-            with ring.cluster(bin_dir, args.workers, durability, parent) as (state, address):
+            with ring.cluster(bin_dir, args.workers, durability, parent) as (_, address):
                 rings[mode].append(ring.rate_of_noops(bin_dir, address, args.tasks, args.workers))
-                note_peaks(state, peaks)
-    base = statistics.median(guides)
-    print(f"{args.tasks:,} no-op tasks, {args.workers} workers, {args.runs} runs of each in turn\n")
-    print("| | tasks/s, median | range | of the Guide's |")
-    print("|---|---|---|---|")
-    print(row("the Guide's pipeline in C++", guides, base))
-    for mode, rates in rings.items():
-        print(row(mode, rates, base))
-    print("\nPeak memory: " + ", ".join(f"{n} {m:.0f} MiB" for n, m in sorted(peaks.items())))
+    guide, full = statistics.median(guides), statistics.median(rings["`--durability full`"])
+    for name, rates in ({"the Guide's pipeline in C++": guides} | rings).items():
+        median = statistics.median(rates)
+        rows.show(HEADER, name, median, f"{rows.rounded(min(rates))} to {rows.rounded(max(rates))}",
+                  f"{median / guide:.2f}", f"{median / full:.2f}")
 
 
 if __name__ == "__main__":

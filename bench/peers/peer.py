@@ -1,14 +1,13 @@
 """What the programs of this folder share. Each of them drives one peer, and all are called alike:
 
   bench/peers/NAME.py [--workers N] [--chunk N] [--one-at-a-time] < TASKS
-  bench/peers/NAME.py --check
 
 Each line of TASKS is a task: an empty one does nothing, a number sleeps so many seconds, and a path
 runs that program with the words after it. A program starts a server of its own on a free port of
 loopback with workers of one slot each, sends the tasks, waits for a result of each, and prints the
 seconds from the first task to the last result; with --one-at-a-time those that a single task took,
 at the median. What it takes to start and stop is not counted. Exit code 77: something is not
-installed, which the line on stderr names; --check does no more than look for that.
+installed, which the line on stderr names.
 
 Peers run as they are installed: what they keep, where a file does not say otherwise, is in memory.
 """
@@ -106,7 +105,6 @@ def arguments(programs, modules=()):
     parser.add_argument("--chunk", type=int, default=1,
                         help="tasks to hand out at a time, where users of the peer do that")
     parser.add_argument("--one-at-a-time", action="store_true")
-    parser.add_argument("--check", action="store_true")
     args = parser.parse_args()
     os.environ["PATH"] += ":/usr/sbin"  # where Debian has some of the servers
     missing = [name for name in programs if not shutil.which(name)]
@@ -114,8 +112,6 @@ def arguments(programs, modules=()):
     if missing:
         print(" and ".join(missing) + " not installed", file=sys.stderr)
         sys.exit(SKIPPED)
-    if args.check:
-        sys.exit()
     return args
 
 
