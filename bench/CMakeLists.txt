@@ -51,6 +51,7 @@ if(FANMILL_BUILD_TESTS)
   add_test(NAME compare_smoke COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/compare
            --only one --only guide --runs 1 --peers --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME scale_sim_smoke COMMAND scale_sim --workers 50 --tasks 5000)
+  add_test(NAME tables_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/tables_test.py)
   set_tests_properties(ring_bench_smoke compare_smoke PROPERTIES
                        RUN_SERIAL TRUE TIMEOUT 120 LABELS cluster)
 endif()

@@ -1,0 +1,109 @@
+"""Decides which commands measure each table of docs/PERFORMANCE.md, and which of their rows and
+columns the page shows. tables.py runs the commands, and replaces DIR by an empty folder."""
+import dataclasses
+import re
+from collections.abc import Callable
+
+from rows import Grid
+
+Shape = Callable[[list[Grid]], list[Grid]]
+GUIDE = "the Guide's pipeline"
+HANDLERS = "**Fanmill**, handlers"
+
+
+@dataclasses.dataclass
+class Command:
+    line: str
+    quick: str  # the line for --quick
+    seconds: int  # roughly, on two idle cores; the time limit is three times that and a minute
+    shape: Shape = list
+    rows_max: int | None = None  # tables.py stops the command when it has printed so many rows
+
+
+def pick(columns: dict[str, str], names: dict[str, str]) -> Shape:
+    """Keeps and renames these columns, and the rows whose line matches a key of `names`. A new name
+    can refer to the groups of its pattern. The first column is always kept."""
+    def shape(grids: list[Grid]) -> list[Grid]:
+        picked = [list(columns.values())]
+        for header, *body in grids:
+            for row in body if set(list(columns)[1:]) <= set(header) else []:
+                for pattern, name in names.items():
+                    if match := re.match(pattern, " | ".join(row)):
+                        picked.append([match.expand(name)] + [
+                            row[header.index(column)] for column in list(columns)[1:]])
+        return [picked]
+    return shape
+
+
+def side_by_side(grids: list[Grid]) -> list[Grid]:
+    """Makes a column of each table of bench/compare, and adds Fanmill's ratios."""
+    names = dict.fromkeys(row[0] for grid in grids for row in grid[1:])
+    ordered = sorted(names, key=lambda name: (name != "lower bound", "Fanmill" not in name))
+    table = [[""]] + [[name] for name in ordered]
+    for header, *body in grids:
+        table[0].append(f"{header[0]}, {header[1]}")
+        cells = {name: f"{value} ({ratio})" if ratio and "Fanmill" in name else value
+                 for name, value, _, ratio in body}
+        figures = {name: float(value.replace(",", "")) for name, value, *_ in body
+                   if value[:1].isdigit()}
+        if GUIDE in figures and HANDLERS in figures:
+            cells[GUIDE] += f" (Fanmill: {figures[HANDLERS] / figures[GUIDE]:.1f} times)"
+        for row in table[1:]:
+            row.append(cells.get(row[0], ""))
+    return [table]
+
+
+def simulated(workers: str) -> Shape:
+    return pick({"tasks": "workers: tasks", "of the bound": "time / bound",
+                 "without delays": "ideal", "core": "core"},
+                {r"(.*?) \|": workers + r": \1"})
+
+
+def recovered(names: dict[str, str]) -> Shape:
+    return pick({"journal": "restart", "seconds": "s"}, names)
+
+
+TABLES = {
+    "peers": [Command("bench/compare", "bench/compare --runs 1 --tasks 10 --noops 20000",
+                      170, side_by_side)],
+    "functions": [Command("PYTHONPATH=build/python bench/functions.py",
+                          "PYTHONPATH=build/python bench/functions.py --scale 0.01",
+                          75, lambda grids: grids[::-1])],
+    "durability": [Command("bench/ring_bench.py --tasks 5000000",
+                           "bench/ring_bench.py --tasks 1000 --runs 1", 15,
+                           pick({"": "no-op tasks", "relative to `full`": "relative to `full`"},
+                                {r"(`--durability os.*?) \|": r"\1"}))],
+    "growth": [Command("bench/growth.py", "bench/growth.py --scale 0.001 --runs 1", 55)],
+    "workers": [Command("bench/fleet.py --workers 200 1000",
+                        "bench/fleet.py --workers 2 10 --idle 1", 75)],
+    "simulation": [
+        Command("build/bin/scale_sim --only '100 ms each'",
+                "build/bin/scale_sim --tasks 1000 --only '100 ms each'", 12, simulated("1,000")),
+        Command("build/bin/scale_sim --only '5 % 10 s'",
+                "build/bin/scale_sim --tasks 1000 --only '5 % 10 s'", 15, simulated("1,000")),
+        Command("build/bin/scale_sim --workers 4096 --tasks 300000 --only '1 s, declared'",
+                "build/bin/scale_sim --workers 4096 --tasks 1000 --only '1 s, declared'", 15,
+                simulated("4,096"))],
+    "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
+    "restart": [
+        Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
+                recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",
+                           r"manifest.* as lines, half": "ventilator, half-finished batch"}),
+                rows_max=4),
+        Command("build/bin/recovery_bench DIR 1000000", "build/bin/recovery_bench DIR 1000", 20,
+                recovered({r"ledger.* one in a row \| all rows": "sink, worst case"}),
+                rows_max=9),
+        Command("bench/operate.py supervisor", "bench/operate.py supervisor --runs 1", 5)],
+    "relay": [Command("bench/relay.py --runs 3",
+                      "bench/relay.py --runs 1 --tasks 1000 --idle-workers 4 --idle 1", 25)],
+    "doctor": [Command("bench/operate.py doctor",
+                       "bench/operate.py doctor --workers 4 --runs 1", 5)],
+    "forecast": [Command(
+        "bench/expected_end.py record DIR --seed 2 --each 2 --clusters 32",
+        "bench/expected_end.py record DIR --each 1 --only even --scale 0.4", 75,
+        pick({"kind": "batches", "inside": "end within the band", "width": "width",
+              "error": "error"}, {r"all \| (\d+)": r"\1"}))],
+    "estimates": [Command("bench/replay_bench.py --tasks 250",
+                          "bench/replay_bench.py --tasks 60", 40,
+                          pick({"change": "change", "error": "error"}, {r"(.*?) \|": r"\1"}))],
+}

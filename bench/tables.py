@@ -1,0 +1,186 @@
+#!/usr/bin/env python3
+"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about ten
+minutes on two cores, and needs an idle machine.
+
+The results file keeps the whole output of each benchmark. --only measures some tables again and
+keeps the others. If a benchmark fails, its table shows that, the others still run, and the exit
+code is 1. layout.py lists the benchmarks.
+"""
+import argparse
+import json
+import os
+import pathlib
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any
+
+import layout
+import machine
+import ring
+import rows
+
+BUSY_CORES_MAX = 0.2
+HARDWARE = ("processor", "memory", "system")  # all tables must have the same
+STOP_GRACE_S = 60  # a script may have to stop a thousand workers
+
+Record = dict[str, Any]
+
+
+def log(text: str) -> None:
+    print(f"tables.py: {text}", file=sys.stderr, flush=True)
+
+
+def is_idle() -> bool:
+    """Returns true if the machine becomes idle within five seconds."""
+    return any(machine.busy_cores() <= BUSY_CORES_MAX for _ in range(10))
+
+
+def arguments(line: str, bin_dir: str, folder: str) -> list[str]:
+    words = [folder if word == "DIR" else
+             word.replace("build/bin", bin_dir).replace("build/python", bin_dir + "/../python")
+             for word in shlex.split(line)]
+    return ["env", *words] + ([] if line.startswith("build/") else ["--bin", bin_dir])
+
+
+def wait(process: "subprocess.Popen[str]", command: layout.Command, stdout: pathlib.Path) -> str:
+    """Returns what has gone wrong, or nothing."""
+    limit_s = 3 * command.seconds + 60
+    give_up = time.monotonic() + limit_s
+    while process.poll() is None:
+        if command.rows_max and stdout.read_text().count("\n") >= command.rows_max + 2:
+            return ""
+        if time.monotonic() > give_up:
+            return f"did not end within {limit_s} s"
+        time.sleep(0.25)
+    return f"failed with exit code {process.returncode}" if process.returncode else ""
+
+
+def run(command: layout.Command, quick: bool, bin_dir: str) -> Record:
+    line = command.quick if quick else command.line
+    began = time.monotonic()
+    with tempfile.TemporaryDirectory(dir=machine.FOLDER, ignore_cleanup_errors=True) as folder:
+        stdout = pathlib.Path(folder, "stdout")
+        variables = {name: value for name, value in os.environ.items()
+                     if not name.startswith("FANMILL_")} | {"TMPDIR": folder}
+        with (stdout.open("w") as file,
+              ring.process_group(arguments(line, bin_dir, folder), STOP_GRACE_S, cwd=ring.ROOT,
+                                 env=variables, stdin=subprocess.DEVNULL, stdout=file) as process):
+            problem = wait(process, command, stdout)
+        output = stdout.read_text().splitlines()
+    seconds = round(time.monotonic() - began)
+    log(f"{line}: {problem or 'done'}, after {seconds} s")
+    return {"command": line, "seconds": seconds, "problem": problem, "output": output}
+
+
+def save(results: Record, path: pathlib.Path) -> None:
+    path.write_text(json.dumps(results, indent=1) + "\n")
+
+
+def measure(args: argparse.Namespace) -> Record:
+    if not (args.quick or args.force or is_idle()):
+        sys.exit("tables.py: the machine is not idle; stop its other work, or pass --force")
+    here = machine.describe(args.bin)
+    results: Record = {"machine": here, "tables": {}}
+    if args.only and args.results.exists():
+        results = json.loads(args.results.read_text())
+        if any(results["machine"][key] != here[key] for key in HARDWARE):
+            sys.exit(f"tables.py: {args.results} comes from another machine; measure all tables, "
+                     "or name another file with --results")
+    for name in args.only or layout.TABLES:
+        if not args.quick:
+            os.sync()  # the writes of the last benchmark must not slow down this one
+        table = {"program": here["program"], "quick": args.quick, "idle": args.quick or is_idle()}
+        if not table["idle"]:
+            log(f"the machine is not idle before the table {name}")
+        table["runs"] = [run(command, args.quick, args.bin) for command in layout.TABLES[name]]
+        results["tables"][name] = table
+        save(results, args.results)
+    return results
+
+
+def render_table(name: str, results: Record) -> str:
+    table = results["tables"].get(name)
+    if not table:
+        return "**Not measured.**"
+    grids: list[rows.Grid] = []
+    notes = []
+    for command, record in zip(layout.TABLES[name], table["runs"]):
+        shaped = [grid for grid in command.shape(rows.parse("\n".join(record["output"])))
+                  if grid[1:]]
+        if record["problem"] or not shaped:
+            notes.append(f"**`{record['command']}` {record['problem'] or 'printed no figure'}.**")
+        for grid in shaped:
+            if grids and grids[-1][0] == grid[0]:
+                grids[-1] += grid[1:]
+            else:
+                grids.append(grid)
+    if table["quick"]:
+        notes.append("**These figures come from `--quick`, and mean nothing.**")
+    if not table["idle"]:
+        notes.append("**The machine was not idle.**")
+    if table["program"] != results["machine"]["program"]:
+        notes.append(f"This table comes from {table['program']}.")
+    commands = "; ".join(f"`{record['command']}`" for record in table["runs"])
+    return "\n\n".join([*map(rows.text, grids), f"Method: {commands}", *notes])
+
+
+def render(results: Record) -> dict[str, str]:
+    """Returns the text for each pair of markers."""
+    hardware = "\n".join(f"- {name.capitalize()}: {value}"
+                         for name, value in results["machine"].items())
+    return {"machine": hardware} | {name: render_table(name, results) for name in layout.TABLES}
+
+
+def replace(page: str, texts: dict[str, str]) -> str:
+    for name, text in texts.items():
+        found = re.search(f"(?s)<!--{name}-->(.*)<!--/{name}-->", page)
+        if not found:
+            sys.exit(f"tables.py: the page lacks the markers <!--{name}--> and <!--/{name}-->")
+        page = f"{page[:found.start(1)]}\n\n{text}\n\n{page[found.end(1):]}"
+    return page
+
+
+def main() -> None:
+    root = pathlib.Path(ring.ROOT)
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--only", nargs="+", choices=layout.TABLES, metavar="TABLE",
+                        help="measure only these tables: " + ", ".join(layout.TABLES))
+    choice.add_argument("--recorded", action="store_true",
+                        help="measure nothing, and format the results file again")
+    parser.add_argument("--write", action="store_true",
+                        help="also replace the tables in docs/PERFORMANCE.md")
+    parser.add_argument("--quick", action="store_true",
+                        help="use tiny sizes, to check that the benchmarks run")
+    parser.add_argument("--force", action="store_true", help="run even if the machine is not idle")
+    parser.add_argument("--results", type=pathlib.Path, default=root / "bench/tables.json",
+                        metavar="FILE", help="the results file (default: bench/tables.json)")
+    parser.add_argument("--bin", default=root / "build/bin", metavar="DIR",
+                        help="folder of the programs, with python/ beside it (default: build/bin)")
+    args = parser.parse_args()
+    args.bin = os.path.abspath(args.bin)
+    if not args.recorded and not os.path.exists(args.bin + "/recovery_bench"):
+        sys.exit(f"tables.py: {args.bin} lacks the benchmarks; run ./test, and then: "
+                 "cmake --build build --target benchmarks")
+    # A background job ignores SIGINT. A benchmark that inherits this cannot clean up.
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    results = json.loads(args.results.read_text()) if args.recorded else measure(args)
+    texts = render(results)
+    print("\n\n".join(f"## {name}\n\n{texts[name]}" for name in args.only or texts))
+    if args.write:
+        page = root / "docs/PERFORMANCE.md"
+        page.write_text(replace(page.read_text(), texts))
+    if any(record["problem"] for name in args.only or results["tables"]
+           for record in results["tables"][name]["runs"]):
+        sys.exit(1)
+
+
+if __name__ == "__main__":
+    main()

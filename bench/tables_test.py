@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""Checks how tables.py runs a benchmark and formats its output. It measures nothing."""
+import json
+import pathlib
+import unittest
+
+import layout
+import ring
+import rows
+import tables
+
+ROOT = pathlib.Path(ring.ROOT)
+
+
+def rendered(name: str, output: str, problem: str = "") -> str:
+    run = {"command": "bench", "problem": problem, "output": output.splitlines()}
+    table = {"program": "1", "quick": False, "idle": True, "runs": [run]}
+    return tables.render_table(name, {"machine": {"program": "1"}, "tables": {name: table}})
+
+
+def run_script(script: str, rows_max: int | None = None) -> tables.Record:
+    command = layout.Command(f"sh -c '{script}'", "", 20, rows_max=rows_max)
+    return tables.run(command, False, "bin")
+
+
+class Tables(unittest.TestCase):
+    def test_the_recorded_run_fills_every_table_of_the_page(self) -> None:
+        texts = tables.render(json.loads((ROOT / "bench/tables.json").read_text()))
+        page = tables.replace((ROOT / "docs/PERFORMANCE.md").read_text(), texts)
+        for name in layout.TABLES:
+            with self.subTest(name):
+                self.assertIn("|---|", texts[name])
+                self.assertIn(f"<!--{name}-->\n\n{texts[name]}\n\n<!--/{name}-->", page)
+
+    def test_a_table_without_results_replaces_its_old_figures(self) -> None:
+        text = tables.render_table("relay", {"tables": {}})
+        self.assertEqual(tables.replace("a <!--relay-->| 7 |<!--/relay--> b", {"relay": text}),
+                         "a <!--relay-->\n\n**Not measured.**\n\n<!--/relay--> b")
+
+    def test_a_failed_benchmark_shows_its_earlier_rows_and_the_failure(self) -> None:
+        record = run_script('printf "| a | b |\\n|---|---|\\n| x | 1 |\\n| y"; exit 3')
+        self.assertEqual(rendered("relay", "\n".join(record["output"]), record["problem"]),
+                         "| a | b |\n|---|---|\n| x | 1 |\n\nMethod: `bench`\n\n"
+                         "**`bench` failed with exit code 3.**")
+
+    def test_a_benchmark_is_stopped_after_the_rows_that_the_page_needs(self) -> None:
+        record = run_script("seq 3; exec sleep 1000", rows_max=1)
+        self.assertEqual((record["output"], record["problem"]), (["1", "2", "3"], ""))
+
+    def test_a_missing_column_is_reported(self) -> None:
+        self.assertIn("printed no figure", rendered("estimates", "| a | b |\n|---|---|\n| x | 1 |"))
+
+    def test_workloads_become_columns_and_peers_without_a_figure_show_the_reason(self) -> None:
+        output = """| one | ms | range | bound / time |
+|---|---|---|---|
+| Dask | failed | | |
+| lower bound | 2 | 2 to 2 | 1.00 |
+| no-op | tasks/s | range | bound / time |
+|---|---|---|---|
+| the Guide's pipeline | 1,000 | 900 to 1,100 | 0.10 |
+| **Fanmill**, handlers | 5,000 | 4,000 to 6,000 | 0.50 |
+| Dask | not installed | | |"""
+        self.assertEqual(rows.parse(rendered("peers", output)), [
+            [["", "one, ms", "no-op, tasks/s"],
+             ["lower bound", "2", ""],
+             ["**Fanmill**, handlers", "", "5,000 (0.50)"],
+             ["Dask", "failed", "not installed"],
+             ["the Guide's pipeline", "", "1,000 (Fanmill: 5.0 times)"]]])
+
+    def test_figures_have_three_digits(self) -> None:
+        self.assertEqual([rows.rounded(value) for value in (13_662_114, 999.7, 1.5, 0.01234, 0)],
+                         ["13,700,000", "1,000", "1.50", "0.0123", "0"])
+
+
+if __name__ == "__main__":
+    unittest.main()
