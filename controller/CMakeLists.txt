@@ -1,7 +1,8 @@
 # The controller's machine: pure, no shell.
-add_library(controller_core STATIC batch_life.cc batches.cc book.cc bygones.cc checkup.cc commands.cc
-            confirmation.cc controller.cc drain.cc joining.cc membership.cc recovery.cc
-            reports.cc shutdown.cc state_view.cc wishes.cc worker_wishes.cc attendance.cc)
+add_library(controller_core STATIC batches.cc bygones.cc commands.cc controller.cc drain.cc joining.cc
+            membership.cc recovery.cc shutdown.cc state_view.cc batch/attendance.cc
+            batch/batch_life.cc batch/confirmation.cc batch/reports.cc book/book.cc
+            shutdown/wishes.cc shutdown/worker_wishes.cc status/checkup.cc)
 target_link_libraries(controller_core PUBLIC fanmill_core absl::strings)
 
 add_executable(fanmill-controller main.cc)

@@ -16,15 +16,15 @@
 #include <string>
 #include <vector>
 
-#include "controller/batch_life.h"
-#include "controller/book.h"
-#include "controller/checkup.h"
-#include "controller/confirmation.h"
+#include "controller/batch/batch_life.h"
+#include "controller/batch/confirmation.h"
+#include "controller/batch/reports.h"
+#include "controller/book/book.h"
 #include "controller/membership.h"
-#include "controller/reports.h"
+#include "controller/shutdown/wishes.h"
+#include "controller/shutdown/worker_wishes.h"
 #include "controller/state_view.h"
-#include "controller/wishes.h"
-#include "controller/worker_wishes.h"
+#include "controller/status/checkup.h"
 #include "lib/core/node.h"
 #include "lib/core/wire.h"
 

@@ -8,11 +8,11 @@
 #include <map>
 #include <vector>
 
-#include "controller/batch_life.h"
+#include "controller/batch/batch_life.h"
+#include "controller/batch/reports.h"
 #include "controller/membership.h"
-#include "controller/reports.h"
-#include "controller/wishes.h"
-#include "controller/worker_wishes.h"
+#include "controller/shutdown/wishes.h"
+#include "controller/shutdown/worker_wishes.h"
 
 namespace fanmill::control {
 

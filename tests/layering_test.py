@@ -82,11 +82,11 @@ def pure_files():
 
 def folder_of(path):
     """The folder that counts as one layer, or None outside the product."""
-    if path.startswith(("ventilator/", "relay/")):
+    if path.startswith(("ventilator/", "controller/", "relay/")):
         return path.split("/")[0]  # their folders are parts of one machine
     if path.startswith("cli/fleet/"):
         return "cli/fleet"
-    if path.startswith(("lib/", "cli/", "worker/", "sink/", "controller/")):
+    if path.startswith(("lib/", "cli/", "worker/", "sink/")):
         return os.path.dirname(path)
     return None
 

@@ -1,4 +1,4 @@
-#include "controller/batch_life.h"
+#include "controller/batch/batch_life.h"
 
 #include <algorithm>
 

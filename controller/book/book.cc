@@ -1,4 +1,4 @@
-#include "controller/book.h"
+#include "controller/book/book.h"
 
 #include <algorithm>
 #include <utility>

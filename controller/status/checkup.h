@@ -1,7 +1,7 @@
 // Checkup: collects the health reports of the members while a doctor asks for them (R136). It does
 // not read them, and keeps nothing when no doctor asks.
-#ifndef FANMILL_CONTROLLER_CHECKUP_H_
-#define FANMILL_CONTROLLER_CHECKUP_H_
+#ifndef FANMILL_CONTROLLER_STATUS_CHECKUP_H_
+#define FANMILL_CONTROLLER_STATUS_CHECKUP_H_
 
 #include <cstdint>
 #include <deque>
@@ -52,4 +52,4 @@ class Checkup {
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_CHECKUP_H_
+#endif  // FANMILL_CONTROLLER_STATUS_CHECKUP_H_

@@ -1,7 +1,7 @@
 // Book: the controller's durable rows. It numbers what is written, and hands a row back once it is
 // durable: only then may what the row says become state.
-#ifndef FANMILL_CONTROLLER_BOOK_H_
-#define FANMILL_CONTROLLER_BOOK_H_
+#ifndef FANMILL_CONTROLLER_BOOK_BOOK_H_
+#define FANMILL_CONTROLLER_BOOK_BOOK_H_
 
 #include <cstdint>
 #include <deque>
@@ -35,4 +35,4 @@ class Book {
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_BOOK_H_
+#endif  // FANMILL_CONTROLLER_BOOK_BOOK_H_

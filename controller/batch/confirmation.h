@@ -6,14 +6,14 @@
 //    +--silent for a lease, or dead without one--> lacking -+
 //
 // Silence and death confirm nothing: what such a worker ran may still run.
-#ifndef FANMILL_CONTROLLER_CONFIRMATION_H_
-#define FANMILL_CONTROLLER_CONFIRMATION_H_
+#ifndef FANMILL_CONTROLLER_BATCH_CONFIRMATION_H_
+#define FANMILL_CONTROLLER_BATCH_CONFIRMATION_H_
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "controller/batch_life.h"
+#include "controller/batch/batch_life.h"
 #include "controller/membership.h"
 
 namespace fanmill::control {
@@ -41,4 +41,4 @@ std::string LackingText(const std::vector<pb::Member>& lacking);
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_CONFIRMATION_H_
+#endif  // FANMILL_CONTROLLER_BATCH_CONFIRMATION_H_

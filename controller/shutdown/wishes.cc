@@ -1,4 +1,4 @@
-#include "controller/wishes.h"
+#include "controller/shutdown/wishes.h"
 
 #include <algorithm>
 

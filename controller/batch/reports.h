@@ -1,7 +1,7 @@
 // Reports: what is told of a batch from the sink's summary and the workers' accounts, when that is
 // complete, and the reports of ended batches that are kept.
-#ifndef FANMILL_CONTROLLER_REPORTS_H_
-#define FANMILL_CONTROLLER_REPORTS_H_
+#ifndef FANMILL_CONTROLLER_BATCH_REPORTS_H_
+#define FANMILL_CONTROLLER_BATCH_REPORTS_H_
 
 #include <cstdint>
 #include <deque>
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "controller/batch_life.h"
+#include "controller/batch/batch_life.h"
 #include "controller/membership.h"
 #include "lib/core/range_set.h"
 
@@ -83,4 +83,4 @@ class Reports {
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_REPORTS_H_
+#endif  // FANMILL_CONTROLLER_BATCH_REPORTS_H_

@@ -1,7 +1,7 @@
 // Attendance: when one worker came to a running batch, and when and how it went away. It provides
 // the events of the batch's report, and decides nothing. R144
-#ifndef FANMILL_CONTROLLER_ATTENDANCE_H_
-#define FANMILL_CONTROLLER_ATTENDANCE_H_
+#ifndef FANMILL_CONTROLLER_BATCH_ATTENDANCE_H_
+#define FANMILL_CONTROLLER_BATCH_ATTENDANCE_H_
 
 #include <string>
 
@@ -40,4 +40,4 @@ void OrderEvents(pb::BatchReport& report);
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_ATTENDANCE_H_
+#endif  // FANMILL_CONTROLLER_BATCH_ATTENDANCE_H_

@@ -1,4 +1,4 @@
-#include "controller/reports.h"
+#include "controller/batch/reports.h"
 
 #include <algorithm>
 #include <set>

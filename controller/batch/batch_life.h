@@ -3,8 +3,8 @@
 //  FORMING --barrier--> READY --START durable--> RUNNING --sink closed--> DONE | BATCH_FAILED
 //     |                                             |
 //     +----------------- CANCEL durable ------------+--> DRAINING --closed, all receipts--> an end
-#ifndef FANMILL_CONTROLLER_BATCH_LIFE_H_
-#define FANMILL_CONTROLLER_BATCH_LIFE_H_
+#ifndef FANMILL_CONTROLLER_BATCH_BATCH_LIFE_H_
+#define FANMILL_CONTROLLER_BATCH_BATCH_LIFE_H_
 
 #include <cstdint>
 #include <map>
@@ -12,7 +12,7 @@
 #include <set>
 #include <string>
 
-#include "controller/attendance.h"
+#include "controller/batch/attendance.h"
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
 #include "proto/fanmill.pb.h"
@@ -102,4 +102,4 @@ Duration Believable(uint64_t us);
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_BATCH_LIFE_H_
+#endif  // FANMILL_CONTROLLER_BATCH_BATCH_LIFE_H_

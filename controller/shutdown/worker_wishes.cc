@@ -1,4 +1,4 @@
-#include "controller/worker_wishes.h"
+#include "controller/shutdown/worker_wishes.h"
 
 namespace fanmill::control {
 

@@ -1,4 +1,4 @@
-#include "controller/confirmation.h"
+#include "controller/batch/confirmation.h"
 
 #include <algorithm>
 

@@ -4,8 +4,8 @@
 //
 // A wish belongs to one start of a worker. The book and the cluster state name the worker by its
 // number, which another worker may get after this one has left (R15).
-#ifndef FANMILL_CONTROLLER_WORKER_WISHES_H_
-#define FANMILL_CONTROLLER_WORKER_WISHES_H_
+#ifndef FANMILL_CONTROLLER_SHUTDOWN_WORKER_WISHES_H_
+#define FANMILL_CONTROLLER_SHUTDOWN_WORKER_WISHES_H_
 
 #include <cstdint>
 #include <map>
@@ -44,4 +44,4 @@ class WorkerWishes {
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_WORKER_WISHES_H_
+#endif  // FANMILL_CONTROLLER_SHUTDOWN_WORKER_WISHES_H_

@@ -1,4 +1,4 @@
-#include "controller/attendance.h"
+#include "controller/batch/attendance.h"
 
 #include <algorithm>
 #include <utility>

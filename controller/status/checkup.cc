@@ -1,4 +1,4 @@
-#include "controller/checkup.h"
+#include "controller/status/checkup.h"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 //   RUN --DRAIN--> workers leave (1) --> the ventilator too (2) --> the sink too (3) --> over
 //    |                                                                        ^
 //    +---KILL (also over a DRAIN)-------- the same stages --------------------+
-#ifndef FANMILL_CONTROLLER_WISHES_H_
-#define FANMILL_CONTROLLER_WISHES_H_
+#ifndef FANMILL_CONTROLLER_SHUTDOWN_WISHES_H_
+#define FANMILL_CONTROLLER_SHUTDOWN_WISHES_H_
 
 #include <cstdint>
 
@@ -47,4 +47,4 @@ class Wishes {
 
 }  // namespace fanmill::control
 
-#endif  // FANMILL_CONTROLLER_WISHES_H_
+#endif  // FANMILL_CONTROLLER_SHUTDOWN_WISHES_H_
