@@ -42,6 +42,15 @@ void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& bat
   }
 }
 
+pb::BookRecord WishOf(const Batch& batch) {
+  pb::BookRecord record;
+  pb::BatchWish& wish = *record.mutable_batch();
+  wish.set_batch(batch.id);
+  wish.set_released(batch.released);
+  wish.set_started(batch.started || batch.start_asked);
+  return record;
+}
+
 bool Move(Batch& batch, BatchEvent event) {
   const std::optional<pb::BatchPhase> next = NextPhase(batch.phase, event);
   if (!next.has_value()) return false;

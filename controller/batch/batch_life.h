@@ -16,6 +16,7 @@
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
 #include "proto/fanmill.pb.h"
+#include "proto/records.pb.h"
 
 namespace fanmill::control {
 
@@ -84,6 +85,9 @@ struct Batch {
 
 // Records in each batch that the worker served that it is no longer live. R144
 void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& batches);
+
+// Returns a row for the book that repeats whether the batch was released and started.
+pb::BookRecord WishOf(const Batch& batch);
 
 // Applies the event when the table allows it; returns whether the phase changed.
 bool Move(Batch& batch, BatchEvent event);

@@ -1,0 +1,85 @@
+#include "controller/book/book_compaction.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fanmill::control {
+
+void BookCompaction::WriteMember(Instant at, const Member& member, Outbox& outbox) {
+  pb::BookRecord record;
+  record.mutable_member()->set_role(member.role);
+  record.mutable_member()->set_incarnation(member.incarnation);
+  record.mutable_member()->set_left(member.left);
+  record.mutable_member()->set_death(member.death);
+  if (at != kNever) {
+    record.mutable_member()->set_at_us(static_cast<uint64_t>(at.time_since_epoch().count()));
+    record.mutable_member()->set_boot(state_.options.boot);
+  }
+  if (!member.left) *record.mutable_member()->mutable_hello() = member.hello;
+  state_.book.Write(std::move(record), 0, outbox);
+  NoteRow(member.role, member.incarnation, state_.book.last());
+}
+
+void BookCompaction::NoteRow(pb::Role role, uint64_t incarnation, uint64_t row) {
+  member_rows_[{role, incarnation}].push_back(row);
+}
+
+// A batch that still lives names who served it and confirmed nothing, also after a restart: R92.
+void BookCompaction::ForgetMembers(Outbox& outbox) {
+  if (member_rows_.size() <= state_.members.Everybody().size()) return;
+  std::vector<uint64_t> rows;
+  for (auto entry = member_rows_.begin(); entry != member_rows_.end();) {
+    const auto [role, incarnation] = entry->first;
+    const bool needed =
+        state_.members.Find(role, incarnation) != nullptr ||
+        std::ranges::any_of(state_.batches, [incarnation = incarnation](const auto& batch) {
+          return batch.second.served.contains(incarnation);
+        });
+    if (needed) {
+      ++entry;
+      continue;
+    }
+    state_.Count("members_forgotten");
+    rows.insert(rows.end(), entry->second.begin(), entry->second.end());
+    entry = member_rows_.erase(entry);
+  }
+  if (rows.empty()) return;
+  WriteBygone(outbox);
+  outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, std::move(rows)});
+}
+
+void BookCompaction::ForgetReports(Outbox& outbox) {
+  const std::vector<uint32_t> let_go = state_.reports.TakeLetGo();
+  if (let_go.empty()) return;
+  WriteBygone(outbox);
+  for (const uint32_t batch : let_go) {
+    state_.Count("reports_forgotten");
+    outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch});
+  }
+}
+
+// In the place of the one before. It comes before anything is let go.
+void BookCompaction::WriteBygone(Outbox& outbox) {
+  pb::BookRecord record;
+  pb::BygoneFact& bygone = *record.mutable_bygone();
+  *bygone.mutable_ended() = state_.reports.ended().Pack();
+  bygone.set_generation(state_.wishes.last_generation());
+  bygone.set_last_number(state_.members.last_number());
+  state_.book.Write(std::move(record), 0, outbox);
+  const uint64_t row_before = std::exchange(bygone_row_, state_.book.last());
+  if (row_before != 0) outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row_before}});
+}
+
+void BookCompaction::RecoverBygone(uint64_t row, const pb::BygoneFact& bygone) {
+  bygone_row_ = row;
+  RangeSet ended;
+  if (!RangeSet::Unpack(bygone.ended(), UINT32_MAX, &ended)) return state_.Count("bad_row");
+  state_.reports.AddEnded(ended);
+  if (!ended.empty()) {
+    state_.view.HearOf(static_cast<uint32_t>(ended.ranges().rbegin()->second - 1));
+  }
+  state_.wishes.SawGeneration(bygone.generation());
+  state_.members.SawNumber(bygone.last_number());
+}
+
+}  // namespace fanmill::control

@@ -1,0 +1,112 @@
+// ControllerState: the state that several parts of the controller need. It decides nothing. A
+// variable that only one part needs belongs to that part.
+#ifndef FANMILL_CONTROLLER_CONTROLLER_STATE_H_
+#define FANMILL_CONTROLLER_CONTROLLER_STATE_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "controller/book/book.h"
+#include "controller/state_view.h"
+#include "controller/status/checkup.h"
+#include "lib/core/wire.h"
+
+namespace fanmill {
+
+struct ControllerOptions {
+  uint64_t epoch = 1;
+  uint64_t directory = 0;
+  uint64_t seed = 0;
+  uint64_t cluster = 1;  // not 0
+  std::string version;
+  std::string host;
+  std::string name;
+  uint64_t pid = 0;
+  uint64_t boot = 0;                                   // BootId
+  pb::Durability durability = pb::DURABILITY_UNKNOWN;  // of the journal
+  std::string signal;                                  // endpoint of the PUB
+
+  Duration heartbeat_every = Millis(500);  // of up to 50 workers; of more the less often. R19
+  Duration lease = Seconds(5);
+  Duration pause = Seconds(1);          // a tick later than this: we were stopped ourselves
+  Duration ask_every = Millis(500);     // of the sink, until it answers
+  Duration report_wait = Seconds(1);    // for the sink, before a report is told without it
+  Duration account_wait = Seconds(10);  // for accounts of an ended batch
+  Duration ask_all_after = Seconds(1);  // its start: by then whoever was there hears signals again
+  Duration untold = Seconds(2);         // from the end of a shutdown to leaving, if nobody asks
+  Duration farewell = Millis(200);      // from telling a person to leaving: the reply must get out
+  Duration gone_shown = Seconds(600);
+
+  size_t workers_max = 4096;
+  size_t gone_max = 1024;
+  size_t batches_max = 1024;
+  size_t waiting_max = 8192;  // requests that wait for a row
+  size_t report_waiters_max = 256;
+  size_t reports_max = 1000;
+  size_t report_bytes_max = 64 << 20;
+};
+
+namespace control {
+
+struct ControllerState {
+  static constexpr size_t kNoticesMax = 256;
+
+  struct Waiting {
+    uint64_t row;
+    PeerId from;
+    Wire request;
+  };
+
+  explicit ControllerState(ControllerOptions o) : options(std::move(o)) {}
+
+  const ControllerOptions options;
+  Book book;
+  std::deque<Waiting> waiting;  // by row
+  Membership members{{options.lease, options.gone_shown, options.workers_max, options.gone_max}};
+  Wishes wishes;
+  WorkerWishes worker_wishes;
+  Reports reports{options.reports_max, options.report_bytes_max};
+  StateView view{options.epoch};
+  Checkup checkup{options.epoch};
+  std::map<uint32_t, Batch> batches;  // not ended, or their report not durable yet
+  RangeSet dropped;                   // batches whose results the sink has deleted
+  bool recovered = false;
+  bool listed = false;  // a ventilator has told of all its batches since this start
+  std::map<std::string, uint64_t> counters;
+  std::vector<std::string> notices;
+
+  void Count(const char* what) { ++counters[what]; }
+  void Notice(std::string text) {
+    if (notices.size() < kNoticesMax) notices.push_back(std::move(text));
+  }
+  pb::Envelope NewReply() const {
+    return NewEnvelope({pb::CONTROLLER, options.epoch, options.cluster});
+  }
+  void Send(Signal signal, Outbox& outbox) {
+    Count("R13");
+    outbox.Send(PeerId{Channel::kSignal}, signal);
+  }
+  // The state changed in a way that others act on. R13
+  void ChangedForAll(Outbox& outbox) {
+    view.Changed();
+    Send({Signal::Topic::kAll, 0, Signal::Verb::kAsk, 0}, outbox);
+  }
+  void WaitForBook(PeerId from, const Wire& request) {
+    if (waiting.size() >= options.waiting_max) return Count("waiting_full");  // they ask again
+    waiting.push_back({book.last(), from, request});
+  }
+  const pb::ClusterState& ClusterState(Instant now) {
+    Count("R12");
+    return view.State(now, members, wishes, worker_wishes, batches, reports);
+  }
+  uint32_t Offering(const Batch& batch) const { return members.Offering(batch.progress.handler()); }
+};
+
+}  // namespace control
+}  // namespace fanmill
+
+#endif  // FANMILL_CONTROLLER_CONTROLLER_STATE_H_

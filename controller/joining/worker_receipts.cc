@@ -1,0 +1,95 @@
+#include "controller/joining/worker_receipts.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace fanmill::control {
+
+void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat& heartbeat,
+                                Outbox& outbox) {
+  worker.running = worker.left ? 0 : heartbeat.running();
+  worker.ran = worker.ran || worker.running > 0;
+  if (heartbeat.draining() && !worker.draining) state_.members.Drain(worker);
+  for (const pb::SlotAccount& account : heartbeat.accounts()) {
+    OnAccount(worker, account, heartbeat.leaving());
+  }
+  for (const pb::Receipt& receipt : heartbeat.receipts()) {
+    OnReceipt(now, worker, receipt, heartbeat.leaving(), outbox);
+  }
+  if (heartbeat.accounts_size() == 0) return;
+  for (const pb::SlotAccount& account : heartbeat.accounts()) {
+    const auto batch = state_.batches.find(account.batch());
+    if (batch != state_.batches.end()) ends_.TryReport(now, batch->second, outbox);
+  }
+}
+
+// R92, R101
+void WorkerReceipts::OnReceipt(Instant now, Member& worker, const pb::Receipt& receipt,
+                               bool leaving, Outbox& outbox) {
+  if (receipt.generation() > state_.wishes.last_generation()) return state_.Count("stray_receipt");
+  if (receipt.batch() != 0) {
+    const auto found = state_.batches.find(receipt.batch());
+    if (found == state_.batches.end()) return OnLateReceipt(worker, receipt, outbox);
+    if (found->second.generation == 0 || found->second.generation != receipt.generation()) {
+      return state_.Count("stray_receipt");
+    }
+    if (!found->second.receipts.insert(worker.incarnation).second) return;
+    state_.Count("receipt");
+    return ends_.TryEnd(now, found->second, outbox);
+  }
+  // Of its own accord (generation 0) it counts with its leaving only.
+  const bool names_a_wish = receipt.generation() != 0 && state_.wishes.wish() != pb::RUN;
+  if ((!names_a_wish && !leaving) || worker.confirmed) return;
+  state_.Count("receipt");
+  Confirm(worker);
+  pb::BookRecord record;
+  record.mutable_receipt()->set_incarnation(worker.incarnation);
+  record.mutable_receipt()->set_generation(receipt.generation());
+  state_.book.Write(std::move(record), 0, outbox);
+  compaction_.NoteRow(pb::WORKER, worker.incarnation, state_.book.last());
+}
+
+// R92: the batch ended without it, and named it.
+void WorkerReceipts::OnLateReceipt(const Member& worker, const pb::Receipt& receipt,
+                                   Outbox& outbox) {
+  if (!state_.reports.Confirm(worker.incarnation, receipt.batch(), receipt.generation())) {
+    return state_.Count("stray_receipt");
+  }
+  state_.Count("late_receipt");
+  state_.Notice(absl::StrCat(MemberName(worker), " is back and confirms that no process of batch ",
+                             receipt.batch(), " is left there"));
+  state_.view.Changed();
+  pb::BookRecord record;
+  record.mutable_receipt()->set_incarnation(worker.incarnation);
+  record.mutable_receipt()->set_batch(receipt.batch());
+  record.mutable_receipt()->set_generation(receipt.generation());
+  state_.book.Write(std::move(record), receipt.batch(), outbox);
+}
+
+void WorkerReceipts::RecoverReceipt(uint64_t row, const pb::ReceiptFact& fact) {
+  if (fact.batch() != 0) {
+    state_.reports.Confirm(fact.incarnation(), fact.batch(), fact.generation());
+    return;
+  }
+  compaction_.NoteRow(pb::WORKER, fact.incarnation(), row);
+  if (Member* worker = state_.members.Find(pb::WORKER, fact.incarnation())) Confirm(*worker);
+}
+
+// It is also remembered where the worker may be forgotten before the batch ends.
+void WorkerReceipts::Confirm(Member& worker) {
+  worker.confirmed = true;
+  for (auto& [id, batch] : state_.batches) batch.receipts.insert(worker.incarnation);
+}
+
+// R95: an account counts when it is given after the end, or by one who leaves before it.
+void WorkerReceipts::OnAccount(Member& worker, const pb::SlotAccount& account, bool leaving) {
+  const auto found = state_.batches.find(account.batch());
+  if (found == state_.batches.end()) return state_.Count("stray_account");
+  const auto served = found->second.served.find(worker.incarnation);
+  if (served == found->second.served.end()) return state_.Count("stray_account");
+  served->second.account = account;
+  served->second.final = served->second.final || found->second.closed || leaving;
+}
+
+}  // namespace fanmill::control
