@@ -52,7 +52,9 @@ bool Shutdowns::ShutDown(Instant now, PeerId from, const Wire& wire, pb::Command
   for (const auto& [id, batch] : state_.batches) {
     if (IsEnd(batch.phase)) continue;
     Show(state_, now, batch, reply);
-    if (!waits_for_a_role) reply.mutable_batches()->rbegin()->clear_waiting();
+    if (waits_for_a_role) continue;
+    reply.mutable_batches()->rbegin()->clear_waiting();
+    reply.mutable_batches()->rbegin()->clear_wait_kind();  // R152
   }
   reply.set_done(state_.wishes.over());
   if (reply.done() && told_ == kNever) told_ = now;

@@ -38,9 +38,16 @@ std::string JoiningText(const Membership& members) {
                       " still joining; to see why: fanmill status");
 }
 
-std::string Joined(std::vector<std::string> clauses) {
-  std::erase(clauses, std::string());
-  return absl::StrJoin(clauses, "; ");
+struct Wait {
+  pb::WaitKind kind;
+  std::vector<std::string> clauses;  // of the sentence; some may be empty
+};
+
+// R152
+void SetWait(Wait wait, pb::BatchProgress& shown) {
+  std::erase(wait.clauses, std::string());
+  shown.set_waiting(absl::StrJoin(wait.clauses, "; "));
+  shown.set_wait_kind(wait.clauses.empty() ? pb::WAIT_NONE : wait.kind);
 }
 
 // Lists the handlers of the ready workers. Empty if there are none.
@@ -54,42 +61,54 @@ std::string OffersText(const Membership& members) {
 }
 
 // Who is missing comes first: while nobody does its work, the rest explains nothing.
-std::string WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
+Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
   std::string lacking;
   if (batch.generation != 0) lacking = LackingText(Unconfirmed(batch, state.members));
-  if (IsEnd(batch.phase)) return Joined({batch.lost, lacking});
+  if (IsEnd(batch.phase)) return {pb::WAIT_OTHER, {batch.lost, lacking}};
   // Workers are not ready without one either.
-  if (state.members.sink() == nullptr) return "waiting for a sink; start one with fanmill-sink";
+  if (state.members.sink() == nullptr) {
+    return {pb::WAIT_SERVER, {"waiting for a sink; start one with fanmill-sink"}};
+  }
   const std::string silent = SilentText(state.members.SilentRoles(), now);
-  if (!batch.lost.empty()) return Joined({silent, batch.lost, lacking});
+  const auto server_or = [&](pb::WaitKind kind) { return silent.empty() ? kind : pb::WAIT_SERVER; };
+  if (!batch.lost.empty()) return {server_or(pb::WAIT_OTHER), {silent, batch.lost, lacking}};
   if (batch.unlisted != kNever) {
-    return Joined({silent, "the ventilator no longer has this batch", lacking});
+    return {server_or(pb::WAIT_OTHER),
+            {silent, "the ventilator no longer has this batch", lacking}};
   }
   if (batch.phase == pb::FORMING && state.wishes.wish() != pb::RUN) {
-    return Joined({silent, "the cluster is shutting down, so this batch will not start"});
+    return {pb::WAIT_SHUTDOWN,
+            {silent, "the cluster is shutting down, so this batch will not start"}};
   }
   if (batch.phase == pb::FORMING && batch.listed) {
     const bool held = batch.progress.hold() && !batch.released;
-    return Joined({silent, WaitingText(batch, state.Offering(batch)),
-                   held || state.Offering(batch) > 0 ? "" : OffersText(state.members),
-                   held ? "" : JoiningText(state.members), batch.progress.waiting()});
+    const uint32_t offering = state.Offering(batch);
+    const pb::WaitKind for_workers = offering == 0 ? pb::WAIT_NO_WORKER : pb::WAIT_FEW_WORKERS;
+    return {held ? pb::WAIT_HELD : for_workers,
+            {silent, WaitingText(batch, offering),
+             held || offering > 0 ? "" : OffersText(state.members),
+             held ? "" : JoiningText(state.members), batch.progress.waiting()}};
   }
-  if (batch.phase != pb::DRAINING) return silent.empty() ? batch.progress.waiting() : silent;
+  if (batch.phase != pb::DRAINING) {
+    return {server_or(batch.progress.wait_kind()),
+            {silent.empty() ? batch.progress.waiting() : silent}};
+  }
   const auto owed = OwedReceipts(batch, state.members);
   if (!owed.empty()) {
-    return Joined({silent,
-                   absl::StrCat("waiting for ", OwedText(owed), " to confirm the cancellation"),
-                   lacking});
+    return {server_or(pb::WAIT_ENDING),
+            {silent, absl::StrCat("waiting for ", OwedText(owed), " to confirm the cancellation"),
+             lacking}};
   }
-  return Joined({silent.empty() ? "waiting for the sink to close the batch" : silent, lacking});
+  return {server_or(pb::WAIT_ENDING),
+          {silent.empty() ? "waiting for the sink to close the batch" : silent, lacking}};
 }
 
 void ShowEnded(const ControllerState& state, Instant now, const Reports::Ended& ended,
                pb::CommandReply& reply) {
   pb::BatchProgress& shown = *reply.add_batches();
   shown = ended.progress;
-  shown.set_waiting(Joined({ended.progress.waiting(),
-                            LackingText(StillUnconfirmed(ended.unconfirmed, state.members, now))}));
+  const std::string lacking = LackingText(StillUnconfirmed(ended.unconfirmed, state.members, now));
+  SetWait({pb::WAIT_OTHER, {ended.progress.waiting(), lacking}}, shown);
   shown.set_results_dropped(state.dropped.Contains(shown.batch()));
   *reply.add_states() = StateOfEnded(ended.report);
 }
@@ -125,7 +144,7 @@ void Show(const ControllerState& state, Instant now, const Batch& batch, pb::Com
   shown = batch.progress;
   shown.set_hold(shown.hold() && !batch.released);
   shown.set_age_us(AgeUs(batch, now));
-  shown.set_waiting(WhyItWaits(state, now, batch));
+  SetWait(WhyItWaits(state, now, batch), shown);
   *reply.add_states() = StateOf(batch, now);
 }
 

@@ -1,0 +1,121 @@
+// R152: a reply names the kind of the reason why a batch waits.
+#include <cstdint>
+#include <string>
+
+#include "tests/controller/fixture.h"
+
+namespace fanmill {
+namespace {
+
+class WaitKindTest : public ControllerTest {
+ protected:
+  pb::WaitKind KindOf(uint32_t batch) {
+    return Ask(pb::Command::STATUS, batch).batches(0).wait_kind();
+  }
+  // Returns the sentence of the last reply.
+  const std::string& Sentence() const { return Answer().batches(0).waiting(); }
+
+  void ReportWait(const std::string& sentence, pb::WaitKind kind) {
+    pb::BatchProgress progress = Progress(1);
+    progress.set_waiting(sentence);
+    progress.set_wait_kind(kind);
+    Tell(progress);
+  }
+  void CloseAsCancelled() {
+    pb::BatchSummary summary = Closed(1, 0);
+    summary.set_cancelled(true);
+    Summary(summary);
+  }
+};
+
+TEST_F(WaitKindTest, AFormingBatchKeepsItsKindBesideASilentServerAndOtherReasons) {  // R152
+  Assemble(1);
+  pb::BatchProgress held = Progress(1);
+  held.set_hold(true);
+  held.set_waiting("the submitter is waiting: 9 KiB");
+  held.set_wait_kind(pb::WAIT_OTHER);
+  Tell(held);
+  pb::BatchProgress exotic = Progress(2);
+  exotic.set_handler("quantum");
+  Tell(exotic);
+  Tell(Progress(3, 2));
+  for (const bool is_sink_silent : {false, true}) {
+    if (is_sink_silent) FallSilent({}, true);
+    EXPECT_EQ(KindOf(1), pb::WAIT_HELD);
+    EXPECT_EQ(KindOf(2), pb::WAIT_NO_WORKER);
+    EXPECT_EQ(KindOf(3), pb::WAIT_FEW_WORKERS);
+    EXPECT_EQ(Sentence().starts_with("no contact with the sink"), is_sink_silent);
+  }
+}
+
+TEST_F(WaitKindTest, ABatchWithoutASinkWaitsForAServer) {  // R152
+  Give(1, Hello(pb::VENTILATOR, 1));
+  Tell(Progress(1));
+  EXPECT_EQ(KindOf(1), pb::WAIT_SERVER);
+}
+
+TEST_F(WaitKindTest, ARunningBatchHasTheKindOfTheVentilatorUnlessAServerIsSilent) {  // R152
+  RunBatch(1);
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+  ReportWait("waiting to retry 1 task", pb::WAIT_BACK_OFF);
+  EXPECT_EQ(KindOf(1), pb::WAIT_BACK_OFF);
+  EXPECT_EQ(Sentence(), "waiting to retry 1 task");
+  FallSilent({}, true);
+  EXPECT_EQ(KindOf(1), pb::WAIT_SERVER);
+}
+
+TEST_F(WaitKindTest, TheSentenceOfAnOlderVentilatorGetsNoKind) {  // R152
+  RunBatch(1);
+  ReportWait("waiting to retry 1 task", pb::WAIT_NONE);
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+  EXPECT_EQ(Sentence(), "waiting to retry 1 task");
+}
+
+TEST_F(WaitKindTest, AKindWithoutASentenceIsDropped) {  // R152
+  RunBatch(1);
+  ReportWait("", pb::WAIT_BACK_OFF);
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+}
+
+TEST_F(WaitKindTest, ACancelledBatchWaitsForItsEndAndThenForNothing) {  // R152
+  RunBatch(1);
+  ReportWait("waiting to retry 1 task", pb::WAIT_BACK_OFF);
+  EXPECT_EQ(Ask(pb::Command::CANCEL, 1).batches(0).wait_kind(), pb::WAIT_ENDING);
+  Give(101, Receipt(101, 1, 1));
+  EXPECT_EQ(KindOf(1), pb::WAIT_ENDING);
+  EXPECT_EQ(Sentence(), "waiting for the sink to close the batch");
+  CloseAsCancelled();
+  ASSERT_EQ(PhaseOf(1), "cancelled");
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+  Give(101, Account(101, 1));
+  ASSERT_EQ(PhaseOf(1), "absent");
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+}
+
+TEST_F(WaitKindTest, AnEndedBatchThatLacksAReceiptHasAnotherReason) {  // R152
+  RunBatch(1);
+  Ask(pb::Command::CANCEL, 1);
+  CloseAsCancelled();
+  FallSilent({101});
+  ASSERT_EQ(PhaseOf(1), "absent");
+  EXPECT_EQ(KindOf(1), pb::WAIT_OTHER);
+  EXPECT_TRUE(Sentence().starts_with("no confirmation from worker 1"));
+}
+
+TEST_F(WaitKindTest, ABatchThatTheVentilatorLostHasAnotherReason) {  // R152
+  RunBatch(1);
+  told_.clear();
+  VentilatorBeats();
+  EXPECT_EQ(KindOf(1), pb::WAIT_OTHER);
+}
+
+TEST_F(WaitKindTest, TheReplyToAShutdownOmitsTheKindWithTheSentence) {  // R152
+  Assemble(1);
+  Tell(Progress(1, 2));
+  EXPECT_EQ(Ask(pb::Command::SHUTDOWN).batches(0).wait_kind(), pb::WAIT_NONE);
+  EXPECT_EQ(Sentence(), "");
+  EXPECT_EQ(KindOf(1), pb::WAIT_SHUTDOWN);
+}
+
+}  // namespace
+}  // namespace fanmill
