@@ -1,10 +1,11 @@
 # targets of this folder
 # Pure: what the ventilator decides. Links no socket, thread or file.
-add_library(ventilator_core STATIC activity.cc back_off.cc batch_tasks.cc copies.cc copy_check.cc dispatcher.cc
-            facts.cc host_record.cc intake.cc intake_recovery.cc
-            intake_settled.cc lane.cc lane_acks.cc lane_leases.cc lane_reports.cc lanes.cc mill.cc payload_blocks.cc progress.cc reconcile.cc refill.cc
-            retries.cc room.cc round_trips.cc schedule/chunk_maker.cc schedule/feeder.cc stored_values.cc value_reads.cc
-            visitors.cc)
+add_library(ventilator_core STATIC dispatcher.cc copy_check.cc facts.cc mill.cc
+            batch/back_off.cc batch/batch.cc batch/copies.cc batch/host_record.cc batch/payload_blocks.cc batch/retries.cc
+            lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/reconcile.cc lanes/reports.cc
+            schedule/chunk_maker.cc schedule/feeder.cc intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc
+            intake/refill.cc intake/room.cc intake/stored_values.cc intake/value_reads.cc
+            activity.cc progress.cc round_trips.cc visitors.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_core absl::flat_hash_map)
 
 add_executable(fanmill-ventilator main.cc)

@@ -5,7 +5,7 @@
 
 #include <cstddef>
 
-#include "ventilator/lanes.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {

@@ -3,7 +3,7 @@
 #ifndef FANMILL_VENTILATOR_COPY_CHECK_H_
 #define FANMILL_VENTILATOR_COPY_CHECK_H_
 
-#include "ventilator/lanes.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {

@@ -21,15 +21,15 @@
 
 #include "lib/core/node.h"
 #include "ventilator/facts.h"
-#include "ventilator/intake.h"
-#include "ventilator/lanes.h"
+#include "ventilator/intake/intake.h"
+#include "ventilator/intake/refill.h"
+#include "ventilator/intake/stored_values.h"
+#include "ventilator/intake/value_reads.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 #include "ventilator/options.h"
-#include "ventilator/refill.h"
 #include "ventilator/round_trips.h"
 #include "ventilator/schedule/feeder.h"
-#include "ventilator/stored_values.h"
-#include "ventilator/value_reads.h"
 #include "ventilator/visitors.h"
 
 namespace fanmill {

@@ -7,7 +7,7 @@
 #include <functional>
 #include <map>
 
-#include "ventilator/lanes.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {

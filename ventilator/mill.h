@@ -11,7 +11,7 @@
 
 #include "lib/core/member.h"
 #include "proto/records.pb.h"
-#include "ventilator/batch_tasks.h"
+#include "ventilator/batch/batch.h"
 #include "ventilator/options.h"
 
 namespace fanmill::ventilator {

@@ -2,9 +2,9 @@
 #ifndef FANMILL_VENTILATOR_PROGRESS_H_
 #define FANMILL_VENTILATOR_PROGRESS_H_
 
-#include "ventilator/lanes.h"
+#include "ventilator/intake/room.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
-#include "ventilator/room.h"
 
 namespace fanmill::ventilator {
 

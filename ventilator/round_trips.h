@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "ventilator/lanes.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {

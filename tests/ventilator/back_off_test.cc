@@ -1,5 +1,5 @@
 // How long tasks wait before they are tried again.
-#include "ventilator/back_off.h"
+#include "ventilator/batch/back_off.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 
 #include "lib/core/limits.h"
 #include "tests/ventilator/rig.h"
-#include "ventilator/host_record.h"
+#include "ventilator/batch/host_record.h"
 
 namespace fanmill {
 namespace {

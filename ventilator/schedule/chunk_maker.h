@@ -9,8 +9,8 @@
 
 #include <optional>
 
-#include "ventilator/batch_tasks.h"
-#include "ventilator/lane.h"
+#include "ventilator/batch/batch.h"
+#include "ventilator/lanes/lane.h"
 
 namespace fanmill::ventilator {
 

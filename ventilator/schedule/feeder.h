@@ -7,7 +7,7 @@
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 
-#include "ventilator/lanes.h"
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {

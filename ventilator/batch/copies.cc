@@ -1,0 +1,40 @@
+#include "ventilator/batch/copies.h"
+
+namespace fanmill::ventilator {
+
+void Copies::Suspect(uint64_t begin, uint64_t end) {
+  suspects_.Add(begin, end);
+  stage_ = Stage::kPossible;
+}
+
+void Copies::Note(uint64_t task, uint64_t chunk, Instant at) {
+  if (!suspects_.Contains(task)) return;
+  if (stage_ == Stage::kNone) stage_ = Stage::kPossible;  // its worker has returned after the check
+  Latest& latest = latest_[task];
+  if (chunk > latest.chunk) latest = {chunk, at};
+  if (latest_.size() > kLatestMax) latest_.erase(latest_.begin());
+}
+
+// A worker that was cut off may start its copy after the later one was handed out. Stopping that
+// copy could leave its files half written, so both run to their ends.
+uint64_t Copies::ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const {
+  const auto latest = latest_.find(task);
+  if (latest == latest_.end() || started > latest->second.at) return 0;
+  return chunk < latest->second.chunk ? latest->second.chunk : 0;
+}
+
+bool Copies::OnRequest(uint64_t sequence) {
+  if (stage_ == Stage::kNone) {
+    first_request_ = 0;
+    is_kept_open_ = false;
+  } else if (first_request_ == 0) {
+    first_request_ = sequence;
+  }
+  return stage_ != Stage::kNone;
+}
+
+void Copies::OnReply(uint64_t sequence) {
+  if (first_request_ != 0 && sequence >= first_request_) is_kept_open_ = true;
+}
+
+}  // namespace fanmill::ventilator

@@ -1,0 +1,372 @@
+#include "ventilator/intake/intake.h"
+
+#include <algorithm>
+
+#include "lib/core/check.h"
+#include "lib/core/limits.h"
+#include "ventilator/intake/room.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr uint64_t kFrontierStepMin = 1024;
+constexpr uint64_t kFrontierStepMax = 262144;
+
+// The part of the append that is not known yet. REQUIRES: known < first + count.
+pb::AppendTasks CutOverlap(const pb::AppendTasks& append, uint64_t known) {
+  pb::AppendTasks rest = append;
+  const auto cut = static_cast<int>(known - append.first());
+  rest.set_first(known);
+  rest.set_count(append.count() - static_cast<uint64_t>(cut));
+  if (cut == 0) return rest;
+  if (append.payload_size_size() > 0) {
+    size_t bytes = 0;
+    for (int i = 0; i < cut; ++i) bytes += append.payload_size(i);
+    rest.mutable_payload_size()->ExtractSubrange(0, cut, nullptr);
+    rest.mutable_payloads()->erase(0, bytes);
+  }
+  if (append.cost_us_size() > 0) rest.mutable_cost_us()->ExtractSubrange(0, cut, nullptr);
+  return rest;
+}
+
+// Null: whoever adds to a batch has opened it, so it was there.
+std::string WhyNotLive(uint32_t number, const BatchTasks* batch) {
+  return "batch " + std::to_string(number) +
+         (batch == nullptr
+              ? " is no longer known to the ventilator: it has ended, or the ventilator's state "
+                "directory was lost"
+              : " has ended or was cancelled");
+}
+
+std::string TooLong(const std::string& what, uint64_t bytes, uint64_t most) {
+  return what + " has " + std::to_string(bytes) + " bytes (maximum " + std::to_string(most) + "); ";
+}
+
+std::string RefusalOf(const pb::Spec& spec) {
+  if (spec.handler().empty()) return "it needs a handler, such as exec or sleep";
+  if (spec.handler().size() > kNameBytesMax) {
+    return TooLong("the name of its handler", spec.handler().size(), kNameBytesMax) +
+           "use a handler that a worker offers, such as exec or sleep";
+  }
+  if (spec.name().size() > kNameBytesMax) {
+    return TooLong("its name", spec.name().size(), kNameBytesMax) + "use a shorter one";
+  }
+  if (spec.ByteSizeLong() > kSpecBytesMax) {
+    return TooLong("its command with the environment", spec.ByteSizeLong(), kSpecBytesMax) +
+           "put long content into a file that every worker can read";
+  }
+  if (spec.retries() > kRetriesMax) {
+    return "a task can be retried at most " + std::to_string(kRetriesMax) + " times, not " +
+           std::to_string(spec.retries());
+  }
+  if (spec.no_rerun() && spec.retries() > 0) {
+    return "a task that may not run again cannot be retried; drop --no-rerun or --retries";
+  }
+  return {};
+}
+
+// Returns a frontier far ahead of the next task, or `asked` while that is far enough.
+uint64_t FrontierAhead(const BatchTasks& batch, uint64_t asked) {
+  // The order inside the look-ahead is free, so the frontier has to lie beyond all of it, once
+  // what is left fits there.
+  const bool fits = batch.accepted() - batch.next() <= LookAhead::kTasksMax;
+  const uint64_t step = batch.blocks().costs_vary() && fits
+                            ? 2 * LookAhead::kTasksMax
+                            : std::clamp(batch.next(), kFrontierStepMin, kFrontierStepMax);
+  return batch.next() + step / 2 <= asked ? asked : batch.next() + step;
+}
+
+}  // namespace
+
+// ---- clients ------------------------------------------------------------------------------------
+
+std::string Intake::Refusal(const pb::OpenBatch& open) const {
+  if (open.token_high() == 0 && open.token_low() == 0) return "it needs a token";
+  if (mill_.IsShuttingDown()) return kShuttingDown;
+  if (mill_.journal_room == 0) return mill_.DiskFullText();
+  const std::string spec = RefusalOf(open.spec());
+  if (!spec.empty()) return spec;
+  const auto live = std::ranges::count_if(
+      mill_.batches, [](const auto& entry) { return !entry.second->closed(); });
+  if (live >= static_cast<int64_t>(mill_.options.batches_live_max)) {
+    return "the cluster already has " + std::to_string(live) +
+           " unfinished batches, the maximum; wait until one ends, or cancel one";
+  }
+  return {};
+}
+
+void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox& outbox) {
+  const Token token{open.token_high(), open.token_low()};
+  if (const auto seen = tokens_.find(token); seen != tokens_.end()) {  // R80
+    mill_.Count("R80");
+    if (IsPending(seen->second, Record::kOpened)) return;  // is answered once it is durable
+    if (BatchTasks* batch = mill_.Find(seen->second)) HearFrom(now, from, *batch);
+    return AnswerOpen(from, open, seen->second, {}, outbox);
+  }
+  const std::string refusal = Refusal(open);
+  if (!refusal.empty()) {
+    mill_.Count("open_refused");
+    return AnswerOpen(from, open, 0, "the batch was rejected: " + refusal, outbox);
+  }
+  if (!mill_.member.joined()) return mill_.Count("open_too_early");  // R17: is asked again
+  const pb::ClusterState& state = mill_.member.state();
+  const uint32_t told = std::max(state.batches_through(), state.ledger_through());
+  if (told > last_batch_) {  // R17
+    mill_.Count("R17");
+    last_batch_ = told;
+  }
+  ++last_batch_;
+  const uint32_t batch = last_batch_;
+  tokens_[token] = batch;
+  token_of_[batch] = token;
+  mill_.batches[batch] =
+      std::make_unique<BatchTasks>(batch, open, mill_.options, now, mill_.ready_hosts);
+  Record record;
+  record.set_batch(batch);
+  record.mutable_opened()->set_token_high(open.token_high());
+  record.mutable_opened()->set_token_low(open.token_low());
+  *record.mutable_opened()->mutable_spec() = open.spec();
+  Write(std::move(record), 0, from, outbox);
+}
+
+void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
+                        const std::string& error, Outbox& outbox) const {
+  pb::Envelope envelope = mill_.NewEnvelope();
+  pb::BatchOpened& opened = *envelope.mutable_batch_opened();
+  opened.set_batch(batch);
+  opened.set_error(error);
+  opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));
+  opened.set_token_high(open.token_high());
+  opened.set_token_low(open.token_low());
+  const BatchTasks* known = mill_.Find(batch);  // `open` may have only the token
+  opened.set_no_rerun((known != nullptr ? known->spec() : open.spec()).no_rerun());
+  outbox.Send(to, std::move(envelope));
+}
+
+void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, Outbox& outbox) {
+  BatchTasks* batch = mill_.Find(append.batch());
+  if (batch == nullptr || !batch->live()) {
+    return Answer(from, append.batch(),
+                  WhyNotLive(append.batch(), batch) + "; it accepts no more tasks", outbox);
+  }
+  HearFrom(now, from, *batch);
+  const uint64_t known = batch->accepted();
+  const bool news = append.first() <= known && append.count() <= kTasksPerBatchMax &&
+                    append.first() + append.count() > known;
+  if (!news || batch->sealed() || IsPending(append.batch(), Record::kSealed)) {  // R81, R83
+    mill_.Count("R81");
+    const bool underway = append.first() <= known && known > batch->durable();
+    if (underway && WillBeWritten()) return;  // is answered then: no client asks in a circle
+    return Answer(from, append.batch(), {}, outbox);
+  }
+  if (append.first() + append.count() > kTasksPerBatchMax) {
+    return Answer(from, append.batch(),
+                  "a batch can have at most " + std::to_string(kTasksPerBatchMax) +
+                      " tasks; submit the rest as another batch",
+                  outbox);
+  }
+  const bool weighs = !append.payloads().empty() || append.cost_us_size() > 0;
+  if (weighs && Room(mill_).For(batch) == 0) {  // R82
+    mill_.Count("R82");
+    return Answer(from, append.batch(), {}, outbox);
+  }
+  Record record;
+  record.set_batch(append.batch());
+  *record.mutable_appended() = CutOverlap(append, known);
+  batch->Accept(record.appended(), sequence_ + 1);
+  mill_.feed_all = true;  // R113
+  Write(std::move(record), batch->accepted(), from, outbox);
+}
+
+void Intake::OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox) {
+  BatchTasks* batch = mill_.Find(seal.batch());
+  if (batch == nullptr || (!batch->live() && !batch->sealed())) {
+    return Answer(from, seal.batch(), WhyNotLive(seal.batch(), batch) + "; it cannot be completed",
+                  outbox);
+  }
+  const bool counts = !batch->sealed() && seal.tasks() == batch->accepted() &&
+                      seal.tasks() == batch->durable() && !IsPending(seal.batch(), Record::kSealed);
+  if (!counts) {  // R83: said again, or of another count
+    mill_.Count("R83");
+    const bool underway =
+        batch->accepted() > batch->durable() || IsPending(seal.batch(), Record::kSealed);
+    if (underway && WillBeWritten()) return;  // the answer will come
+    return Answer(from, seal.batch(), {}, outbox);
+  }
+  Record record;
+  record.set_batch(seal.batch());
+  *record.mutable_sealed() = seal;
+  Write(std::move(record), seal.tasks(), from, outbox);
+}
+
+void Intake::HearFrom(Instant now, PeerId submitter, BatchTasks& batch) {
+  submitters_[batch.id()] = submitter;
+  batch.SetDeserted(false);
+  ask_at_ = std::min(ask_at_, now + mill_.options.lease);
+}
+
+void Intake::Tick(Instant now, Outbox& outbox) {  // R112
+  if (now < ask_at_) return;
+  std::erase_if(submitters_, [&](const auto& entry) {
+    const BatchTasks* batch = mill_.Find(entry.first);
+    return batch == nullptr || !batch->live() || batch->sealed() || batch->deserted();
+  });
+  ask_at_ = submitters_.empty() ? kNever : now + mill_.options.lease;
+  for (const auto& [id, submitter] : submitters_) {
+    const BatchTasks* batch = mill_.Find(id);
+    if (batch->accepted() == batch->durable()) Answer(submitter, id, {}, outbox);  // else it waits
+  }
+}
+
+void Intake::OnUndeliverable(const Undeliverable& failed) {  // R112
+  if (!failed.unreachable) return;
+  for (const auto& [id, submitter] : submitters_) {
+    if (BatchTasks* batch = mill_.Find(id); batch != nullptr && submitter == failed.to) {
+      mill_.Count("R112");
+      batch->SetDeserted(true);
+    }
+  }
+}
+
+void Intake::Answer(PeerId to, uint32_t batch, const std::string& error, Outbox& outbox) {
+  pb::Envelope envelope = mill_.NewEnvelope();
+  pb::Appended& appended = *envelope.mutable_appended();
+  appended.set_batch(batch);
+  appended.set_error(error);
+  const BatchTasks* known = mill_.Find(batch);
+  appended.set_room_bytes(Room(mill_).For(known));
+  if (mill_.journal_room == 0) appended.set_no_room(mill_.DiskFullText());
+  if (known != nullptr) {
+    appended.set_tasks(known->durable());
+    appended.set_sealed(known->sealed());
+  }
+  if (appended.room_bytes() == 0 && error.empty()) {
+    const std::pair waiter(to, batch);
+    if (std::ranges::find(waiting_, waiter) == waiting_.end()) waiting_.push_back(waiter);
+    if (waiting_.size() > mill_.options.intake_waiters_max) waiting_.pop_front();
+  }
+  outbox.Send(to, std::move(envelope));
+}
+
+void Intake::TellRoom(Outbox& outbox) {
+  if (waiting_.empty()) return;
+  const Room room(mill_);
+  for (const auto& waiter : std::exchange(waiting_, {})) {
+    if (room.For(mill_.Find(waiter.second)) > 0) {
+      Answer(waiter.first, waiter.second, {}, outbox);
+    } else {
+      waiting_.push_back(waiter);
+    }
+  }
+}
+
+// ---- the journal --------------------------------------------------------------------------------
+
+void Intake::Write(Record record, uint64_t value, PeerId reply_to, Outbox& outbox) {
+  pending_.push_back({++sequence_, record.fact_case(), record.batch(), value, reply_to});
+  const uint32_t owner = record.has_forgotten() ? 0 : record.batch();
+  std::string bytes = record.SerializeAsString();
+  stored_.OnRow(owner, sequence_, bytes.size());
+  outbox.Send(PeerId{Channel::kJournal}, JournalWrite{sequence_, owner, std::move(bytes), {}});
+}
+
+bool Intake::IsPending(uint32_t batch, Record::FactCase fact) const {
+  return std::ranges::any_of(pending_, [&](const Pending& pending) {
+    return pending.batch == batch && pending.fact == fact;
+  });
+}
+
+void Intake::OnDurable(Instant now, const JournalDurable& durable, Outbox& outbox) {
+  durable_ = std::max(durable_, std::min(durable.through, sequence_));
+  while (!pending_.empty() && pending_.front().sequence <= durable_) {
+    const Pending pending = pending_.front();
+    pending_.pop_front();
+    Apply(now, pending, outbox);
+  }
+  SaveIfDue(outbox);
+}
+
+void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
+  BatchTasks* batch = mill_.Find(pending.batch);
+  if (batch == nullptr) return;
+  switch (pending.fact) {
+    case Record::kOpened: {
+      pb::OpenBatch token;
+      token.set_token_high(token_of_.at(pending.batch).first);
+      token.set_token_low(token_of_.at(pending.batch).second);
+      AnswerOpen(pending.reply_to, token, pending.batch, {}, outbox);
+      HearFrom(now, pending.reply_to, *batch);
+      mill_.member.News(now);
+      break;
+    }
+    case Record::kAppended:  // R81
+      if (batch->next() > batch->durable()) mill_.Count("R113");
+      if (batch->live()) batch->MakeDurable(pending.value);
+      mill_.feed_all |= mill_.options.values_may_change;  // R113
+      Answer(pending.reply_to, pending.batch, {}, outbox);
+      break;
+    case Record::kSealed:  // R83
+      batch->Seal();
+      mill_.feed_all = mill_.facts_news = true;
+      mill_.member.News(now);
+      Answer(pending.reply_to, pending.batch, {}, outbox);
+      break;
+    case Record::kFrontier:
+      batch->SetFrontier(pending.value);
+      mill_.feed_all = true;
+      break;
+    default:
+      break;
+  }
+}
+
+void Intake::WriteStarted(uint32_t batch, Outbox& outbox) {
+  Record record;
+  record.set_batch(batch);
+  record.set_started(batch);
+  Write(std::move(record), 0, {}, outbox);
+}
+
+void Intake::WriteClosed(const pb::BatchClosed& closed, Outbox& outbox) {
+  Record record;
+  record.set_batch(closed.batch());
+  *record.mutable_closed() = closed;
+  Write(std::move(record), 0, {}, outbox);
+  frontiers_.erase(closed.batch());
+}
+
+void Intake::WriteBlames(Outbox& outbox) {
+  for (Record& record : std::exchange(mill_.blames, {})) Write(std::move(record), 0, {}, outbox);
+}
+
+void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
+  for (const auto& [id, batch] : mill_.batches) {
+    if (!batch->live() || !batch->started()) continue;
+    uint64_t& asked = frontiers_[id];
+    asked = std::max(asked, batch->allowed());
+    uint64_t wanted = asked;
+    if (mill_.IsShuttingDown()) {
+      if (asked == batch->allowed() && batch->Rewind()) wanted = batch->allowed();
+    } else if (asked >= batch->accepted()) {
+      continue;
+    } else if (!batch->spec().no_rerun()) {
+      wanted = FrontierAhead(*batch, asked);
+    } else if (!batch->HasWork()) {
+      // A restart loses the tasks below the frontier, so it covers only those that start now.
+      wanted = std::max(asked, std::min(batch->next() + idle_slots(*batch), batch->durable()));
+    }
+    if (wanted == asked) continue;
+    asked = wanted;
+    Record record;
+    record.set_batch(id);
+    record.mutable_frontier()->set_below(asked);
+    Write(std::move(record), asked, {}, outbox);
+  }
+}
+
+void Intake::CheckInvariants() const {
+  FANMILL_CHECK(durable_ + pending_.size() == sequence_, "every row is durable or pending");
+  FANMILL_CHECK(waiting_.size() <= mill_.options.intake_waiters_max);
+}
+
+}  // namespace fanmill::ventilator

@@ -1,0 +1,101 @@
+// What the manifest says after a restart.
+#include <algorithm>
+#include <utility>
+
+#include "ventilator/intake/intake.h"
+
+namespace fanmill::ventilator {
+
+void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
+  if (recovered_) return mill_.Count("stray_recovery");
+  for (const JournalRow& row : page.rows) {
+    sequence_ = durable_ = std::max(sequence_, row.sequence);
+    stored_.OnRow(row.batch, row.sequence, row.bytes.bytes.size());
+    if (stored_.IsSettled(row.batch)) continue;
+    Record record;
+    if (row.is_frame ||
+        !record.ParseFromArray(row.bytes.bytes.data(), static_cast<int>(row.bytes.bytes.size())) ||
+        record.fact_case() == Record::FACT_NOT_SET) {
+      mill_.Count("bad_row");
+      damaged_.insert(row.batch);
+      continue;
+    }
+    Recover(now, row.sequence, record);
+  }
+  if (!page.last) return;
+  sequence_ = durable_ = std::max(sequence_, page.written);
+  recovered_ = true;
+  if (page.lost_end) {  // of which batch they were, nobody knows
+    for (const auto& [id, batch] : mill_.batches) damaged_.insert(id);
+  }
+  DropBroken(outbox);
+  mill_.has_copies = true;
+  for (const auto& [id, batch] : mill_.batches) {
+    batch->RestBelowFrontier();
+    batch->SetDeserted(true);  // until somebody speaks for it. R112
+    frontiers_[id] = batch->allowed();
+  }
+}
+
+void Intake::Recover(Instant now, uint64_t row, const Record& record) {
+  const uint32_t id = record.batch();
+  if (record.has_opened() || record.has_forgotten()) {
+    const pb::OpenBatch& open = record.has_opened() ? record.opened() : record.forgotten();
+    const Token token{open.token_high(), open.token_low()};
+    tokens_[token] = id;
+    token_of_[id] = token;
+    last_batch_ = std::max(last_batch_, id);
+    if (record.has_forgotten()) {
+      forgotten_[id] = row;
+    } else {
+      mill_.batches[id] =
+          std::make_unique<BatchTasks>(id, open, mill_.options, now, mill_.ready_hosts);
+    }
+    return;
+  }
+  if (record.settled()) return RecoverSettled(id);
+  BatchTasks* batch = mill_.Find(id);
+  if (batch == nullptr) return mill_.Count("bad_row");
+  switch (record.fact_case()) {
+    case Record::kAppended:
+      if (record.appended().first() != batch->accepted()) break;
+      return batch->Recover(record.appended(), row);
+    case Record::kSealed:
+      if (record.sealed().tasks() != batch->accepted()) break;
+      return batch->Seal();
+    case Record::kFrontier:
+      return batch->RecoverFrontier(record.frontier().below());
+    case Record::kStarted:
+      return batch->Start();
+    case Record::kClosed:
+      return batch->Close(record.closed());
+    case Record::kBlamed:
+      return batch->Blame(record.blamed().task(), record.blamed().death());
+    default:
+      return mill_.Count("bad_row");
+  }
+  broken_.insert(id);  // tasks between its rows are missing
+}
+
+// A batch that lacks tasks would end without them, or never, and so would one whose seal is lost:
+// it is as one that was lost whole, and stays so: what tells of it may not be seen again. R96
+void Intake::DropBroken(Outbox& outbox) {
+  for (const uint32_t id : std::exchange(damaged_, {})) {
+    const BatchTasks* batch = mill_.Find(id);
+    if (batch != nullptr && !batch->sealed()) broken_.insert(id);
+  }
+  for (const uint32_t id : broken_) {
+    const auto found = mill_.batches.find(id);
+    if (found == mill_.batches.end() || !found->second->live()) continue;
+    mill_.Count("R96");
+    mill_.notices.push_back("gave up batch " + std::to_string(id) +
+                            ": some of its tasks, or the end of its task list, are missing from "
+                            "the manifest");
+    mill_.batches.erase(found);
+    ForgetToken(id);
+    stored_.Delete(id, outbox);
+  }
+  broken_.clear();
+}
+
+}  // namespace fanmill::ventilator

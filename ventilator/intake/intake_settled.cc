@@ -1,0 +1,80 @@
+// A batch keeps its token and its values after its report. A checkpoint lists both, so
+// that a restart does not read the values.
+#include <utility>
+
+#include "ventilator/intake/intake.h"
+
+namespace fanmill::ventilator {
+
+void Intake::SettleBatch(BatchTasks& batch, Outbox& outbox) {
+  if (batch.settled()) return;
+  mill_.Count("settled");
+  batch.Settle();
+  if (!forgotten_.contains(batch.id())) {  // else a restart came between this and the next
+    Write(TokenRecord(batch.id()), 0, {}, outbox);
+    forgotten_[batch.id()] = sequence_;
+  }
+  if (!mill_.options.keeps_rows) {
+    Record record;
+    record.set_batch(batch.id());
+    record.set_settled(true);
+    Write(std::move(record), 0, {}, outbox);
+    stored_.Settle(batch.id());
+  }
+  while (forgotten_.size() > mill_.options.closed_kept_max) {
+    const auto [oldest, row] = *forgotten_.begin();
+    ForgetToken(oldest);
+    forgotten_.erase(oldest);
+    outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
+  }
+}
+
+void Intake::RecoverSettled(uint32_t batch) {
+  mill_.batches.erase(batch);
+  if (!forgotten_.contains(batch)) ForgetToken(batch);
+  stored_.Settle(batch);
+}
+
+void Intake::SaveIfDue(Outbox& outbox) {  // R135
+  pb::ManifestCheckpoint checkpoint;
+  const uint64_t through = stored_.SaveIfDue(durable_, checkpoint);
+  if (through == 0) return;
+  for (const auto& [batch, row] : forgotten_) {
+    pb::KeptToken& token = *checkpoint.add_tokens();
+    token.set_row(row);
+    *token.mutable_record() = TokenRecord(batch);
+  }
+  outbox.Send(PeerId{Channel::kJournal},
+              JournalCheckpoint{through, 0, 1, Frame::Own(checkpoint.SerializeAsString())});
+}
+
+bool Intake::OnCheckpoint(Instant now, const JournalCheckpoint& piece) {
+  pb::ManifestCheckpoint checkpoint;
+  const std::string_view bytes = piece.bytes.bytes;
+  if (!checkpoint.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return false;
+  for (const pb::KeptToken& token : checkpoint.tokens()) {
+    if (token.record().has_forgotten()) Recover(now, token.row(), token.record());
+  }
+  stored_.Load(piece.through, checkpoint);
+  return true;
+}
+
+Intake::Record Intake::TokenRecord(uint32_t batch) const {
+  Record record;
+  record.set_batch(batch);
+  pb::OpenBatch& open = *record.mutable_forgotten();
+  if (const auto token = token_of_.find(batch); token != token_of_.end()) {
+    open.set_token_high(token->second.first);
+    open.set_token_low(token->second.second);
+  }
+  return record;
+}
+
+void Intake::ForgetToken(uint32_t batch) {
+  const auto token = token_of_.find(batch);
+  if (token == token_of_.end()) return;
+  tokens_.erase(token->second);
+  token_of_.erase(token);
+}
+
+}  // namespace fanmill::ventilator

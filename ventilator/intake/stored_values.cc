@@ -1,0 +1,111 @@
+#include "ventilator/intake/stored_values.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "lib/core/size_text.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr uint64_t kAmpleRoomBytes = uint64_t{1} << 30;
+constexpr uint64_t kHarmlessValueBytes = 1 << 20;  // deleting them would not help a full disk
+
+}  // namespace
+
+void StoredValues::OnRow(uint32_t batch, uint64_t row, uint64_t bytes) {
+  if (IsSettled(batch)) {  // by the checkpoint, which could not cover this row
+    unsaved_bytes_ += bytes + kJournalRowBytes;
+  } else if (batch != 0) {
+    unsettled_.try_emplace(batch, Rows{row, 0}).first->second.bytes += bytes + kJournalRowBytes;
+  }
+}
+
+void StoredValues::Settle(uint32_t batch) {
+  const auto rows = unsettled_.extract(batch);
+  if (rows.empty()) return;
+  AddSettled(batch, rows.mapped().bytes);
+  unsaved_bytes_ += rows.mapped().bytes;
+}
+
+void StoredValues::AddSettled(uint32_t batch, uint64_t bytes) {
+  settled_[batch] = bytes;
+  settled_ranges_.Add(batch);
+  settled_bytes_ += bytes;
+}
+
+void StoredValues::Delete(uint32_t batch, Outbox& outbox) {
+  const auto settled = settled_.extract(batch);
+  const uint64_t bytes = settled.empty() ? 0 : settled.mapped();
+  settled_ranges_.Remove(batch);
+  settled_bytes_ -= bytes;
+  unsettled_.erase(batch);
+  outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch, {}, bytes});
+}
+
+void StoredValues::OnResultsDeleted(const pb::Ranges& batches, Outbox& outbox) {
+  RangeSet deleted;
+  RangeSet::Unpack(batches, UINT64_MAX, &deleted);
+  for (const auto& [begin, end] : deleted.ranges()) {
+    auto at = settled_.lower_bound(static_cast<uint32_t>(begin));
+    while (at != settled_.end() && at->first < end) {
+      mill_.Count("R135");
+      Delete((at++)->first, outbox);
+    }
+  }
+}
+
+void StoredValues::Tick(Instant now, Outbox& outbox) {
+  if (settled_.empty()) check_at_ = now + mill_.options.values_every;
+  if (now < check_at_) return;
+  check_at_ = now + mill_.options.values_every;
+  MakeRoom(outbox);  // not at each report of room: it may be older than the last deletion
+  pb::Envelope envelope = mill_.NewEnvelope();
+  *envelope.mutable_facts_request()->mutable_ended() = settled_ranges_.Pack();
+  outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
+}
+
+void StoredValues::MakeRoom(Outbox& outbox) {
+  uint64_t room = mill_.journal_room;
+  const auto is_short = [&] {
+    return room < std::min(settled_bytes_, kAmpleRoomBytes) && settled_bytes_ > kHarmlessValueBytes;
+  };
+  if (!is_short()) return;
+  using Entry = std::pair<uint32_t, uint64_t>;
+  std::vector<Entry> largest_first(settled_.begin(), settled_.end());
+  std::ranges::stable_sort(largest_first, std::greater(), &Entry::second);
+  for (const auto& [batch, bytes] : largest_first) {
+    if (!is_short()) return;
+    mill_.notices.push_back("the ventilator needs disk space; deleting the input values of batch " +
+                            std::to_string(batch) + " (" + SizeText(bytes) + "), which has ended");
+    Delete(batch, outbox);
+    room += bytes;
+  }
+}
+
+uint64_t StoredValues::SaveIfDue(uint64_t durable, pb::ManifestCheckpoint& checkpoint) {
+  if (unsaved_bytes_ < mill_.options.checkpoint_bytes) return 0;
+  uint64_t through = durable;
+  for (const auto& [batch, rows] : unsettled_) {
+    if (mill_.Find(batch) != nullptr) through = std::min(through, rows.first - 1);
+  }
+  if (through <= saved_through_) return 0;
+  for (const auto& [batch, bytes] : settled_) {
+    pb::SettledBatch& saved = *checkpoint.add_batches();
+    saved.set_batch(batch);
+    saved.set_bytes(bytes);
+  }
+  // Rows behind the first one of a live batch stay unsaved. Their bytes are not known.
+  unsaved_bytes_ = through == durable ? 0 : unsaved_bytes_ / 2;
+  return saved_through_ = through;
+}
+
+void StoredValues::Load(uint64_t through, const pb::ManifestCheckpoint& checkpoint) {
+  saved_through_ = through;
+  for (const pb::SettledBatch& saved : checkpoint.batches())
+    AddSettled(saved.batch(), saved.bytes());
+}
+
+}  // namespace fanmill::ventilator

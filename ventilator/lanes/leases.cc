@@ -1,0 +1,273 @@
+// Leases: who is pinged when, and what becomes of a lane whose worker fell silent, died, or cannot
+// be reached. Thousands of lanes cost what is due, not what there is.
+#include <algorithm>
+
+#include "lib/core/count_text.h"
+#include "lib/core/printable.h"
+#include "ventilator/lanes/lanes.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr size_t kDeadKept = 64;
+constexpr size_t kCauseBytesMax = 64;
+constexpr size_t kManyLanes = 4;               // R52
+constexpr size_t kManyVanishPercent = 30;      // R52
+constexpr Duration kPingGapMin = Micros(400);  // from one busy lane's to the next one's, on average
+constexpr Duration kQuietPingGapMin = Millis(5);     // likewise of those where nothing changes
+constexpr Duration kOverdueCheckEvery = Seconds(1);  // R150
+constexpr int64_t kQuietParts = 4;  // until it is asked again: this part of how long it was quiet
+
+}  // namespace
+
+// The more lanes there are, the more rarely each is asked: what all reports cost has an end.
+Duration Lanes::PingBusy() const {
+  return std::clamp(kPingGapMin * static_cast<int64_t>(lanes_.size()), mill_.options.ping_busy,
+                    mill_.options.ping_quiet);
+}
+
+Duration Lanes::PingQuiet() const {
+  return std::clamp(kQuietPingGapMin * static_cast<int64_t>(lanes_.size()),
+                    mill_.options.ping_quiet, mill_.options.ping_quiet_max);
+}
+
+// Whoever has had no news for long will hardly have some in the next moment.
+Duration Lanes::PingEvery(Instant now, const Lane& lane) const {
+  if (lane.unreachable != kNever || lane.spool_full) return PingBusy();
+  if (lane.chunks.empty()) return 2 * PingQuiet();
+  return std::clamp((now - lane.changed) / kQuietParts, PingBusy(), PingQuiet());
+}
+
+void Lanes::Changed(Instant now, Lane& lane) {
+  lane.changed = now;
+  lane.ping_due = std::min(lane.ping_due, now + PingBusy());
+  Wake(lane, lane.ping_due);
+}
+
+void Lanes::Ping(Instant now, Lane& lane, Outbox& outbox) {
+  pb::Envelope envelope = Reply(lane);
+  envelope.mutable_lease_reply()->set_ask(true);
+  envelope.mutable_lease_reply()->set_sequence(++lane.asks);
+  const Duration every = PingEvery(now, lane);
+  envelope.mutable_lease_reply()->set_next_us(static_cast<uint64_t>(every.count()));
+  outbox.Send(lane.lease, std::move(envelope));
+  lane.asked = std::min(lane.asked, now);
+  const bool in_no_hurry = every >= mill_.options.ping_quiet;
+  lane.ping_due = in_no_hurry ? Together(now + every, every / 8) : now + every;
+}
+
+uint64_t Lanes::AskNow(Instant now, Lane& lane, Outbox& outbox) {
+  Ping(now, lane, outbox);
+  Wake(lane, DeadlineOf(lane));
+  return lane.asks;
+}
+
+void Lanes::OnUndeliverable(Instant now, const Undeliverable& failed) {
+  if (failed.to.channel == Channel::kLane) {
+    const auto found = lanes_.find(failed.to.id);
+    if (found == lanes_.end() || !found->second.ready) return;  // its probe: repeated anyway
+    mill_.Count("lane_full");
+    for (auto& [id, chunk] : found->second.chunks) chunk.doubted = true;
+    return Doubt(now, found->second);
+  }
+  const auto found = lane_of_peer_.find(failed.to.id);
+  if (failed.to.channel != Channel::kLease || !failed.unreachable || found == lane_of_peer_.end()) {
+    return;
+  }
+  Lane& lane = *found->second;
+  lane.unreachable = std::min(lane.unreachable, now);
+  lane.ping_due = std::min(lane.ping_due, now + mill_.options.ping_busy);
+  Wake(lane, DeadlineOf(lane));
+}
+
+void Lanes::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& report,
+                    Outbox& outbox) {
+  dead_.push_back(incarnation);
+  if (dead_.size() > kDeadKept) dead_.pop_front();
+  if (missing_.has_value()) missing_->erase(incarnation);
+  Lane* lane = ByIncarnation(incarnation);
+  if (lane == nullptr) return mill_.Count("stray_death");
+  mill_.Count("R53");
+  lane->death =
+      report.cause().empty() ? "unknown cause" : Printable(report.cause(), kCauseBytesMax);
+  mill_.notices.push_back("worker " + Printable(lane->name, 64) + " on " +
+                          Printable(lane->host, 64) + " died (" + lane->death +
+                          "); its unfinished tasks are rescheduled");
+  Close(
+      now, lane->token,
+      [&report](const Chunk& chunk, uint64_t index) {
+        for (const pb::StartedAttempt& started : report.started()) {
+          if (started.chunk() == chunk.id && started.task() == chunk.tasks[index])
+            return Loss::kBlamed;
+        }
+        return Loss::kLost;
+      },
+      outbox);
+}
+
+Instant Lanes::DeadlineOf(const Lane& lane) const {
+  return std::min(
+      {lane.ping_due, lane.LeaseEnd(mill_.options.lease),
+       lane.endpoint.empty() ? kNever : lane.probe_due,
+       lane.stripped ? kNever : After(lane.unreachable, mill_.options.unreachable_after)});
+}
+
+// Only what is due sooner is noted: a lane that is woken too early is asked when it is due.
+void Lanes::Wake(Lane& lane, Instant at) {
+  if (at >= lane.wake) return;
+  wakes_.erase({lane.wake, lane.token});
+  lane.wake = at;
+  wakes_.emplace(at, lane.token);
+}
+
+std::vector<uint64_t> Lanes::TakeDue(Instant now) {
+  std::vector<uint64_t> due;
+  for (; NextDeadline() <= now; wakes_.erase(wakes_.begin())) {
+    due.push_back(wakes_.begin()->second);
+    lanes_.at(due.back()).wake = kNever;
+  }
+  return due;
+}
+
+void Lanes::Tick(Instant now, Outbox& outbox) {
+  const std::vector<uint64_t> due = TakeDue(now);
+  LeaseTick(now, due, outbox);
+  for (const uint64_t token : due) {
+    const auto found = lanes_.find(token);
+    if (found == lanes_.end()) continue;  // its lease has ended
+    Lane& lane = found->second;
+    if (now >= lane.ping_due) Ping(now, lane, outbox);
+    if (!lane.endpoint.empty() && now >= lane.probe_due) Probe(now, lane, outbox);
+    Wake(lane, DeadlineOf(lane));
+  }
+}
+
+void Lanes::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox) {
+  std::vector<uint64_t> silent;
+  for (const uint64_t token : due) {
+    Lane& lane = lanes_.at(token);
+    if (now >= lane.LeaseEnd(mill_.options.lease)) silent.push_back(token);
+    if (!lane.stripped && now >= After(lane.unreachable, mill_.options.unreachable_after)) {
+      Strip(now, lane);
+    }
+  }
+  if (silent.empty()) return;
+  GiveGraceIfManyVanish(now);
+  for (const uint64_t token : silent) {
+    Lane& lane = lanes_.at(token);
+    if (now >= lane.LeaseEnd(mill_.options.lease)) EndLease(now, lane, outbox);
+  }
+}
+
+// The worker loses its tasks, except those that have run for long. R50, R150
+void Lanes::EndLease(Instant now, Lane& lane, Outbox& outbox) {
+  const Duration silence = now - lane.asked;
+  std::set<std::pair<uint64_t, uint64_t>> kept;  // by chunk and index
+  Duration longest{0};
+  for (const Lane::Running& task : lane.running) {
+    const Duration patience = PatienceFor(lane, task);
+    if (patience <= silence) continue;
+    kept.emplace(task.chunk, task.index);
+    longest = std::max(longest, patience);
+  }
+  const std::string news = "no contact with worker " + Printable(lane.name, 64) + " on " +
+                           Printable(lane.host, 64) + " for " +
+                           std::to_string(silence / Seconds(1)) + " s; ";
+  const auto loss_of = [&lane](const Chunk& chunk, uint64_t index) {
+    return lane.Runs(chunk.id, index) ? Loss::kSilent : Loss::kLost;
+  };
+  if (kept.empty() || HasSuccessor(lane)) {
+    mill_.Count("R50");
+    mill_.notices.push_back(news + "its unfinished tasks are rescheduled");
+    return Close(now, lane.token, loss_of, outbox);
+  }
+  if (!lane.IsOverdue()) {
+    mill_.Count("R150");
+    mill_.notices.push_back(news + "it keeps " + CountText(kept.size(), "long task") +
+                            " for up to " + std::to_string(longest / Seconds(1)) + " s of silence");
+  }
+  lane.patience = std::min(longest, silence + kOverdueCheckEvery);
+  Doubt(now, lane);
+  for (auto it = lane.chunks.begin(); it != lane.chunks.end(); it = RemoveIfEmpty(lane, it)) {
+    Chunk& chunk = it->second;
+    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+      if (chunk.gone.Contains(index) || kept.contains({chunk.id, index})) continue;
+      LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
+    }
+  }
+}
+
+// Returns the silence after which the worker loses this task, or 0 if it does not hold the task.
+Duration Lanes::PatienceFor(const Lane& lane, const Lane::Running& task) const {
+  const auto chunk = lane.chunks.find(task.chunk);
+  if (chunk == lane.chunks.end() || chunk->second.gone.Contains(task.index)) return Duration{0};
+  return std::min((lane.asked - task.since) / mill_.options.patience_parts,
+                  mill_.options.patience_max);
+}
+
+// A new worker with the same name on the same host shows that the silent one has ended.
+bool Lanes::HasSuccessor(const Lane& lane) const {
+  return std::ranges::any_of(lanes_, [&lane](const auto& entry) {
+    const Lane& other = entry.second;
+    return other.opened > lane.heard && other.name == lane.name && other.host == lane.host;
+  });
+}
+
+void Lanes::GiveGraceIfManyVanish(Instant now) {  // R52
+  std::vector<Lane*> vanishing;
+  std::vector<Lane*> others;
+  Instant since = kNever;
+  for (auto& [token, lane] : lanes_) {
+    const bool vanishes = now >= After(lane.asked, mill_.options.suspect_after);
+    (vanishes ? vanishing : others).push_back(&lane);
+    if (vanishes) since = std::min(since, lane.asked);
+  }
+  // Of those that were not asked meanwhile nobody knows.
+  const auto there =
+      std::ranges::count_if(others, [&](Lane* lane) { return lane->heard >= since; });
+  const size_t known = vanishing.size() + static_cast<size_t>(there);
+  if (known < kManyLanes || vanishing.size() * 100 <= known * kManyVanishPercent) return;
+  bool news = false;
+  for (Lane* lane : vanishing) {
+    if (lane->grace != Duration{0}) continue;
+    lane->grace = mill_.options.lease;
+    news = true;
+  }
+  if (!news) return;
+  mill_.Count("R52");
+  mill_.notices.push_back("lost contact with " + std::to_string(vanishing.size()) + " of " +
+                          std::to_string(lanes_.size()) +
+                          " workers at the same time; the network of this host may be down. Their "
+                          "tasks are rescheduled one lease later than usual");
+}
+
+// R51: what is not known to run there goes to others at once.
+void Lanes::Strip(Instant now, Lane& lane) {
+  lane.stripped = true;
+  mill_.Count("R51");
+  for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
+    Chunk& chunk = it->second;
+    const bool may_rerun = !mill_.Find(chunk.batch)->spec().no_rerun();  // R151
+    for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
+      if (!lane.Runs(chunk.id, index)) LoseIndex(now, lane, chunk, index, Loss::kLost);
+    }
+    it = RemoveIfEmpty(lane, it);
+  }
+}
+
+void Lanes::Excuse(Duration pause) {  // R55
+  for (auto& [token, lane] : lanes_) {
+    lane.opened += pause;
+    lane.heard += pause;
+    lane.changed += pause;
+    lane.unreachable = After(lane.unreachable, pause);
+    lane.asked = After(lane.asked, pause);
+    for (auto& [id, chunk] : lane.chunks) {
+      chunk.sent += pause;
+      chunk.finished_at += pause;
+      chunk.resent_at += pause;
+    }
+  }
+}
+
+}  // namespace fanmill::ventilator
