@@ -4,7 +4,8 @@
 
 namespace fanmill::ventilator {
 
-void CheckCopies(Instant now, Mill& mill, Lanes& lanes, bool workers_may_return, Outbox& outbox) {
+void CheckCopies(Instant now, Mill& mill, Lanes& lanes, Leases& leases, bool workers_may_return,
+                 Outbox& outbox) {
   if (!std::exchange(mill.has_copies, false)) return;
   for (const auto& entry : mill.batches) {
     BatchTasks& batch = *entry.second;
@@ -17,7 +18,9 @@ void CheckCopies(Instant now, Mill& mill, Lanes& lanes, bool workers_may_return,
     } else if (copies.stage() == Copies::Stage::kPossible) {
       mill.Count("R148");
       copies.set_stage(Copies::Stage::kChecking);
-      for (auto& [token, lane] : lanes.all()) lane.awaited_report = lanes.AskNow(now, lane, outbox);
+      for (auto& [token, lane] : lanes.all()) {
+        lane.awaited_report = leases.AskNow(now, lane, outbox);
+      }
     }
     if (copies.stage() == Copies::Stage::kChecking && !workers_may_return &&
         std::ranges::none_of(lanes.all(), may_run)) {

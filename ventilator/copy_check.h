@@ -3,14 +3,15 @@
 #ifndef FANMILL_VENTILATOR_COPY_CHECK_H_
 #define FANMILL_VENTILATOR_COPY_CHECK_H_
 
-#include "ventilator/lanes/lanes.h"
+#include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {
 
 // Call it after every step. `workers_may_return`: workers from before the ventilator's restart are
 // still awaited (R56).
-void CheckCopies(Instant now, Mill& mill, Lanes& lanes, bool workers_may_return, Outbox& outbox);
+void CheckCopies(Instant now, Mill& mill, Lanes& lanes, Leases& leases, bool workers_may_return,
+                 Outbox& outbox);
 
 }  // namespace fanmill::ventilator
 

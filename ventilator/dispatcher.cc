@@ -7,6 +7,7 @@
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
 #include "ventilator/copy_check.h"
+#include "ventilator/lanes/acks.h"
 #include "ventilator/progress.h"
 
 namespace fanmill {
@@ -39,7 +40,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
   if (const auto* durable = std::get_if<JournalDurable>(&message)) {
     intake_.OnDurable(now, *durable, outbox);
   } else if (const auto* opened = std::get_if<LaneOpened>(&message)) {
-    lanes_.OnOpened(now, *opened, outbox);
+    opening_.OnOpened(now, *opened, outbox);
     visitors_.OnOpened(*opened);
   } else if (const auto* room = std::get_if<JournalRoom>(&message)) {
     mill_.journal_room = room->bytes;
@@ -47,10 +48,10 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
   } else if (const auto* rows = std::get_if<JournalRows>(&message)) {
     OnRows(*rows, outbox);
   } else if (const auto* failed = std::get_if<LaneFailed>(&message)) {
-    lanes_.OnFailed(now, *failed);
+    opening_.OnFailed(now, *failed);
     visitors_.OnFailed(*failed, outbox);
   } else if (const auto* lost = std::get_if<Undeliverable>(&message)) {
-    lanes_.OnUndeliverable(now, *lost);
+    leases_.OnUndeliverable(now, *lost);
     intake_.OnUndeliverable(*lost);
   } else {
     mill_.Count("unexpected");
@@ -86,7 +87,7 @@ void Dispatcher::OnControl(Instant now, const pb::Envelope& envelope, Outbox& ou
     case Member::Event::kNothing:
       break;
     case Member::Event::kWelcomed:
-      lanes_.Expect(envelope.welcome().workers());
+      opening_.Expect(envelope.welcome().workers());
       [[fallthrough]];
     case Member::Event::kNewState:
       if (intake_.recovered()) OnState(now, outbox);
@@ -196,19 +197,20 @@ void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope,
       if (envelope.lease_hello().visitor())
         return visitors_.OnHello(now, from, incarnation, outbox);
       if (!facts_.AllAnswered()) return mill_.Count("R56");  // the worker asks again
-      lanes_.OnHello(now, from, incarnation, envelope.lease_hello(), outbox);
+      opening_.OnHello(now, from, incarnation, envelope.lease_hello(), outbox);
       return WakeResting(now);
     case pb::Envelope::kLeaseReport:
       if (!facts_.AllAnswered()) return mill_.Count("R56");
       round_trips_.OnReport(now, incarnation, envelope.lease_report());
-      return lanes_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
+      return reports_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
     case pb::Envelope::kFinished:
-      return lanes_.OnFinished(now, from, incarnation, envelope.finished());
+      return reports_.OnFinished(now, from, incarnation, envelope.finished());
     case pb::Envelope::kSpecRequest:
-      lanes_.OnAnyWord(now, from, incarnation);
+      if (auto* lane = lanes_.ByIncarnation(incarnation)) lanes_.Heard(now, from, *lane);
       return AnswerSpec(from, envelope.spec_request().batch(), outbox);
     case pb::Envelope::kDeathReport:
-      lanes_.OnDeath(now, incarnation, envelope.death_report(), outbox);
+      opening_.NoteDeath(incarnation);
+      leases_.OnDeath(now, incarnation, envelope.death_report(), outbox);
       return WakeResting(now);
     default:
       return mill_.Count("unexpected");
@@ -253,7 +255,10 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   if (mill_.sink_room == 0 && ack.room_bytes() > 0) mill_.feed_all = true;  // R65
   mill_.sink_room = ack.room_bytes();
   facts_.Acked(ack.sequence());
-  lanes_.OnAck(now, ack, outbox);
+  ventilator::ApplyAck(now, mill_, lanes_, ack);
+  for (const pb::ProbeEcho& echo : ack.probes()) {
+    if (!echo.timed()) opening_.OnEcho(now, echo, outbox);
+  }
   for (const pb::ProbeEcho& echo : ack.probes()) {
     visitors_.OnEcho(echo, outbox);
     round_trips_.OnEcho(now, echo);
@@ -308,7 +313,7 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
                             outbox);
       intake_.TellRoom(outbox);
     }
-    ventilator::CheckCopies(now, mill_, lanes_, workers_may_return_, outbox);
+    ventilator::CheckCopies(now, mill_, lanes_, leases_, workers_may_return_, outbox);
   }
   intake_.WriteBlames(outbox);
   facts_.NoteNews(now);
@@ -321,7 +326,7 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
     mill_.member.Tick(now, outbox,
                       [&](pb::Heartbeat& heartbeat) { FillHeartbeat(now, heartbeat); });
     facts_.Tick(now, outbox);
-    lanes_.Tick(now, outbox);
+    leases_.Tick(now, outbox);
     intake_.Tick(now, outbox);
     stored_.Tick(now, outbox);
     visitors_.Tick(now, outbox);
@@ -334,7 +339,8 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
 void Dispatcher::WakeResting(Instant now) {  // R56
   if (!workers_may_return_ || !facts_.AllAnswered()) return;
   if (rest_until_ == kNever) rest_until_ = now + mill_.options.lease;
-  const bool may_come = mill_.has_copies && !mill_.options.workers_are_new && !lanes_.AllAreBack();
+  const bool may_come =
+      mill_.has_copies && !mill_.options.workers_are_new && !opening_.AllAreBack();
   if (may_come && now < rest_until_) return;
   workers_may_return_ = false;
   rest_until_ = kNever;
@@ -354,7 +360,7 @@ void Dispatcher::NotePause(Instant now) {  // R55
                           " ms; the deadlines of other processes are extended by that time");
   mill_.member.Excuse(pause);
   mill_.sink_heard = After(mill_.sink_heard, pause);
-  lanes_.Excuse(pause);
+  leases_.Excuse(pause);
   facts_.Excuse(pause);
   rest_until_ = After(rest_until_, pause);
   due_ = now;

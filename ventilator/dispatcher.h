@@ -3,7 +3,8 @@
 // This class is the table of contents; each part decides one thing:
 //
 //   Intake   what is accepted, durable before it is acknowledged        R80-R83
-//   Lanes    who is there, what is outstanding with whom, leases        R20-R24, R30-R44, R50-R55
+//   Lanes    who is there, what is outstanding with whom                R24, R41
+//   Opening, Reports, Leases   a lane's start, its chunks, and its end  R20-R23, R30-R39, R50-R55
 //   Refill   what of the manifest must be in memory after a restart     R56
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
@@ -25,7 +26,7 @@
 #include "ventilator/intake/refill.h"
 #include "ventilator/intake/stored_values.h"
 #include "ventilator/intake/value_reads.h"
-#include "ventilator/lanes/lanes.h"
+#include "ventilator/lanes/opening.h"
 #include "ventilator/mill.h"
 #include "ventilator/options.h"
 #include "ventilator/round_trips.h"
@@ -76,14 +77,17 @@ class Dispatcher final : public Node {
 
   ventilator::Mill mill_;
   ventilator::Lanes lanes_{mill_};
+  ventilator::Leases leases_{mill_, lanes_};
+  ventilator::Reports reports_{mill_, lanes_, leases_};
+  ventilator::Opening opening_{mill_, lanes_, leases_, reports_};
   ventilator::StoredValues stored_{mill_};
   ventilator::ValueReads value_reads_{mill_, stored_};
   ventilator::Intake intake_{mill_, stored_};
   ventilator::Facts facts_{mill_, lanes_};
-  ventilator::Feeder feeder_{mill_, lanes_};
+  ventilator::Feeder feeder_{mill_, lanes_, leases_};
   ventilator::Refill refill_{mill_};
   ventilator::Visitors visitors_{mill_};
-  ventilator::RoundTrips round_trips_{mill_, lanes_};
+  ventilator::RoundTrips round_trips_{mill_, lanes_, leases_};
 
   bool done_ = false;
   bool lost_row_ = false;           // of the manifest, between two readings

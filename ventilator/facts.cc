@@ -4,6 +4,7 @@
 
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
+#include "ventilator/lanes/acks.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -125,7 +126,7 @@ void Facts::Fill(Instant now, BatchTasks& batch, int64_t& budget, pb::BatchFacts
       if (--budget < 0) break;
       ask.Add(begin, end);
     }
-    if (budget > 0) lanes_.AddOverdue(now, batch.id(), ask);
+    if (budget > 0) AddOverdue(now, mill_, lanes_, batch.id(), ask);
     ask.Remove(batch.accepted(), UINT64_MAX);  // what a worker alone knows of. R113
   }
   if (ask.empty()) return;
@@ -198,7 +199,7 @@ void Facts::Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, u
   }
   const std::vector<pb::AttemptFailure> attempts(known.attempts().begin(), known.attempts().end());
   if (ok.empty() && failed.empty() && attempts.empty()) return;
-  lanes_.Sweep(now, batch, attempts);
+  Sweep(now, mill_, lanes_, batch, attempts);
 }
 
 // R110

@@ -69,7 +69,7 @@ void RoundTrips::Probe(Instant now, Measurement& measurement, Lane* lane, Outbox
   }
   if (lane == nullptr || lane->endpoint.empty()) return;
   if (std::exchange(measurement.lane, lane->token) != lane->token) {
-    measurement.ask = lanes_.AskNow(now, *lane, outbox);
+    measurement.ask = leases_.AskNow(now, *lane, outbox);
     measurement.asked = now;
   }
   pb::Envelope envelope = mill_.NewEnvelope();

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "ventilator/lanes/lanes.h"
+#include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {
@@ -16,7 +16,8 @@ class RoundTrips {
  public:
   static constexpr size_t kMeasurementsMax = 256;  // a further one replaces the oldest
 
-  RoundTrips(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
+  RoundTrips(Mill& mill, Lanes& lanes, Leases& leases)
+      : mill_(mill), lanes_(lanes), leases_(leases) {}
 
   void OnRequest(Instant now, PeerId from, const pb::ProbeRequest& request, Outbox& outbox);
   void OnReport(Instant now, uint64_t incarnation, const pb::LeaseReport& report);
@@ -44,6 +45,7 @@ class RoundTrips {
 
   Mill& mill_;
   Lanes& lanes_;
+  Leases& leases_;
   std::deque<Measurement> measurements_;
 };
 

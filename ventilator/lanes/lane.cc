@@ -39,7 +39,7 @@ void Lane::Finish(Chunk& chunk, Instant now) {
   chunk.finished_at = now;
 }
 
-std::map<uint64_t, Chunk>::iterator Lane::Remove(std::map<uint64_t, Chunk>::iterator chunk) {
+Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
   unfinished -= chunk->second.unfinished;
   undurable_bytes -= chunk->second.bytes;
   return chunks.erase(chunk);

@@ -40,6 +40,8 @@ struct Chunk {
   uint32_t attempt(uint64_t index) const { return attempts.empty() ? 1 : attempts[index]; }
 };
 
+using Chunks = std::map<uint64_t, Chunk>;  // by id
+
 struct Lane {
   uint64_t token = 0;
   uint64_t incarnation = 0;
@@ -59,7 +61,7 @@ struct Lane {
   Instant probe_due = kNever;
   Duration probe_wait{0};  // from the next one to that after it
 
-  std::map<uint64_t, Chunk> chunks;
+  Chunks chunks;
   uint64_t unfinished = 0;  // sums over the chunks, kept by Add, SetUnfinished and Remove
   uint64_t undurable_bytes = 0;
   uint64_t sent_through = 0;  // highest chunk sent on it
@@ -105,7 +107,7 @@ struct Lane {
   Chunk& Add(Chunk chunk);
   void SetUnfinished(Chunk& chunk, uint64_t unfinished);
   void Finish(Chunk& chunk, Instant now);
-  std::map<uint64_t, Chunk>::iterator Remove(std::map<uint64_t, Chunk>::iterator chunk);
+  Chunks::iterator Remove(Chunks::iterator chunk);
   void CheckInvariants() const;
 };
 

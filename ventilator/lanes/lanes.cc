@@ -1,115 +1,22 @@
 #include "ventilator/lanes/lanes.h"
 
 #include <algorithm>
-#include <bit>
 
 #include "lib/core/check.h"
-#include "lib/core/limits.h"
-#include "lib/core/printable.h"
 
 namespace fanmill::ventilator {
 
-// ---- opening ------------------------------------------------------------------------------------
-
-Lane* Lanes::ByIncarnation(uint64_t incarnation) {
-  const auto found = by_incarnation_.find(incarnation);
-  return found == by_incarnation_.end() ? nullptr : found->second;
-}
-
-void Lanes::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::LeaseHello& hello,
-                    Outbox& outbox) {
-  if (hello.slots() == 0 || hello.slots() > kSlotsPerWorkerMax || incarnation == 0 ||
-      std::ranges::find(dead_, incarnation) != dead_.end()) {
-    return mill_.Count("bad_hello");
-  }
-  Lane* lane = ByIncarnation(incarnation);
-  if (lane == nullptr && lanes_.size() >= mill_.options.lanes_max) {
-    return RefuseLane(hello);
-  }
-  Chunks before;
-  if (lane != nullptr) before = TakeChunks(*lane);
-  if (lane != nullptr && lane->sent_through != 0) {  // R21
-    mill_.Count("R21");
-    Close(now, lane->token, {}, outbox);
-    lane = nullptr;
-  }
-  if (lane == nullptr) lane = &NewLane(incarnation, outbox);
-  Introduce(now, from, hello, *lane);
-  lane->grant.clear_verdicts();
-  for (const pb::HeldChunk& held : hello.held()) {
-    const Row row = TakeOver(now, *lane, held, before);
-    mill_.Count(RuleOf(row));
-    pb::Verdict& verdict = *lane->grant.add_verdicts();
-    verdict.set_chunk(held.chunk());
-    verdict.set_kind(row == Row::kDropDone ? pb::DROP
-                     : row == Row::kResume ? pb::RESEND
-                                           : pb::ADOPT);
-  }
-  for (auto& [id, chunk] : before) LoseAll(now, *lane, chunk, Loss::kLost);  // not even there
-  if (missing_.has_value()) missing_->erase(incarnation);
-  if (!lane->endpoint.empty()) Grant(*lane, outbox);
-}
-
-void Lanes::Expect(const google::protobuf::RepeatedField<uint64_t>& workers) {
-  if (workers.empty()) return;
-  missing_.emplace(workers.begin(), workers.end());
-  for (const uint64_t dead : dead_) missing_->erase(dead);
-  for (const auto& [incarnation, lane] : by_incarnation_) missing_->erase(incarnation);
-}
-
-// At the first, and then ever more rarely: it asks again and again.
-void Lanes::RefuseLane(const pb::LeaseHello& hello) {
-  mill_.Count("too_many_lanes");
-  if (!std::has_single_bit(mill_.counters.at("too_many_lanes"))) return;
-  mill_.notices.push_back("no lane for worker " + Printable(hello.name(), 64) + ": " +
-                          std::to_string(lanes_.size()) +
-                          " workers are connected, the maximum for the limit of open files and the "
-                          "number of lane ports; raise ulimit -n or widen --lane-ports");
-}
-
-Lane& Lanes::NewLane(uint64_t incarnation, Outbox& outbox) {
-  const auto draw = [this] {
-    return mill_.options.draw_token ? mill_.options.draw_token() : random_.Next();
-  };
-  uint64_t token = draw();
-  while (token == 0 || lanes_.contains(token)) token = draw();
+Lane& Lanes::Add(uint64_t token, uint64_t incarnation) {
   Lane& lane = lanes_[token];
   lane.token = token;
   lane.incarnation = incarnation;
-  lane.nonce = random_.Next();
   by_incarnation_[incarnation] = &lane;
-  outbox.Send(PeerId{Channel::kNet}, OpenLane{token});
   return lane;
-}
-
-void Lanes::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, Lane& lane) {
-  SetReady(now, lane, false);
-  lane.draining = lane.spool_full = false;
-  lane.running.clear();
-  lane.awaited_report = lane.asks + 1;
-  lane.opened = now;
-  lane.number = hello.number();
-  lane.name = hello.name();
-  lane.host = hello.host();
-  lane.slots = hello.slots();
-  lane.handlers.assign(hello.handlers().begin(), hello.handlers().end());
-  lane.spool_bytes = hello.spool_bytes();
-  Heard(now, from, lane);
-  Changed(now, lane);
-  ProbeFrom(now, lane);
-}
-
-// The lane's chunks, which are outstanding on it no more; who holds their tasks is for the caller.
-Lanes::Chunks Lanes::TakeChunks(Lane& lane) {
-  for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
-  lane.unfinished = lane.undurable_bytes = 0;
-  return std::exchange(lane.chunks, {});
 }
 
 void Lanes::Heard(Instant now, PeerId from, Lane& lane) {
   if (lane.lease != from) {
-    const auto old = lane_of_peer_.find(lane.lease.id);
-    if (old != lane_of_peer_.end() && old->second == &lane) lane_of_peer_.erase(old);
+    if (ByPeer(lane.lease) == &lane) lane_of_peer_.erase(lane.lease.id);
     lane.lease = from;
     lane_of_peer_[from.id] = &lane;
   }
@@ -120,40 +27,29 @@ void Lanes::Heard(Instant now, PeerId from, Lane& lane) {
   lane.stripped = false;
 }
 
-void Lanes::OnOpened(Instant now, const LaneOpened& opened, Outbox& outbox) {
-  const auto found = lanes_.find(opened.lane);
-  if (found == lanes_.end()) return;
-  found->second.endpoint = opened.endpoint;
-  ProbeFrom(now, found->second);
-  Grant(found->second, outbox);
-}
-
-void Lanes::OnFailed(Instant now, const LaneFailed& failed) {
-  const auto found = lanes_.find(failed.lane);
-  if (found == lanes_.end()) return;
-  Lane& lane = found->second;
-  mill_.Count("lane_failed");
-  mill_.notices.push_back(
-      "no lane for worker " + Printable(lane.name, 64) + ": " + failed.reason +
-      ". The worker retries; to make room, free a port in the range of --lane-ports, or stop a "
-      "worker");
-  Chunks before = TakeChunks(lane);
-  for (auto& [id, chunk] : before) LoseAll(now, lane, chunk, Loss::kLost);
+void Lanes::Close(Instant now, uint64_t token, const LossOf& loss_of, Outbox& outbox) {
+  Lane& lane = lanes_.at(token);
   SetReady(now, lane, false);
+  for (auto& [id, chunk] : lane.chunks) {
+    lane_of_chunk_.erase(id);
+    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+      if (!chunk.gone.Contains(index)) LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
+    }
+  }
+  outbox.Send(PeerId{Channel::kNet}, CloseLane{token});
   Erase(lane);
 }
 
-void Lanes::Grant(Lane& lane, Outbox& outbox) {
-  pb::Envelope envelope = mill_.NewEnvelope();
-  lane.grant.set_lane(lane.token);
-  lane.grant.set_endpoint(lane.endpoint);
-  lane.grant.set_lease_us(static_cast<uint64_t>(mill_.options.lease.count()));
-  *envelope.mutable_lease_grant() = lane.grant;
-  outbox.Send(lane.lease, std::move(envelope));
+void Lanes::Erase(Lane& lane) {
+  if (ByPeer(lane.lease) == &lane) lane_of_peer_.erase(lane.lease.id);
+  by_incarnation_.erase(lane.incarnation);
+  wakes_.erase({lane.wake, lane.token});
+  lanes_.erase(lane.token);
 }
 
-void Lanes::OnAnyWord(Instant now, PeerId from, uint64_t incarnation) {
-  if (Lane* lane = ByIncarnation(incarnation)) Heard(now, from, *lane);
+Lane* Lanes::ByToken(uint64_t token) {
+  const auto found = lanes_.find(token);
+  return found == lanes_.end() ? nullptr : &found->second;
 }
 
 // ---- ready --------------------------------------------------------------------------------------
@@ -163,28 +59,6 @@ void Lanes::ProbeFrom(Instant now, Lane& lane) {
   lane.probe_due = now;
   lane.probe_wait = mill_.options.probe_soon;
   Wake(lane, now);
-}
-
-void Lanes::Probe(Instant now, Lane& lane, Outbox& outbox) {  // R23
-  pb::Envelope envelope = mill_.NewEnvelope();
-  envelope.mutable_probe()->set_lane(lane.token);
-  envelope.mutable_probe()->set_nonce(lane.nonce);
-  outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));
-  lane.probe_due = now + lane.probe_wait;
-  lane.probe_wait = std::min(lane.probe_wait * 2, mill_.options.probe_every);
-}
-
-void Lanes::OnEcho(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
-  const auto found = lanes_.find(echo.lane());
-  if (found == lanes_.end() || found->second.nonce != echo.nonce())
-    return mill_.Count("stray_echo");
-  Lane& lane = found->second;
-  if (lane.ready) return;
-  mill_.Count("R23");
-  SetReady(now, lane, true);
-  lane.probe_due = kNever;
-  hungry_.push_back(lane.token);
-  outbox.Send(lane.lease, Reply(lane));
 }
 
 void Lanes::SetReady(Instant now, Lane& lane, bool ready) {
@@ -223,38 +97,143 @@ void Lanes::FillReady(pb::Heartbeat& heartbeat) const {
   }
 }
 
-pb::Envelope Lanes::Reply(const Lane& lane) const {
-  pb::Envelope envelope = mill_.NewEnvelope();
-  pb::LeaseReply& reply = *envelope.mutable_lease_reply();
-  reply.set_durable_through(lane.DurableThrough());
-  reply.set_ready(lane.ready);
-  if (!dry_.empty()) *reply.mutable_dry() = dry_.Pack();
-  if (!backing_off_.empty()) *reply.mutable_backing_off() = backing_off_.Pack();
-  reply.set_state_version(mill_.member.state().version());
-  return envelope;
+// ---- chunks -------------------------------------------------------------------------------------
+
+void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Outbox& outbox) {
+  envelope.mutable_tasks()->set_durable_through(lane.DurableThrough());
+  envelope.mutable_tasks()->set_lane(lane.token);
+  envelope.mutable_tasks()->set_state_version(mill_.member.state().version());
+  lane.sent_through = chunk.id;
+  chunk.sent = now;
+  Copies& copies = mill_.Find(chunk.batch)->copies();
+  for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.Note(chunk.tasks[i], chunk.id, now);
+  AddChunk(lane, std::move(chunk));
+  Changed(now, lane);
+  outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));
 }
 
-// ---- closing ------------------------------------------------------------------------------------
+Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
+  lane_of_chunk_[chunk.id] = &lane;
+  return lane.Add(std::move(chunk));
+}
 
-void Lanes::Close(Instant now, uint64_t token, const LossOf& loss_of, Outbox& outbox) {
-  Lane& lane = lanes_.at(token);
-  SetReady(now, lane, false);
-  for (auto& [id, chunk] : lane.chunks) {
-    lane_of_chunk_.erase(id);
-    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
-      if (!chunk.gone.Contains(index)) LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
+// The lane's chunks, which are outstanding on it no more; who holds their tasks is for the caller.
+Chunks Lanes::TakeChunks(Lane& lane) {
+  for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
+  lane.unfinished = lane.undurable_bytes = 0;
+  return std::exchange(lane.chunks, {});
+}
+
+Chunks::iterator Lanes::Remove(Lane& lane, Chunks::iterator chunk) {
+  lane_of_chunk_.erase(chunk->first);
+  MarkHungry(lane);
+  return lane.Remove(chunk);
+}
+
+Chunks::iterator Lanes::RemoveIfEmpty(Lane& lane, Chunks::iterator chunk) {
+  if (chunk == lane.chunks.end()) return chunk;
+  Chunk& here = chunk->second;
+  if (here.live() == 0 && !(here.late && !AllTerminal(here))) return Remove(lane, chunk);
+  if (here.unfinished > here.live() && !here.late) lane.SetUnfinished(here, here.live());
+  return std::next(chunk);
+}
+
+void Lanes::Forget(uint32_t batch) {
+  for (auto& [token, lane] : lanes_) {
+    for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
+      it = it->second.batch == batch ? Remove(lane, it) : std::next(it);
     }
   }
-  outbox.Send(PeerId{Channel::kNet}, CloseLane{token});
-  Erase(lane);
 }
 
-void Lanes::Erase(Lane& lane) {
-  const auto peer = lane_of_peer_.find(lane.lease.id);
-  if (peer != lane_of_peer_.end() && peer->second == &lane) lane_of_peer_.erase(peer);
-  by_incarnation_.erase(lane.incarnation);
+bool Lanes::AllTerminal(const Chunk& chunk) {
+  const BatchTasks* batch = mill_.Find(chunk.batch);
+  if (batch == nullptr) return true;
+  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+    // What does not exist needs nobody either.
+    const uint64_t task = chunk.tasks[index];
+    if (task < batch->accepted() && !batch->IsTerminal(task)) return false;
+  }
+  return true;
+}
+
+void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss) {
+  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+    LoseIndex(now, lane, chunk, index, loss);
+  }
+}
+
+void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss) {
+  if (chunk.gone.Contains(index)) return;
+  chunk.gone.Add(index);
+  BatchTasks* batch = mill_.Find(chunk.batch);
+  const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
+  if (batch == nullptr || !batch->Lose(now, lane, chunk.tasks[index], attempt, loss)) return;
+  mill_.feed_all = true;
+  if (!batch->finalising().empty()) mill_.facts_news = true;
+  if (loss == Loss::kBlamed) {
+    pb::ManifestRecord& record = mill_.blames.emplace_back();
+    record.set_batch(chunk.batch);
+    record.mutable_blamed()->set_task(chunk.tasks[index]);
+    record.mutable_blamed()->set_death(lane.death);
+  }
+  NoteLoss(*batch, chunk.tasks[index], loss);
+}
+
+void Lanes::NoteLoss(const BatchTasks& batch, uint64_t task, Loss loss) {
+  const std::string* quarantine = batch.QuarantineOf(task);
+  if (batch.RunsAlone(task) || quarantine != nullptr) {
+    mill_.Count(batch.spec().no_rerun() ? "R151" : "R54");
+  }
+  if (quarantine != nullptr) {
+    mill_.notices.push_back("gave up task " + std::to_string(task + 1) + " of batch " +
+                            std::to_string(batch.id()) + ": " + *quarantine);
+  }
+  if (loss == Loss::kFailed && batch.IsHopeless(task)) mill_.Count("R107");
+  if (batch.back_off().Contains(task)) mill_.Count("R108");
+  if (!MayLeaveCopy(loss)) return;
+  mill_.Count("redelivered");
+  mill_.has_copies = true;
+  if (batch.copies().AwaitsSink()) mill_.facts_news = true;
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+// The more lanes there are, the more rarely each is asked: what all reports cost has an end.
+Duration Lanes::PingBusy() const {
+  constexpr Duration kPingGapMin = Micros(400);  // from one busy lane's to the next, on average
+  return std::clamp(kPingGapMin * static_cast<int64_t>(lanes_.size()), mill_.options.ping_busy,
+                    mill_.options.ping_quiet);
+}
+
+void Lanes::Changed(Instant now, Lane& lane) {
+  lane.changed = now;
+  lane.ping_due = std::min(lane.ping_due, now + PingBusy());
+  Wake(lane, lane.ping_due);
+}
+
+Instant Lanes::DeadlineOf(const Lane& lane) const {
+  return std::min(
+      {lane.ping_due, lane.LeaseEnd(mill_.options.lease),
+       lane.endpoint.empty() ? kNever : lane.probe_due,
+       lane.stripped ? kNever : After(lane.unreachable, mill_.options.unreachable_after)});
+}
+
+// Only what is due sooner is noted: a lane that is woken too early is asked when it is due.
+void Lanes::Wake(Lane& lane, Instant at) {
+  if (at >= lane.wake) return;
   wakes_.erase({lane.wake, lane.token});
-  lanes_.erase(lane.token);
+  lane.wake = at;
+  wakes_.emplace(at, lane.token);
+}
+
+std::vector<uint64_t> Lanes::TakeDue(Instant now) {
+  std::vector<uint64_t> due;
+  for (; NextDeadline() <= now; wakes_.erase(wakes_.begin())) {
+    due.push_back(wakes_.begin()->second);
+    lanes_.at(due.back()).wake = kNever;
+  }
+  return due;
 }
 
 void Lanes::CheckInvariants() const {

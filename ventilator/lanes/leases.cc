@@ -1,50 +1,47 @@
-// Leases: who is pinged when, and what becomes of a lane whose worker fell silent, died, or cannot
-// be reached. Thousands of lanes cost what is due, not what there is.
+#include "ventilator/lanes/leases.h"
+
 #include <algorithm>
+#include <set>
 
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
-#include "ventilator/lanes/lanes.h"
 
 namespace fanmill::ventilator {
 namespace {
 
-constexpr size_t kDeadKept = 64;
 constexpr size_t kCauseBytesMax = 64;
-constexpr size_t kManyLanes = 4;               // R52
-constexpr size_t kManyVanishPercent = 30;      // R52
-constexpr Duration kPingGapMin = Micros(400);  // from one busy lane's to the next one's, on average
-constexpr Duration kQuietPingGapMin = Millis(5);     // likewise of those where nothing changes
+constexpr size_t kManyLanes = 4;                     // R52
+constexpr size_t kManyVanishPercent = 30;            // R52
+constexpr Duration kQuietPingGapMin = Millis(5);     // between the pings of two quiet lanes
 constexpr Duration kOverdueCheckEvery = Seconds(1);  // R150
 constexpr int64_t kQuietParts = 4;  // until it is asked again: this part of how long it was quiet
 
 }  // namespace
 
-// The more lanes there are, the more rarely each is asked: what all reports cost has an end.
-Duration Lanes::PingBusy() const {
-  return std::clamp(kPingGapMin * static_cast<int64_t>(lanes_.size()), mill_.options.ping_busy,
-                    mill_.options.ping_quiet);
-}
-
-Duration Lanes::PingQuiet() const {
-  return std::clamp(kQuietPingGapMin * static_cast<int64_t>(lanes_.size()),
+Duration Leases::PingQuiet() const {
+  return std::clamp(kQuietPingGapMin * static_cast<int64_t>(lanes_.all().size()),
                     mill_.options.ping_quiet, mill_.options.ping_quiet_max);
 }
 
 // Whoever has had no news for long will hardly have some in the next moment.
-Duration Lanes::PingEvery(Instant now, const Lane& lane) const {
-  if (lane.unreachable != kNever || lane.spool_full) return PingBusy();
+Duration Leases::PingEvery(Instant now, const Lane& lane) const {
+  if (lane.unreachable != kNever || lane.spool_full) return lanes_.PingBusy();
   if (lane.chunks.empty()) return 2 * PingQuiet();
-  return std::clamp((now - lane.changed) / kQuietParts, PingBusy(), PingQuiet());
+  return std::clamp((now - lane.changed) / kQuietParts, lanes_.PingBusy(), PingQuiet());
 }
 
-void Lanes::Changed(Instant now, Lane& lane) {
-  lane.changed = now;
-  lane.ping_due = std::min(lane.ping_due, now + PingBusy());
-  Wake(lane, lane.ping_due);
+pb::Envelope Leases::Reply(const Lane& lane) const {
+  pb::Envelope envelope = mill_.NewEnvelope();
+  pb::LeaseReply& reply = *envelope.mutable_lease_reply();
+  reply.set_durable_through(lane.DurableThrough());
+  reply.set_ready(lane.ready);
+  if (!dry_.empty()) *reply.mutable_dry() = dry_.Pack();
+  if (!backing_off_.empty()) *reply.mutable_backing_off() = backing_off_.Pack();
+  reply.set_state_version(mill_.member.state().version());
+  return envelope;
 }
 
-void Lanes::Ping(Instant now, Lane& lane, Outbox& outbox) {
+void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
   pb::Envelope envelope = Reply(lane);
   envelope.mutable_lease_reply()->set_ask(true);
   envelope.mutable_lease_reply()->set_sequence(++lane.asks);
@@ -56,36 +53,50 @@ void Lanes::Ping(Instant now, Lane& lane, Outbox& outbox) {
   lane.ping_due = in_no_hurry ? Together(now + every, every / 8) : now + every;
 }
 
-uint64_t Lanes::AskNow(Instant now, Lane& lane, Outbox& outbox) {
+void Leases::Probe(Instant now, Lane& lane, Outbox& outbox) {  // R23
+  pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.mutable_probe()->set_lane(lane.token);
+  envelope.mutable_probe()->set_nonce(lane.nonce);
+  outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));
+  lane.probe_due = now + lane.probe_wait;
+  lane.probe_wait = std::min(lane.probe_wait * 2, mill_.options.probe_every);
+}
+
+uint64_t Leases::AskNow(Instant now, Lane& lane, Outbox& outbox) {
   Ping(now, lane, outbox);
-  Wake(lane, DeadlineOf(lane));
+  lanes_.Wake(lane, lanes_.DeadlineOf(lane));
   return lane.asks;
 }
 
-void Lanes::OnUndeliverable(Instant now, const Undeliverable& failed) {
-  if (failed.to.channel == Channel::kLane) {
-    const auto found = lanes_.find(failed.to.id);
-    if (found == lanes_.end() || !found->second.ready) return;  // its probe: repeated anyway
-    mill_.Count("lane_full");
-    for (auto& [id, chunk] : found->second.chunks) chunk.doubted = true;
-    return Doubt(now, found->second);
+void Leases::TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off,
+                         Outbox& outbox) {
+  if (dry == dry_ && backing_off == backing_off_) return;
+  if (backing_off != backing_off_) mill_.member.News(now);  // people may ask why nothing moves
+  dry_ = dry;
+  backing_off_ = backing_off;
+  for (const auto& [token, lane] : lanes_.all()) {
+    if (lane.ready) outbox.Send(lane.lease, Reply(lane));
   }
-  const auto found = lane_of_peer_.find(failed.to.id);
-  if (failed.to.channel != Channel::kLease || !failed.unreachable || found == lane_of_peer_.end()) {
-    return;
-  }
-  Lane& lane = *found->second;
-  lane.unreachable = std::min(lane.unreachable, now);
-  lane.ping_due = std::min(lane.ping_due, now + mill_.options.ping_busy);
-  Wake(lane, DeadlineOf(lane));
 }
 
-void Lanes::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& report,
-                    Outbox& outbox) {
-  dead_.push_back(incarnation);
-  if (dead_.size() > kDeadKept) dead_.pop_front();
-  if (missing_.has_value()) missing_->erase(incarnation);
-  Lane* lane = ByIncarnation(incarnation);
+void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
+  if (failed.to.channel == Channel::kLane) {
+    Lane* lane = lanes_.ByToken(failed.to.id);
+    if (lane == nullptr || !lane->ready) return;  // its probe: repeated anyway
+    mill_.Count("lane_full");
+    for (auto& [id, chunk] : lane->chunks) chunk.doubted = true;
+    return lanes_.Doubt(now, *lane);
+  }
+  Lane* lane = lanes_.ByPeer(failed.to);
+  if (failed.to.channel != Channel::kLease || !failed.unreachable || lane == nullptr) return;
+  lane->unreachable = std::min(lane->unreachable, now);
+  lane->ping_due = std::min(lane->ping_due, now + mill_.options.ping_busy);
+  lanes_.Wake(*lane, lanes_.DeadlineOf(*lane));
+}
+
+void Leases::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& report,
+                     Outbox& outbox) {
+  Lane* lane = lanes_.ByIncarnation(incarnation);
   if (lane == nullptr) return mill_.Count("stray_death");
   mill_.Count("R53");
   lane->death =
@@ -93,7 +104,7 @@ void Lanes::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& re
   mill_.notices.push_back("worker " + Printable(lane->name, 64) + " on " +
                           Printable(lane->host, 64) + " died (" + lane->death +
                           "); its unfinished tasks are rescheduled");
-  Close(
+  lanes_.Close(
       now, lane->token,
       [&report](const Chunk& chunk, uint64_t index) {
         for (const pb::StartedAttempt& started : report.started()) {
@@ -105,47 +116,22 @@ void Lanes::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& re
       outbox);
 }
 
-Instant Lanes::DeadlineOf(const Lane& lane) const {
-  return std::min(
-      {lane.ping_due, lane.LeaseEnd(mill_.options.lease),
-       lane.endpoint.empty() ? kNever : lane.probe_due,
-       lane.stripped ? kNever : After(lane.unreachable, mill_.options.unreachable_after)});
-}
-
-// Only what is due sooner is noted: a lane that is woken too early is asked when it is due.
-void Lanes::Wake(Lane& lane, Instant at) {
-  if (at >= lane.wake) return;
-  wakes_.erase({lane.wake, lane.token});
-  lane.wake = at;
-  wakes_.emplace(at, lane.token);
-}
-
-std::vector<uint64_t> Lanes::TakeDue(Instant now) {
-  std::vector<uint64_t> due;
-  for (; NextDeadline() <= now; wakes_.erase(wakes_.begin())) {
-    due.push_back(wakes_.begin()->second);
-    lanes_.at(due.back()).wake = kNever;
-  }
-  return due;
-}
-
-void Lanes::Tick(Instant now, Outbox& outbox) {
-  const std::vector<uint64_t> due = TakeDue(now);
+void Leases::Tick(Instant now, Outbox& outbox) {
+  const std::vector<uint64_t> due = lanes_.TakeDue(now);
   LeaseTick(now, due, outbox);
   for (const uint64_t token : due) {
-    const auto found = lanes_.find(token);
-    if (found == lanes_.end()) continue;  // its lease has ended
-    Lane& lane = found->second;
-    if (now >= lane.ping_due) Ping(now, lane, outbox);
-    if (!lane.endpoint.empty() && now >= lane.probe_due) Probe(now, lane, outbox);
-    Wake(lane, DeadlineOf(lane));
+    Lane* lane = lanes_.ByToken(token);
+    if (lane == nullptr) continue;  // its lease has ended
+    if (now >= lane->ping_due) Ping(now, *lane, outbox);
+    if (!lane->endpoint.empty() && now >= lane->probe_due) Probe(now, *lane, outbox);
+    lanes_.Wake(*lane, lanes_.DeadlineOf(*lane));
   }
 }
 
-void Lanes::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox) {
+void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox) {
   std::vector<uint64_t> silent;
   for (const uint64_t token : due) {
-    Lane& lane = lanes_.at(token);
+    Lane& lane = lanes_.all().at(token);
     if (now >= lane.LeaseEnd(mill_.options.lease)) silent.push_back(token);
     if (!lane.stripped && now >= After(lane.unreachable, mill_.options.unreachable_after)) {
       Strip(now, lane);
@@ -154,13 +140,13 @@ void Lanes::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& out
   if (silent.empty()) return;
   GiveGraceIfManyVanish(now);
   for (const uint64_t token : silent) {
-    Lane& lane = lanes_.at(token);
+    Lane& lane = lanes_.all().at(token);
     if (now >= lane.LeaseEnd(mill_.options.lease)) EndLease(now, lane, outbox);
   }
 }
 
 // The worker loses its tasks, except those that have run for long. R50, R150
-void Lanes::EndLease(Instant now, Lane& lane, Outbox& outbox) {
+void Leases::EndLease(Instant now, Lane& lane, Outbox& outbox) {
   const Duration silence = now - lane.asked;
   std::set<std::pair<uint64_t, uint64_t>> kept;  // by chunk and index
   Duration longest{0};
@@ -179,7 +165,7 @@ void Lanes::EndLease(Instant now, Lane& lane, Outbox& outbox) {
   if (kept.empty() || HasSuccessor(lane)) {
     mill_.Count("R50");
     mill_.notices.push_back(news + "its unfinished tasks are rescheduled");
-    return Close(now, lane.token, loss_of, outbox);
+    return lanes_.Close(now, lane.token, loss_of, outbox);
   }
   if (!lane.IsOverdue()) {
     mill_.Count("R150");
@@ -187,18 +173,19 @@ void Lanes::EndLease(Instant now, Lane& lane, Outbox& outbox) {
                             " for up to " + std::to_string(longest / Seconds(1)) + " s of silence");
   }
   lane.patience = std::min(longest, silence + kOverdueCheckEvery);
-  Doubt(now, lane);
-  for (auto it = lane.chunks.begin(); it != lane.chunks.end(); it = RemoveIfEmpty(lane, it)) {
+  lanes_.Doubt(now, lane);
+  for (auto it = lane.chunks.begin(); it != lane.chunks.end();
+       it = lanes_.RemoveIfEmpty(lane, it)) {
     Chunk& chunk = it->second;
     for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
       if (chunk.gone.Contains(index) || kept.contains({chunk.id, index})) continue;
-      LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
+      lanes_.LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
     }
   }
 }
 
 // Returns the silence after which the worker loses this task, or 0 if it does not hold the task.
-Duration Lanes::PatienceFor(const Lane& lane, const Lane::Running& task) const {
+Duration Leases::PatienceFor(const Lane& lane, const Lane::Running& task) const {
   const auto chunk = lane.chunks.find(task.chunk);
   if (chunk == lane.chunks.end() || chunk->second.gone.Contains(task.index)) return Duration{0};
   return std::min((lane.asked - task.since) / mill_.options.patience_parts,
@@ -206,18 +193,18 @@ Duration Lanes::PatienceFor(const Lane& lane, const Lane::Running& task) const {
 }
 
 // A new worker with the same name on the same host shows that the silent one has ended.
-bool Lanes::HasSuccessor(const Lane& lane) const {
-  return std::ranges::any_of(lanes_, [&lane](const auto& entry) {
+bool Leases::HasSuccessor(const Lane& lane) const {
+  return std::ranges::any_of(lanes_.all(), [&lane](const auto& entry) {
     const Lane& other = entry.second;
     return other.opened > lane.heard && other.name == lane.name && other.host == lane.host;
   });
 }
 
-void Lanes::GiveGraceIfManyVanish(Instant now) {  // R52
+void Leases::GiveGraceIfManyVanish(Instant now) {  // R52
   std::vector<Lane*> vanishing;
   std::vector<Lane*> others;
   Instant since = kNever;
-  for (auto& [token, lane] : lanes_) {
+  for (auto& [token, lane] : lanes_.all()) {
     const bool vanishes = now >= After(lane.asked, mill_.options.suspect_after);
     (vanishes ? vanishing : others).push_back(&lane);
     if (vanishes) since = std::min(since, lane.asked);
@@ -236,27 +223,27 @@ void Lanes::GiveGraceIfManyVanish(Instant now) {  // R52
   if (!news) return;
   mill_.Count("R52");
   mill_.notices.push_back("lost contact with " + std::to_string(vanishing.size()) + " of " +
-                          std::to_string(lanes_.size()) +
+                          std::to_string(lanes_.all().size()) +
                           " workers at the same time; the network of this host may be down. Their "
                           "tasks are rescheduled one lease later than usual");
 }
 
 // R51: what is not known to run there goes to others at once.
-void Lanes::Strip(Instant now, Lane& lane) {
+void Leases::Strip(Instant now, Lane& lane) {
   lane.stripped = true;
   mill_.Count("R51");
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
     const bool may_rerun = !mill_.Find(chunk.batch)->spec().no_rerun();  // R151
     for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
-      if (!lane.Runs(chunk.id, index)) LoseIndex(now, lane, chunk, index, Loss::kLost);
+      if (!lane.Runs(chunk.id, index)) lanes_.LoseIndex(now, lane, chunk, index, Loss::kLost);
     }
-    it = RemoveIfEmpty(lane, it);
+    it = lanes_.RemoveIfEmpty(lane, it);
   }
 }
 
-void Lanes::Excuse(Duration pause) {  // R55
-  for (auto& [token, lane] : lanes_) {
+void Leases::Excuse(Duration pause) {  // R55
+  for (auto& [token, lane] : lanes_.all()) {
     lane.opened += pause;
     lane.heard += pause;
     lane.changed += pause;

@@ -1,26 +1,30 @@
-// What workers report: both tables of section 3 of PROTOCOL.md, applied.
-#include <algorithm>
+#include "ventilator/lanes/reports.h"
 
-#include "lib/core/limits.h"
-#include "ventilator/lanes/lanes.h"
+#include <algorithm>
 
 namespace fanmill::ventilator {
 namespace {
 
 constexpr Duration kDoubtAfter = Millis(300);
 
-}  // namespace
-
-ReconcileTimes Lanes::Times(Instant now) const {
-  return {mill_.options.resend_after, mill_.options.lease, kDoubtAfter, mill_.SinkIsSilent(now),
-          mill_.sink_room == 0};
+void AdoptTasks(BatchTasks& batch, Chunk& chunk, bool known) {
+  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+    if (known && !chunk.gone.Contains(index)) {
+      if (batch.IsTerminal(chunk.tasks[index])) chunk.gone.Add(index);
+    } else if (batch.Adopt(chunk.tasks[index])) {
+      chunk.gone.Remove(index);
+    } else {
+      chunk.gone.Add(index);
+    }
+  }
+  chunk.late = chunk.live() == 0;  // others do them by now; still these results would count
 }
 
-// ---- LeaseHello: a new lane ---------------------------------------------------------------------
+}  // namespace
 
-Row Lanes::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
+Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
   BatchTasks* batch = mill_.Find(held.batch());
-  if (batch == nullptr || !batch->live() || lane_of_chunk_.contains(held.chunk())) {
+  if (batch == nullptr || !batch->live() || lanes_.HolderOf(held.chunk()) != nullptr) {
     return Row::kDropDone;
   }
   const auto old = before.find(held.chunk());
@@ -37,50 +41,35 @@ Row Lanes::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& 
     chunk.attempts.assign(held.attempt().begin(), held.attempt().end());
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
-  const Row row = JudgeHello(AllTerminal(chunk), held.finished());
+  const Row row = JudgeHello(lanes_.AllTerminal(chunk), held.finished());
   if (row == Row::kDropDone) return row;
   AdoptTasks(*batch, chunk, known);
   chunk.finished = chunk.resent = row == Row::kResume;
   chunk.sent = chunk.finished_at = chunk.resent_at = now;
   chunk.unfinished = chunk.finished ? 0 : chunk.live();
-  lane_of_chunk_[chunk.id] = &lane;
-  Chunk& here = lane.Add(std::move(chunk));
+  Chunk& here = lanes_.AddChunk(lane, std::move(chunk));
   TakeReturned(now, lane, here, held);
-  RemoveIfEmpty(lane, lane.chunks.find(held.chunk()));
+  lanes_.RemoveIfEmpty(lane, lane.chunks.find(held.chunk()));
   return row;
 }
 
-void Lanes::AdoptTasks(BatchTasks& batch, Chunk& chunk, bool known) {
-  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
-    if (known && !chunk.gone.Contains(index)) {
-      if (batch.IsTerminal(chunk.tasks[index])) chunk.gone.Add(index);
-    } else if (batch.Adopt(chunk.tasks[index])) {
-      chunk.gone.Remove(index);
-    } else {
-      chunk.gone.Add(index);
-    }
-  }
-  chunk.late = chunk.live() == 0;  // others do them by now; still these results would count
-}
-
-// ---- LeaseReport: the same lane -----------------------------------------------------------------
-
-void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::LeaseReport& report,
-                     Outbox& outbox) {
-  Lane* lane = ByIncarnation(incarnation);
+void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
+                       const pb::LeaseReport& report, Outbox& outbox) {
+  Lane* lane = lanes_.ByIncarnation(incarnation);
   if (lane == nullptr) {
     pb::Envelope envelope = mill_.NewEnvelope();
     envelope.mutable_lease_reply()->set_unknown(true);
     outbox.Send(from, std::move(envelope));
     return mill_.Count("unknown_lane");
   }
-  Heard(now, from, *lane);
+  lanes_.Heard(now, from, *lane);
   lane->draining = report.draining();
-  CountHost(now, *lane);
+  lanes_.CountHost(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
-  const ReconcileTimes times = Times(now);
+  const ReconcileTimes times{mill_.options.resend_after, mill_.options.lease, kDoubtAfter,
+                             mill_.SinkIsSilent(now), mill_.sink_room == 0};
   const uint64_t unfinished = lane->unfinished;
-  pb::Envelope envelope = Reply(*lane);
+  pb::Envelope envelope = leases_.Reply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   TakeRunning(now, *lane, report, reply);
   for (const pb::HeldChunk& held : report.held()) {
@@ -94,8 +83,8 @@ void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::L
   }
   JudgeUnreported(now, *lane, report, times);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
-  if (lane->unfinished != unfinished || has_orders) Changed(now, *lane);
-  hungry_.push_back(lane->token);
+  if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
+  lanes_.MarkHungry(*lane);
   if (!has_orders && !report.paused() && report.sequence() != 0) return;
   reply.set_durable_through(lane->DurableThrough());
   reply.set_sequence(report.sequence());
@@ -103,8 +92,8 @@ void Lanes::OnReport(Instant now, PeerId from, uint64_t incarnation, const pb::L
 }
 
 // Notes what runs there, and adds the copies that have to stop to the reply. R149
-void Lanes::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
-                        pb::LeaseReply& reply) {
+void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
+                          pb::LeaseReply& reply) {
   lane.running.clear();
   lane.busy_with.Clear();
   if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
@@ -129,7 +118,7 @@ void Lanes::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
 
 // After a restart, the earlier copy may have been adopted. The later one then holds the task
 // instead, so that no third one starts.
-void Lanes::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later) {
+void Reports::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later) {
   const auto from = lane.chunks.find(earlier.chunk());
   const auto has_task = [&earlier](const Chunk& chunk, uint64_t index) {
     return chunk.batch == earlier.batch() && index < chunk.tasks.size() &&
@@ -137,7 +126,7 @@ void Lanes::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later)
   };
   if (from == lane.chunks.end() || !has_task(from->second, earlier.index())) return;
   mill_.Find(earlier.batch())->NoteAttempt(earlier.task(), from->second.attempt(earlier.index()));
-  Lane* other = HolderOf(later);
+  Lane* other = lanes_.HolderOf(later);
   if (other == nullptr || from->second.gone.Contains(earlier.index())) return;
   Chunk& to = other->chunks.at(later);
   for (const Lane::Running& running : other->running) {
@@ -148,8 +137,8 @@ void Lanes::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later)
   }
 }
 
-Row Lanes::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
-                         const ReconcileTimes& times) {
+Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
+                           const ReconcileTimes& times) {
   auto found = lane.chunks.find(held.chunk());
   if (found == lane.chunks.end()) return JudgeHeld(now, nullptr, times);
   Chunk& chunk = found->second;
@@ -164,11 +153,11 @@ Row Lanes::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
   if (!held.finished()) {
     // Large outputs on their way out: the time to miss them begins when they are through, and that
     // is to be seen soon.
-    if (chunk.finished) Changed(now, lane);
+    if (chunk.finished) lanes_.Changed(now, lane);
     chunk.finished_at = chunk.resent_at = now;
   }
   TakeReturned(now, lane, chunk, held);
-  RemoveIfEmpty(lane, found);
+  lanes_.RemoveIfEmpty(lane, found);
   found = lane.chunks.find(held.chunk());
   Chunk* here = found == lane.chunks.end() ? nullptr : &found->second;
   const Row row = JudgeHeld(now, here, times);
@@ -182,7 +171,8 @@ Row Lanes::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
   return row;
 }
 
-void Lanes::TakeReturned(Instant now, Lane& lane, Chunk& chunk, const pb::HeldChunk& held) {  // R35
+void Reports::TakeReturned(Instant now, Lane& lane, Chunk& chunk,
+                           const pb::HeldChunk& held) {  // R35
   RangeSet returned;
   RangeSet stopped;
   if (!held.has_returned()) return;
@@ -193,15 +183,15 @@ void Lanes::TakeReturned(Instant now, Lane& lane, Chunk& chunk, const pb::HeldCh
   const uint64_t before = chunk.live();
   for (const auto& [begin, end] : returned.ranges()) {
     for (uint64_t index = begin; index < end; ++index) {
-      LoseIndex(now, lane, chunk, index,
-                stopped.Contains(index) ? Loss::kStopped : Loss::kReturned);
+      lanes_.LoseIndex(now, lane, chunk, index,
+                       stopped.Contains(index) ? Loss::kStopped : Loss::kReturned);
     }
   }
   if (chunk.live() != before) mill_.Count("R35");
 }
 
-void Lanes::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report,
-                            const ReconcileTimes& times) {
+void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report,
+                              const ReconcileTimes& times) {
   std::vector<uint64_t> held;
   held.reserve(static_cast<size_t>(report.held_size()));
   for (const pb::HeldChunk& chunk : report.held()) held.push_back(chunk.chunk());
@@ -219,26 +209,26 @@ void Lanes::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& repo
       continue;
     }
     mill_.Count(RuleOf(row));
-    if (row == Row::kLostWithConnection) Doubt(now, lane);
-    LoseAll(now, lane, chunk, Loss::kLost);
-    it = Remove(lane, it);
+    if (row == Row::kLostWithConnection) lanes_.Doubt(now, lane);
+    lanes_.LoseAll(now, lane, chunk, Loss::kLost);
+    it = lanes_.Remove(lane, it);
   }
 }
 
 // R32: its results go nowhere, and it gets no more before a probe came through where they do not.
 // Others do these tasks; should the results come after all, they count.
-void Lanes::StopFeeding(Instant now, Lane& lane, Chunk& chunk) {
-  Doubt(now, lane);
+void Reports::StopFeeding(Instant now, Lane& lane, Chunk& chunk) {
+  lanes_.Doubt(now, lane);
   chunk.late = true;
-  LoseAll(now, lane, chunk, Loss::kLost);
+  lanes_.LoseAll(now, lane, chunk, Loss::kLost);
 }
 
-void Lanes::OnFinished(Instant now, PeerId from, uint64_t incarnation,
-                       const pb::Finished& finished) {
-  Lane* lane = ByIncarnation(incarnation);
+void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
+                         const pb::Finished& finished) {
+  Lane* lane = lanes_.ByIncarnation(incarnation);
   if (lane == nullptr) return mill_.Count("unknown_lane");
-  Heard(now, from, *lane);
-  Changed(now, *lane);
+  lanes_.Heard(now, from, *lane);
+  lanes_.Changed(now, *lane);
   for (const uint64_t id : UnpackDeltas(finished.chunks())) {
     const auto found = lane->chunks.find(id);
     if (found != lane->chunks.end()) lane->Finish(found->second, now);
@@ -247,74 +237,7 @@ void Lanes::OnFinished(Instant now, PeerId from, uint64_t incarnation,
   if (BatchTasks* batch = mill_.Find(finished.batch())) {
     batch->OnFinished(now, lane->host, finished);
   }
-  hungry_.push_back(lane->token);
-}
-
-// ---- losing -------------------------------------------------------------------------------------
-
-bool Lanes::AllTerminal(const Chunk& chunk) {
-  const BatchTasks* batch = mill_.Find(chunk.batch);
-  if (batch == nullptr) return true;
-  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
-    // What does not exist needs nobody either.
-    const uint64_t task = chunk.tasks[index];
-    if (task < batch->accepted() && !batch->IsTerminal(task)) return false;
-  }
-  return true;
-}
-
-void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss) {
-  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
-    LoseIndex(now, lane, chunk, index, loss);
-  }
-}
-
-void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss) {
-  if (chunk.gone.Contains(index)) return;
-  chunk.gone.Add(index);
-  BatchTasks* batch = mill_.Find(chunk.batch);
-  const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
-  if (batch == nullptr || !batch->Lose(now, lane, chunk.tasks[index], attempt, loss)) return;
-  mill_.feed_all = true;
-  if (!batch->finalising().empty()) mill_.facts_news = true;
-  if (loss == Loss::kBlamed) {
-    pb::ManifestRecord& record = mill_.blames.emplace_back();
-    record.set_batch(chunk.batch);
-    record.mutable_blamed()->set_task(chunk.tasks[index]);
-    record.mutable_blamed()->set_death(lane.death);
-  }
-  NoteLoss(*batch, chunk.tasks[index], loss);
-}
-
-void Lanes::NoteLoss(const BatchTasks& batch, uint64_t task, Loss loss) {
-  const std::string* quarantine = batch.QuarantineOf(task);
-  if (batch.RunsAlone(task) || quarantine != nullptr) {
-    mill_.Count(batch.spec().no_rerun() ? "R151" : "R54");
-  }
-  if (quarantine != nullptr) {
-    mill_.notices.push_back("gave up task " + std::to_string(task + 1) + " of batch " +
-                            std::to_string(batch.id()) + ": " + *quarantine);
-  }
-  if (loss == Loss::kFailed && batch.IsHopeless(task)) mill_.Count("R107");
-  if (batch.back_off().Contains(task)) mill_.Count("R108");
-  if (!MayLeaveCopy(loss)) return;
-  mill_.Count("redelivered");
-  mill_.has_copies = true;
-  if (batch.copies().AwaitsSink()) mill_.facts_news = true;
-}
-
-Lanes::Chunks::iterator Lanes::Remove(Lane& lane, Chunks::iterator chunk) {
-  lane_of_chunk_.erase(chunk->first);
-  hungry_.push_back(lane.token);
-  return lane.Remove(chunk);
-}
-
-Lanes::Chunks::iterator Lanes::RemoveIfEmpty(Lane& lane, Chunks::iterator chunk) {
-  if (chunk == lane.chunks.end()) return chunk;
-  Chunk& here = chunk->second;
-  if (here.live() == 0 && !(here.late && !AllTerminal(here))) return Remove(lane, chunk);
-  if (here.unfinished > here.live() && !here.late) lane.SetUnfinished(here, here.live());
-  return std::next(chunk);
+  lanes_.MarkHungry(*lane);
 }
 
 }  // namespace fanmill::ventilator

@@ -34,8 +34,7 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
     std::ranges::sort(hungry);
     hungry.erase(std::unique(hungry.begin(), hungry.end()), hungry.end());
     for (const uint64_t token : hungry) {
-      const auto found = lanes_.all().find(token);
-      if (found != lanes_.all().end()) FeedFull(now, found->second, outbox);
+      if (Lane* lane = lanes_.ByToken(token)) FeedFull(now, *lane, outbox);
     }
   }
   ReserveLane(now);
@@ -142,8 +141,8 @@ bool Feeder::WaitsForLonely(Instant now, const Lane& lane) {
 
 void Feeder::ReleaseLane(Instant now) {
   if (reserved_ == 0) return;
-  const auto found = lanes_.all().find(reserved_);
-  if (found != lanes_.all().end() && WaitsForLonely(now, found->second)) return;
+  const Lane* lane = lanes_.ByToken(reserved_);
+  if (lane != nullptr && WaitsForLonely(now, *lane)) return;
   reserved_ = 0;
   mill_.feed_all = true;
 }
@@ -185,7 +184,7 @@ void Feeder::RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox)
     const bool waits = lane.host == host && std::ranges::any_of(lane.chunks, [&](const auto& each) {
                          return each.second.batch == batch && each.second.unfinished > 0;
                        });
-    if (waits) lanes_.Recall(lane, batch, lane.unfinished, outbox);
+    if (waits) Recall(lane, batch, lane.unfinished, outbox);
   }
 }
 
@@ -199,7 +198,7 @@ void Feeder::TellWhyIdle(Instant now, Outbox& outbox) {
     if (batch->IsDry()) dry.Add(id);
     if (batch->IsBackingOff()) backing_off.Add(id);
   }
-  lanes_.TellWhyIdle(now, dry, backing_off, outbox);
+  leases_.TellWhyIdle(now, dry, backing_off, outbox);
 }
 
 // Looks at all lanes: only while the last tasks of a batch are out, and not for every word of them.
@@ -243,8 +242,16 @@ void Feeder::RecallForIdle(Instant now, Outbox& outbox) {
     const uint64_t cost = batch->CostNs(last);
     const uint64_t share = (most + 1) / 2;
     if (batch->HasWork() || (cost != 0 && share * cost < kRecallWorthNs)) continue;
-    return lanes_.Recall(*busiest, batch->id(), share, outbox);
+    return Recall(*busiest, batch->id(), share, outbox);
   }
+}
+
+void Feeder::Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) {
+  pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.mutable_recall()->set_batch(batch);
+  envelope.mutable_recall()->set_tasks(tasks);
+  mill_.Count("R44");
+  outbox.Send(lane.lease, std::move(envelope));
 }
 
 }  // namespace fanmill::ventilator

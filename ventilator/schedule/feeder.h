@@ -7,14 +7,14 @@
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 
-#include "ventilator/lanes/lanes.h"
+#include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {
 
 class Feeder {
  public:
-  Feeder(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
+  Feeder(Mill& mill, Lanes& lanes, Leases& leases) : mill_(mill), lanes_(lanes), leases_(leases) {}
 
   // After every message and tick: hands out what there is to whom there is room for. False:
   // nothing has changed since the last call.
@@ -34,6 +34,7 @@ class Feeder {
   void RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox);
   void TellWhyIdle(Instant now, Outbox& outbox);
   void RecallForIdle(Instant now, Outbox& outbox);
+  void Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox);
   bool MayHandOut(const Lane& lane);
   bool TakesMore(const Lane& lane);
   bool WaitsForLonely(Instant now, const Lane& lane);
@@ -42,6 +43,7 @@ class Feeder {
 
   Mill& mill_;
   Lanes& lanes_;
+  Leases& leases_;
   uint32_t last_batch_ = 0;  // whose chunk was handed out last
   uint64_t chunks_ = 0;      // handed out so far: the next id
   uint64_t reserved_ = 0;    // token of the lane that must become empty; 0: none. R54

@@ -1,0 +1,48 @@
+// Leases: who is pinged when, and what becomes of a lane whose worker fell silent, died, or cannot
+// be reached. Thousands of lanes cost what is due, not what there is.
+#ifndef FANMILL_VENTILATOR_LANES_LEASES_H_
+#define FANMILL_VENTILATOR_LANES_LEASES_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "ventilator/lanes/lanes.h"
+
+namespace fanmill::ventilator {
+
+class Leases {
+ public:
+  Leases(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
+
+  pb::Envelope Reply(const Lane& lane) const;
+  // Asks the worker for a report. Returns the sequence that the report will have.
+  uint64_t AskNow(Instant now, Lane& lane, Outbox& outbox);
+  // Tells workers which batches have nothing left to hand out, and of which all that is left waits
+  // to be tried again, when that changed.
+  void TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off, Outbox& outbox);
+  void OnUndeliverable(Instant now, const Undeliverable& failed);
+  void OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& report, Outbox& outbox);
+  // Sends the pings and probes that are due, and ends leases. Call it at Lanes::NextDeadline.
+  void Tick(Instant now, Outbox& outbox);
+  void Excuse(Duration pause);  // R55
+
+ private:
+  Duration PingQuiet() const;
+  Duration PingEvery(Instant now, const Lane& lane) const;
+  void Ping(Instant now, Lane& lane, Outbox& outbox);
+  void Probe(Instant now, Lane& lane, Outbox& outbox);
+  void LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox);
+  void EndLease(Instant now, Lane& lane, Outbox& outbox);
+  Duration PatienceFor(const Lane& lane, const Lane::Running& task) const;
+  bool HasSuccessor(const Lane& lane) const;
+  void GiveGraceIfManyVanish(Instant now);
+  void Strip(Instant now, Lane& lane);
+
+  Mill& mill_;
+  Lanes& lanes_;
+  RangeSet dry_, backing_off_;  // as the workers were told
+};
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_LANES_LEASES_H_
