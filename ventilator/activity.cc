@@ -33,12 +33,12 @@ void AddTasksOf(const Lane& lane, std::vector<TaskInSlot>& tasks) {
   }
 }
 
-uint64_t SlotsFor(Instant now, const Mill& mill, const Lanes& lanes, const BatchTasks& batch) {
+uint64_t SlotsFor(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
   uint64_t slots = 0;
   for (const auto& [token, lane] : lanes.all()) {
     const bool stays = lane.ready && !lane.draining && !mill.IsLeaving(lane.number);
-    if (!stays || !lane.Offers(batch.spec().handler())) continue;
-    slots += std::min<uint64_t>(lane.slots, batch.hosts().Share(now, lane.host));
+    if (!stays || !lane.Offers(batch.spec.handler())) continue;
+    slots += std::min<uint64_t>(lane.slots, batch.hosts.Share(now, lane.host));
   }
   return slots;
 }
@@ -47,7 +47,7 @@ void AddBatches(Instant now, const Mill& mill, const Lanes& lanes,
                 const std::vector<TaskInSlot>& tasks, pb::ActivityReply& reply) {
   std::map<uint32_t, pb::BatchActivity*> listed;
   for (const auto& [id, batch] : mill.batches) {
-    if (!batch->live() || !batch->started() || listed.size() == kActiveBatchesMax) continue;
+    if (!batch->life.IsRunning() || listed.size() == kActiveBatchesMax) continue;
     pb::BatchActivity* activity = listed[id] = reply.add_batches();
     activity->set_batch(id);
     activity->set_slots(SlotsFor(now, mill, lanes, *batch));
@@ -77,8 +77,8 @@ void AddOldest(Instant now, const Mill& mill, std::vector<TaskInSlot> tasks,
     active.set_slot(task.slot);
     active.set_age_us(AgeUs(now, task));
     const auto batch = mill.batches.find(task.batch);
-    if (batch == mill.batches.end() || !batch->second->live()) continue;
-    const PayloadBlocks& blocks = batch->second->blocks();
+    if (batch == mill.batches.end() || !batch->second->life.live()) continue;
+    const PayloadBlocks& blocks = batch->second->blocks;
     if (task.task < blocks.size()) active.set_expected_us(blocks.CostUs(task.task));
   }
 }

@@ -8,11 +8,11 @@ void CheckCopies(Instant now, Mill& mill, Lanes& lanes, Leases& leases, bool wor
                  Outbox& outbox) {
   if (!std::exchange(mill.has_copies, false)) return;
   for (const auto& entry : mill.batches) {
-    BatchTasks& batch = *entry.second;
-    Copies& copies = batch.copies();
-    if (!batch.live() || copies.stage() == Copies::Stage::kNone) continue;
+    Batch& batch = *entry.second;
+    Copies& copies = batch.copies;
+    if (!batch.life.live() || copies.stage() == Copies::Stage::kNone) continue;
     mill.has_copies = true;
-    const auto may_run = [&batch](const auto& lane) { return lane.second.MayRun(batch.id()); };
+    const auto may_run = [&batch](const auto& lane) { return lane.second.MayRun(batch.id); };
     if (!batch.HasAllEnds()) {
       copies.set_stage(Copies::Stage::kPossible);
     } else if (copies.stage() == Copies::Stage::kPossible) {

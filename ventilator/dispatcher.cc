@@ -12,7 +12,7 @@
 
 namespace fanmill {
 
-using ventilator::BatchTasks;
+using ventilator::Batch;
 
 void Dispatcher::Start(Instant now, Outbox& outbox) { mill_.member.Start(now, outbox); }
 
@@ -105,8 +105,8 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = mill_.member.state();
   facts_.OnState(now, outbox);
   for (const pb::BatchState& wanted : state.batches()) {
-    BatchTasks* batch = mill_.Find(wanted.batch());
-    if (batch == nullptr || batch->closed()) continue;
+    Batch* batch = mill_.Find(wanted.batch());
+    if (batch == nullptr || batch->life.closed()) continue;
     if (wanted.generation() > 0) {
       CancelBatch(now, *batch);
     } else if (wanted.started()) {
@@ -121,28 +121,28 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
   mill_.member.News(now);
 }
 
-void Dispatcher::StartBatch(Instant now, BatchTasks& batch, Outbox& outbox) {  // R91
-  if (batch.started()) return;
+void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
+  if (batch.life.started()) return;
   mill_.Count("R91");
-  batch.Start();
-  intake_.WriteStarted(batch.id(), outbox);
-  facts_.OpenBatch(batch.id(), outbox);
+  batch.life.Start();
+  intake_.WriteStarted(batch.id, outbox);
+  facts_.OpenBatch(batch.id, outbox);
   mill_.facts_news = true;
   mill_.member.News(now);
 }
 
-void Dispatcher::CancelBatch(Instant now, BatchTasks& batch) {  // R92
-  if (batch.cancelled()) return;
+void Dispatcher::CancelBatch(Instant now, Batch& batch) {  // R92
+  if (batch.life.cancelled()) return;
   mill_.Count("R92");
   batch.Cancel();
-  lanes_.Forget(batch.id());
+  lanes_.Forget(batch.id);
   mill_.facts_news = true;
   mill_.member.News(now);
 }
 
 void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox) {
-  BatchTasks* batch = mill_.Find(closed.batch());
-  if (batch == nullptr || batch->closed()) return;
+  Batch* batch = mill_.Find(closed.batch());
+  if (batch == nullptr || batch->life.closed()) return;
   mill_.Count(closed.cancelled() ? "R74" : "R73");
   batch->Close(closed);
   lanes_.Forget(closed.batch());
@@ -159,17 +159,17 @@ void Dispatcher::ForgetSettled(Outbox& outbox) {
   std::set<uint32_t> wanted;
   for (const pb::BatchState& batch : mill_.member.state().batches()) wanted.insert(batch.batch());
   for (const auto& [id, batch] : mill_.batches) {
-    if (batch->closed() && !wanted.contains(id)) intake_.SettleBatch(*batch, outbox);
+    if (batch->life.closed() && !wanted.contains(id)) intake_.SettleBatch(*batch, outbox);
   }
 }
 
 void Dispatcher::ForgetOldest(Outbox& outbox) {
-  auto closed = std::ranges::count_if(mill_.batches,
-                                      [](const auto& entry) { return entry.second->closed(); });
+  auto closed = std::ranges::count_if(
+      mill_.batches, [](const auto& entry) { return entry.second->life.closed(); });
   for (auto it = mill_.batches.begin(); it != mill_.batches.end();) {
     const bool old = closed > static_cast<int64_t>(mill_.options.closed_kept_max);
     if (!old) return;
-    if (!it->second->closed()) {
+    if (!it->second->life.closed()) {
       ++it;
       continue;
     }
@@ -218,12 +218,12 @@ void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope,
 }
 
 void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
-  const BatchTasks* known = mill_.Find(batch);
+  const Batch* known = mill_.Find(batch);
   pb::Envelope envelope = mill_.NewEnvelope();
   pb::SpecReply& reply = *envelope.mutable_spec_reply();
   reply.set_batch(batch);
-  if (known != nullptr && known->live()) {
-    *reply.mutable_spec() = known->spec();
+  if (known != nullptr && known->life.live()) {
+    *reply.mutable_spec() = known->spec;
   } else {
     reply.set_unknown(true);
   }
@@ -296,8 +296,8 @@ void Dispatcher::RestartWithAllRows(Outbox& outbox) {  // R111
 }
 
 void Dispatcher::OnStopAsked() {
-  const auto live =
-      std::ranges::count_if(mill_.batches, [](const auto& entry) { return entry.second->live(); });
+  const auto live = std::ranges::count_if(
+      mill_.batches, [](const auto& entry) { return entry.second->life.live(); });
   mill_.notices.push_back(
       "the ventilator is stopping. Workers finish the tasks that they hold; unfinished batches (" +
       std::to_string(live) + ") wait until it is restarted with the same --state");
@@ -309,7 +309,7 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
   if (intake_.recovered()) {
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
-      intake_.MoveFrontiers([&](const BatchTasks& batch) { return feeder_.IdleSlots(now, batch); },
+      intake_.MoveFrontiers([&](const Batch& batch) { return feeder_.IdleSlots(now, batch); },
                             outbox);
       intake_.TellRoom(outbox);
     }
@@ -345,9 +345,9 @@ void Dispatcher::WakeResting(Instant now) {  // R56
   workers_may_return_ = false;
   rest_until_ = kNever;
   for (auto& [id, batch] : mill_.batches) {
-    if (batch->resting() == 0) continue;
-    mill_.Count("redelivered", batch->resting());
-    batch->WakeResting();
+    if (batch->waiting.resting() == 0) continue;
+    mill_.Count("redelivered", batch->waiting.resting());
+    batch->waiting.WakeResting();
     mill_.feed_all = mill_.facts_news = true;
   }
 }

@@ -64,8 +64,8 @@ class Dispatcher final : public Node {
   void OnStopAsked();
   void OnRows(const JournalRows& rows, Outbox& outbox);
   void RestartWithAllRows(Outbox& outbox);
-  void StartBatch(Instant now, ventilator::BatchTasks& batch, Outbox& outbox);
-  void CancelBatch(Instant now, ventilator::BatchTasks& batch);
+  void StartBatch(Instant now, ventilator::Batch& batch, Outbox& outbox);
+  void CancelBatch(Instant now, ventilator::Batch& batch);
   void CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox);
   void AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox);
   void ForgetSettled(Outbox& outbox);

@@ -18,7 +18,7 @@ constexpr Duration kNewsGapMin = Millis(1);
 void Facts::AskAll() {
   pages_since_ = sequence_;
   for (const auto& [id, batch] : mill_.batches) {
-    if (!batch->closed()) asking_from_[id] = 0;
+    if (!batch->life.closed()) asking_from_[id] = 0;
   }
 }
 
@@ -53,17 +53,17 @@ void Facts::OpenBatch(uint32_t batch, Outbox& outbox) const {  // R78
 
 // ---- asking -------------------------------------------------------------------------------------
 
-bool Facts::Wants(const BatchTasks& batch) const {
-  return !batch.closed() &&
-         (batch.started() || batch.cancelled() || asking_from_.contains(batch.id()));
+bool Facts::Wants(const Batch& batch) const {
+  return !batch.life.closed() &&
+         (batch.life.started() || batch.life.cancelled() || asking_from_.contains(batch.id));
 }
 
 Duration Facts::Every() const {
   for (const auto& [id, batch] : mill_.batches) {
-    const bool ends = batch->cancelled() ||
-                      (batch->HasAllEnds() && batch->copies().stage() == Copies::Stage::kNone);
-    const bool owed =
-        !batch->finalising().empty() || batch->copies().AwaitsSink() || (ends && !batch->closed());
+    const bool ends = batch->life.cancelled() ||
+                      (batch->HasAllEnds() && batch->copies.stage() == Copies::Stage::kNone);
+    const bool owed = !batch->waiting.finalising().empty() || batch->copies.AwaitsSink() ||
+                      (ends && !batch->life.closed());
     if (owed || asking_from_.contains(id)) return std::min(soon_, mill_.options.facts_every);
   }
   return mill_.options.facts_every;
@@ -106,27 +106,27 @@ void Facts::Request(Instant now, Outbox& outbox) {
   soon_ = std::clamp(soon_ * 2, mill_.options.facts_soon, mill_.options.facts_every);
 }
 
-void Facts::Fill(Instant now, BatchTasks& batch, int64_t& budget, pb::BatchFacts& facts) const {
-  facts.set_batch(batch.id());
-  facts.set_started(batch.started());
-  facts.set_sealed(batch.sealed());
-  if (batch.sealed() || batch.cancelled()) facts.set_tasks(batch.accepted());  // R77
-  facts.set_cancelled(batch.cancelled());
-  facts.set_keep_open(batch.copies().OnRequest(sequence_ + 1));  // R148
+void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& facts) const {
+  facts.set_batch(batch.id);
+  facts.set_started(batch.life.started());
+  facts.set_sealed(batch.life.sealed());
+  if (batch.life.sealed() || batch.life.cancelled()) facts.set_tasks(batch.accepted());  // R77
+  facts.set_cancelled(batch.life.cancelled());
+  facts.set_keep_open(batch.copies.OnRequest(sequence_ + 1));  // R148
   RangeSet ask;
-  if (const auto page = asking_from_.find(batch.id()); page != asking_from_.end()) {  // R75
+  if (const auto page = asking_from_.find(batch.id); page != asking_from_.end()) {  // R75
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
-  } else if (batch.live()) {
-    for (const auto& [task, failure] : batch.finalising()) {
+  } else if (batch.life.live()) {
+    for (const auto& [task, failure] : batch.waiting.finalising()) {
       if (facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;
       *facts.add_finalise() = failure;
       ask.Add(task);
     }
-    for (const auto& [begin, end] : batch.again().ranges()) {
+    for (const auto& [begin, end] : batch.waiting.again().ranges()) {
       if (--budget < 0) break;
       ask.Add(begin, end);
     }
-    if (budget > 0) AddOverdue(now, mill_, lanes_, batch.id(), ask);
+    if (budget > 0) AddOverdue(now, mill_, lanes_, batch.id, ask);
     ask.Remove(batch.accepted(), UINT64_MAX);  // what a worker alone knows of. R113
   }
   if (ask.empty()) return;
@@ -150,18 +150,18 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
   // One that an ack has overtaken does not tell what is lost, and is asked for again.
   const bool has_pages = reply.sequence() > pages_since_ && reply.ledger_sequence() >= acked_;
   for (const pb::KnownFacts& known : reply.batches()) {
-    BatchTasks* batch = mill_.Find(known.batch());
-    if (batch == nullptr || batch->closed()) continue;
+    Batch* batch = mill_.Find(known.batch());
+    if (batch == nullptr || batch->life.closed()) continue;
     const auto page = has_pages ? asking_from_.find(known.batch()) : asking_from_.end();
     Learn(now, *batch, known, page == asking_from_.end() ? UINT64_MAX : page->second);
-    if (batch->copies().AwaitsSink()) {
-      batch->copies().OnReply(reply.sequence());
+    if (batch->copies.AwaitsSink()) {
+      batch->copies.OnReply(reply.sequence());
       mill_.feed_all = true;
     }
     if (page != asking_from_.end()) {
       if (known.answered_through() > page->second) due_ = now;  // the next page at once
       page->second = std::max(page->second, known.answered_through());
-      if (page->second >= batch->accepted() || known.has_closed() || batch->cancelled()) {
+      if (page->second >= batch->accepted() || known.has_closed() || batch->life.cancelled()) {
         mill_.Count("R75");
         asking_from_.erase(page);
         mill_.feed_all = true;
@@ -173,22 +173,22 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
 }
 
 // `all_from`: it says all that is known of the tasks from there on.
-void Facts::Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, uint64_t all_from) {
+void Facts::Learn(Instant now, Batch& batch, const pb::KnownFacts& known, uint64_t all_from) {
   RangeSet ok;
   RangeSet failed;
   if (!RangeSet::Unpack(known.ok(), batch.accepted(), &ok) ||
       !RangeSet::Unpack(known.failed(), batch.accepted(), &failed)) {
     return mill_.Count("bad_ranges");
   }
-  const size_t finalising = batch.finalising().size();
+  const size_t finalising = batch.waiting.finalising().size();
   for (const auto& [begin, end] : ok.ranges()) batch.EndOk(begin, end);
   for (const auto& [begin, end] : failed.ranges()) {
     for (uint64_t task = begin; task < end; ++task) {
-      if (batch.finalising().contains(task)) mill_.Count("R72");
+      if (batch.waiting.finalising().contains(task)) mill_.Count("R72");
       batch.EndFailed(task);
     }
   }
-  const size_t left = batch.finalising().size();
+  const size_t left = batch.waiting.finalising().size();
   if (left > 0 && left < finalising) mill_.facts_news = true;  // R72
   if (all_from < known.answered_through() && !known.has_closed()) {
     RangeSet endless;
@@ -203,14 +203,14 @@ void Facts::Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, u
 }
 
 // R110
-void Facts::DoAgain(BatchTasks& batch, const RangeSet& tasks) {
+void Facts::DoAgain(Batch& batch, const RangeSet& tasks) {
   const uint64_t lost = batch.TakeBack(tasks);
   if (lost == 0) return;
   mill_.Count("R110", lost);
   mill_.lacks_bytes = true;
-  if (!batch.finalising().empty()) mill_.facts_news = true;  // R151
+  if (!batch.waiting.finalising().empty()) mill_.facts_news = true;  // R151
   mill_.notices.push_back("the sink has lost the results of " + CountText(lost, "task") +
-                          " of batch " + std::to_string(batch.id()) + "; running them again");
+                          " of batch " + std::to_string(batch.id) + "; running them again");
 }
 
 }  // namespace fanmill::ventilator

@@ -40,10 +40,10 @@ class Facts {
  private:
   void Connect(Outbox& outbox) const;
   void Request(Instant now, Outbox& outbox);
-  bool Wants(const BatchTasks& batch) const;
-  void Fill(Instant now, BatchTasks& batch, int64_t& budget, pb::BatchFacts& facts) const;
-  void Learn(Instant now, BatchTasks& batch, const pb::KnownFacts& known, uint64_t all_from);
-  void DoAgain(BatchTasks& batch, const RangeSet& tasks);
+  bool Wants(const Batch& batch) const;
+  void Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& facts) const;
+  void Learn(Instant now, Batch& batch, const pb::KnownFacts& known, uint64_t all_from);
+  void DoAgain(Batch& batch, const RangeSet& tasks);
   Duration Every() const;
 
   Mill& mill_;

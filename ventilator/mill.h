@@ -25,7 +25,7 @@ struct Mill {
   const DispatcherOptions options;
   Member member;
   ReadyHosts ready_hosts;  // the batches look at it
-  std::map<uint32_t, std::unique_ptr<BatchTasks>> batches;
+  std::map<uint32_t, std::unique_ptr<Batch>> batches;
   std::map<std::string, uint64_t> counters;
   std::vector<std::string> notices;
 
@@ -41,7 +41,7 @@ struct Mill {
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;
 
-  BatchTasks* Find(uint32_t batch) {
+  Batch* Find(uint32_t batch) {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();
   }

@@ -20,9 +20,10 @@ std::string BackingOff(Instant now, const BackOff& tasks) {
 }
 
 // All that there is of it has ended, and more may come.
-bool IsHungry(const BatchTasks& batch) {
-  return batch.started() && !batch.sealed() && batch.Left() == 0 && !batch.HasWork() &&
-         batch.held() == 0 && batch.resting() == 0 && batch.back_off().empty();
+bool IsHungry(const Batch& batch) {
+  return batch.life.started() && !batch.life.sealed() && batch.Left() == 0 && !batch.HasWork() &&
+         batch.states.held() == 0 && batch.waiting.resting() == 0 &&
+         batch.waiting.back_off().empty();
 }
 
 std::string WorkerText(const Lane& lane) {
@@ -31,44 +32,44 @@ std::string WorkerText(const Lane& lane) {
 }
 
 // Returns a reason if all outstanding tasks are on silent workers. R150
-std::string WhySilent(const Lanes& lanes, const BatchTasks& batch) {
+std::string WhySilent(const Lanes& lanes, const Batch& batch) {
   uint64_t tasks = 0;
   const Lane* silent = nullptr;
   for (const auto& [token, lane] : lanes.all()) {
     if (!lane.IsOverdue()) continue;
     for (const auto& [id, chunk] : lane.chunks) {
-      if (chunk.batch != batch.id()) continue;
+      if (chunk.batch != batch.id) continue;
       tasks += chunk.live();
       silent = &lane;
     }
   }
-  if (silent == nullptr || tasks < batch.held()) return {};
+  if (silent == nullptr || tasks < batch.states.held()) return {};
   return "no contact with " + WorkerText(*silent) + "; " + CountText(tasks, "long task") +
          " may still run there, so a second start waits for up to a quarter of the run time";
 }
 
 // Returns a reason if only a copy of an ended task keeps the batch open. R148
-std::string WhyOpen(const Lanes& lanes, const BatchTasks& batch) {
+std::string WhyOpen(const Lanes& lanes, const Batch& batch) {
   for (const auto& [token, lane] : lanes.all()) {
-    if (lane.awaited_report != 0 || !lane.MayRun(batch.id())) continue;
+    if (lane.awaited_report != 0 || !lane.MayRun(batch.id)) continue;
     return "all tasks have ended; waiting for a second copy of a task on " + WorkerText(lane);
   }
   return {};
 }
 
 // Why none of its tasks is handed out or ends. Why it does not start is the controller's to say.
-std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const BatchTasks& batch) {
-  if (!batch.started()) return {};
-  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.held() > 0) &&
+std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
+  if (!batch.life.started()) return {};
+  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
       mill.sink_room == 0) {  // R65
     if (mill.sink_heard == Instant{}) return "no reply from a sink yet; is fanmill-sink running?";
     if (!mill.sink_full.empty()) return Printable(mill.sink_full, kReasonBytesMax);
     return "the sink is waiting for its disk to write results";
   }
-  if (batch.held() > 0) return WhySilent(lanes, batch);
-  if (batch.copies().stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
+  if (batch.states.held() > 0) return WhySilent(lanes, batch);
+  if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return kShuttingDown;
-  const pb::Spec& spec = batch.spec();
+  const pb::Spec& spec = batch.spec;
   const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
     const Lane& lane = entry.second;
     return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
@@ -78,63 +79,63 @@ std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Ba
     return "waiting for workers with handler '" + Printable(spec.handler(), 64) +
            "': none is ready; start one";
   }
-  if (batch.IsBackingOff()) return BackingOff(now, batch.back_off());
-  if (batch.resting() > 0) {
+  if (batch.IsBackingOff()) return BackingOff(now, batch.waiting.back_off());
+  if (batch.waiting.resting() > 0) {
     return "waiting for workers to reconnect after the ventilator's restart; they may hold " +
-           CountText(batch.resting(), "task");
+           CountText(batch.waiting.resting(), "task");
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";
-  if (!batch.deserted()) return more;
+  if (!batch.life.deserted()) return more;
   return more + ", which cannot be reached; if it has exited: fanmill cancel " +
-         std::to_string(batch.id());
+         std::to_string(batch.id);
 }
 
 }  // namespace
 
 std::string WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                       const BatchTasks& batch) {
-  if (!batch.live()) return {};
+                       const Batch& batch) {
+  if (!batch.life.live()) return {};
   const std::string why = WhyStill(now, mill, lanes, batch);
-  const bool moves = batch.started() && why.empty();
-  if (moves || batch.sealed() || room.For(&batch) > 0) return why;
+  const bool moves = batch.life.started() && why.empty();
+  if (moves || batch.life.sealed() || room.For(&batch) > 0) return why;
   return why + (why.empty() ? "" : "; ") + "the submitter is waiting: " +
          (mill.journal_room == 0
               ? mill.DiskFullText()
               : "tasks of this batch fill its share of the ventilator's memory (" +
-                    std::to_string(batch.bytes() >> 10) + " KiB)");
+                    std::to_string(batch.blocks.bytes() >> 10) + " KiB)");
 }
 
 pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                           const BatchTasks& batch) {
+                           const Batch& batch) {
   pb::BatchProgress progress;
-  progress.set_batch(batch.id());
-  progress.set_sealed(batch.sealed());
+  progress.set_batch(batch.id);
+  progress.set_sealed(batch.life.sealed());
   progress.set_tasks(batch.accepted());
-  progress.set_ok(batch.ok());
-  progress.set_failed(batch.failed());
-  progress.set_lost(batch.lost());
-  progress.set_outstanding(batch.held());
-  progress.set_handler(batch.spec().handler());
-  progress.set_min_workers(batch.spec().min_workers());
-  progress.set_start_timeout_us(batch.spec().start_timeout_us());
-  progress.set_hold(batch.spec().hold());
-  progress.set_started(batch.started());
-  progress.set_closed(batch.closed());
-  progress.set_cancelled(batch.cancelled());
-  progress.set_expected_us(batch.blocks().expected_us());
-  progress.set_cost_us((batch.learned_ns() + 999) / 1000);
-  progress.set_retried(batch.retried());
-  progress.set_age_us(static_cast<uint64_t>((now - batch.opened()).count()));
-  progress.set_name(batch.spec().name());
-  progress.set_cancelled_tasks(batch.cancelled_tasks());
-  progress.set_ended_through(batch.ended_through());
+  progress.set_ok(batch.states.ok());
+  progress.set_failed(batch.states.failed());
+  progress.set_lost(batch.states.lost());
+  progress.set_outstanding(batch.states.held());
+  progress.set_handler(batch.spec.handler());
+  progress.set_min_workers(batch.spec.min_workers());
+  progress.set_start_timeout_us(batch.spec.start_timeout_us());
+  progress.set_hold(batch.spec.hold());
+  progress.set_started(batch.life.started());
+  progress.set_closed(batch.life.closed());
+  progress.set_cancelled(batch.life.cancelled());
+  progress.set_expected_us(batch.blocks.expected_us());
+  progress.set_cost_us((batch.costs.learned_ns() + 999) / 1000);
+  progress.set_retried(batch.states.retried());
+  progress.set_age_us(static_cast<uint64_t>((now - batch.opened).count()));
+  progress.set_name(batch.spec.name());
+  progress.set_cancelled_tasks(batch.states.cancelled());
+  progress.set_ended_through(batch.states.ended_through());
   const bool disk_catches_up =
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();
-  const bool more_may_come = IsHungry(batch) && !batch.deserted();
+  const bool more_may_come = IsHungry(batch) && !batch.life.deserted();
   progress.set_passing(batch.IsBackingOff() || disk_catches_up || more_may_come);
   progress.set_waiting(WaitingFor(now, mill, lanes, room, batch));
-  for (std::string& text : batch.hosts().Describe(now)) progress.add_set_aside(std::move(text));
+  for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
   return progress;
 }
 

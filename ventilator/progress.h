@@ -10,10 +10,10 @@ namespace fanmill::ventilator {
 
 // Empty: it moves, or it has ended.
 std::string WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                       const BatchTasks& batch);
+                       const Batch& batch);
 
 pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                           const BatchTasks& batch);
+                           const Batch& batch);
 
 }  // namespace fanmill::ventilator
 

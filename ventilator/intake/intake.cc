@@ -30,7 +30,7 @@ pb::AppendTasks CutOverlap(const pb::AppendTasks& append, uint64_t known) {
 }
 
 // Null: whoever adds to a batch has opened it, so it was there.
-std::string WhyNotLive(uint32_t number, const BatchTasks* batch) {
+std::string WhyNotLive(uint32_t number, const Batch* batch) {
   return "batch " + std::to_string(number) +
          (batch == nullptr
               ? " is no longer known to the ventilator: it has ended, or the ventilator's state "
@@ -66,14 +66,14 @@ std::string RefusalOf(const pb::Spec& spec) {
 }
 
 // Returns a frontier far ahead of the next task, or `asked` while that is far enough.
-uint64_t FrontierAhead(const BatchTasks& batch, uint64_t asked) {
+uint64_t FrontierAhead(const Batch& batch, uint64_t asked) {
   // The order inside the look-ahead is free, so the frontier has to lie beyond all of it, once
   // what is left fits there.
-  const bool fits = batch.accepted() - batch.next() <= LookAhead::kTasksMax;
-  const uint64_t step = batch.blocks().costs_vary() && fits
+  const uint64_t next = batch.fresh.next();
+  const uint64_t step = batch.blocks.costs_vary() && batch.fresh.FitsLookAhead()
                             ? 2 * LookAhead::kTasksMax
-                            : std::clamp(batch.next(), kFrontierStepMin, kFrontierStepMax);
-  return batch.next() + step / 2 <= asked ? asked : batch.next() + step;
+                            : std::clamp(next, kFrontierStepMin, kFrontierStepMax);
+  return next + step / 2 <= asked ? asked : next + step;
 }
 
 }  // namespace
@@ -87,7 +87,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   const std::string spec = RefusalOf(open.spec());
   if (!spec.empty()) return spec;
   const auto live = std::ranges::count_if(
-      mill_.batches, [](const auto& entry) { return !entry.second->closed(); });
+      mill_.batches, [](const auto& entry) { return !entry.second->life.closed(); });
   if (live >= static_cast<int64_t>(mill_.options.batches_live_max)) {
     return "the cluster already has " + std::to_string(live) +
            " unfinished batches, the maximum; wait until one ends, or cancel one";
@@ -100,7 +100,7 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   if (const auto seen = tokens_.find(token); seen != tokens_.end()) {  // R80
     mill_.Count("R80");
     if (IsPending(seen->second, Record::kOpened)) return;  // is answered once it is durable
-    if (BatchTasks* batch = mill_.Find(seen->second)) HearFrom(now, from, *batch);
+    if (Batch* batch = mill_.Find(seen->second)) HearFrom(now, from, *batch);
     return AnswerOpen(from, open, seen->second, {}, outbox);
   }
   const std::string refusal = Refusal(open);
@@ -120,7 +120,7 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   tokens_[token] = batch;
   token_of_[batch] = token;
   mill_.batches[batch] =
-      std::make_unique<BatchTasks>(batch, open, mill_.options, now, mill_.ready_hosts);
+      std::make_unique<Batch>(batch, open, mill_.options, now, mill_.ready_hosts);
   Record record;
   record.set_batch(batch);
   record.mutable_opened()->set_token_high(open.token_high());
@@ -138,14 +138,14 @@ void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
   opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));
   opened.set_token_high(open.token_high());
   opened.set_token_low(open.token_low());
-  const BatchTasks* known = mill_.Find(batch);  // `open` may have only the token
-  opened.set_no_rerun((known != nullptr ? known->spec() : open.spec()).no_rerun());
+  const Batch* known = mill_.Find(batch);  // `open` may have only the token
+  opened.set_no_rerun((known != nullptr ? known->spec : open.spec()).no_rerun());
   outbox.Send(to, std::move(envelope));
 }
 
 void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, Outbox& outbox) {
-  BatchTasks* batch = mill_.Find(append.batch());
-  if (batch == nullptr || !batch->live()) {
+  Batch* batch = mill_.Find(append.batch());
+  if (batch == nullptr || !batch->life.live()) {
     return Answer(from, append.batch(),
                   WhyNotLive(append.batch(), batch) + "; it accepts no more tasks", outbox);
   }
@@ -153,9 +153,9 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
   const uint64_t known = batch->accepted();
   const bool news = append.first() <= known && append.count() <= kTasksPerBatchMax &&
                     append.first() + append.count() > known;
-  if (!news || batch->sealed() || IsPending(append.batch(), Record::kSealed)) {  // R81, R83
+  if (!news || batch->life.sealed() || IsPending(append.batch(), Record::kSealed)) {  // R81, R83
     mill_.Count("R81");
-    const bool underway = append.first() <= known && known > batch->durable();
+    const bool underway = append.first() <= known && known > batch->life.durable();
     if (underway && WillBeWritten()) return;  // is answered then: no client asks in a circle
     return Answer(from, append.batch(), {}, outbox);
   }
@@ -173,23 +173,24 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
   Record record;
   record.set_batch(append.batch());
   *record.mutable_appended() = CutOverlap(append, known);
-  batch->Accept(record.appended(), sequence_ + 1);
+  batch->blocks.Append(record.appended(), sequence_ + 1);
   mill_.feed_all = true;  // R113
   Write(std::move(record), batch->accepted(), from, outbox);
 }
 
 void Intake::OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox) {
-  BatchTasks* batch = mill_.Find(seal.batch());
-  if (batch == nullptr || (!batch->live() && !batch->sealed())) {
+  Batch* batch = mill_.Find(seal.batch());
+  if (batch == nullptr || (!batch->life.live() && !batch->life.sealed())) {
     return Answer(from, seal.batch(), WhyNotLive(seal.batch(), batch) + "; it cannot be completed",
                   outbox);
   }
-  const bool counts = !batch->sealed() && seal.tasks() == batch->accepted() &&
-                      seal.tasks() == batch->durable() && !IsPending(seal.batch(), Record::kSealed);
+  const bool counts = !batch->life.sealed() && seal.tasks() == batch->accepted() &&
+                      seal.tasks() == batch->life.durable() &&
+                      !IsPending(seal.batch(), Record::kSealed);
   if (!counts) {  // R83: said again, or of another count
     mill_.Count("R83");
     const bool underway =
-        batch->accepted() > batch->durable() || IsPending(seal.batch(), Record::kSealed);
+        batch->accepted() > batch->life.durable() || IsPending(seal.batch(), Record::kSealed);
     if (underway && WillBeWritten()) return;  // the answer will come
     return Answer(from, seal.batch(), {}, outbox);
   }
@@ -199,31 +200,32 @@ void Intake::OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox) {
   Write(std::move(record), seal.tasks(), from, outbox);
 }
 
-void Intake::HearFrom(Instant now, PeerId submitter, BatchTasks& batch) {
-  submitters_[batch.id()] = submitter;
-  batch.SetDeserted(false);
+void Intake::HearFrom(Instant now, PeerId submitter, Batch& batch) {
+  submitters_[batch.id] = submitter;
+  batch.life.SetDeserted(false);
   ask_at_ = std::min(ask_at_, now + mill_.options.lease);
 }
 
 void Intake::Tick(Instant now, Outbox& outbox) {  // R112
   if (now < ask_at_) return;
   std::erase_if(submitters_, [&](const auto& entry) {
-    const BatchTasks* batch = mill_.Find(entry.first);
-    return batch == nullptr || !batch->live() || batch->sealed() || batch->deserted();
+    const Batch* batch = mill_.Find(entry.first);
+    return batch == nullptr || !batch->life.live() || batch->life.sealed() ||
+           batch->life.deserted();
   });
   ask_at_ = submitters_.empty() ? kNever : now + mill_.options.lease;
   for (const auto& [id, submitter] : submitters_) {
-    const BatchTasks* batch = mill_.Find(id);
-    if (batch->accepted() == batch->durable()) Answer(submitter, id, {}, outbox);  // else it waits
+    const Batch* batch = mill_.Find(id);  // with tasks that are not durable, its submitter waits
+    if (batch->accepted() == batch->life.durable()) Answer(submitter, id, {}, outbox);
   }
 }
 
 void Intake::OnUndeliverable(const Undeliverable& failed) {  // R112
   if (!failed.unreachable) return;
   for (const auto& [id, submitter] : submitters_) {
-    if (BatchTasks* batch = mill_.Find(id); batch != nullptr && submitter == failed.to) {
+    if (Batch* batch = mill_.Find(id); batch != nullptr && submitter == failed.to) {
       mill_.Count("R112");
-      batch->SetDeserted(true);
+      batch->life.SetDeserted(true);
     }
   }
 }
@@ -233,12 +235,12 @@ void Intake::Answer(PeerId to, uint32_t batch, const std::string& error, Outbox&
   pb::Appended& appended = *envelope.mutable_appended();
   appended.set_batch(batch);
   appended.set_error(error);
-  const BatchTasks* known = mill_.Find(batch);
+  const Batch* known = mill_.Find(batch);
   appended.set_room_bytes(Room(mill_).For(known));
   if (mill_.journal_room == 0) appended.set_no_room(mill_.DiskFullText());
   if (known != nullptr) {
-    appended.set_tasks(known->durable());
-    appended.set_sealed(known->sealed());
+    appended.set_tasks(known->life.durable());
+    appended.set_sealed(known->life.sealed());
   }
   if (appended.room_bytes() == 0 && error.empty()) {
     const std::pair waiter(to, batch);
@@ -287,7 +289,7 @@ void Intake::OnDurable(Instant now, const JournalDurable& durable, Outbox& outbo
 }
 
 void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
-  BatchTasks* batch = mill_.Find(pending.batch);
+  Batch* batch = mill_.Find(pending.batch);
   if (batch == nullptr) return;
   switch (pending.fact) {
     case Record::kOpened: {
@@ -300,19 +302,19 @@ void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
       break;
     }
     case Record::kAppended:  // R81
-      if (batch->next() > batch->durable()) mill_.Count("R113");
-      if (batch->live()) batch->MakeDurable(pending.value);
+      if (batch->fresh.next() > batch->life.durable()) mill_.Count("R113");
+      if (batch->life.live()) batch->life.MakeDurable(pending.value);
       mill_.feed_all |= mill_.options.values_may_change;  // R113
       Answer(pending.reply_to, pending.batch, {}, outbox);
       break;
     case Record::kSealed:  // R83
-      batch->Seal();
+      batch->life.Seal();
       mill_.feed_all = mill_.facts_news = true;
       mill_.member.News(now);
       Answer(pending.reply_to, pending.batch, {}, outbox);
       break;
     case Record::kFrontier:
-      batch->SetFrontier(pending.value);
+      batch->fresh.SetFrontier(pending.value);
       mill_.feed_all = true;
       break;
     default:
@@ -341,19 +343,20 @@ void Intake::WriteBlames(Outbox& outbox) {
 
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
   for (const auto& [id, batch] : mill_.batches) {
-    if (!batch->live() || !batch->started()) continue;
+    if (!batch->life.IsRunning()) continue;
     uint64_t& asked = frontiers_[id];
-    asked = std::max(asked, batch->allowed());
+    asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
     if (mill_.IsShuttingDown()) {
-      if (asked == batch->allowed() && batch->Rewind()) wanted = batch->allowed();
+      if (asked == batch->fresh.allowed() && batch->Rewind()) wanted = batch->fresh.allowed();
     } else if (asked >= batch->accepted()) {
       continue;
-    } else if (!batch->spec().no_rerun()) {
+    } else if (!batch->spec.no_rerun()) {
       wanted = FrontierAhead(*batch, asked);
     } else if (!batch->HasWork()) {
       // A restart loses the tasks below the frontier, so it covers only those that start now.
-      wanted = std::max(asked, std::min(batch->next() + idle_slots(*batch), batch->durable()));
+      wanted = std::max(asked,
+                        std::min(batch->fresh.next() + idle_slots(*batch), batch->life.durable()));
     }
     if (wanted == asked) continue;
     asked = wanted;

@@ -40,9 +40,9 @@ class Intake {
   void WriteClosed(const pb::BatchClosed& closed, Outbox& outbox);
   void WriteBlames(Outbox& outbox);  // so that a restart does not forget them. R54
   // The batch ended, and others know how: only its token and its values stay. R80, R135
-  void SettleBatch(BatchTasks& batch, Outbox& outbox);
+  void SettleBatch(Batch& batch, Outbox& outbox);
   // Keeps the durable frontier ahead of what is handed out. R56, R151
-  using IdleSlots = std::function<uint64_t(const BatchTasks& batch)>;
+  using IdleSlots = std::function<uint64_t(const Batch& batch)>;
   void MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox);
 
   // After anything that may have freed memory: clients that wait for room hear of it. R82
@@ -69,7 +69,7 @@ class Intake {
   Record TokenRecord(uint32_t batch) const;
   void DropBroken(Outbox& outbox);
   void ForgetToken(uint32_t batch);
-  void HearFrom(Instant now, PeerId submitter, BatchTasks& batch);
+  void HearFrom(Instant now, PeerId submitter, Batch& batch);
   void AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch, const std::string& error,
                   Outbox& outbox) const;
   void Answer(PeerId to, uint32_t batch, const std::string& error, Outbox& outbox);

@@ -32,8 +32,8 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   mill_.has_copies = true;
   for (const auto& [id, batch] : mill_.batches) {
     batch->RestBelowFrontier();
-    batch->SetDeserted(true);  // until somebody speaks for it. R112
-    frontiers_[id] = batch->allowed();
+    batch->life.SetDeserted(true);  // until somebody speaks for it. R112
+    frontiers_[id] = batch->fresh.allowed();
   }
 }
 
@@ -48,29 +48,29 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
     if (record.has_forgotten()) {
       forgotten_[id] = row;
     } else {
-      mill_.batches[id] =
-          std::make_unique<BatchTasks>(id, open, mill_.options, now, mill_.ready_hosts);
+      mill_.batches[id] = std::make_unique<Batch>(id, open, mill_.options, now, mill_.ready_hosts);
     }
     return;
   }
   if (record.settled()) return RecoverSettled(id);
-  BatchTasks* batch = mill_.Find(id);
+  Batch* batch = mill_.Find(id);
   if (batch == nullptr) return mill_.Count("bad_row");
   switch (record.fact_case()) {
     case Record::kAppended:
       if (record.appended().first() != batch->accepted()) break;
-      return batch->Recover(record.appended(), row);
+      batch->blocks.AppendAbsent(record.appended(), row);  // Refill reads the bytes
+      return batch->life.MakeDurable(batch->accepted());
     case Record::kSealed:
       if (record.sealed().tasks() != batch->accepted()) break;
-      return batch->Seal();
+      return batch->life.Seal();
     case Record::kFrontier:
-      return batch->RecoverFrontier(record.frontier().below());
+      return batch->fresh.RecoverFrontier(record.frontier().below());
     case Record::kStarted:
-      return batch->Start();
+      return batch->life.Start();
     case Record::kClosed:
       return batch->Close(record.closed());
     case Record::kBlamed:
-      return batch->Blame(record.blamed().task(), record.blamed().death());
+      return batch->troubles.Blame(record.blamed().task(), record.blamed().death());
     default:
       return mill_.Count("bad_row");
   }
@@ -81,12 +81,12 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
 // it is as one that was lost whole, and stays so: what tells of it may not be seen again. R96
 void Intake::DropBroken(Outbox& outbox) {
   for (const uint32_t id : std::exchange(damaged_, {})) {
-    const BatchTasks* batch = mill_.Find(id);
-    if (batch != nullptr && !batch->sealed()) broken_.insert(id);
+    const Batch* batch = mill_.Find(id);
+    if (batch != nullptr && !batch->life.sealed()) broken_.insert(id);
   }
   for (const uint32_t id : broken_) {
     const auto found = mill_.batches.find(id);
-    if (found == mill_.batches.end() || !found->second->live()) continue;
+    if (found == mill_.batches.end() || !found->second->life.live()) continue;
     mill_.Count("R96");
     mill_.notices.push_back("gave up batch " + std::to_string(id) +
                             ": some of its tasks, or the end of its task list, are missing from "

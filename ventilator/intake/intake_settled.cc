@@ -6,20 +6,20 @@
 
 namespace fanmill::ventilator {
 
-void Intake::SettleBatch(BatchTasks& batch, Outbox& outbox) {
-  if (batch.settled()) return;
+void Intake::SettleBatch(Batch& batch, Outbox& outbox) {
+  if (batch.life.settled()) return;
   mill_.Count("settled");
-  batch.Settle();
-  if (!forgotten_.contains(batch.id())) {  // else a restart came between this and the next
-    Write(TokenRecord(batch.id()), 0, {}, outbox);
-    forgotten_[batch.id()] = sequence_;
+  batch.life.Settle();
+  if (!forgotten_.contains(batch.id)) {  // else a restart came between this and the next
+    Write(TokenRecord(batch.id), 0, {}, outbox);
+    forgotten_[batch.id] = sequence_;
   }
   if (!mill_.options.keeps_rows) {
     Record record;
-    record.set_batch(batch.id());
+    record.set_batch(batch.id);
     record.set_settled(true);
     Write(std::move(record), 0, {}, outbox);
-    stored_.Settle(batch.id());
+    stored_.Settle(batch.id);
   }
   while (forgotten_.size() > mill_.options.closed_kept_max) {
     const auto [oldest, row] = *forgotten_.begin();

@@ -12,7 +12,7 @@ constexpr uint64_t kPageBytes = 1 << 20;
 void Refill::Ask(Outbox& outbox) {
   if (!mill_.lacks_bytes || asked_) return;
   for (const auto& [id, batch] : mill_.batches) {
-    const uint64_t row = batch->blocks().FirstAbsent();
+    const uint64_t row = batch->blocks.FirstAbsent();
     if (row == 0) continue;
     asked_ = true;
     batch_ = id;
@@ -28,16 +28,16 @@ void Refill::Ask(Outbox& outbox) {
 bool Refill::OnRows(const JournalRows& rows) {
   if (!asked_ || rows.token != token_) return true;
   asked_ = false;
-  BatchTasks* batch = mill_.Find(batch_);
+  Batch* batch = mill_.Find(batch_);
   if (batch == nullptr) return true;
   for (const JournalRow& row : rows.rows) {
     pb::ManifestRecord record;
     const std::string_view bytes = row.bytes.bytes;
     if (record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      batch->Refill(row.sequence, record.appended());
+      batch->blocks.Refill(row.sequence, record.appended());
     }
   }
-  return batch->blocks().FirstAbsent() != row_;
+  return batch->blocks.FirstAbsent() != row_;
 }
 
 }  // namespace fanmill::ventilator

@@ -5,12 +5,12 @@
 namespace fanmill::ventilator {
 
 Room::Room(const Mill& mill) : options_(mill.options), disk_full_(mill.journal_room == 0) {
-  for (const auto& [id, batch] : mill.batches) held_ += batch->bytes();
+  for (const auto& [id, batch] : mill.batches) held_ += batch->blocks.bytes();
 }
 
-uint64_t Room::For(const BatchTasks* batch) const {
+uint64_t Room::For(const Batch* batch) const {
   if (disk_full_) return 0;
-  const uint64_t own = batch == nullptr ? 0 : batch->bytes();
+  const uint64_t own = batch == nullptr ? 0 : batch->blocks.bytes();
   const uint64_t most = options_.intake_bytes_max;
   const uint64_t left = most - std::min(held_ - own, most);
   const uint64_t share = std::max(left / 2, options_.intake_batch_bytes_min);

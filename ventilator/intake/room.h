@@ -18,7 +18,7 @@ class Room {
   explicit Room(const Mill& mill);  // as things are now
 
   // What may be unanswered of one client; 0: it has to wait. `batch` null: of a new one.
-  uint64_t For(const BatchTasks* batch) const;
+  uint64_t For(const Batch* batch) const;
 
  private:
   const DispatcherOptions& options_;

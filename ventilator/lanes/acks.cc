@@ -25,7 +25,7 @@ class TaskEnder {
 
   void EndWhole(Lane& lane, Chunks::iterator at) {
     Chunk& chunk = at->second;
-    BatchTasks& batch = *mill_.Find(chunk.batch);
+    Batch& batch = *mill_.Find(chunk.batch);
     if (failures_.empty() && chunk.tasks.contiguous()) {
       batch.EndOk(chunk.tasks[0], chunk.tasks[0] + chunk.tasks.size());
     } else {
@@ -60,8 +60,8 @@ class TaskEnder {
 
   void FailIndex(Lane& lane, Chunk& chunk, uint64_t index, const pb::AttemptFailure& failure) {
     if (chunk.gone.Contains(index)) return;
-    BatchTasks& batch = *mill_.Find(chunk.batch);
-    if (!lane.counts_failed) batch.hosts().OnUncountedFailure();
+    Batch& batch = *mill_.Find(chunk.batch);
+    if (!lane.counts_failed) batch.hosts.OnUncountedFailure();
     const Loss loss = batch.JudgeFailure(now_, lane.host, failure);
     if (loss == Loss::kElsewhere) mill_.Count("R114");
     lanes_.LoseIndex(now_, lane, chunk, index, loss);
@@ -82,10 +82,10 @@ void ApplyAck(Instant now, Mill& mill, Lanes& lanes, const pb::Ack& ack) {
   TaskEnder ender(now, mill, lanes);
   for (const pb::AttemptFailure& failure : ack.failed()) {
     ender.AddFailure(failure);
-    BatchTasks* batch = mill.Find(failure.batch());
+    Batch* batch = mill.Find(failure.batch());
     if (batch == nullptr) continue;
     batch->AttemptFailed(failure);
-    if (!batch->finalising().empty()) mill.facts_news = true;
+    if (!batch->waiting.finalising().empty()) mill.facts_news = true;
   }
   for (const uint64_t id : UnpackDeltas(ack.whole())) {
     Lane* lane = lanes.HolderOf(id);
@@ -105,24 +105,24 @@ void ApplyAck(Instant now, Mill& mill, Lanes& lanes, const pb::Ack& ack) {
   }
 }
 
-void Sweep(Instant now, Mill& mill, Lanes& lanes, BatchTasks& batch,
+void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
            const std::vector<pb::AttemptFailure>& attempts) {
   TaskEnder ender(now, mill, lanes);
   for (const pb::AttemptFailure& failure : attempts) {
     ender.AddFailure(failure);
     batch.AttemptFailed(failure);
   }
-  if (!batch.finalising().empty()) mill.facts_news = true;
+  if (!batch.waiting.finalising().empty()) mill.facts_news = true;
   for (auto& [token, lane] : lanes.all()) {
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       Chunk& chunk = it->second;
-      if (chunk.batch != batch.id()) {
+      if (chunk.batch != batch.id) {
         ++it;
         continue;
       }
       for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
         if (chunk.gone.Contains(index)) continue;
-        if (batch.IsTerminal(chunk.tasks[index])) {
+        if (batch.states.IsTerminal(chunk.tasks[index])) {
           mill.Count("R70");
           chunk.gone.Add(index);
         } else if (const pb::AttemptFailure* failure = ender.FailureOf(chunk, index)) {

@@ -105,7 +105,7 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   envelope.mutable_tasks()->set_state_version(mill_.member.state().version());
   lane.sent_through = chunk.id;
   chunk.sent = now;
-  Copies& copies = mill_.Find(chunk.batch)->copies();
+  Copies& copies = mill_.Find(chunk.batch)->copies;
   for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.Note(chunk.tasks[i], chunk.id, now);
   AddChunk(lane, std::move(chunk));
   Changed(now, lane);
@@ -147,12 +147,12 @@ void Lanes::Forget(uint32_t batch) {
 }
 
 bool Lanes::AllTerminal(const Chunk& chunk) {
-  const BatchTasks* batch = mill_.Find(chunk.batch);
+  const Batch* batch = mill_.Find(chunk.batch);
   if (batch == nullptr) return true;
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
     // What does not exist needs nobody either.
     const uint64_t task = chunk.tasks[index];
-    if (task < batch->accepted() && !batch->IsTerminal(task)) return false;
+    if (task < batch->accepted() && !batch->states.IsTerminal(task)) return false;
   }
   return true;
 }
@@ -166,35 +166,36 @@ void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss) {
 void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss) {
   if (chunk.gone.Contains(index)) return;
   chunk.gone.Add(index);
-  BatchTasks* batch = mill_.Find(chunk.batch);
+  Batch* batch = mill_.Find(chunk.batch);
+  const uint64_t task = chunk.tasks[index];
   const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
-  if (batch == nullptr || !batch->Lose(now, lane, chunk.tasks[index], attempt, loss)) return;
+  if (batch == nullptr || !batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;
-  if (!batch->finalising().empty()) mill_.facts_news = true;
+  if (!batch->waiting.finalising().empty()) mill_.facts_news = true;
   if (loss == Loss::kBlamed) {
     pb::ManifestRecord& record = mill_.blames.emplace_back();
     record.set_batch(chunk.batch);
-    record.mutable_blamed()->set_task(chunk.tasks[index]);
+    record.mutable_blamed()->set_task(task);
     record.mutable_blamed()->set_death(lane.death);
   }
-  NoteLoss(*batch, chunk.tasks[index], loss);
+  NoteLoss(*batch, task, loss);
 }
 
-void Lanes::NoteLoss(const BatchTasks& batch, uint64_t task, Loss loss) {
-  const std::string* quarantine = batch.QuarantineOf(task);
-  if (batch.RunsAlone(task) || quarantine != nullptr) {
-    mill_.Count(batch.spec().no_rerun() ? "R151" : "R54");
+void Lanes::NoteLoss(const Batch& batch, uint64_t task, Loss loss) {
+  const std::string* quarantine = batch.waiting.QuarantineOf(task);
+  if (batch.troubles.RunsAlone(task) || quarantine != nullptr) {
+    mill_.Count(batch.spec.no_rerun() ? "R151" : "R54");
   }
   if (quarantine != nullptr) {
     mill_.notices.push_back("gave up task " + std::to_string(task + 1) + " of batch " +
-                            std::to_string(batch.id()) + ": " + *quarantine);
+                            std::to_string(batch.id) + ": " + *quarantine);
   }
-  if (loss == Loss::kFailed && batch.IsHopeless(task)) mill_.Count("R107");
-  if (batch.back_off().Contains(task)) mill_.Count("R108");
+  if (loss == Loss::kFailed && batch.troubles.IsHopeless(task)) mill_.Count("R107");
+  if (batch.waiting.back_off().Contains(task)) mill_.Count("R108");
   if (!MayLeaveCopy(loss)) return;
   mill_.Count("redelivered");
   mill_.has_copies = true;
-  if (batch.copies().AwaitsSink()) mill_.facts_news = true;
+  if (batch.copies.AwaitsSink()) mill_.facts_news = true;
 }
 
 // ---- time ---------------------------------------------------------------------------------------
@@ -248,8 +249,9 @@ void Lanes::CheckInvariants() const {
     chunks += lane.chunks.size();
     for (const auto& [id, chunk] : lane.chunks) {
       FANMILL_CHECK(lane_of_chunk_.at(id) == &lane, "a chunk belongs to one lane");
-      const BatchTasks* batch = mill_.Find(chunk.batch);
-      FANMILL_CHECK(batch != nullptr && batch->live(), "only live batches have chunks on lanes");
+      const Batch* batch = mill_.Find(chunk.batch);
+      FANMILL_CHECK(batch != nullptr && batch->life.live(),
+                    "only live batches have chunks on lanes");
     }
   }
   FANMILL_CHECK(chunks == lane_of_chunk_.size() && lanes_.size() == by_incarnation_.size());

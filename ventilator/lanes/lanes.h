@@ -79,7 +79,7 @@ class Lanes {
     const auto found = index.find(key);
     return found == index.end() ? nullptr : found->second;
   }
-  void NoteLoss(const BatchTasks& batch, uint64_t task, Loss loss);
+  void NoteLoss(const Batch& batch, uint64_t task, Loss loss);
 
   Mill& mill_;
   std::map<uint64_t, Lane> lanes_;  // by token; they stay where they are

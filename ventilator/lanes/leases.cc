@@ -234,7 +234,7 @@ void Leases::Strip(Instant now, Lane& lane) {
   mill_.Count("R51");
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
-    const bool may_rerun = !mill_.Find(chunk.batch)->spec().no_rerun();  // R151
+    const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun();  // R151
     for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
       if (!lane.Runs(chunk.id, index)) lanes_.LoseIndex(now, lane, chunk, index, Loss::kLost);
     }

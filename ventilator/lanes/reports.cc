@@ -7,11 +7,11 @@ namespace {
 
 constexpr Duration kDoubtAfter = Millis(300);
 
-void AdoptTasks(BatchTasks& batch, Chunk& chunk, bool known) {
+void AdoptTasks(Batch& batch, Chunk& chunk, bool known) {
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
     if (known && !chunk.gone.Contains(index)) {
-      if (batch.IsTerminal(chunk.tasks[index])) chunk.gone.Add(index);
-    } else if (batch.Adopt(chunk.tasks[index])) {
+      if (batch.states.IsTerminal(chunk.tasks[index])) chunk.gone.Add(index);
+    } else if (batch.waiting.Adopt(chunk.tasks[index])) {
       chunk.gone.Remove(index);
     } else {
       chunk.gone.Add(index);
@@ -23,8 +23,8 @@ void AdoptTasks(BatchTasks& batch, Chunk& chunk, bool known) {
 }  // namespace
 
 Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
-  BatchTasks* batch = mill_.Find(held.batch());
-  if (batch == nullptr || !batch->live() || lanes_.HolderOf(held.chunk()) != nullptr) {
+  Batch* batch = mill_.Find(held.batch());
+  if (batch == nullptr || !batch->life.live() || lanes_.HolderOf(held.chunk()) != nullptr) {
     return Row::kDropDone;
   }
   const auto old = before.find(held.chunk());
@@ -102,9 +102,9 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
     lane.running.push_back({task.chunk(), task.index(), task.slot(), since});
     if (task.batch() == 0) continue;
     lane.busy_with.Add(task.batch());
-    BatchTasks* batch = mill_.Find(task.batch());
-    if (batch != nullptr && !batch->closed()) {
-      Copies& copies = batch->copies();
+    Batch* batch = mill_.Find(task.batch());
+    if (batch != nullptr && !batch->life.closed()) {
+      Copies& copies = batch->copies;
       copies.Note(task.task(), task.chunk(), since);
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
@@ -125,7 +125,10 @@ void Reports::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t late
            chunk.tasks[index] == earlier.task();
   };
   if (from == lane.chunks.end() || !has_task(from->second, earlier.index())) return;
-  mill_.Find(earlier.batch())->NoteAttempt(earlier.task(), from->second.attempt(earlier.index()));
+  // The next attempt gets a higher number. A worker finds the processes of an attempt by it.
+  if (Batch& batch = *mill_.Find(earlier.batch()); !batch.states.IsTerminal(earlier.task())) {
+    batch.troubles.Used(earlier.task(), from->second.attempt(earlier.index()));
+  }
   Lane* other = lanes_.HolderOf(later);
   if (other == nullptr || from->second.gone.Contains(earlier.index())) return;
   Chunk& to = other->chunks.at(later);
@@ -234,7 +237,7 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     if (found != lane->chunks.end()) lane->Finish(found->second, now);
   }
   lane->counts_failed = lane->counts_failed || finished.failed() > 0;
-  if (BatchTasks* batch = mill_.Find(finished.batch())) {
+  if (Batch* batch = mill_.Find(finished.batch())) {
     batch->OnFinished(now, lane->host, finished);
   }
   lanes_.MarkHungry(*lane);

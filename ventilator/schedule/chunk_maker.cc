@@ -13,18 +13,18 @@ constexpr uint64_t kSpoolBytesAssumed = uint64_t{64} << 20;  // of a worker that
 // Fills one chunk as far as the lane and the chunk's own limits allow.
 class ChunkFiller {
  public:
-  ChunkFiller(Instant now, BatchTasks& batch, const Lane& lane, uint64_t slots_of_all)
+  ChunkFiller(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all)
       : batch_(batch),
         lane_(lane),
         slots_of_all_(slots_of_all),
-        tasks_max_(batch.hosts().Share(now, lane.host)) {}
+        tasks_max_(batch.hosts.Share(now, lane.host)) {}
 
   // Of a run of equal cost: how many of its first tasks fit in a chunk of this lane now.
   uint64_t FitOfRun(uint64_t first, uint64_t count) const {
-    const uint64_t cost = batch_.CostNs(first);
+    const uint64_t cost = batch_.costs.CostNs(first);
     // What was only learned is trusted step by step.
-    const bool declared = batch_.blocks().CostUs(first) != 0;
-    const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.chunk_max();
+    const bool declared = batch_.blocks.CostUs(first) != 0;
+    const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.costs.chunk_max();
     const uint64_t window = std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max);
     if (lane_.unfinished >= window) return 0;
     const uint64_t room = window - lane_.unfinished;
@@ -36,7 +36,7 @@ class ChunkFiller {
 
   // One task more, of whatever cost, after those taken before.
   bool FitsNext(uint64_t task) const {
-    const uint64_t cost = batch_.CostNs(task);
+    const uint64_t cost = batch_.costs.CostNs(task);
     const uint64_t held = lane_.unfinished + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
     if (held >= Window(cost)) return false;
@@ -44,22 +44,22 @@ class ChunkFiller {
     // At least two chunks fill the window, so that one runs while the next is on its way.
     const uint64_t work_max = std::max(kChunkWorkNs, prefetch * lane_.slots / 2);
     return chunk_.tasks.size() < tasks_max_ && work_ns_ + cost <= work_max && cost != 0 &&
-           batch_.blocks().SameKind(chunk_.tasks[0], task) &&
-           payload_bytes_ + batch_.blocks().PayloadSize(task) <= kChunkPayloadBytesMax;
+           batch_.blocks.SameKind(chunk_.tasks[0], task) &&
+           payload_bytes_ + batch_.blocks.PayloadSize(task) <= kChunkPayloadBytesMax;
   }
 
   void Take(uint64_t task) {
-    const uint32_t attempt = batch_.plain() ? 1 : batch_.NextAttempt(task);
+    const uint32_t attempt = batch_.troubles.empty() ? 1 : batch_.troubles.NextAttempt(task);
     if (attempt > 1 && chunk_.attempts.empty()) chunk_.attempts.assign(chunk_.tasks.size(), 1);
     if (attempt > 1 || !chunk_.attempts.empty()) chunk_.attempts.push_back(attempt);
-    if (attempt > 1) batch_.CountRetried(1);
+    if (attempt > 1) batch_.states.CountRetried();
     chunk_.tasks.Append(task);
-    payload_bytes_ += batch_.blocks().PayloadSize(task);
-    work_ns_ += batch_.blocks().costs_vary() ? batch_.CostNs(task) : 0;
+    payload_bytes_ += batch_.blocks.PayloadSize(task);
+    work_ns_ += batch_.blocks.costs_vary() ? batch_.costs.CostNs(task) : 0;
   }
 
   void TakeRun(uint64_t begin, uint64_t end) {
-    if (!batch_.plain() || payload_bytes_ > 0 || chunk_.tasks.size() > 0) {
+    if (!batch_.troubles.empty() || payload_bytes_ > 0 || chunk_.tasks.size() > 0) {
       for (uint64_t task = begin; task < end; ++task) Take(task);
     } else {
       chunk_.tasks = TaskList(begin, end - begin);
@@ -68,11 +68,11 @@ class ChunkFiller {
 
   std::optional<Chunk> Finish(pb::TaskChunk& out) {
     if (chunk_.tasks.size() == 0) return std::nullopt;
-    out.set_batch(batch_.id());
+    out.set_batch(batch_.id);
     *out.mutable_tasks() = chunk_.tasks.Pack();
     out.mutable_attempt()->Assign(chunk_.attempts.begin(), chunk_.attempts.end());
-    batch_.blocks().FillAll(chunk_.tasks, out);
-    chunk_.batch = batch_.id();
+    batch_.blocks.FillAll(chunk_.tasks, out);
+    chunk_.batch = batch_.id;
     chunk_.unfinished = chunk_.tasks.size();
     chunk_.bytes = out.payloads().size() + kResultBytesReckoned * chunk_.tasks.size();
     return std::move(chunk_);
@@ -82,16 +82,16 @@ class ChunkFiller {
   // Returns how many unfinished tasks the lane may have. R151: a task that may not run again is
   // lost with its worker, so none waits there.
   uint64_t Window(uint64_t cost) const {
-    return batch_.spec().no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
+    return batch_.spec.no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
   }
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
     const uint64_t next = WaitsBehindOne(batch_.Left(), cost, slots_of_all_) ? cost : 0;
-    return std::max(PrefetchNs(batch_.LeftNs(cost), slots_of_all_), next);
+    return std::max(PrefetchNs(batch_.costs.LeftNs(batch_.Left(), cost), slots_of_all_), next);
   }
   // How many of `count` tasks from `first` on have payloads of one kind that fit together.
   uint64_t FitBytes(uint64_t first, uint64_t count) const {
-    const PayloadBlocks& blocks = batch_.blocks();
+    const PayloadBlocks& blocks = batch_.blocks;
     const uint64_t end = blocks.KindEnd(first, first + count);
     if (!blocks.HasBytes(first)) return end - first;
     uint64_t bytes = blocks.PayloadSize(first);
@@ -103,7 +103,7 @@ class ChunkFiller {
     return task - first;
   }
 
-  BatchTasks& batch_;
+  Batch& batch_;
   const Lane& lane_;
   const uint64_t slots_of_all_;
   const uint64_t tasks_max_;  // R116
@@ -145,36 +145,36 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
   return std::clamp<uint64_t>(window / 2, 1, std::min<uint64_t>(chunk_max, kTasksPerChunkMax));
 }
 
-std::optional<Chunk> MakeChunk(Instant now, BatchTasks& batch, const Lane& lane,
-                               uint64_t slots_of_all, pb::TaskChunk& tasks) {
+std::optional<Chunk> MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
+                               pb::TaskChunk& tasks) {
   if (!SpoolHasRoom(lane)) return std::nullopt;
   ChunkFiller filler(now, batch, lane, slots_of_all);
-  const auto lonely = batch.PeekLonely(now, lane.host);
-  auto [begin, end] = batch.PeekAgain(now, lane.host);
+  const auto lonely = batch.waiting.PeekLonely(now, lane.host);
+  auto [begin, end] = batch.waiting.PeekAgain(now, lane.host);
   if (lonely.first != lonely.second && lane.chunks.empty()) {  // R54
     filler.Take(lonely.first);
-    batch.TakeLonely(lonely.first);
-  } else if (begin != end && batch.blocks().costs_vary()) {
+    batch.waiting.TakeLonely(lonely.first);
+  } else if (begin != end && batch.blocks.costs_vary()) {
     while (begin != end && filler.FitsNext(begin)) {
       filler.Take(begin);
-      batch.TakeAgain(begin, begin + 1);
-      std::tie(begin, end) = batch.PeekAgain(now, lane.host);
+      batch.waiting.TakeAgain(begin, begin + 1);
+      std::tie(begin, end) = batch.waiting.PeekAgain(now, lane.host);
     }
   } else if (begin != end) {
     const uint64_t count = filler.FitOfRun(begin, end - begin);
     filler.TakeRun(begin, begin + count);
-    batch.TakeAgain(begin, begin + count);
-  } else if (batch.blocks().costs_vary()) {
-    while (const LookAhead::Entry* next = batch.PeekLongest()) {
+    batch.waiting.TakeAgain(begin, begin + count);
+  } else if (batch.blocks.costs_vary()) {
+    while (const LookAhead::Entry* next = batch.fresh.PeekLongest()) {
       if (!filler.FitsNext(next->task)) break;
       filler.Take(next->task);
-      batch.TakeLongest();
+      batch.fresh.TakeLongest();
     }
   } else {
-    std::tie(begin, end) = batch.PeekFresh(kTasksPerChunkMax);
+    std::tie(begin, end) = batch.fresh.Peek(kTasksPerChunkMax);
     const uint64_t count = begin == end ? 0 : filler.FitOfRun(begin, end - begin);
     filler.TakeRun(begin, begin + count);
-    batch.TakeFresh(begin, begin + count);
+    batch.fresh.Take(begin, begin + count);
   }
   return filler.Finish(tasks);
 }

@@ -36,8 +36,8 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window);
 
 // Takes tasks from the batch; nothing when it has none for this lane now, or the lane is full. The
 // chunk has no id yet. `tasks` gets its columns. `slots_of_all`: of the lanes that share the work.
-std::optional<Chunk> MakeChunk(Instant now, BatchTasks& batch, const Lane& lane,
-                               uint64_t slots_of_all, pb::TaskChunk& tasks);
+std::optional<Chunk> MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
+                               pb::TaskChunk& tasks);
 
 }  // namespace fanmill::ventilator
 

@@ -10,8 +10,8 @@ namespace {
 // Less unstarted work than this is done sooner than it is moved.
 constexpr uint64_t kRecallWorthNs = 1'000'000;
 
-bool MayRun(Instant now, const Lane& lane, const BatchTasks& batch) {
-  return lane.Offers(batch.spec().handler()) && batch.hosts().Share(now, lane.host) > 0;
+bool MayRun(Instant now, const Lane& lane, const Batch& batch) {
+  return lane.Offers(batch.spec.handler()) && batch.hosts.Share(now, lane.host) > 0;
 }
 
 // The last task that the chunk still holds: a recall returns it first.
@@ -72,8 +72,8 @@ bool Feeder::TakesMore(const Lane& lane) {
   if (lane.token == reserved_) return lane.chunks.empty();
   if (lane.chunks.size() != 1) return true;
   const Chunk& only = lane.chunks.begin()->second;
-  const BatchTasks* batch = mill_.Find(only.batch);
-  return only.tasks.size() != 1 || batch == nullptr || !batch->RunsAlone(only.tasks[0]);
+  const Batch* batch = mill_.Find(only.batch);
+  return only.tasks.size() != 1 || batch == nullptr || !batch->troubles.RunsAlone(only.tasks[0]);
 }
 
 bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
@@ -81,20 +81,20 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   const auto after = mill_.batches.upper_bound(last_batch_);
   auto it = after == mill_.batches.end() ? mill_.batches.begin() : after;
   for (size_t tried = 0; tried < mill_.batches.size(); ++tried) {
-    BatchTasks& batch = *it->second;
+    Batch& batch = *it->second;
     if (++it == mill_.batches.end()) it = mill_.batches.begin();
     if (!batch.HasWork()) {  // R91
       // R151: it is this batch's turn, so the slot waits for the frontier.
       if (batch.AwaitsFrontier() && IdleSlotsOn(now, lane, batch) > 0) return false;
       continue;
     }
-    const auto [lonely, end] = batch.PeekLonely(now, lane.host);
+    const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
     if (lane.token == reserved_ && lonely == end) continue;
-    if (!lane.Offers(batch.spec().handler())) {
+    if (!lane.Offers(batch.spec.handler())) {
       mill_.Count("R94");
       continue;
     }
-    if (batch.hosts().Share(now, lane.host) == 0) {
+    if (batch.hosts.Share(now, lane.host) == 0) {
       mill_.Count("R116");
       continue;
     }
@@ -105,8 +105,8 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
       mill_.Count("R24");
       continue;
     }
-    last_batch_ = batch.id();
-    batch.hosts().OnSent(now, lane.host);
+    last_batch_ = batch.id;
+    batch.hosts.OnSent(now, lane.host);
     chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
     envelope.mutable_tasks()->set_chunk(chunk->id);
     lanes_.Send(now, lane, *std::move(chunk), std::move(envelope), outbox);
@@ -116,25 +116,26 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   return false;
 }
 
-uint64_t Feeder::IdleSlots(Instant now, const BatchTasks& batch) {
+uint64_t Feeder::IdleSlots(Instant now, const Batch& batch) {
   uint64_t slots = 0;
   for (const auto& [token, lane] : lanes_.all()) slots += IdleSlotsOn(now, lane, batch);
   return slots;
 }
 
-uint64_t Feeder::IdleSlotsOn(Instant now, const Lane& lane, const BatchTasks& batch) {
+uint64_t Feeder::IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch) {
   const bool takes_tasks = lane.IsIdle() && lane.token != reserved_ && TakesMore(lane) &&
-                           lane.Offers(batch.spec().handler());
-  if (!takes_tasks || batch.copies().AwaitsSink()) return 0;
-  return std::min(lane.slots - lane.unfinished, batch.hosts().Share(now, lane.host));
+                           lane.Offers(batch.spec.handler());
+  if (!takes_tasks || batch.copies.AwaitsSink()) return 0;
+  return std::min(lane.slots - lane.unfinished, batch.hosts.Share(now, lane.host));
 }
 
 // Whether something that must run alone could run there, once it is empty.
 bool Feeder::WaitsForLonely(Instant now, const Lane& lane) {
   return MayHandOut(lane) && std::ranges::any_of(mill_.batches, [&](const auto& entry) {
-           BatchTasks& batch = *entry.second;
-           if (!batch.HasLonely() || !batch.HasWork() || !MayRun(now, lane, batch)) return false;
-           const auto [lonely, end] = batch.PeekLonely(now, lane.host);
+           Batch& batch = *entry.second;
+           const bool has_lonely = batch.waiting.HasLonely() && batch.HasWork();
+           if (!has_lonely || !MayRun(now, lane, batch)) return false;
+           const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
            return lonely != end;
          });
 }
@@ -151,7 +152,7 @@ void Feeder::ReleaseLane(Instant now) {
 // with the least to do will be so first.
 void Feeder::ReserveLane(Instant now) {
   const bool lonely = std::ranges::any_of(
-      mill_.batches, [](const auto& entry) { return entry.second->HasLonely(); });
+      mill_.batches, [](const auto& entry) { return entry.second->waiting.HasLonely(); });
   if (!lonely || reserved_ != 0) return;
   const Lane* least = nullptr;
   for (const auto& [token, lane] : lanes_.all()) {
@@ -165,15 +166,15 @@ void Feeder::ReserveLane(Instant now) {
 
 void Feeder::EndWaits(Instant now, Outbox& outbox) {
   for (const auto& [id, batch] : mill_.batches) {
-    if (batch->EndBackOff(now)) mill_.feed_all = true;  // R108
-    for (const std::string& notice : batch->hosts().TakeNotices()) {
+    if (batch->waiting.EndBackOff(now)) mill_.feed_all = true;  // R108
+    for (const std::string& notice : batch->hosts.TakeNotices()) {
       mill_.notices.push_back("batch " + std::to_string(id) + ": " + notice);
       mill_.member.News(now);  // `fanmill status` shows it
     }
-    if (!batch->hosts().Advance(now)) continue;
+    if (!batch->hosts.Advance(now)) continue;
     mill_.feed_all = true;
-    for (const std::string& host : batch->hosts().TakeSetAside()) {
-      if (batch->hosts().Share(now, host) == 0) RecallFrom(host, id, outbox);
+    for (const std::string& host : batch->hosts.TakeSetAside()) {
+      if (batch->hosts.Share(now, host) == 0) RecallFrom(host, id, outbox);
     }
   }
 }
@@ -193,8 +194,8 @@ void Feeder::TellWhyIdle(Instant now, Outbox& outbox) {
   RangeSet backing_off;
   waits_due_ = kNever;
   for (const auto& [id, batch] : mill_.batches) {
-    waits_due_ = std::min({waits_due_, batch->back_off().due(), batch->hosts().due()});
-    if (!batch->live() || !batch->started()) continue;
+    waits_due_ = std::min({waits_due_, batch->waiting.back_off().due(), batch->hosts.due()});
+    if (!batch->life.IsRunning()) continue;
     if (batch->IsDry()) dry.Add(id);
     if (batch->IsBackingOff()) backing_off.Add(id);
   }
@@ -205,7 +206,7 @@ void Feeder::TellWhyIdle(Instant now, Outbox& outbox) {
 void Feeder::RecallForIdle(Instant now, Outbox& outbox) {
   recall_due_ = kNever;
   const auto ends = [](const auto& entry) {
-    return entry.second->held() > 0 && !entry.second->HasWork();
+    return entry.second->states.held() > 0 && !entry.second->HasWork();
   };
   if (std::ranges::none_of(mill_.batches, ends)) return;
   const Instant soonest = After(recalled_, mill_.options.recall_every);
@@ -235,14 +236,14 @@ void Feeder::RecallForIdle(Instant now, Outbox& outbox) {
   }
   if (idle == nullptr || busiest == nullptr || idle == busiest) return;
   for (auto it = busiest->chunks.rbegin(); it != busiest->chunks.rend(); ++it) {
-    BatchTasks* batch = mill_.Find(it->second.batch);
+    Batch* batch = mill_.Find(it->second.batch);
     if (it->second.unfinished == 0 || !MayRun(now, *idle, *batch)) continue;
     const uint64_t last = LastTask(it->second);
-    if (!batch->MayRunOn(now, idle->host, last)) continue;  // it would only come back here
-    const uint64_t cost = batch->CostNs(last);
+    if (!batch->waiting.MayRunOn(now, idle->host, last)) continue;  // it would only come back here
+    const uint64_t cost = batch->costs.CostNs(last);
     const uint64_t share = (most + 1) / 2;
     if (batch->HasWork() || (cost != 0 && share * cost < kRecallWorthNs)) continue;
-    return Recall(*busiest, batch->id(), share, outbox);
+    return Recall(*busiest, batch->id, share, outbox);
   }
 }
 

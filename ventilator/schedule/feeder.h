@@ -23,10 +23,10 @@ class Feeder {
   // end of a back-off, or a host may get a task that it did not get before.
   Instant NextDeadline() const { return std::min(recall_due_, waits_due_); }
   // Returns the number of slots in which a task of the batch could start now.
-  uint64_t IdleSlots(Instant now, const BatchTasks& batch);
+  uint64_t IdleSlots(Instant now, const Batch& batch);
 
  private:
-  uint64_t IdleSlotsOn(Instant now, const Lane& lane, const BatchTasks& batch);
+  uint64_t IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   void FeedAll(Instant now, Outbox& outbox);

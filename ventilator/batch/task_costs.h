@@ -1,0 +1,55 @@
+// TaskCosts: estimates how long the tasks of one batch run, from their declared costs or else from
+// the run times that workers report.
+#ifndef FANMILL_VENTILATOR_BATCH_TASK_COSTS_H_
+#define FANMILL_VENTILATOR_BATCH_TASK_COSTS_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "lib/core/limits.h"
+#include "ventilator/batch/fresh_tasks.h"
+
+namespace fanmill::ventilator {
+
+class TaskCosts {
+ public:
+  TaskCosts(const PayloadBlocks& blocks, const FreshTasks& fresh)
+      : blocks_(blocks), fresh_(fresh) {}
+
+  // These ran so long, in sum.
+  void Learn(uint64_t tasks, uint64_t run_us) {
+    if (tasks == 0 || tasks > kTasksPerBatchMax || run_us > UINT64_MAX / 1000) return;
+    const uint64_t sample = std::max(run_us * 1000 / tasks, kCostNsMin);
+    // In quarters: the newest word counts for one.
+    learned_ns_ = learned_ns_ == 0 ? sample : learned_ns_ - learned_ns_ / 4 + sample / 4;
+    chunk_max_ = std::min<uint64_t>(chunk_max_ * kChunkGrowth, kTasksPerChunkMax);
+  }
+  // Declared, else learned, else 0.
+  // Of a task that a worker brought back and nobody has added again, nothing is known. R113
+  uint64_t CostNs(uint64_t task) const {
+    const uint64_t declared = task < blocks_.size() ? blocks_.CostUs(task) : 0;
+    return declared != 0 ? std::min<uint64_t>(declared, UINT32_MAX) * 1000 : learned_ns_;
+  }
+  // Of `left` tasks: the sum in the look-ahead, and what is not there as if each took so long.
+  double LeftNs(uint64_t left, uint64_t cost_ns) const {
+    const bool known = blocks_.costs_vary() && fresh_.FitsLookAhead();
+    const uint64_t others = left - (known ? fresh_.ahead().size() : 0);
+    const double sum_ns = known ? static_cast<double>(fresh_.ahead().cost_us()) * 1000 : 0;
+    return sum_ns + static_cast<double>(others) * static_cast<double>(cost_ns);
+  }
+  uint64_t learned_ns() const { return learned_ns_; }  // mean run time of a task; 0: unknown
+  uint64_t chunk_max() const { return chunk_max_; }    // grows while costs prove small
+
+ private:
+  static constexpr uint64_t kCostNsMin = 100;  // what costs nothing measurable costs this
+  static constexpr uint64_t kChunkGrowth = 4;
+
+  const PayloadBlocks& blocks_;
+  const FreshTasks& fresh_;
+  uint64_t learned_ns_ = 0;
+  uint64_t chunk_max_ = 1;
+};
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_BATCH_TASK_COSTS_H_

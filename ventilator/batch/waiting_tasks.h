@@ -1,0 +1,88 @@
+// WaitingTasks: the tasks of one batch that were handed out before and that no chunk holds now. It
+// decides where each waits (batch.h lists the places), and which of them a host may get.
+#ifndef FANMILL_VENTILATOR_BATCH_WAITING_TASKS_H_
+#define FANMILL_VENTILATOR_BATCH_WAITING_TASKS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "lib/core/range_set.h"
+#include "ventilator/batch/back_off.h"
+#include "ventilator/batch/retries.h"
+#include "ventilator/batch/task_states.h"
+
+namespace fanmill::ventilator {
+
+class WaitingTasks {
+ public:
+  WaitingTasks(uint32_t batch, const pb::Spec& spec, uint64_t seed, TaskStates& states,
+               Troubles& troubles, HostRecord& hosts);
+
+  // ---- placing a task that is in no place -----------------------------------------------------
+  void Place(uint64_t task);
+  void PlaceStarted(uint64_t task, const char* cause);  // it may have started. R151
+  void PlaceFailed(Instant now, uint64_t task);         // R108
+  void PlaceAgain(uint64_t task) { again_.Add(task); }  // whatever its troubles are
+  // Whose time has come is handed out again. False: nobody's has.
+  bool EndBackOff(Instant now);
+  void RestBelow(uint64_t end) { resting_.Add(0, end); }  // R56
+  void WakeResting();                                     // a lease later
+
+  // ---- handing out ----------------------------------------------------------------------------
+  // The first run of tasks that the host may get again, or run alone; empty: none. R115
+  std::pair<uint64_t, uint64_t> PeekAgain(Instant now, const std::string& host) {
+    return PeekFor(now, host, again_);
+  }
+  std::pair<uint64_t, uint64_t> PeekLonely(Instant now, const std::string& host) {
+    return PeekFor(now, host, alone_);
+  }
+  // Whether the host may get this task, if it is handed out again. R114, R115
+  bool MayRunOn(Instant now, const std::string& host, uint64_t task) {
+    return troubles_.FirstBarred(now, task, task + 1, host, hosts_) > task;
+  }
+  void TakeAgain(uint64_t begin, uint64_t end);  // and the next one: now they are held
+  void TakeLonely(uint64_t task);
+  // A worker holds it that nobody knew of. False: it is held already, or terminal. R38, R39
+  bool Adopt(uint64_t task);
+
+  // ---- removing -------------------------------------------------------------------------------
+  bool Unwait(uint64_t task);                  // false: it did not wait to be handed out again
+  void Unplace(uint64_t begin, uint64_t end);  // they wait for nothing any more
+  void Forget(uint64_t task) {                 // it has ended; Unplace does the rest
+    if (!back_off_.empty()) back_off_.Remove(task);
+    if (!finalising_.empty()) finalising_.erase(task);
+  }
+  void ClearAgain() { again_.Clear(); }
+  void Clear();
+
+  // ---- what waits -----------------------------------------------------------------------------
+  bool HasWork() const { return !again_.empty() || !alone_.empty(); }
+  bool HasLonely() const { return !alone_.empty(); }
+  bool IsDry() const { return !HasWork() && resting_.empty() && back_off_.empty(); }
+  const RangeSet& again() const { return again_; }
+  const BackOff& back_off() const { return back_off_; }
+  uint64_t resting() const { return resting_.size(); }
+  const std::map<uint64_t, pb::AttemptFailure>& finalising() const { return finalising_; }
+  // R54: the task's end is being asked for; why. Null: it is not quarantined.
+  const std::string* QuarantineOf(uint64_t task) const;
+  int CountPlaces(uint64_t task) const;
+
+ private:
+  std::pair<uint64_t, uint64_t> PeekFor(Instant now, const std::string& host,
+                                        const RangeSet& waiting);
+
+  const uint32_t batch_;
+  const bool no_rerun_;
+  TaskStates& states_;
+  Troubles& troubles_;
+  HostRecord& hosts_;
+  RangeSet again_, alone_, resting_;
+  BackOff back_off_;
+  std::map<uint64_t, pb::AttemptFailure> finalising_;
+};
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_BATCH_WAITING_TASKS_H_
