@@ -1,10 +1,9 @@
 # targets of this folder
 # Pure: what the ventilator decides. Links no socket, thread or file.
-# The first 30 files are compiled together, so the code for each task comes first.
-add_library(ventilator_core STATIC dispatcher.cc copy_check.cc facts.cc mill.cc
+add_library(ventilator_core STATIC dispatcher.cc facts.cc mill.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/host_record.cc
             batch/payload_blocks.cc batch/retries.cc batch/waiting_tasks.cc
-            lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc lanes/reconcile.cc lanes/reports.cc
+            lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc lanes/reports.cc
             schedule/chunk_maker.cc schedule/feeder.cc intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc
             intake/refill.cc intake/room.cc intake/stored_values.cc intake/value_reads.cc
             activity.cc progress.cc round_trips.cc visitors.cc)

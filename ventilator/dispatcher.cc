@@ -6,7 +6,6 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
-#include "ventilator/copy_check.h"
 #include "ventilator/lanes/acks.h"
 #include "ventilator/progress.h"
 
@@ -313,7 +312,7 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
                             outbox);
       intake_.TellRoom(outbox);
     }
-    ventilator::CheckCopies(now, mill_, lanes_, leases_, workers_may_return_, outbox);
+    reports_.CheckCopies(now, workers_may_return_, outbox);
   }
   intake_.WriteBlames(outbox);
   facts_.NoteNews(now);

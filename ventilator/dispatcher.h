@@ -4,7 +4,9 @@
 //
 //   Intake   what is accepted, durable before it is acknowledged        R80-R83
 //   Lanes    who is there, what is outstanding with whom                R24, R41
-//   Opening, Reports, Leases   a lane's start, its chunks, and its end  R20-R23, R30-R39, R50-R55
+//   Opening  which worker gets a lane, and when the lane is ready       R20-R23
+//   Reports  what becomes of the chunks that a worker holds or lacks    R30-R39, R148, R149
+//   Leases   when a silent or dead worker loses its tasks               R50-R55
 //   Refill   what of the manifest must be in memory after a restart     R56
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44

@@ -1,6 +1,5 @@
 // Lanes: the table of all lanes and their chunks. It keeps its indexes in step, and decides what
-// becomes of a task that a chunk loses. Opening, Leases, Reports and acks.h apply the protocol to
-// it.
+// becomes of a task that a chunk loses. The other parts in this folder apply the protocol to it.
 //
 //   LeaseHello -> opening --LaneOpened--> granted --probe back--> ready --+
 //                    ^                                                    |

@@ -1,11 +1,29 @@
 #include "ventilator/lanes/reports.h"
 
 #include <algorithm>
+#include <array>
 
 namespace fanmill::ventilator {
 namespace {
 
-constexpr Duration kDoubtAfter = Millis(300);
+constexpr Duration kDoubtAfter = Millis(300);  // R34 for a chunk that the net may not have taken
+
+// A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
+// since it was last told RESEND.
+Row JudgeHeld(Instant now, const Mill& mill, const Chunk& here) {
+  if (!here.finished || mill.SinkIsSilent(now)) return Row::kKeep;  // no ack can be late
+  // While the sink is full, no result can be stuck, for it is dropped there.
+  const bool may_be_stuck = here.resent && !here.late && mill.sink_room != 0;
+  if (may_be_stuck && now >= After(here.resent_at, mill.options.lease)) return Row::kStuck;
+  return now > After(here.finished_at, mill.options.resend_after) ? Row::kResend : Row::kKeep;
+}
+
+// A report does not name the outstanding chunk.
+Row JudgeMissing(Instant now, const Mill& mill, const Chunk& here, uint64_t lane_through) {
+  if (here.id <= lane_through) return Row::kLost;
+  const Duration patience = here.doubted ? kDoubtAfter : mill.options.lease;
+  return now > After(here.sent, patience) ? Row::kLostWithConnection : Row::kKeep;
+}
 
 void AdoptTasks(Batch& batch, Chunk& chunk, bool known) {
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
@@ -21,6 +39,12 @@ void AdoptTasks(Batch& batch, Chunk& chunk, bool known) {
 }
 
 }  // namespace
+
+const char* RuleOf(Row row) {
+  static constexpr std::array kRules = {"R30", "R31", "R32", "R33", "R34",
+                                        "R36", "R37", "R38", "R39"};
+  return kRules[static_cast<size_t>(row)];
+}
 
 Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
   Batch* batch = mill_.Find(held.batch());
@@ -41,16 +65,15 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
     chunk.attempts.assign(held.attempt().begin(), held.attempt().end());
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
-  const Row row = JudgeHello(lanes_.AllTerminal(chunk), held.finished());
-  if (row == Row::kDropDone) return row;
+  if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
   AdoptTasks(*batch, chunk, known);
-  chunk.finished = chunk.resent = row == Row::kResume;
+  chunk.finished = chunk.resent = held.finished();
   chunk.sent = chunk.finished_at = chunk.resent_at = now;
   chunk.unfinished = chunk.finished ? 0 : chunk.live();
   Chunk& here = lanes_.AddChunk(lane, std::move(chunk));
   TakeReturned(now, lane, here, held);
   lanes_.RemoveIfEmpty(lane, lane.chunks.find(held.chunk()));
-  return row;
+  return held.finished() ? Row::kResume : Row::kAdopt;
 }
 
 void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
@@ -66,22 +89,20 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lane->draining = report.draining();
   lanes_.CountHost(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
-  const ReconcileTimes times{mill_.options.resend_after, mill_.options.lease, kDoubtAfter,
-                             mill_.SinkIsSilent(now), mill_.sink_room == 0};
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.Reply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   TakeRunning(now, *lane, report, reply);
   for (const pb::HeldChunk& held : report.held()) {
     if (!held.finished()) lane->busy_with.Add(held.batch());
-    const Row row = JudgeReported(now, *lane, held, times);
+    const Row row = JudgeReported(now, *lane, held);
     mill_.Count(RuleOf(row));
     if (row != Row::kDropUnknown && row != Row::kResend) continue;
     pb::Verdict& verdict = *reply.add_verdicts();
     verdict.set_chunk(held.chunk());
     verdict.set_kind(row == Row::kResend ? pb::RESEND : pb::DROP);
   }
-  JudgeUnreported(now, *lane, report, times);
+  JudgeUnreported(now, *lane, report);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
   lanes_.MarkHungry(*lane);
@@ -140,10 +161,9 @@ void Reports::HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t late
   }
 }
 
-Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
-                           const ReconcileTimes& times) {
-  auto found = lane.chunks.find(held.chunk());
-  if (found == lane.chunks.end()) return JudgeHeld(now, nullptr, times);
+Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
+  const auto found = lane.chunks.find(held.chunk());
+  if (found == lane.chunks.end()) return Row::kDropUnknown;
   Chunk& chunk = found->second;
   RangeSet unfinished;
   if (held.finished()) {
@@ -161,15 +181,14 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held,
   }
   TakeReturned(now, lane, chunk, held);
   lanes_.RemoveIfEmpty(lane, found);
-  found = lane.chunks.find(held.chunk());
-  Chunk* here = found == lane.chunks.end() ? nullptr : &found->second;
-  const Row row = JudgeHeld(now, here, times);
+  if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
+  const Row row = JudgeHeld(now, mill_, chunk);
   if (row == Row::kResend) {
-    if (!here->resent || times.sink_is_full) here->resent_at = now;
-    here->resent = true;
-    here->finished_at = now;
+    if (!chunk.resent || mill_.sink_room == 0) chunk.resent_at = now;
+    chunk.resent = true;
+    chunk.finished_at = now;
   } else if (row == Row::kStuck) {
-    StopFeeding(now, lane, *here);
+    StopFeeding(now, lane, chunk);
   }
   return row;
 }
@@ -193,8 +212,7 @@ void Reports::TakeReturned(Instant now, Lane& lane, Chunk& chunk,
   if (chunk.live() != before) mill_.Count("R35");
 }
 
-void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report,
-                              const ReconcileTimes& times) {
+void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& report) {
   std::vector<uint64_t> held;
   held.reserve(static_cast<size_t>(report.held_size()));
   for (const pb::HeldChunk& chunk : report.held()) held.push_back(chunk.chunk());
@@ -206,7 +224,7 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
       ++it;
       continue;
     }
-    const Row row = JudgeMissing(now, chunk, report.lane_through(), times);
+    const Row row = JudgeMissing(now, mill_, chunk, report.lane_through());
     if (row == Row::kKeep) {
       ++it;
       continue;
@@ -237,10 +255,33 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     if (found != lane->chunks.end()) lane->Finish(found->second, now);
   }
   lane->counts_failed = lane->counts_failed || finished.failed() > 0;
-  if (Batch* batch = mill_.Find(finished.batch())) {
-    batch->OnFinished(now, lane->host, finished);
-  }
+  if (Batch* batch = mill_.Find(finished.batch())) batch->OnFinished(now, lane->host, finished);
   lanes_.MarkHungry(*lane);
+}
+
+void Reports::CheckCopies(Instant now, bool workers_may_return, Outbox& outbox) {
+  if (!std::exchange(mill_.has_copies, false)) return;
+  for (const auto& entry : mill_.batches) {
+    Batch& batch = *entry.second;
+    Copies& copies = batch.copies;
+    if (!batch.life.live() || copies.stage() == Copies::Stage::kNone) continue;
+    mill_.has_copies = true;
+    const auto may_run = [&batch](const auto& lane) { return lane.second.MayRun(batch.id); };
+    if (!batch.HasAllEnds()) {
+      copies.set_stage(Copies::Stage::kPossible);
+    } else if (copies.stage() == Copies::Stage::kPossible) {
+      mill_.Count("R148");
+      copies.set_stage(Copies::Stage::kChecking);
+      for (auto& [token, lane] : lanes_.all()) {
+        lane.awaited_report = leases_.AskNow(now, lane, outbox);
+      }
+    }
+    if (copies.stage() == Copies::Stage::kChecking && !workers_may_return &&
+        std::ranges::none_of(lanes_.all(), may_run)) {
+      copies.set_stage(Copies::Stage::kNone);
+      mill_.facts_news = true;
+    }
+  }
 }
 
 }  // namespace fanmill::ventilator
