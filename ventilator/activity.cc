@@ -37,7 +37,7 @@ uint64_t SlotsFor(Instant now, const Mill& mill, const Lanes& lanes, const Batch
   uint64_t slots = 0;
   for (const auto& [token, lane] : lanes.all()) {
     const bool stays = lane.ready && !lane.draining && !mill.IsLeaving(lane.number);
-    if (!stays || !lane.Offers(batch.spec.handler())) continue;
+    if (!stays || !Suits(lane.offer, batch.needs)) continue;
     slots += std::min<uint64_t>(lane.slots, batch.hosts.Share(now, lane.host));
   }
   return slots;

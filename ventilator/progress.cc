@@ -69,14 +69,13 @@ std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Ba
   if (batch.states.held() > 0) return WhySilent(lanes, batch);
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return kShuttingDown;
-  const pb::Spec& spec = batch.spec;
   const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
     const Lane& lane = entry.second;
     return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
-           lane.Offers(spec.handler());
+           Suits(lane.offer, batch.needs);
   });
   if (offering == 0 && (batch.HasWork() || batch.AwaitsFrontier())) {  // R94
-    return "waiting for workers with handler '" + Printable(spec.handler(), 64) +
+    return "waiting for workers with handler '" + Printable(batch.needs.handler, 64) +
            "': none is ready; start one";
   }
   if (batch.IsBackingOff()) return BackingOff(now, batch.waiting.back_off());

@@ -19,11 +19,11 @@ class Record : public testing::Test {
   Record() {
     for (const char* host : {"h1", "h2", "h3"}) Add(host, Instant{});
   }
-  void Add(const std::string& host, Instant at) { ready.Add(at, host, {"exec"}); }
+  void Add(const std::string& host, Instant at) { ready.Add(at, host, {{"exec"}}); }
 
   Instant now{Seconds(1000)};
   ReadyHosts ready;
-  HostRecord record{ready, "exec"};
+  HostRecord record{ready, {"exec"}};
 };
 
 TEST_F(Record, SetsAHostAsideForMoreFailuresInARowThanChanceExplains) {  // R116
@@ -32,7 +32,7 @@ TEST_F(Record, SetsAHostAsideForMoreFailuresInARowThanChanceExplains) {  // R116
     uint64_t most;           // failures in a row that h3 may have
   } const cases[] = {{0, 0, 19}, {998, 0, 2}, {998, 99, 6}, {998, 499, 19}, {998, 600, 1000}};
   for (const auto& [ended, failed, most] : cases) {
-    HostRecord fresh(ready, "exec");
+    HostRecord fresh(ready, {"exec"});
     fresh.OnEnded(now, "h1", ended, failed);
     uint64_t failures = 0;
     while (failures < 1000 && fresh.Share(now, "h3") > 0) {
@@ -118,8 +118,8 @@ TEST_F(Record, SetsNoHostAsideIfItWouldBeAllOfThem) {  // R116
   EXPECT_TRUE(record.Describe(now).empty());
   Add("h4", now);
   EXPECT_EQ(record.Share(now, "h1"), 0u);
-  ready.Add(now, "h5", {"noop"});
-  ready.Remove(now, "h4", {"exec"});
+  ready.Add(now, "h5", {{"noop"}});
+  ready.Remove(now, "h4", {{"exec"}});
   EXPECT_EQ(record.Share(now, "h1"), 0u) << "more hosts may come";
   now += ReadyHosts::kSettledAfter;
   EXPECT_EQ(record.Share(now, "h1"), kTasksPerChunkMax) << "h5 cannot run these tasks";

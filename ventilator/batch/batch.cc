@@ -27,7 +27,7 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       opened(now),
       blocks(spec.handler() == "sleep", spec.expected_us()),
       troubles(spec, options.epoch),
-      hosts(ready, spec.handler()),
+      hosts(ready, needs),
       fresh(life, blocks, states, options.values_may_change || spec.no_rerun()),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}
 

@@ -89,6 +89,7 @@ struct Batch {
 
   const uint32_t id;
   const pb::Spec spec;
+  const Needs needs{spec.handler()};
   const Instant opened;
   BatchLife life;
   PayloadBlocks blocks;

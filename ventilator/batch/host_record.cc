@@ -152,12 +152,12 @@ bool HostRecord::IsInUse(Instant now, const std::string& host) const {
 // If all hosts would be set aside, none is, unless others may still come.
 bool HostRecord::AreAllInUse(Instant now) const {
   const size_t set_aside = CountSetAside();
-  return set_aside == 0 || (set_aside == ready_.Of(handler_).size() && now >= ready_.settled());
+  return set_aside == 0 || (set_aside == ready_.Of(needs_).size() && now >= ready_.settled());
 }
 
 size_t HostRecord::CountSetAside() const {
   if (set_aside_as_of_ == ready_.version()) return set_aside_;
-  const ReadyHosts::Workers& ready = ready_.Of(handler_);
+  const ReadyHosts::Workers& ready = ready_.Of(needs_);
   set_aside_as_of_ = ready_.version();
   set_aside_ = static_cast<size_t>(std::ranges::count_if(hosts_, [&ready](const auto& entry) {
     return entry.second.set_aside && ready.contains(entry.first);
@@ -185,14 +185,14 @@ bool HostRecord::IsAhead(Instant now, Instant at) {
 }
 
 bool HostRecord::HasOther(const std::vector<std::string>& hosts) const {
-  const ReadyHosts::Workers& ready = ready_.Of(handler_);
+  const ReadyHosts::Workers& ready = ready_.Of(needs_);
   const auto named = std::ranges::count_if(
       hosts, [&ready](const std::string& host) { return ready.contains(host); });
   return ready.size() > static_cast<size_t>(named);
 }
 
 bool HostRecord::HasUntriedInUse(Instant now, const TriedHosts& tried) const {
-  const ReadyHosts::Workers& ready = ready_.Of(handler_);
+  const ReadyHosts::Workers& ready = ready_.Of(needs_);
   size_t others = ready.size() - (AreAllInUse(now) ? 0 : CountSetAside());
   const auto leave_out = [&](const std::string& host) {
     if (ready.contains(host) && IsInUse(now, host)) --others;
@@ -243,7 +243,7 @@ void HostRecord::Note(const std::string& name, const Host& host) {
 std::vector<std::string> HostRecord::Describe(Instant now) const {
   std::vector<std::string> texts;
   if (hosts_.empty() || AreAllInUse(now)) return texts;
-  const ReadyHosts::Workers& ready = ready_.Of(handler_);
+  const ReadyHosts::Workers& ready = ready_.Of(needs_);
   for (const auto& [name, host] : hosts_) {
     if (!host.set_aside || !ready.contains(name)) continue;
     if (texts.size() == kHostsDescribedMax) {

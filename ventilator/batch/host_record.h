@@ -34,8 +34,7 @@ class HostRecord {
   static constexpr Duration kNextTestAfterMax = Seconds(60);
 
   // `ready` outlives it.
-  HostRecord(const ReadyHosts& ready, std::string handler)
-      : ready_(ready), handler_(std::move(handler)) {}
+  HostRecord(const ReadyHosts& ready, Needs needs) : ready_(ready), needs_(std::move(needs)) {}
 
   // ---- what happened on a host ----------------------------------------------------------------
   void OnEnded(Instant now, const std::string& host, uint64_t tasks, uint64_t failed);
@@ -94,7 +93,7 @@ class HostRecord {
   std::string Reason(const std::string& name, const Host& host) const;
 
   const ReadyHosts& ready_;
-  const std::string handler_;
+  const Needs needs_;
   std::map<std::string, Host> hosts_;
   uint64_t ended_ = 0;   // tasks on all hosts
   uint64_t failed_ = 0;  // of these

@@ -6,10 +6,6 @@
 
 namespace fanmill::ventilator {
 
-bool Lane::Offers(const std::string& handler) const {
-  return std::ranges::find(handlers, handler) != handlers.end();
-}
-
 bool Lane::Runs(uint64_t chunk, uint64_t index) const {
   return std::ranges::any_of(
       running, [&](const Running& at) { return at.chunk == chunk && at.index == index; });

@@ -12,6 +12,7 @@
 #include "lib/core/instant.h"
 #include "lib/core/peer.h"
 #include "lib/core/range_set.h"
+#include "lib/core/suits.h"
 #include "ventilator/batch/task_list.h"
 
 namespace fanmill::ventilator {
@@ -49,7 +50,7 @@ struct Lane {
   uint32_t number = 0;
   std::string name, host;
   uint32_t slots = 0;
-  std::vector<std::string> handlers;
+  Offer offer;
   uint64_t spool_bytes = 0;  // 0: the worker did not say
 
   std::string endpoint;        // empty: the net has not opened it yet
@@ -90,7 +91,6 @@ struct Lane {
   std::string death;             // what its worker died of, as its guardian said; empty: it lives
   bool stripped = false;         // its unstarted tasks went elsewhere meanwhile. R51
 
-  bool Offers(const std::string& handler) const;
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   bool IsIdle() const { return unfinished < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;

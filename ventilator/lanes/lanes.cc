@@ -74,8 +74,8 @@ void Lanes::CountHost(Instant now, Lane& lane) {
   const bool counts = lane.ready && !lane.draining;
   if (lane.is_counted == counts) return;
   lane.is_counted = counts;
-  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.handlers);
-  mill_.ready_hosts.Remove(now, lane.host, lane.handlers);
+  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.offer);
+  mill_.ready_hosts.Remove(now, lane.host, lane.offer);
   mill_.feed_all = true;  // tasks may have waited for this host
 }
 
@@ -93,7 +93,7 @@ void Lanes::FillReady(pb::Heartbeat& heartbeat) const {
     pb::ReadyWorker& worker = *heartbeat.add_ready();
     worker.set_incarnation(lane.incarnation);
     worker.set_slots(lane.slots);
-    for (const std::string& handler : lane.handlers) worker.add_handlers(handler);
+    for (const std::string& handler : lane.offer.handlers) worker.add_handlers(handler);
   }
 }
 

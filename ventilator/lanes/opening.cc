@@ -72,7 +72,7 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.name = hello.name();
   lane.host = hello.host();
   lane.slots = hello.slots();
-  lane.handlers.assign(hello.handlers().begin(), hello.handlers().end());
+  lane.offer.handlers.assign(hello.handlers().begin(), hello.handlers().end());
   lane.spool_bytes = hello.spool_bytes();
   lanes_.Heard(now, from, lane);
   lanes_.Changed(now, lane);

@@ -11,7 +11,7 @@ namespace {
 constexpr uint64_t kRecallWorthNs = 1'000'000;
 
 bool MayRun(Instant now, const Lane& lane, const Batch& batch) {
-  return lane.Offers(batch.spec.handler()) && batch.hosts.Share(now, lane.host) > 0;
+  return Suits(lane.offer, batch.needs) && batch.hosts.Share(now, lane.host) > 0;
 }
 
 // The last task that the chunk still holds: a recall returns it first.
@@ -90,7 +90,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     }
     const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
     if (lane.token == reserved_ && lonely == end) continue;
-    if (!lane.Offers(batch.spec.handler())) {
+    if (!Suits(lane.offer, batch.needs)) {
       mill_.Count("R94");
       continue;
     }
@@ -123,8 +123,8 @@ uint64_t Feeder::IdleSlots(Instant now, const Batch& batch) {
 }
 
 uint64_t Feeder::IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch) {
-  const bool takes_tasks = lane.IsIdle() && lane.token != reserved_ && TakesMore(lane) &&
-                           lane.Offers(batch.spec.handler());
+  const bool takes_tasks =
+      lane.IsIdle() && lane.token != reserved_ && TakesMore(lane) && Suits(lane.offer, batch.needs);
   if (!takes_tasks || batch.copies.AwaitsSink()) return 0;
   return std::min(lane.slots - lane.unfinished, batch.hosts.Share(now, lane.host));
 }

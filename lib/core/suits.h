@@ -1,0 +1,42 @@
+// Suits decides whether a worker may run the tasks of a batch. All roles ask this one function. It
+// does not consider how busy the worker is, or how its earlier tasks ended. R94
+#ifndef FANMILL_LIB_CORE_SUITS_H_
+#define FANMILL_LIB_CORE_SUITS_H_
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+namespace fanmill {
+
+// The abilities of a worker. Most workers of a cluster have the same, so they can be counted by it.
+struct Offer {
+  std::vector<std::string> handlers;
+
+  auto operator<=>(const Offer&) const = default;
+};
+
+// The demands of a batch on a worker.
+struct Needs {
+  std::string handler;
+
+  auto operator<=>(const Needs&) const = default;
+};
+
+// Converts to true if the worker suits the batch. Otherwise `lack` is the reason.
+struct Suitability {
+  enum class Lack { kNothing, kHandler } lack = Lack::kNothing;
+
+  explicit operator bool() const { return lack == Lack::kNothing; }
+};
+
+inline Suitability Suits(const Offer& offer, const Needs& needs) {
+  if (std::ranges::find(offer.handlers, needs.handler) == offer.handlers.end()) {
+    return {Suitability::Lack::kHandler};
+  }
+  return {};
+}
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_CORE_SUITS_H_
