@@ -12,6 +12,11 @@ namespace {
 
 constexpr size_t kReasonBytesMax = 400;  // of the sink's message
 
+struct Reason {
+  pb::WaitKind kind = pb::WAIT_NONE;
+  std::string text;
+};
+
 // R108
 std::string BackingOff(Instant now, const BackOff& tasks) {
   const auto left = std::max((tasks.due() - now).count(), int64_t{0});
@@ -32,7 +37,7 @@ std::string WorkerText(const Lane& lane) {
 }
 
 // Returns a reason if all outstanding tasks are on silent workers. R150
-std::string WhySilent(const Lanes& lanes, const Batch& batch) {
+Reason WhySilent(const Lanes& lanes, const Batch& batch) {
   uint64_t tasks = 0;
   const Lane* silent = nullptr;
   for (const auto& [token, lane] : lanes.all()) {
@@ -44,66 +49,77 @@ std::string WhySilent(const Lanes& lanes, const Batch& batch) {
     }
   }
   if (silent == nullptr || tasks < batch.states.held()) return {};
-  return "no contact with " + WorkerText(*silent) + "; " + CountText(tasks, "long task") +
-         " may still run there, so a second start waits for up to a quarter of the run time";
+  return {pb::WAIT_SILENT_WORKER,
+          "no contact with " + WorkerText(*silent) + "; " + CountText(tasks, "long task") +
+              " may still run there, so a second start waits for up to a quarter of the run time"};
 }
 
 // Returns a reason if only a copy of an ended task keeps the batch open. R148
-std::string WhyOpen(const Lanes& lanes, const Batch& batch) {
+Reason WhyOpen(const Lanes& lanes, const Batch& batch) {
   for (const auto& [token, lane] : lanes.all()) {
     if (lane.awaited_report != 0 || !lane.MayRun(batch.id)) continue;
-    return "all tasks have ended; waiting for a second copy of a task on " + WorkerText(lane);
+    return {pb::WAIT_ENDING,
+            "all tasks have ended; waiting for a second copy of a task on " + WorkerText(lane)};
   }
   return {};
 }
 
 // Why none of its tasks is handed out or ends. Why it does not start is the controller's to say.
-std::string WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
+Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
   if (!batch.life.started()) return {};
   if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
       mill.sink_room == 0) {  // R65
-    if (mill.sink_heard == Instant{}) return "no reply from a sink yet; is fanmill-sink running?";
-    if (!mill.sink_full.empty()) return Printable(mill.sink_full, kReasonBytesMax);
-    return "the sink is waiting for its disk to write results";
+    if (mill.sink_heard == Instant{}) {
+      return {pb::WAIT_SERVER, "no reply from a sink yet; is fanmill-sink running?"};
+    }
+    if (!mill.sink_full.empty()) {
+      return {pb::WAIT_SINK_FULL, Printable(mill.sink_full, kReasonBytesMax)};
+    }
+    return {pb::WAIT_SINK_DISK, "the sink is waiting for its disk to write results"};
   }
   if (batch.states.held() > 0) return WhySilent(lanes, batch);
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
-  if (mill.IsShuttingDown()) return kShuttingDown;
+  if (mill.IsShuttingDown()) return {pb::WAIT_SHUTDOWN, kShuttingDown};
   const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
     const Lane& lane = entry.second;
     return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
            Suits(lane.offer, batch.needs);
   });
   if (offering == 0 && (batch.HasWork() || batch.AwaitsFrontier())) {  // R94
-    return "waiting for workers with handler '" + Printable(batch.needs.handler, 64) +
-           "': none is ready; start one";
+    return {pb::WAIT_NO_WORKER, "waiting for workers with handler '" +
+                                    Printable(batch.needs.handler, 64) +
+                                    "': none is ready; start one"};
   }
-  if (batch.IsBackingOff()) return BackingOff(now, batch.waiting.back_off());
+  if (batch.IsBackingOff()) return {pb::WAIT_BACK_OFF, BackingOff(now, batch.waiting.back_off())};
   if (batch.waiting.resting() > 0) {
-    return "waiting for workers to reconnect after the ventilator's restart; they may hold " +
-           CountText(batch.waiting.resting(), "task");
+    return {pb::WAIT_SILENT_WORKER,
+            "waiting for workers to reconnect after the ventilator's restart; they may hold " +
+                CountText(batch.waiting.resting(), "task")};
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";
-  if (!batch.life.deserted()) return more;
-  return more + ", which cannot be reached; if it has exited: fanmill cancel " +
-         std::to_string(batch.id);
+  if (!batch.life.deserted()) return {pb::WAIT_SUBMITTER, more};
+  return {pb::WAIT_SUBMITTER_GONE,
+          more + ", which cannot be reached; if it has exited: fanmill cancel " +
+              std::to_string(batch.id)};
+}
+
+Reason WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
+                  const Batch& batch) {
+  if (!batch.life.live()) return {};
+  Reason why = WhyStill(now, mill, lanes, batch);
+  const bool moves = batch.life.started() && why.text.empty();
+  if (moves || batch.life.sealed() || room.For(&batch) > 0) return why;
+  if (why.text.empty()) why.kind = pb::WAIT_OTHER;
+  why.text +=
+      std::string(why.text.empty() ? "" : "; ") + "the submitter is waiting: " +
+      (mill.journal_room == 0 ? mill.DiskFullText()
+                              : "tasks of this batch fill its share of the ventilator's memory (" +
+                                    std::to_string(batch.blocks.bytes() >> 10) + " KiB)");
+  return why;
 }
 
 }  // namespace
-
-std::string WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                       const Batch& batch) {
-  if (!batch.life.live()) return {};
-  const std::string why = WhyStill(now, mill, lanes, batch);
-  const bool moves = batch.life.started() && why.empty();
-  if (moves || batch.life.sealed() || room.For(&batch) > 0) return why;
-  return why + (why.empty() ? "" : "; ") + "the submitter is waiting: " +
-         (mill.journal_room == 0
-              ? mill.DiskFullText()
-              : "tasks of this batch fill its share of the ventilator's memory (" +
-                    std::to_string(batch.blocks.bytes() >> 10) + " KiB)");
-}
 
 pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
                            const Batch& batch) {
@@ -133,7 +149,9 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();
   const bool more_may_come = IsHungry(batch) && !batch.life.deserted();
   progress.set_passing(batch.IsBackingOff() || disk_catches_up || more_may_come);
-  progress.set_waiting(WaitingFor(now, mill, lanes, room, batch));
+  const Reason why = WaitingFor(now, mill, lanes, room, batch);
+  progress.set_waiting(why.text);
+  progress.set_wait_kind(why.kind);  // R152
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
   return progress;
 }

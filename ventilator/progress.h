@@ -8,10 +8,6 @@
 
 namespace fanmill::ventilator {
 
-// Empty: it moves, or it has ended.
-std::string WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
-                       const Batch& batch);
-
 pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
                            const Batch& batch);
 

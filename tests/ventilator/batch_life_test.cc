@@ -85,6 +85,26 @@ TEST(BatchLife, SharesLanesRoundRobinByChunk) {  // R94
   EXPECT_EQ(chunks[second], 2);
 }
 
+TEST(BatchLife, EachReasonForWaitingHasAKind) {  // R152
+  Rig rig;
+  rig.Tell();
+  const uint32_t batch = rig.Open();
+  rig.StartBatch(batch);
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_SUBMITTER);
+  rig.Append(batch, 0, 5);
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_SERVER);
+  rig.Ack({});
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_NO_WORKER);
+  rig.Ready(1);
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_NONE);
+  rig.sink_room = 0;
+  rig.Ack({});
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_SINK_DISK);
+  rig.sink_full = "no space";
+  rig.Facts({});
+  EXPECT_EQ(rig.Progress(batch).wait_kind(), pb::WAIT_SINK_FULL);
+}
+
 TEST(BatchLife, ABatchWhoseHandlerNobodyOffersWaitsAndBlocksNone) {  // R94
   Rig rig;
   rig.Tell();
