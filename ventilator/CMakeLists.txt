@@ -3,8 +3,10 @@
 add_library(ventilator_core STATIC dispatcher.cc facts.cc mill.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/host_record.cc
             batch/payload_blocks.cc batch/retries.cc batch/waiting_tasks.cc
-            lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc lanes/reports.cc
-            schedule/chunk_maker.cc schedule/feeder.cc intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc
+            lanes/acks.cc lanes/batch_windows.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc
+            lanes/opening.cc lanes/reports.cc
+            schedule/chunk_maker.cc schedule/feeder.cc
+            intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc
             intake/refill.cc intake/room.cc intake/stored_values.cc intake/value_reads.cc
             activity.cc progress.cc round_trips.cc visitors.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_core absl::flat_hash_map)

@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/task_costs.h"
@@ -91,6 +92,7 @@ struct Batch {
   const pb::Spec spec;
   const Needs needs{spec.handler()};
   const Instant opened;
+  std::pair<Instant, uint64_t> last_turn{opened, 0};  // The time and the id of its last chunk.
   BatchLife life;
   PayloadBlocks blocks;
   Troubles troubles;

@@ -19,12 +19,14 @@ Chunk& Lane::Add(Chunk chunk) {
   const auto [entry, fresh] = chunks.emplace(chunk.id, std::move(chunk));
   FANMILL_CHECK(fresh, "a chunk id is used once");
   unfinished += entry->second.unfinished;
+  windows.OnUnfinished(entry->second.batch, 0, entry->second.unfinished);
   undurable_bytes += entry->second.bytes;
   return entry->second;
 }
 
 void Lane::SetUnfinished(Chunk& chunk, uint64_t now_unfinished) {
   unfinished += now_unfinished - chunk.unfinished;
+  windows.OnUnfinished(chunk.batch, chunk.unfinished, now_unfinished);
   chunk.unfinished = now_unfinished;
 }
 
@@ -36,7 +38,7 @@ void Lane::Finish(Chunk& chunk, Instant now) {
 }
 
 Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
-  unfinished -= chunk->second.unfinished;
+  SetUnfinished(chunk->second, 0);
   undurable_bytes -= chunk->second.bytes;
   return chunks.erase(chunk);
 }
@@ -44,12 +46,15 @@ Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
 void Lane::CheckInvariants() const {
   uint64_t tasks = 0;
   uint64_t bytes = 0;
+  std::map<uint32_t, uint64_t> by_batch;
   for (const auto& [id, chunk] : chunks) {
     FANMILL_CHECK(id == chunk.id && chunk.unfinished <= chunk.tasks.size());
     FANMILL_CHECK(chunk.live() > 0 || chunk.late, "an empty chunk must be removed");
     tasks += chunk.unfinished;
     bytes += chunk.bytes;
+    by_batch[chunk.batch] += chunk.unfinished;
   }
+  for (const auto& [batch, sum] : by_batch) FANMILL_CHECK(windows.Unfinished(batch) == sum);
   FANMILL_CHECK(tasks == unfinished && bytes == undurable_bytes,
                 "the sums must match the chunks");  // R24
 }

@@ -14,6 +14,7 @@
 #include "lib/core/range_set.h"
 #include "lib/core/suits.h"
 #include "ventilator/batch/task_list.h"
+#include "ventilator/lanes/batch_windows.h"
 
 namespace fanmill::ventilator {
 
@@ -65,6 +66,7 @@ struct Lane {
   Chunks chunks;
   uint64_t unfinished = 0;  // sums over the chunks, kept by Add, SetUnfinished and Remove
   uint64_t undurable_bytes = 0;
+  BatchWindows windows;
   uint64_t sent_through = 0;  // highest chunk sent on it
   bool spool_full = false;
   bool draining = false;

@@ -121,6 +121,7 @@ Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
 Chunks Lanes::TakeChunks(Lane& lane) {
   for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
   lane.unfinished = lane.undurable_bytes = 0;
+  lane.windows = {};
   return std::exchange(lane.chunks, {});
 }
 
@@ -143,6 +144,7 @@ void Lanes::Forget(uint32_t batch) {
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       it = it->second.batch == batch ? Remove(lane, it) : std::next(it);
     }
+    lane.windows.Forget(batch);
   }
 }
 

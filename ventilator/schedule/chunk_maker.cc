@@ -17,29 +17,34 @@ class ChunkFiller {
       : batch_(batch),
         lane_(lane),
         slots_of_all_(slots_of_all),
-        tasks_max_(batch.hosts.Share(now, lane.host)) {}
+        tasks_max_(batch.hosts.Share(now, lane.host)),
+        unfinished_(lane.windows.Unfinished(batch.id)),
+        // R151: a task that may not run again is lost with its worker, so it waits behind none.
+        taken_places_(batch.spec.no_rerun() ? static_cast<double>(lane.unfinished - unfinished_)
+                                            : lane.windows.PlacesOfOthers(batch.id)) {}
 
   // Of a run of equal cost: how many of its first tasks fit in a chunk of this lane now.
-  uint64_t FitOfRun(uint64_t first, uint64_t count) const {
+  uint64_t FitOfRun(uint64_t first, uint64_t count) {
     const uint64_t cost = batch_.costs.CostNs(first);
     // What was only learned is trusted step by step.
     const bool declared = batch_.blocks.CostUs(first) != 0;
     const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.costs.chunk_max();
-    const uint64_t window = std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max);
-    if (lane_.unfinished >= window) return 0;
-    const uint64_t room = window - lane_.unfinished;
+    const uint64_t window =
+        OwnPart(std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max), cost);
+    const uint64_t room = window - std::min(window, unfinished_);
     const uint64_t aim = ChunkTasksAim(cost, chunk_max, window);
     // Rather wait for more room than dribble: unless a slot is idle.
-    if (!lane_.IsIdle() && room < aim / 2) return 0;
-    return FitBytes(first, std::min({count, room, aim, tasks_max_}));
+    lacks_room_ = room == 0 || (!lane_.IsIdle() && room < aim / 2);
+    return lacks_room_ ? 0 : FitBytes(first, std::min({count, room, aim, tasks_max_}));
   }
 
   // One task more, of whatever cost, after those taken before.
-  bool FitsNext(uint64_t task) const {
+  bool FitsNext(uint64_t task) {
     const uint64_t cost = batch_.costs.CostNs(task);
-    const uint64_t held = lane_.unfinished + chunk_.tasks.size();
+    const uint64_t held = unfinished_ + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
-    if (held >= Window(cost)) return false;
+    lacks_room_ = held >= OwnPart(Window(cost), cost);
+    if (lacks_room_) return false;
     if (chunk_.tasks.size() == 0) return FitBytes(task, 1) == 1;
     // At least two chunks fill the window, so that one runs while the next is on its way.
     const uint64_t work_max = std::max(kChunkWorkNs, prefetch * lane_.slots / 2);
@@ -66,8 +71,8 @@ class ChunkFiller {
     }
   }
 
-  std::optional<Chunk> Finish(pb::TaskChunk& out) {
-    if (chunk_.tasks.size() == 0) return std::nullopt;
+  MadeChunk Finish(pb::TaskChunk& out) {
+    if (chunk_.tasks.size() == 0) return {std::nullopt, {}, lacks_room_};
     out.set_batch(batch_.id);
     *out.mutable_tasks() = chunk_.tasks.Pack();
     out.mutable_attempt()->Assign(chunk_.attempts.begin(), chunk_.attempts.end());
@@ -75,12 +80,20 @@ class ChunkFiller {
     chunk_.batch = batch_.id;
     chunk_.unfinished = chunk_.tasks.size();
     chunk_.bytes = out.payloads().size() + kResultBytesReckoned * chunk_.tasks.size();
-    return std::move(chunk_);
+    return {std::move(chunk_), shape_};
   }
 
  private:
-  // Returns how many unfinished tasks the lane may have. R151: a task that may not run again is
-  // lost with its worker, so none waits there.
+  // Returns the part of a whole lane's window that the other batches leave. The chunk's first task
+  // also determines how much of the lane the batch's own tasks fill.
+  uint64_t OwnPart(uint64_t whole, uint64_t cost) {
+    const auto tasks = static_cast<double>(whole);
+    if (chunk_.tasks.size() == 0) shape_ = {tasks / lane_.slots, cost};
+    constexpr double kRoundingError = 1e-6;
+    const double left = std::max(0.0, 1 - taken_places_ / lane_.slots);
+    return static_cast<uint64_t>(tasks * left + kRoundingError);
+  }
+  // Returns how many unfinished tasks the lane may have if the batch has it alone.
   uint64_t Window(uint64_t cost) const {
     return batch_.spec.no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
   }
@@ -107,6 +120,10 @@ class ChunkFiller {
   const Lane& lane_;
   const uint64_t slots_of_all_;
   const uint64_t tasks_max_;  // R116
+  const uint64_t unfinished_;
+  const double taken_places_;
+  BatchWindows::Shape shape_;
+  bool lacks_room_ = false;
   Chunk chunk_;
   uint64_t payload_bytes_ = 0;
   uint64_t work_ns_ = 0;
@@ -145,9 +162,9 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
   return std::clamp<uint64_t>(window / 2, 1, std::min<uint64_t>(chunk_max, kTasksPerChunkMax));
 }
 
-std::optional<Chunk> MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
-                               pb::TaskChunk& tasks) {
-  if (!SpoolHasRoom(lane)) return std::nullopt;
+MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
+                    pb::TaskChunk& tasks) {
+  if (!SpoolHasRoom(lane)) return {std::nullopt, {}, true};
   ChunkFiller filler(now, batch, lane, slots_of_all);
   const auto lonely = batch.waiting.PeekLonely(now, lane.host);
   auto [begin, end] = batch.waiting.PeekAgain(now, lane.host);

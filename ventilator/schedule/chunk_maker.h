@@ -34,10 +34,16 @@ uint64_t WindowTasks(uint64_t cost_ns, uint32_t slots, uint64_t prefetch_ns);
 // How many tasks of that cost make one chunk, if there is room for them.
 uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window);
 
-// Takes tasks from the batch; nothing when it has none for this lane now, or the lane is full. The
-// chunk has no id yet. `tasks` gets its columns. `slots_of_all`: of the lanes that share the work.
-std::optional<Chunk> MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
-                               pb::TaskChunk& tasks);
+struct MadeChunk {
+  std::optional<Chunk> chunk;  // It has no id yet.
+  BatchWindows::Shape shape;
+  bool lacks_room = false;  // The batch has a task for this lane, but its window is full.
+};
+
+// Takes tasks from the batch; nothing when it has none for this lane now, or its window is full.
+// `tasks` gets the chunk's columns. `slots_of_all`: of the lanes that share the work.
+MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
+                    pb::TaskChunk& tasks);
 
 }  // namespace fanmill::ventilator
 

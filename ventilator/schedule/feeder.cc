@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "ventilator/schedule/chunk_maker.h"
+#include "ventilator/schedule/turns.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -76,38 +77,44 @@ bool Feeder::TakesMore(const Lane& lane) {
   return only.tasks.size() != 1 || batch == nullptr || !batch->troubles.RunsAlone(only.tasks[0]);
 }
 
+// Returns true if the batch has tasks that the lane may get, now or once the frontier has moved.
+bool Feeder::Wants(Instant now, const Lane& lane, Batch& batch) {
+  const bool awaits_frontier = batch.AwaitsFrontier() && !batch.copies.AwaitsSink();
+  if (!batch.HasWork() && !awaits_frontier) return false;  // R91
+  if (lane.token == reserved_) {
+    const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
+    if (lonely == end) return false;
+  }
+  if (MayRun(now, lane, batch)) return true;
+  mill_.Count(Suits(lane.offer, batch.needs) ? "R116" : "R94");
+  return false;
+}
+
+// The lane waits for the batch whose turn it is. If the next batch could fill the room meanwhile,
+// short tasks would never leave a whole place for a long one.
 bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   if (!TakesMore(lane)) return false;
-  const auto after = mill_.batches.upper_bound(last_batch_);
-  auto it = after == mill_.batches.end() ? mill_.batches.begin() : after;
-  for (size_t tried = 0; tried < mill_.batches.size(); ++tried) {
-    Batch& batch = *it->second;
-    if (++it == mill_.batches.end()) it = mill_.batches.begin();
-    if (!batch.HasWork()) {  // R91
-      // R151: it is this batch's turn, so the slot waits for the frontier.
-      if (batch.AwaitsFrontier() && IdleSlotsOn(now, lane, batch) > 0) return false;
-      continue;
-    }
-    const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
-    if (lane.token == reserved_ && lonely == end) continue;
-    if (!Suits(lane.offer, batch.needs)) {
-      mill_.Count("R94");
-      continue;
-    }
-    if (batch.hosts.Share(now, lane.host) == 0) {
-      mill_.Count("R116");
-      continue;
-    }
+  rivals_.clear();
+  for (const auto& [id, batch] : mill_.batches) {
+    if (Wants(now, lane, *batch)) rivals_.push_back(batch.get());
+  }
+  SortByTurn(lane, rivals_);
+  for (size_t turn = 0; turn < rivals_.size(); ++turn) {
+    Batch& batch = *rivals_[turn];
+    lane.windows.SetRivals(rivals_.size() - turn);
+    if (!batch.HasWork()) return false;  // R151: the frontier moves when a slot is idle.
     pb::Envelope envelope = mill_.NewEnvelope();
-    std::optional<Chunk> chunk =
+    auto [chunk, shape, lacks_room] =
         MakeChunk(now, batch, lane, lanes_.ready_slots(), *envelope.mutable_tasks());
-    if (!chunk.has_value()) {
+    if (lacks_room) {
       mill_.Count("R24");
-      continue;
+      return false;
     }
-    last_batch_ = batch.id;
+    if (!chunk.has_value()) continue;
+    lane.windows.OnTurn(batch.id, shape);
     batch.hosts.OnSent(now, lane.host);
     chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
+    batch.last_turn = {now, chunk->id};
     envelope.mutable_tasks()->set_chunk(chunk->id);
     lanes_.Send(now, lane, *std::move(chunk), std::move(envelope), outbox);
     if (lane.token == reserved_) reserved_ = 0;

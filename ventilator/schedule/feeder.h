@@ -1,4 +1,4 @@
-// Feeder: who gets the next chunk, and of which batch. Batches share lanes round-robin by chunk; a
+// Feeder: who gets the next chunk, and of which batch. Batches take turns on each lane (turns.h); a
 // batch whose handler a lane does not offer, or that has nothing, blocks no other (R94). When
 // nothing is left to hand out, unstarted work comes back from busy lanes to idle ones (R44). A task
 // that must run alone waits for an empty lane; where none is ever empty, one is reserved: it gets
@@ -6,6 +6,8 @@
 // it, and returns the tasks that wait there (R116).
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
+
+#include <vector>
 
 #include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
@@ -27,6 +29,7 @@ class Feeder {
 
  private:
   uint64_t IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch);
+  bool Wants(Instant now, const Lane& lane, Batch& batch);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   void FeedAll(Instant now, Outbox& outbox);
@@ -44,10 +47,10 @@ class Feeder {
   Mill& mill_;
   Lanes& lanes_;
   Leases& leases_;
-  uint32_t last_batch_ = 0;  // whose chunk was handed out last
-  uint64_t chunks_ = 0;      // handed out so far: the next id
-  uint64_t reserved_ = 0;    // token of the lane that must become empty; 0: none. R54
-  Instant recalled_{};       // when lanes were looked at for that last
+  std::vector<Batch*> rivals_;  // FeedOnce reuses this memory.
+  uint64_t chunks_ = 0;         // handed out so far: the next id
+  uint64_t reserved_ = 0;       // token of the lane that must become empty; 0: none. R54
+  Instant recalled_{};          // when lanes were looked at for that last
   Instant recall_due_ = kNever;
   Instant waits_due_ = kNever;  // the first of all batches. R108, R115, R116
 };
