@@ -103,7 +103,9 @@ struct ControllerState {
     Count("R12");
     return view.State(now, members, wishes, worker_wishes, batches, reports);
   }
-  uint32_t Offering(const Batch& batch) const { return members.Offering(batch.progress.handler()); }
+  uint32_t Offering(const Batch& batch) const {
+    return members.Offering({batch.progress.handler()});
+  }
 };
 
 }  // namespace control

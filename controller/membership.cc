@@ -177,26 +177,27 @@ void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWork
   offering_.clear();
   for (auto& [incarnation, worker] : workers_) {
     worker.ready = false;
-    worker.offers.clear();
+    worker.offer.reset();
   }
   for (const pb::ReadyWorker& ready : all) {
     Member* worker = Find(pb::WORKER, ready.incarnation());
     if (worker != nullptr && worker->left) continue;  // the ventilator notices it a lease later
     if (worker != nullptr) worker->ready = worker->live();
     if (worker != nullptr && worker->draining) continue;
-    for (const std::string& handler : ready.handlers()) ++offering_[handler];
-    if (worker == nullptr) continue;
-    worker->offers.assign(ready.handlers().begin(), ready.handlers().end());
+    Offer offer{{ready.handlers().begin(), ready.handlers().end()}};
+    ++offering_[offer];
+    if (worker != nullptr) worker->offer = std::move(offer);
   }
 }
 
 void Membership::Withdraw(Member& worker) {
-  for (const std::string& handler : std::exchange(worker.offers, {})) --offering_.at(handler);
+  if (const auto offer = std::exchange(worker.offer, std::nullopt)) --offering_.at(*offer);
 }
 
-uint32_t Membership::Offering(const std::string& handler) const {
-  const auto found = offering_.find(handler);
-  return found == offering_.end() ? 0 : found->second;
+uint32_t Membership::Offering(const Needs& needs) const {
+  uint32_t suiting = 0;
+  for (const auto& [offer, workers] : offering_) suiting += Suits(offer, needs) ? workers : 0;
+  return suiting;
 }
 
 Membership::Swept Membership::Sweep(Instant now) {

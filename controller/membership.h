@@ -18,6 +18,7 @@
 
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
+#include "lib/core/suits.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill::control {
@@ -34,7 +35,7 @@ struct Member {
   Instant due;  // when it speaks next, as it said: its silence counts from then on
   uint32_t running = 0;
   bool ready = false;
-  std::vector<std::string> offers;  // its handlers, while the ventilator lists it as ready
+  std::optional<Offer> offer;  // while the ventilator lists it as ready
   bool gone = false;
   bool left = false;
   std::string death;       // why it left, if it died. R144
@@ -101,9 +102,9 @@ class Membership {
 
   // The ventilator's complete list of ready workers. R23
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
-  // How many ready workers offer the handler. Workers that drain or have left do not count. R90
-  uint32_t Offering(const std::string& handler) const;
-  const std::map<std::string, uint32_t>& offering() const { return offering_; }
+  // Returns the number of ready workers that suit, without those that drain or have left. R90
+  uint32_t Offering(const Needs& needs) const;
+  const std::map<Offer, uint32_t>& offering() const { return offering_; }
 
   Swept Sweep(Instant now);  // R16
   Instant next_sweep() const { return next_sweep_; }
@@ -135,7 +136,7 @@ class Membership {
   std::optional<Member> ventilator_;
   std::optional<Member> sink_;
   std::map<uint64_t, Member> workers_;
-  std::map<std::string, uint32_t> offering_;  // ready workers by handler
+  std::map<Offer, uint32_t> offering_;  // ready workers by offer
   uint32_t last_number_ = 0;
   Instant next_sweep_ = kNever;  // at or before the first moment at which a sweep has work
 };

@@ -1,6 +1,7 @@
 #include "controller/status/status_replies.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -53,10 +54,11 @@ void SetWait(Wait wait, pb::BatchProgress& shown) {
 // Lists the handlers of the ready workers. Empty if there are none.
 std::string OffersText(const Membership& members) {
   constexpr size_t kOffersBytesShown = 200;
-  std::string names;
-  for (const auto& [handler, workers] : members.offering()) {
-    if (workers > 0) absl::StrAppend(&names, names.empty() ? "" : ", ", handler);
+  std::set<std::string> handlers;
+  for (const auto& [offer, workers] : members.offering()) {
+    if (workers > 0) handlers.insert(offer.handlers.begin(), offer.handlers.end());
   }
+  const std::string names = absl::StrJoin(handlers, ", ");
   return names.empty() ? "" : "the workers offer " + Printable(names, kOffersBytesShown);
 }
 
