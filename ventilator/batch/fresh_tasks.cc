@@ -13,7 +13,7 @@ std::pair<uint64_t, uint64_t> FreshTasks::Peek(uint64_t count) {
 
 void FreshTasks::Take(uint64_t begin, uint64_t end) {
   FANMILL_CHECK(begin == next_ && end <= Reach());
-  for (uint64_t task = begin; task < end; ++task) states_.Hold(task);
+  states_.Hold(begin, end);
   next_ = end;
 }
 

@@ -22,6 +22,9 @@ class TaskStates {
   }
 
   void Hold(uint64_t task) { held_.Set(task); }
+  void Hold(uint64_t begin, uint64_t end) {
+    for (uint64_t task = begin; task < end; ++task) held_.Set(task);
+  }
   bool Release(uint64_t task) { return held_.Clear(task); }  // false: it was not held
   void ReleaseAll() { held_ = {}; }
   // These two return false if the task has ended before. Call PassEnded after them.

@@ -73,7 +73,7 @@ std::pair<uint64_t, uint64_t> WaitingTasks::PeekFor(Instant now, const std::stri
 
 void WaitingTasks::TakeAgain(uint64_t begin, uint64_t end) {
   again_.Remove(begin, end);
-  for (uint64_t task = begin; task < end; ++task) states_.Hold(task);
+  states_.Hold(begin, end);
 }
 
 void WaitingTasks::TakeLonely(uint64_t task) {
