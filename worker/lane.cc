@@ -1,6 +1,34 @@
 #include "worker/lane.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "lib/core/padding.h"
+
 namespace fanmill::worker {
+namespace {
+
+constexpr Duration kLeaseMax = Seconds(600);  // whatever the ventilator says
+
+pb::Envelope EchoOnLane(const Identity& worker, uint64_t lane, uint64_t nonce, bool timed) {
+  pb::Envelope envelope = NewEnvelope(worker);
+  envelope.mutable_probe_echo()->set_lane(lane);
+  envelope.mutable_probe_echo()->set_nonce(nonce);
+  envelope.mutable_probe_echo()->set_timed(timed);
+  return envelope;
+}
+
+}  // namespace
+
+Lane::Lane(SessionContext context, const Leaving& leaving, HeldChunks& held, SlotAccounts& accounts,
+           BatchTable& batches, ResultSpool& results, TaskFlow& tasks)
+    : context_(context),
+      leaving_(leaving),
+      held_(held),
+      accounts_(accounts),
+      batches_(batches),
+      results_(results),
+      tasks_(tasks) {}
 
 void Lane::Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox& outbox) {
   if (endpoint.empty() || epoch < epoch_) return;
@@ -9,7 +37,7 @@ void Lane::Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox
   if (!elsewhere && !newer) return;
   endpoint_ = endpoint;
   epoch_ = epoch;
-  hello_wait_ = hello_every_;
+  hello_wait_ = context_.options.hello_every;
   if (elsewhere) {
     ConnectLease(outbox);
     silent_since_ = now;
@@ -17,12 +45,85 @@ void Lane::Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox
   Lose(now);
 }
 
+void Lane::OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox) {
+  const uint64_t lane = envelope->has_probe() ? envelope->probe().lane() : envelope->tasks().lane();
+  const bool ours =
+      envelope->role() == pb::VENTILATOR && IsOfLane(envelope->epoch()) && lane == token_;
+  if (!ours) return context_.Count("R22");
+  lane_heard_ = now;
+  if (envelope->has_probe()) return OnProbe(now, envelope->probe(), outbox);
+  if (envelope->has_tasks()) return OnChunk(now, std::move(envelope), outbox);
+  context_.Count("stray");
+}
+
+void Lane::OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox) {
+  if (probe.timed()) {  // R138
+    Report(now, 0, outbox, probe.nonce());
+    pb::Envelope echo = EchoOnLane(context_.member.identity(), token_, probe.nonce(), true);
+    // The sink copies the echo into its ack, so the padding goes into the envelope.
+    if (doctor::IsPadded(probe)) doctor::Pad(echo, doctor::kLargeProbeBytes);
+    return outbox.Send(PeerId{Channel::kResults}, std::move(echo));
+  }
+  context_.Count("R23");  // R23
+  nonce_ = probe.nonce();
+  // If probes keep coming for a lease, none of the echoes gets through.
+  const bool echoes_are_lost = now >= echo_due_;
+  if (echoes_are_lost || echo_due_ == kNever) echo_due_ = now + lease_;
+  if (!results_.has_sink()) return;  // echoed when there is one
+  // Where results wait, R42 minds the socket.
+  if (echoes_are_lost && !held_.HasResults()) results_.Reconnect(outbox);
+  Echo(outbox);
+}
+
+void Lane::Echo(Outbox& outbox) const {
+  if (!nonce_.has_value()) return;
+  outbox.Send(PeerId{Channel::kResults},
+              EchoOnLane(context_.member.identity(), token_, *nonce_, false));
+}
+
+void Lane::OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox) {
+  const pb::TaskChunk& chunk = envelope->tasks();
+  Hint(now, chunk.state_version());
+  if (chunk.chunk() <= durable_) return context_.Count("R22");
+  through_ = std::max(through_, chunk.chunk());
+  OnDurable(now, chunk.durable_through(), outbox);
+  if (batches_.IsDead(chunk.batch())) return context_.Count("R93");
+  if (leaving_.leaving()) return context_.Count("chunk_while_leaving");
+  if (held_.Find(chunk.chunk()) != nullptr) return context_.Count("chunk_again");
+  if (held_.chunks().size() >= context_.options.chunks_max) return context_.Count("chunks_full");
+  const bool draining = leaving_.wish() != pb::RUN;
+  tasks_.HoldChunk(now, std::move(envelope), token_, draining, outbox);
+  if (draining) report_due_ = true;
+}
+
+void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
+  if (envelope.role() != pb::VENTILATOR) return context_.Count("stray");
+  if (envelope.epoch() < epoch_) return context_.Count("stale_epoch");
+  silent_since_ = std::max(silent_since_, now);
+  switch (envelope.body_case()) {
+    case pb::Envelope::kLeaseGrant:
+      if (!Grant(now, envelope.epoch(), envelope.lease_grant(), outbox)) context_.Count("R21");
+      batches_.OnGrant(now);
+      return OnVerdicts(now, envelope.lease_grant().verdicts(), outbox);
+    case pb::Envelope::kLeaseReply:
+      return OnReply(now, envelope, outbox);
+    case pb::Envelope::kRecall:
+      if (!IsOfLane(envelope.epoch())) return context_.Count("stale_epoch");
+      report_due_ = true;
+      return tasks_.OnRecall(now, envelope.recall());
+    case pb::Envelope::kSpecReply:
+      return tasks_.OnSpec(now, envelope.spec_reply(), outbox);
+    default:
+      return context_.Count("stray");
+  }
+}
+
 bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbox& outbox) {
   if (grant.lease_us() != 0) {
     lease_ = std::clamp(Micros(static_cast<int64_t>(grant.lease_us())), Millis(100), kLeaseMax);
   }
   paused_ = false;
-  hello_wait_ = hello_every_;
+  hello_wait_ = context_.options.hello_every;
   epoch_ = std::max(epoch_, epoch);
   // Granted again before anything was sent on it: its socket is there already, unless a restarted
   // relay has given the lane another port.
@@ -42,12 +143,34 @@ bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbo
   return true;
 }
 
-void Lane::Lose(Instant now) {
-  granted_ = false;
-  ready_ = false;
-  paused_ = false;
-  word_due_ = now;
-  silent_since_ = std::min(silent_since_, now);  // nobody promised a word any more
+void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
+  const pb::LeaseReply& reply = envelope.lease_reply();
+  Hint(now, reply.state_version());
+  if (reply.unknown()) {  // R20
+    if (!granted_) return;
+    context_.Count("R20");
+    return Lose(now);
+  }
+  if (!IsOfLane(envelope.epoch())) return context_.Count("stale_epoch");
+  if (!reply.ask()) paused_ = false;
+  SetReady(now, reply.ready());
+  if (reply.ready()) {
+    accounts_.BecomeReady(now);
+    context_.Count("ready");  // shows a doctor that the ring has worked
+  }
+  RangeSet dry;
+  RangeSet backing_off;
+  if (RangeSet::Unpack(reply.dry(), UINT32_MAX, &dry) &&
+      RangeSet::Unpack(reply.backing_off(), UINT32_MAX, &backing_off)) {
+    accounts_.SetWhyIdle(now, dry, backing_off);
+  }
+  OnDurable(now, reply.durable_through(), outbox);
+  OnVerdicts(now, reply.verdicts(), outbox);
+  for (const pb::RunningTask& task : reply.stop()) tasks_.StopCopy(task, outbox);
+  if (!reply.ask()) return;
+  // It said when its next word comes, at the latest: its silence counts from then on.
+  silent_since_ = now + std::min(Micros(static_cast<int64_t>(reply.next_us())), kLeaseMax);
+  Report(now, reply.sequence(), outbox);
 }
 
 void Lane::SetReady(Instant now, bool ready) {
@@ -59,11 +182,38 @@ void Lane::SetReady(Instant now, bool ready) {
   ready_ = ready;
 }
 
-bool Lane::OnProbe(Instant now, uint64_t nonce) {
-  nonce_ = nonce;
-  const bool lost = now >= echo_due_;
-  if (lost || echo_due_ == kNever) echo_due_ = now + lease_;
-  return lost;
+void Lane::OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox) {
+  bool socket_is_new = false;
+  for (const pb::Verdict& verdict : verdicts) {
+    HeldChunk* const chunk = held_.Find(verdict.chunk());
+    if (chunk == nullptr) continue;
+    if (verdict.kind() == pb::DROP) {
+      context_.Count("R40");
+      tasks_.Drop(now, *chunk, outbox);
+    } else if (verdict.kind() == pb::RESEND) {
+      results_.Resend(*chunk, &socket_is_new, outbox);
+    }
+  }
+}
+
+void Lane::OnDurable(Instant now, uint64_t through, Outbox& outbox) {  // R41
+  if (through <= durable_) return;
+  durable_ = through;
+  for (auto next = held_.chunks().begin(); next != held_.chunks().end();) {
+    HeldChunk& chunk = (next++)->second;
+    if (chunk.id() > through) return;
+    if (chunk.lane != token_) continue;
+    context_.Count("R41");
+    tasks_.Drop(now, chunk, outbox);
+  }
+}
+
+void Lane::Lose(Instant now) {
+  granted_ = false;
+  ready_ = false;
+  paused_ = false;
+  word_due_ = now;
+  silent_since_ = std::min(silent_since_, now);  // nobody promised a word any more
 }
 
 void Lane::Pause(Instant now, Duration pause) {
@@ -76,8 +226,8 @@ void Lane::Pause(Instant now, Duration pause) {
   paused_until_ = now + lease_;
 }
 
-Lane::Word Lane::Tick(Instant now, Outbox& outbox) {
-  if (endpoint_.empty()) return Word::kNothing;
+void Lane::Tick(Instant now, Outbox& outbox) {
+  if (endpoint_.empty()) return;
   const bool deaf = granted_ && !ready_ && now >= lane_heard_ + lease_;
   if (deaf) token_ = 0;  // granted again or not, its socket is made anew
   // R20: libzmq may have given up on that socket for ever.
@@ -87,11 +237,11 @@ Lane::Word Lane::Tick(Instant now, Outbox& outbox) {
     Lose(now);
   }
   if (paused_ && now >= paused_until_) Lose(now);
-  if ((granted_ && !paused_) || now < word_due_) return Word::kNothing;
+  if ((granted_ && !paused_) || now < word_due_) return;
   word_due_ = now + hello_wait_;
-  if (granted_) return Word::kPaused;
+  if (granted_) return ReportSoon();
   hello_wait_ = std::min(hello_wait_ * 2, lease_ / 2);
-  return Word::kHello;
+  SayHello(outbox);
 }
 
 Instant Lane::NextDeadline() const {
@@ -101,6 +251,59 @@ Instant Lane::NextDeadline() const {
   if (paused_) due = std::min(due, paused_until_);
   if (!granted_ || paused_) due = std::min(due, word_due_);
   return due;
+}
+
+void Lane::SayHello(Outbox& outbox) {  // R20
+  if (leaving_.leaving()) return;
+  pb::Envelope envelope = NewEnvelope(context_.member.identity());
+  pb::LeaseHello& hello = *envelope.mutable_lease_hello();
+  hello.set_number(context_.member.number());
+  hello.set_name(context_.options.name);
+  hello.set_host(context_.options.host);
+  hello.set_slots(context_.options.slots);
+  for (const std::string& handler : context_.options.handlers) hello.add_handlers(handler);
+  const uint64_t named_through = held_.Describe(true, results_.transfer(), hello.mutable_held());
+  if (named_through != 0) context_.Count("held_cut");
+  hello.set_spool_bytes(context_.options.spool_bytes);
+  outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
+}
+
+void Lane::ReportIfDue(Instant now, Outbox& outbox) {
+  if (told_full_ && results_.SpoolRoom() > 0) report_due_ = true;
+  if (std::exchange(report_due_, false) && granted_) Report(now, 0, outbox);
+}
+
+void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe) {
+  pb::Envelope envelope = NewEnvelope(context_.member.identity());
+  pb::LeaseReport& report = *envelope.mutable_lease_report();
+  report.set_sequence(sequence);
+  report.set_probe(probe);
+  report.set_named_through(held_.Describe(false, results_.transfer(), report.mutable_held()));
+  if (report.named_through() != 0) context_.Count("held_cut");
+  for (uint32_t slot = 0; slot < tasks_.schedule().slots(); ++slot) {
+    const Bite* bite = tasks_.schedule().InSlot(slot);
+    if (bite == nullptr || bite->next == bite->end) continue;
+    pb::RunningTask& running = *report.add_running();
+    running.set_slot(slot + 1);
+    running.set_chunk(bite->chunk);
+    running.set_index(bite->next);
+    running.set_batch(bite->batch);
+    running.set_task(held_.Find(bite->chunk)->source->tasks.task(bite->next));
+    running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));
+  }
+  report.set_lane_through(through_);
+  report.set_draining(leaving_.wish() != pb::RUN);
+  report.set_spool_room_bytes(results_.SpoolRoom());
+  report.set_paused(paused_);
+  told_full_ = results_.SpoolRoom() == 0;
+  outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
+}
+
+void Lane::Hint(Instant now, uint64_t state_version) {
+  if (state_version == 0 || state_version == context_.member.state().version()) return;
+  if (state_version == hinted_version_) return;
+  hinted_version_ = state_version;
+  context_.member.News(now);
 }
 
 void Lane::ConnectLease(Outbox& outbox) const {

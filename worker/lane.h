@@ -1,6 +1,6 @@
-// The worker's conversation with the ventilator: whether it has a lane, and which. Decides when to
-// say LeaseHello and when to make the sockets anew; what it says and does with the answers is the
-// session's.
+// Lane: the worker's conversation with the ventilator. Probes and chunks arrive over the lane; the
+// lease carries hellos, reports, verdicts, recalls and specs. It decides whether the worker has a
+// lane, when to send a hello or a report, and when to replace the sockets.
 //
 //   no ventilator known --state--> asking --LeaseGrant--> granted --probe came back--> ready
 //                                    ^                       |
@@ -9,69 +9,70 @@
 #ifndef FANMILL_WORKER_LANE_H_
 #define FANMILL_WORKER_LANE_H_
 
-#include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
-#include "lib/core/instant.h"
-#include "lib/core/message.h"
+#include "worker/batch_table.h"
+#include "worker/leaving.h"
+#include "worker/result_spool.h"
+#include "worker/task_flow.h"
 
 namespace fanmill::worker {
 
 class Lane {
  public:
-  Lane(Duration hello_every, Duration lease)
-      : hello_every_(hello_every), lease_(lease), hello_wait_(hello_every) {}
+  Lane(SessionContext context, const Leaving& leaving, HeldChunks& held, SlotAccounts& accounts,
+       BatchTable& batches, ResultSpool& results, TaskFlow& tasks);
 
   // The cluster's state names the ventilator.
   void Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox& outbox);
-  // Takes the lane. False when it is the one that it has already.
-  bool Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbox& outbox);
-  // There is no lane any more; LeaseHello is due.
-  void Lose(Instant now);
-  // Whether a message of the lease channel is from the newest ventilator known.
-  bool IsCurrent(uint64_t epoch) const { return epoch >= epoch_; }
-  bool IsOfLane(uint64_t epoch) const { return granted_ && epoch == epoch_; }
-  void Heard(Instant now) { silent_since_ = std::max(silent_since_, now); }
-  // It said when its next word comes, at the latest: its silence counts from then on.
-  void Expect(Instant now, Duration next) { silent_since_ = now + std::min(next, kLeaseMax); }
-
-  // A message of the lane came, or a chunk, or word of what is durable.
-  void HeardLane(Instant now) { lane_heard_ = now; }
-  // A probe came. True once in a lease while they keep coming: none of the echoes gets through.
-  bool OnProbe(Instant now, uint64_t nonce);
-  void CameThrough(uint64_t chunk) { through_ = std::max(through_, chunk); }
-  void Durable(uint64_t through) { durable_ = std::max(durable_, through); }
-  // As the ventilator says with every word of its own.
-  void SetReady(Instant now, bool ready);
-
+  void OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
+  void OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  // Echoes the newest probe, unless its echo is known to have arrived.
+  void Echo(Outbox& outbox) const;
+  void ReportSoon() { report_due_ = true; }
+  void ReportIfDue(Instant now, Outbox& outbox);
   // R55: nothing starts until the ventilator has answered.
   void Pause(Instant now, Duration pause);
-  void Answered() { paused_ = false; }
-
-  // Acts on silence. Returns what the session has to say now.
-  enum class Word { kNothing, kHello, kPaused };
-  Word Tick(Instant now, Outbox& outbox);
+  // Acts on silence.
+  void Tick(Instant now, Outbox& outbox);
   Instant NextDeadline() const;
 
   bool granted() const { return granted_; }
   bool paused() const { return paused_; }
-  uint64_t token() const { return token_; }
-  // Of the newest probe, as long as it is not known that its echo got through.
-  std::optional<uint64_t> nonce() const { return nonce_; }
-  uint64_t through() const { return through_; }
-  uint64_t durable() const { return durable_; }
 
  private:
-  static constexpr Duration kLeaseMax = Seconds(600);  // whatever the ventilator says
+  using Verdicts = google::protobuf::RepeatedPtrField<pb::Verdict>;
 
+  void OnProbe(Instant now, const pb::Probe& probe, Outbox& outbox);
+  void OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
+  // Takes the lane. False when it is the one that it has already.
+  bool Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbox& outbox);
+  void OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  // As the ventilator says with every word of its own.
+  void SetReady(Instant now, bool ready);
+  void OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox);
+  void OnDurable(Instant now, uint64_t through, Outbox& outbox);
+  // There is no lane any more; LeaseHello is due.
+  void Lose(Instant now);
+  void SayHello(Outbox& outbox);
+  void Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe = 0);
+  void Hint(Instant now, uint64_t state_version);
   void ConnectLease(Outbox& outbox) const;
+  bool IsOfLane(uint64_t epoch) const { return granted_ && epoch == epoch_; }
 
-  const Duration hello_every_;
-  Duration lease_;
-  Duration hello_wait_;   // from the next word to that after it; grows until there is a lane
-  std::string endpoint_;  // the ventilator's; empty: not known
+  const SessionContext context_;
+  const Leaving& leaving_;
+  HeldChunks& held_;
+  SlotAccounts& accounts_;
+  BatchTable& batches_;
+  ResultSpool& results_;
+  TaskFlow& tasks_;
+  Duration lease_ = context_.options.lease;
+  Duration hello_wait_ = context_.options.hello_every;  // grows until there is a lane
+  std::string endpoint_;                                // the ventilator's; empty: not known
   uint64_t epoch_ = 0;
   bool granted_ = false;
   bool ready_ = false;
@@ -86,6 +87,9 @@ class Lane {
   Instant echo_due_ = kNever;  // since when the echo of a probe is missed; kNever: none is
   Instant word_due_{};         // hello, or paused
   Instant paused_until_{};     // then a new lane is asked for
+  bool report_due_ = false;    // unasked, at the end of this step
+  bool told_full_ = false;     // the last report granted no room
+  uint64_t hinted_version_ = 0;
 };
 
 }  // namespace fanmill::worker

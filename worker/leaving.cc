@@ -3,12 +3,6 @@
 #include <algorithm>
 
 namespace fanmill::worker {
-namespace {
-
-// Ranges of dead batches that are remembered; beyond it the oldest are forgotten.
-constexpr uint64_t kDeadRangesMax = 65536;
-
-}  // namespace
 
 bool Leaving::Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation) {
   if (wish == pb::RUN) return false;
@@ -44,19 +38,6 @@ void Leaving::AddReceipts(pb::Heartbeat& heartbeat) const {
   }
   // R103: who leaves of its own accord gives its word too, in case a wish is under way.
   if (cluster_generation_ == 0 && worker_generation_ == 0) heartbeat.add_receipts();
-}
-
-bool DeadBatches::Kill(uint32_t batch, uint64_t generation) {
-  uint64_t& owed = owed_[batch];
-  owed = std::max(owed, generation);
-  if (dead_.Contains(batch)) return false;
-  dead_.Add(batch);
-  if (dead_.range_count() > kDeadRangesMax) dead_.TakeRun(UINT64_MAX);
-  return true;
-}
-
-void DeadBatches::KeepOwed(const std::set<uint32_t>& listed) {
-  std::erase_if(owed_, [&](const auto& entry) { return !listed.contains(entry.first); });
 }
 
 }  // namespace fanmill::worker

@@ -1,5 +1,4 @@
-// How a worker ends, and how its batches do: which wishes are to be obeyed, and for which of them a
-// receipt is owed.
+// How a worker ends: which wishes are to be obeyed, and for which of them a receipt is owed.
 //
 //   staying --DRAIN--> draining --KILL--> killed       (or at once)
 //                        |                   |
@@ -11,14 +10,11 @@
 #define FANMILL_WORKER_LEAVING_H_
 
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
-#include "lib/core/range_set.h"
 
 namespace fanmill::worker {
 
@@ -64,26 +60,6 @@ class Leaving {
   bool gave_up_results_ = false;
   std::optional<Instant> left_at_;
   bool gone_ = false;
-};
-
-// Batches that were killed. Their numbers are never used again, so that they stay dead.
-class DeadBatches {
- public:
-  // True when the batch was not dead yet.
-  bool Kill(uint32_t batch, uint64_t generation);
-  bool IsDead(uint32_t batch) const { return dead_.Contains(batch); }
-  // The executor was told to stop it, and has not answered yet.
-  void AwaitStop(uint32_t batch) { stopping_.insert(batch); }
-  void Stopped(uint32_t batch) { stopping_.erase(batch); }
-  bool IsStopping(uint32_t batch) const { return stopping_.contains(batch); }
-  // Receipts are owed for batches that the state still lists.
-  void KeepOwed(const std::set<uint32_t>& listed);
-  const std::map<uint32_t, uint64_t>& owed() const { return owed_; }  // batch -> generation
-
- private:
-  RangeSet dead_;
-  std::set<uint32_t> stopping_;
-  std::map<uint32_t, uint64_t> owed_;
 };
 
 }  // namespace fanmill::worker

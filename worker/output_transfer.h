@@ -34,7 +34,6 @@ class OutputTransfer {
   // The socket had no room: the last part goes again, a little later.
   void GoBack(Instant now);
 
-  bool idle() const { return queue_.empty(); }
   uint64_t parts_sent() const { return parts_sent_; }  // those that the socket took
   Instant NextDeadline() const;
 

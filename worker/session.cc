@@ -20,14 +20,7 @@ MemberOptions MemberOptionsOf(const SessionOptions& options) {
 }  // namespace
 
 Session::Session(SessionOptions options)
-    : options_(std::move(options)),
-      member_(MemberOptionsOf(options_)),
-      lane_(options_.hello_every, options_.lease),
-      schedule_(options_.slots, options_.bite, options_.start_gap),
-      accounts_(options_.slots, Instant{}),
-      transfer_(options_.retry_after),
-      departure_(options_.departure),
-      leaving_(options_.leave_after) {
+    : options_(std::move(options)), member_(MemberOptionsOf(options_)) {
   FANMILL_CHECK(options_.incarnation != 0 && options_.slots > 0);
 }
 
@@ -44,9 +37,11 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
                  [&](const Signal& signal) { OnSignal(now, signal, outbox); },
                  [&](const StopAsked& asked) { OnStopAsked(now, asked, outbox); },
-                 [&](const TasksRan& ran) { OnRan(now, ran, outbox); },
-                 [&](const TasksStopped& stopped) { OnStopped(stopped); },
-                 [&](const OutputRead& read) { OnOutputRead(read, outbox); },
+                 [&](const TasksRan& ran) {
+                   if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
+                 },
+                 [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
+                 [&](const OutputRead& read) { results_.OnOutputRead(read, outbox); },
                  [&](const Undeliverable& lost) { OnUndeliverable(now, lost); },
                  [&](const BadFrame&) { Count("bad_frame"); },  // R1
                  [&](const auto&) { Count("stray"); },
@@ -63,9 +58,9 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
     case Channel::kControl:
       return OnControl(now, envelope, outbox);
     case Channel::kLane:
-      return OnLane(now, wire.envelope, outbox);
+      return lane_.OnLane(now, wire.envelope, outbox);
     case Channel::kLease:
-      return OnLease(now, envelope, outbox);
+      return lane_.OnLease(now, envelope, outbox);
     default:
       return Count("stray");
   }
@@ -74,7 +69,7 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
 void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable) {
   Count("undeliverable");
   // What else did not leave comes again by R10, R20 and R31.
-  if (undeliverable.to.channel == Channel::kResults) transfer_.GoBack(now);
+  if (undeliverable.to.channel == Channel::kResults) results_.transfer().GoBack(now);
 }
 
 void Session::NoticePause(Instant now) {  // R55
@@ -89,14 +84,11 @@ void Session::NoticePause(Instant now) {  // R55
 
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
-  Feed(now, outbox);
-  transfer_.Ask(now, outbox);
-  if (told_full_ && SpoolRoom() > 0) report_due_ = true;
-  NewsOfReceipts(now);
+  tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
+  results_.transfer().Ask(now, outbox);
   departure_.SetBusy(now, !held_.chunks().empty());
   MaybeLeave(now, outbox);
-  if (report_due_ && lane_.granted()) Report(now, 0, outbox);
-  report_due_ = false;
+  lane_.ReportIfDue(now, outbox);
 }
 
 void Session::Tick(Instant now, Outbox& outbox) {
@@ -104,20 +96,11 @@ void Session::Tick(Instant now, Outbox& outbox) {
   ticked_ = now;
   leaving_.Tick(now);
   LeaveIfDue(now, outbox);
-  switch (lane_.Tick(now, outbox)) {
-    case worker::Lane::Word::kHello:
-      SayHello(outbox);
-      break;
-    case worker::Lane::Word::kPaused:
-      report_due_ = true;
-      break;
-    case worker::Lane::Word::kNothing:
-      break;
-  }
-  AskSpecs(now, outbox);
-  FlushDueChunks(now, outbox);
+  lane_.Tick(now, outbox);
+  batches_.AskSpecs(now, lane_.granted(), outbox);
+  results_.FlushDueChunks(now, outbox);
   Settle(now, outbox);
-  SayFinished(now, outbox);
+  batches_.SayFinished(now, lane_.granted(), tasks_.schedule().idle(), outbox);
   member_.Tick(now, outbox, [&](pb::Heartbeat& heartbeat) { Fill(now, heartbeat); });
   if (std::string warning = member_.TakeWarning(); !warning.empty()) {
     Count("R18");
@@ -127,12 +110,10 @@ void Session::Tick(Instant now, Outbox& outbox) {
 
 Instant Session::NextDeadline() const {
   if (Done()) return kNever;
-  Instant due = std::min({member_.NextDeadline(), lane_.NextDeadline(), transfer_.NextDeadline(),
-                          leaving_.NextDeadline(), departure_.NextDeadline(), specs_due_,
-                          words_due_, start_due_});
-  if (!flush_due_.empty()) due = std::min(due, flush_due_.front().due);
   // Where nothing is due for longer than a lease, a pause that long would not be noticed.
-  return std::min(due, ticked_ + options_.lease / 2);
+  return std::min({member_.NextDeadline(), lane_.NextDeadline(), results_.NextDeadline(),
+                   leaving_.NextDeadline(), departure_.NextDeadline(), batches_.NextDeadline(),
+                   tasks_.NextDeadline(), ticked_ + options_.lease / 2});
 }
 
 bool Session::Done() const { return leaving_.gone() || !member_.refused().empty(); }
@@ -143,17 +124,158 @@ int Session::ExitCode() const {
 
 void Session::CheckInvariants() const {
   held_.CheckInvariants();
-  schedule_.CheckInvariants(held_);
+  tasks_.schedule().CheckInvariants(held_);
   FANMILL_CHECK(held_.chunks().size() <= options_.chunks_max);
   for (const auto& [id, chunk] : held_.chunks()) {
-    FANMILL_CHECK(!dead_.IsDead(chunk.batch()) || (chunk.forsaken && chunk.in_slots > 0),
+    FANMILL_CHECK(!batches_.IsDead(chunk.batch()) || (chunk.forsaken && chunk.in_slots > 0),
                   "a dead batch may only have running tasks");
   }
-  for (const auto& [batch, generation] : dead_.owed()) {
-    FANMILL_CHECK(dead_.IsStopping(batch) || schedule_.BusyWith(batch) == 0,
-                  "running tasks of a dead batch must be stopping");
+  for (uint32_t slot = 0; slot < options_.slots; ++slot) {
+    const worker::Bite* bite = tasks_.schedule().InSlot(slot);
+    FANMILL_CHECK(
+        bite == nullptr || !batches_.IsDead(bite->batch) || batches_.IsStopping(bite->batch),
+        "running tasks of a dead batch must be stopping");
   }
-  FANMILL_CHECK(!leaving_.leaving() || schedule_.busy() == 0, "a leaving worker must be idle");
+  FANMILL_CHECK(!leaving_.leaving() || running() == 0, "a leaving worker must be idle");
+}
+
+void Session::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
+  const Member::Event event = member_.Handle(now, envelope, outbox);
+  if (member_.FarewellAnswered()) leaving_.Answered();
+  switch (event) {
+    case Member::Event::kNothing:
+      return;
+    case Member::Event::kWelcomed:
+      Count("R10");
+      return OnState(now, outbox);
+    case Member::Event::kNewState:
+      Count("R12");
+      return OnState(now, outbox);
+    case Member::Event::kRefused:
+      notices_.push_back("the controller at " + options_.controller +
+                         " rejected this worker: " + member_.refused());
+      return;
+  }
+}
+
+void Session::OnState(Instant now, Outbox& outbox) {
+  const pb::ClusterState& state = member_.state();
+  if (results_.KnowSink(outbox)) lane_.Echo(outbox);  // R23: the next probe may take long to come.
+  lane_.Know(now, state.ventilator_epoch(), state.ventilator().lease(), outbox);
+  for (const pb::BatchState& batch : state.batches()) OnBatchState(now, batch, outbox);
+  tasks_.ForgetBatches();
+  Obey(now, state.wish(), true, state.generation(), outbox);
+  for (const pb::WorkerWish& wish : state.workers()) {
+    if (wish.number() != member_.number()) continue;
+    Obey(now, wish.wish(), false, wish.generation(), outbox);
+  }
+}
+
+void Session::OnBatchState(Instant now, const pb::BatchState& state, Outbox& outbox) {
+  const uint32_t batch = state.batch();
+  if (state.generation() != 0) tasks_.KillBatch(now, batch, state.generation(), outbox);
+  const auto ago = [now](uint64_t age_us) {
+    const auto most = static_cast<uint64_t>(std::max<int64_t>(0, now.time_since_epoch().count()));
+    return now - Micros(static_cast<int64_t>(std::min(age_us, most)));
+  };
+  if (state.started()) accounts_.BatchStarted(now, batch, ago(state.start_age_us()));
+  if (!state.ended()) return;
+  const Instant end = ago(state.end_age_us());
+  const Instant start = state.started() ? ago(state.start_age_us()) : end;
+  if (accounts_.BatchEnded(now, batch, start, end)) member_.News(now);  // the report waits for it
+}
+
+void Session::OnSignal(Instant now, const Signal& signal, Outbox& outbox) {  // R13
+  Count("R13");
+  member_.OnSignal(now);
+  const bool kill = signal.verb == Signal::Verb::kKill;
+  if (!kill && signal.verb != Signal::Verb::kDrain) return;
+  const pb::Wish wish = kill ? pb::KILL : pb::DRAIN;
+  switch (signal.topic) {
+    case Signal::Topic::kAll:
+      return Obey(now, wish, true, signal.generation, outbox);
+    case Signal::Topic::kWorker:
+      if (signal.id != member_.number()) return;
+      return Obey(now, wish, false, signal.generation, outbox);
+    case Signal::Topic::kBatch:
+      if (kill) tasks_.KillBatch(now, signal.id, signal.generation, outbox);
+      return;
+  }
+}
+
+void Session::OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox) {  // R103
+  Count("R103");
+  departure_.OnStopSignal(now);
+  if (asked.times > 1) {
+    notices_.push_back("stopping at once: killing the running tasks (" + std::to_string(running()) +
+                       ")");
+    return Obey(now, pb::KILL, false, 0, outbox);
+  }
+  notices_.push_back("stopping: taking no more tasks and waiting for the running ones (" +
+                     std::to_string(running()) + "); a second signal kills them");
+  Obey(now, pb::DRAIN, false, 0, outbox);
+}
+
+void Session::LeaveIfDue(Instant now, Outbox& outbox) {  // R130
+  const worker::Departure::Reason due = departure_.TakeDue(now);
+  if (due.wish <= leaving_.wish()) return;
+  Count("R130");
+  notices_.push_back((due.wish == pb::KILL ? "stopping the running tasks and leaving: "
+                                           : "taking no more tasks and leaving: ") +
+                     due.text);
+  Obey(now, due.wish, false, 0, outbox);
+}
+
+void Session::Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation, Outbox& outbox) {
+  if (!leaving_.Obey(now, wish, cluster, generation)) return;
+  Count(wish == pb::KILL ? "R101" : "R100");
+  accounts_.BecomeDraining(now);
+  member_.News(now);  // status shows that it drains
+  tasks_.GiveBackAll(now);
+  lane_.ReportSoon();
+  if (wish != pb::KILL) {
+    outbox.Send(PeerId{Channel::kExecutor}, DrainSlots());
+  } else if (leaving_.BeginSweep()) {
+    outbox.Send(PeerId{Channel::kExecutor}, StopTasks{0, false});
+  }
+}
+
+void Session::OnStopped(Instant now, const TasksStopped& stopped) {
+  if (stopped.left > 0) {
+    notices_.push_back(
+        "could not kill all processes of " +
+        (stopped.batch == 0 ? "the tasks" : "batch " + std::to_string(stopped.batch)) + " (" +
+        std::to_string(stopped.left) +
+        " left), so this worker does not confirm that they have ended. Find them with ps, and kill "
+        "them as their owner");
+  }
+  if (stopped.batch == 0) {
+    lane_.ReportSoon();  // the last word on what goes back
+    return leaving_.Swept(stopped.left == 0);
+  }
+  if (stopped.left == 0) batches_.Stopped(now, stopped.batch);
+}
+
+void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
+  batches_.AddReceipts(heartbeat);
+  leaving_.AddReceipts(heartbeat);
+  for (const pb::BatchState& batch : member_.state().batches()) {  // R95
+    if (!accounts_.Knows(batch.batch()) || !(batch.ended() || leaving_.leaving())) continue;
+    *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
+  }
+  heartbeat.set_running(running());
+  heartbeat.set_leaving(leaving_.leaving());
+  heartbeat.set_draining(leaving_.wish() != pb::RUN);
+}
+
+void Session::MaybeLeave(Instant now, Outbox& outbox) {
+  if (leaving_.wish() == pb::RUN || leaving_.leaving() || running() > 0) return;
+  if (leaving_.WaitsForResults() && held_.HasResults()) return;
+  if (leaving_.BeginSweep()) outbox.Send(PeerId{Channel::kExecutor}, StopTasks{0, false});
+  if (!leaving_.swept()) return;
+  leaving_.Leave(now);
+  if (!member_.joined()) return leaving_.Answered();  // nobody knows this worker
+  member_.News(now);
 }
 
 }  // namespace fanmill

@@ -99,13 +99,6 @@ void SlotSchedule::Free(uint32_t slot) {
   idle_.push_back(slot);
 }
 
-uint32_t SlotSchedule::BusyWith(uint32_t batch) const {
-  return static_cast<uint32_t>(
-      std::count_if(bites_.begin(), bites_.end(), [batch](const std::optional<Bite>& bite) {
-        return bite.has_value() && bite->batch == batch;
-      }));
-}
-
 Instant SlotSchedule::OldestStart() const {
   Instant oldest = kNever;
   for (const std::optional<Bite>& bite : bites_) {

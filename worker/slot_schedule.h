@@ -53,7 +53,6 @@ class SlotSchedule {
   uint32_t slots() const { return static_cast<uint32_t>(bites_.size()); }
   uint32_t idle() const { return static_cast<uint32_t>(idle_.size()); }
   uint32_t busy() const { return slots() - idle(); }
-  uint32_t BusyWith(uint32_t batch) const;
   Instant OldestStart() const;  // of the tasks that run; kNever: none does
   void ForgetBatch(uint32_t batch) { learned_.erase(batch); }
 

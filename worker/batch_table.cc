@@ -1,0 +1,149 @@
+#include "worker/batch_table.h"
+
+#include <utility>
+
+#include "lib/core/task_set.h"
+
+namespace fanmill::worker {
+namespace {
+
+constexpr uint64_t kWaitingPerWord = 4;  // tasks that wait here, for each that a word tells of
+// Ranges of dead batches that are remembered; beyond it the oldest are forgotten.
+constexpr uint64_t kDeadRangesMax = 65536;
+
+}  // namespace
+
+void BatchTable::Prepare(Instant now, uint32_t batch, Outbox& outbox) {  // R25
+  Record& record = records_[batch];
+  if (record.spec != nullptr || record.ask_due != kNever) return;
+  context_.Count("R25");
+  record.ask_due = now;
+  record.wait = context_.options.ask_every;
+  AskSpecs(now, true, outbox);
+}
+
+void BatchTable::AskSpecs(Instant now, bool has_lane, Outbox& outbox) {
+  specs_due_ = kNever;
+  if (!has_lane) return;  // a grant makes them due
+  for (auto& [batch, record] : records_) {
+    if (now >= record.ask_due) {
+      pb::Envelope envelope = NewEnvelope(context_.member.identity());
+      envelope.mutable_spec_request()->set_batch(batch);
+      outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
+      record.ask_due = now + record.wait;
+      record.wait = std::min(record.wait * 2, context_.options.lease / 2);
+    }
+    specs_due_ = std::min(specs_due_, record.ask_due);
+  }
+}
+
+void BatchTable::OnGrant(Instant now) {
+  specs_due_ = now;
+  for (auto& [batch, record] : records_) {
+    if (record.ask_due != kNever) record.ask_due = now;
+    record.wait = context_.options.ask_every;
+  }
+}
+
+bool BatchTable::OnSpec(const pb::SpecReply& reply) {
+  const auto found = records_.find(reply.batch());
+  if (found == records_.end() || found->second.ask_due == kNever) return false;
+  found->second.ask_due = kNever;
+  if (!reply.unknown()) found->second.spec = std::make_shared<const pb::Spec>(reply.spec());
+  return true;
+}
+
+const pb::Spec* BatchTable::SpecOf(uint32_t batch) const {
+  const auto found = records_.find(batch);
+  return found == records_.end() ? nullptr : found->second.spec.get();
+}
+
+std::shared_ptr<const pb::Spec> BatchTable::Hand(uint32_t batch) {
+  Record& record = records_.at(batch);
+  record.ran = true;
+  return record.spec;
+}
+
+void BatchTable::AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, uint32_t failed,
+                         Duration run, uint32_t idle_slots) {
+  if (tasks == 0) return;
+  Word& word = records_[chunk.batch()].word;
+  if (chunk.finished() && !chunk.forsaken && chunk.returned.empty()) {
+    word.chunks.push_back(chunk.id());
+  }
+  word.tasks += tasks;
+  word.failed += failed;
+  word.run_us += static_cast<uint64_t>(std::max<int64_t>(0, run.count()));
+  // While much more waits here than has ended, nobody needs to hear of it for more to come in time.
+  const uint64_t waiting = held_.WaitingOf(chunk.batch());
+  const bool hungry = idle_slots > 0 && waiting == 0;
+  const bool worth_it = word.tasks * kWaitingPerWord >= waiting;
+  const Duration patience =
+      worth_it ? context_.options.finished_every : context_.options.flush_every;
+  words_due_ = std::min(words_due_, hungry ? now : now + patience);
+}
+
+void BatchTable::SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Outbox& outbox) {
+  if (now < words_due_) return;
+  words_due_ = kNever;
+  for (auto& [batch, record] : records_) {
+    const Word word = std::exchange(record.word, {});
+    if (word.tasks == 0 || !has_lane) continue;
+    pb::Envelope envelope = NewEnvelope(context_.member.identity());
+    pb::Finished& finished = *envelope.mutable_finished();
+    finished.set_batch(batch);
+    PackDeltas(word.chunks, finished.mutable_chunks());
+    finished.set_tasks(word.tasks);
+    finished.set_failed(word.failed);
+    finished.set_run_us(word.run_us);
+    finished.set_idle_slots(idle_slots);
+    outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
+  }
+}
+
+bool BatchTable::Kill(Instant now, uint32_t batch, uint64_t generation) {
+  Record& record = records_[batch];
+  const bool was_alive = !IsDead(batch);
+  if (was_alive) {
+    dead_.Add(batch);
+    if (dead_.range_count() > kDeadRangesMax) dead_.TakeRun(UINT64_MAX);
+    record.word = {};
+    record.stopping = record.ran;
+  }
+  if (!record.owed.has_value() && !record.stopping) context_.member.News(now);  // a new receipt
+  record.owed = std::max(record.owed.value_or(0), generation);
+  return was_alive;
+}
+
+void BatchTable::Stopped(Instant now, uint32_t batch) {
+  if (!IsStopping(batch)) return;
+  Record& record = records_.at(batch);
+  record.stopping = false;
+  if (record.owed.has_value()) context_.member.News(now);  // a new receipt
+}
+
+bool BatchTable::IsStopping(uint32_t batch) const {
+  return records_.contains(batch) && records_.at(batch).stopping;
+}
+
+void BatchTable::AddReceipts(pb::Heartbeat& heartbeat) const {
+  for (const auto& [batch, record] : records_) {
+    if (!record.owed.has_value() || record.stopping) continue;
+    pb::Receipt& receipt = *heartbeat.add_receipts();
+    receipt.set_batch(batch);
+    receipt.set_generation(*record.owed);
+  }
+}
+
+void BatchTable::ForgetOthers(const std::set<uint32_t>& listed, const std::set<uint32_t>& in_use) {
+  for (auto next = records_.begin(); next != records_.end();) {
+    const auto entry = next++;
+    auto& [batch, record] = *entry;
+    if (!listed.contains(batch)) record.owed.reset();
+    if (in_use.contains(batch)) continue;
+    record = {.word = std::move(record.word), .stopping = record.stopping};
+    if (record.word.tasks == 0 && !record.stopping) records_.erase(entry);
+  }
+}
+
+}  // namespace fanmill::worker

@@ -1,0 +1,77 @@
+// BatchTable: one record for each batch on this worker. It decides whether the tasks of a batch may
+// start, when to ask for its spec, when to report its ended tasks, and when a receipt is due.
+#ifndef FANMILL_WORKER_BATCH_TABLE_H_
+#define FANMILL_WORKER_BATCH_TABLE_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "lib/core/range_set.h"
+#include "worker/held_chunks.h"
+#include "worker/session_context.h"
+
+namespace fanmill::worker {
+
+class BatchTable {
+ public:
+  BatchTable(SessionContext context, const HeldChunks& held) : context_(context), held_(held) {}
+
+  // Returns true if the batch has everything that its tasks need to start.
+  bool MayStart(uint32_t batch) const { return !IsDead(batch) && SpecOf(batch) != nullptr; }
+  // Requests what the batch lacks, unless a request is under way. REQUIRES: the worker has a lane.
+  void Prepare(Instant now, uint32_t batch, Outbox& outbox);
+  void AskSpecs(Instant now, bool has_lane, Outbox& outbox);
+  void OnGrant(Instant now);
+  bool OnSpec(const pb::SpecReply& reply);       // returns false if no request was under way
+  const pb::Spec* SpecOf(uint32_t batch) const;  // null if it is not here
+  // Notes that a slot gets tasks of the batch, and returns the spec. REQUIRES: MayStart.
+  std::shared_ptr<const pb::Spec> Hand(uint32_t batch);
+
+  void AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, uint32_t failed, Duration run,
+               uint32_t idle_slots);
+  void SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Outbox& outbox);
+
+  // Returns true if the batch was not dead yet. If it ran here, it is stopping until Stopped.
+  bool Kill(Instant now, uint32_t batch, uint64_t generation);
+  void Stopped(Instant now, uint32_t batch);
+  bool IsDead(uint32_t batch) const { return dead_.Contains(batch); }
+  bool IsStopping(uint32_t batch) const;
+  void AddReceipts(pb::Heartbeat& heartbeat) const;
+
+  // `listed` has the batches of the newest state. `in_use` also has those of the held chunks.
+  void ForgetOthers(const std::set<uint32_t>& listed, const std::set<uint32_t>& in_use);
+  Instant NextDeadline() const { return std::min(specs_due_, words_due_); }
+
+ private:
+  struct Word {  // of Finished
+    std::vector<uint64_t> chunks;
+    uint64_t tasks = 0;
+    uint64_t failed = 0;  // of these
+    uint64_t run_us = 0;
+  };
+  struct Record {
+    std::shared_ptr<const pb::Spec> spec = nullptr;
+    Instant ask_due = kNever;  // kNever: no request for the spec is under way
+    Duration wait{0};          // from one request to the next
+    Word word;
+    bool ran = false;                   // a slot was handed tasks of it
+    bool stopping = false;              // the executor has not answered StopTasks yet
+    std::optional<uint64_t> owed = {};  // the generation of its receipt, while it is listed
+  };
+
+  const SessionContext context_;
+  const HeldChunks& held_;
+  std::map<uint32_t, Record> records_;
+  RangeSet dead_;  // outlives the records: the number of a batch is never used again
+  Instant specs_due_ = kNever;
+  Instant words_due_ = kNever;
+};
+
+}  // namespace fanmill::worker
+
+#endif  // FANMILL_WORKER_BATCH_TABLE_H_

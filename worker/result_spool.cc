@@ -1,0 +1,121 @@
+#include "worker/result_spool.h"
+
+#include <algorithm>
+
+#include "lib/core/check.h"
+
+namespace fanmill::worker {
+
+bool ResultSpool::KnowSink(Outbox& outbox) {
+  const pb::ClusterState& state = context_.member.state();
+  if (state.sink().results().empty()) return false;
+  if (state.sink().results() == sink_endpoint_ && state.sink_epoch() == sink_epoch_) return false;
+  sink_endpoint_ = state.sink().results();
+  sink_epoch_ = state.sink_epoch();
+  outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
+  return true;
+}
+
+void ResultSpool::Reconnect(Outbox& outbox) {
+  context_.Count("results_socket_anew");
+  outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
+}
+
+void ResultSpool::Send(Instant now, HeldChunk& chunk, Outbox& outbox) {
+  if (chunk.finished()) {
+    Flush(chunk, outbox);
+    EraseIfOver(chunk, outbox);
+  } else if (!chunk.pending.empty() && !chunk.flush_waits) {
+    chunk.flush_waits = true;
+    flush_due_.push_back({now + context_.options.flush_every, chunk.id()});
+  }
+}
+
+void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
+  if (chunk.pending.empty()) return;
+  const ResultSender sender{context_.member.identity(), context_.member.number(),
+                            context_.options.host, accounts_.Origin(chunk.batch()), unix_offset_};
+  std::vector<ResultPacket> packets =
+      PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
+                  std::exchange(chunk.pending, {}), !chunk.packed);
+  chunk.packed = true;
+  for (ResultPacket& packet : packets) {
+    const bool large = !packet.large.empty();
+    if (large) {
+      transfer_.Queue(chunk.id(), packet);
+    } else {
+      outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
+    }
+    // What is not wanted any more is sent and not kept, but for outputs that are yet to be read.
+    if (large || !chunk.forsaken) held_.Keep(chunk, std::move(packet));
+  }
+}
+
+void ResultSpool::FlushDueChunks(Instant now, Outbox& outbox) {
+  while (!flush_due_.empty() && flush_due_.front().due <= now) {
+    HeldChunk* const chunk = held_.Find(flush_due_.front().chunk);
+    flush_due_.pop_front();
+    if (chunk == nullptr) continue;
+    chunk->flush_waits = false;
+    Flush(*chunk, outbox);
+    EraseIfOver(*chunk, outbox);
+  }
+}
+
+void ResultSpool::Resend(HeldChunk& chunk, bool* socket_is_new, Outbox& outbox) {  // R42
+  context_.Count("R42");
+  ++chunk.resends;
+  // A socket that takes parts is alive, only slow; a new one would lose what waits in it.
+  const bool moves = transfer_.parts_sent() > parts_at_resend_;
+  parts_at_resend_ = transfer_.parts_sent();
+  if (chunk.resends > 1 && !moves && !*socket_is_new && has_sink()) {
+    Reconnect(outbox);
+    *socket_is_new = true;
+  }
+  const bool under_way = transfer_.Has(chunk.id());
+  for (const ResultPacket& packet : chunk.packets) {
+    if (packet.large.empty()) {
+      outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
+    } else if (!under_way) {
+      transfer_.Queue(chunk.id(), packet);
+    }
+  }
+}
+
+void ResultSpool::Discard(HeldChunk& chunk, Outbox& outbox) {
+  DropResults(chunk, outbox);
+  EraseIfOver(chunk, outbox);
+}
+
+void ResultSpool::DropResults(HeldChunk& chunk, Outbox& outbox) {
+  transfer_.Forget(chunk.id());
+  for (const uint64_t handle : held_.DropResults(chunk)) {
+    outbox.Send(PeerId{Channel::kExecutor}, OutputDone{handle});
+  }
+}
+
+void ResultSpool::EraseIfOver(HeldChunk& chunk, Outbox& outbox) {
+  if (!chunk.forsaken || chunk.in_slots > 0 || transfer_.Has(chunk.id())) return;
+  FANMILL_CHECK(chunk.pending.empty());
+  DropResults(chunk, outbox);
+  held_.Erase(chunk.id());
+}
+
+void ResultSpool::OnOutputRead(const OutputRead& read, Outbox& outbox) {
+  if (read.bytes.empty()) context_.Count("output_short");
+  const std::optional<uint64_t> through =
+      transfer_.OnRead(context_.member.identity(), read, outbox);
+  if (!through.has_value()) return;
+  context_.Count("large_output");
+  EraseIfOver(*held_.Find(*through), outbox);
+}
+
+uint64_t ResultSpool::SpoolRoom() const {
+  return context_.options.spool_bytes - std::min(context_.options.spool_bytes, held_.spool_bytes());
+}
+
+Instant ResultSpool::NextDeadline() const {
+  return std::min(transfer_.NextDeadline(), flush_due_.empty() ? kNever : flush_due_.front().due);
+}
+
+}  // namespace fanmill::worker

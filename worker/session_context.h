@@ -1,0 +1,51 @@
+// The options of a session, and the context that all its parts share.
+#ifndef FANMILL_WORKER_SESSION_CONTEXT_H_
+#define FANMILL_WORKER_SESSION_CONTEXT_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lib/core/member.h"
+#include "worker/departure.h"
+
+namespace fanmill {
+
+struct SessionOptions {
+  uint64_t incarnation = 0;  // random, not 0
+  uint64_t directory = 0;
+  uint64_t seed = 0;
+  std::string version, host, name;
+  uint64_t pid = 0;
+  std::string controller;  // numeric endpoint of its control ROUTER
+  uint32_t slots = 1;
+  std::vector<std::string> handlers;
+  uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun
+  uint32_t chunks_max = 4096;        // held at a time; what comes above is refused
+
+  Duration hello_every = Millis(500);
+  Duration lease = Seconds(5);
+  Duration pause_after = Seconds(1);    // a tick that late was a pause
+  Duration ask_every = Millis(500);     // for a spec; then ever more rarely
+  Duration flush_every = Millis(25);    // results of a chunk that goes on wait at most so long
+  Duration finished_every = Millis(1);  // likewise Finished words that are worth one
+  Duration bite = Millis(10);         // work that a slot is handed at a time, or a few short tasks
+  Duration start_gap{0};              // least time between the starts of two tasks
+  Duration retry_after = Millis(20);  // a part of an output that found no room
+  Duration leave_after = Seconds(1);
+  Duration signal_patience = Millis(500);
+  worker::DepartureOptions departure;
+};
+
+struct SessionContext {
+  void Count(const char* what) const { ++counters[what]; }
+
+  const SessionOptions& options;
+  Member& member;
+  std::map<std::string, uint64_t>& counters;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_SESSION_CONTEXT_H_

@@ -1,0 +1,177 @@
+#include "worker/task_flow.h"
+
+#include <algorithm>
+#include <set>
+
+#include "lib/core/check.h"
+
+namespace fanmill::worker {
+
+void TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
+                         bool draining, Outbox& outbox) {
+  HeldChunk& chunk = *held_.Add(std::make_shared<const TaskSource>(std::move(envelope)), lane);
+  accounts_.TasksCame(now, chunk.batch());
+  if (draining) {  // R100
+    chunk.GiveBack(chunk.waiting());
+  } else if (batches_.MayStart(chunk.batch())) {
+    schedule_.Enqueue(chunk);
+  } else {
+    batches_.Prepare(now, chunk.batch(), outbox);
+  }
+  Changed(now, chunk);
+}
+
+void TaskFlow::OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox) {
+  if (!batches_.OnSpec(reply)) return context_.Count("spec_again");
+  for (const uint64_t id : held_.OfBatch(reply.batch())) {
+    if (reply.unknown()) Drop(now, *held_.Find(id), outbox);  // R25
+    if (batches_.MayStart(reply.batch())) schedule_.Enqueue(*held_.Find(id));
+  }
+}
+
+void TaskFlow::Feed(Instant now, bool may_start, Outbox& outbox) {
+  start_due_ = kNever;
+  if (!may_start) return;
+  const bool full = results_.SpoolRoom() == 0;  // R41: chunks that have begun go on, to free room
+  while (const auto start = schedule_.Next(now, held_, full)) Hand(now, *start, outbox);
+  start_due_ = schedule_.NextStart(now);
+}
+
+void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox) {
+  HeldChunk& chunk = *held_.Find(start.bite.chunk);
+  const ChunkTasks& tasks = chunk.source->tasks;
+  RunTasks run;
+  run.slot = start.slot;
+  run.batch = start.bite.batch;
+  run.spec = batches_.Hand(run.batch);
+  run.tasks.reserve(start.bite.end - start.bite.next);
+  for (uint32_t i = start.bite.next; i < start.bite.end; ++i) {
+    run.tasks.push_back({start.bite.chunk, i, tasks.task(i), tasks.attempt(i), tasks.payload(i)});
+  }
+  run.owner = chunk.source;
+  accounts_.Hand(now, start.slot, start.bite.batch, start.bite.retry);
+  outbox.Send(PeerId{Channel::kExecutor}, std::move(run));
+  Changed(now, chunk);
+}
+
+bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
+  const Bite* const bite = schedule_.InSlot(ran.slot);
+  FANMILL_CHECK(bite != nullptr, "an empty slot reported tasks");
+  HeldChunk& chunk = *held_.Find(bite->chunk);
+  results_.set_unix_offset(ran.unix_offset);
+  Duration run = ran.ok_run;
+  Duration stopped_run{0};
+  uint32_t ended = ran.ok_count;
+  uint32_t failed = 0;
+  if (ran.ok_count > 0) TakePlain(chunk, ran);
+  for (const TaskOutcome& outcome : ran.outcomes) {
+    if (TakeOutcome(chunk, ran.slot, outcome, outbox)) {
+      stopped_run += outcome.run;
+      continue;
+    }
+    run += outcome.run;
+    ++ended;
+    failed += outcome.status == pb::OK ? 0 : 1;
+  }
+  accounts_.Ran(now, ran.slot, ran.began, ran.ended, ran.idle, stopped_run);
+  const auto stopped = static_cast<uint32_t>(ran.ok_count + ran.outcomes.size() - ended);
+  schedule_.Ran(now, ran.slot, ended, stopped, run);
+  if (ran.idle) schedule_.Free(ran.slot);
+  if (batches_.IsDead(chunk.batch())) {  // R92
+    results_.Discard(chunk, outbox);
+  } else {
+    batches_.AddWord(now, chunk, ended, failed, run, schedule_.idle());
+    results_.Send(now, chunk, outbox);
+  }
+  return stopped > 0;
+}
+
+void TaskFlow::TakePlain(HeldChunk& chunk, const TasksRan& ran) {
+  FANMILL_CHECK(ran.chunk == chunk.id());
+  chunk.Ended(ran.ok_first, ran.ok_first + ran.ok_count);
+  chunk.pending.plain.push_back({ran.ok_first, ran.ok_count, ran.ok_run, ran.slot, ran.ok_began});
+}
+
+bool TaskFlow::TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome,
+                           Outbox& outbox) {
+  FANMILL_CHECK(outcome.chunk == chunk.id());
+  if (outcome.status == pb::CANCELLED) {  // R66
+    context_.Count("R66");
+    chunk.Stopped(outcome.index, outcome.begun);
+    for (const uint64_t handle : SpillsOf(outcome)) {
+      outbox.Send(PeerId{Channel::kExecutor}, OutputDone{handle});
+    }
+    return true;
+  }
+  chunk.Ended(outcome.index, outcome.index + 1);
+  chunk.pending.others.push_back({outcome, slot});
+  // The spec is gone if the batch has ended meanwhile.
+  if (const pb::Spec* spec = batches_.SpecOf(chunk.batch());
+      outcome.status != pb::OK && spec != nullptr) {
+    chunk.pending.others.back().error_line = ErrorLineOf(
+        outcome, *spec, chunk.source->tasks.payload(outcome.index), context_.options.host);
+  }
+  return false;
+}
+
+void TaskFlow::OnRecall(Instant now, const pb::Recall& recall) {  // R43
+  context_.Count("R43");
+  uint64_t left = recall.tasks();
+  for (auto last = held_.chunks().rbegin(); last != held_.chunks().rend() && left > 0; ++last) {
+    HeldChunk& chunk = last->second;
+    if (chunk.batch() != recall.batch() || chunk.waiting() == 0) continue;
+    left -= chunk.GiveBack(static_cast<uint32_t>(std::min<uint64_t>(left, chunk.waiting())));
+    Changed(now, chunk);
+  }
+}
+
+void TaskFlow::GiveBackAll(Instant now) {
+  for (auto& [id, chunk] : held_.chunks()) {
+    if (chunk.GiveBack(chunk.waiting()) > 0) Changed(now, chunk);
+  }
+}
+
+void TaskFlow::StopCopy(const pb::RunningTask& task, Outbox& outbox) {  // R149
+  const uint32_t slot = task.slot() - 1;
+  const Bite* bite = slot < schedule_.slots() ? schedule_.InSlot(slot) : nullptr;
+  if (bite == nullptr || bite->chunk != task.chunk() || bite->next != task.index()) return;
+  context_.Count("R149");
+  outbox.Send(PeerId{Channel::kExecutor}, StopAttempt{slot, task.chunk(), task.index()});
+}
+
+void TaskFlow::Drop(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R40
+  if (chunk.forsaken) return;
+  chunk.Forsake();
+  Changed(now, chunk);
+  results_.Discard(chunk, outbox);
+}
+
+void TaskFlow::KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox) {  // R92
+  if (!batches_.Kill(now, batch, generation)) return;
+  context_.Count("R92");
+  for (const uint64_t id : held_.OfBatch(batch)) Drop(now, *held_.Find(id), outbox);
+  // What its ended tasks left behind in other sessions is stopped too.
+  if (!batches_.IsStopping(batch)) return;
+  accounts_.BatchStopped(batch);
+  outbox.Send(PeerId{Channel::kExecutor}, StopTasks{batch, false});
+}
+
+void TaskFlow::ForgetBatches() {
+  std::set<uint32_t> listed;
+  for (const pb::BatchState& each : context_.member.state().batches()) listed.insert(each.batch());
+  std::set<uint32_t> in_use = listed;
+  for (const auto& [id, chunk] : held_.chunks()) in_use.insert(chunk.batch());
+  batches_.ForgetOthers(listed, in_use);
+  for (const uint32_t batch : accounts_.Batches()) {
+    if (in_use.contains(batch)) continue;
+    accounts_.Forget(batch);
+    schedule_.ForgetBatch(batch);
+  }
+}
+
+void TaskFlow::Changed(Instant now, HeldChunk& chunk) {
+  held_.Recount(chunk);
+  accounts_.SetWaitingHere(now, chunk.batch(), held_.WaitingOf(chunk.batch()) > 0);
+}
+
+}  // namespace fanmill::worker

@@ -1,0 +1,58 @@
+// TaskFlow: moves tasks from the held chunks through the slots, and their outcomes to the spool. It
+// decides when tasks start, and which ones are given back, dropped or stopped.
+#ifndef FANMILL_WORKER_TASK_FLOW_H_
+#define FANMILL_WORKER_TASK_FLOW_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "worker/batch_table.h"
+#include "worker/result_spool.h"
+#include "worker/slot_schedule.h"
+
+namespace fanmill::worker {
+
+class TaskFlow {
+ public:
+  TaskFlow(SessionContext context, HeldChunks& held, SlotAccounts& accounts, BatchTable& batches,
+           ResultSpool& results)
+      : context_(context), held_(held), accounts_(accounts), batches_(batches), results_(results) {}
+
+  // `lane` is the token of the chunk's lane. A draining worker gives the tasks back at once.
+  void HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
+                 bool draining, Outbox& outbox);
+  void OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
+  void Feed(Instant now, bool may_start, Outbox& outbox);
+  // Returns true if tasks were stopped before they ended.
+  bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
+
+  void OnRecall(Instant now, const pb::Recall& recall);
+  void GiveBackAll(Instant now);
+  void StopCopy(const pb::RunningTask& task, Outbox& outbox);
+  void Drop(Instant now, HeldChunk& chunk, Outbox& outbox);
+  void KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox);
+  // Forgets the batches that are neither in the state nor in a held chunk.
+  void ForgetBatches();
+
+  Instant NextDeadline() const { return start_due_; }
+  const SlotSchedule& schedule() const { return schedule_; }
+
+ private:
+  void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);
+  void TakePlain(HeldChunk& chunk, const TasksRan& ran);
+  // Whether it was stopped before it ended.
+  bool TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome, Outbox& outbox);
+  void Changed(Instant now, HeldChunk& chunk);  // what waits of it
+
+  const SessionContext context_;
+  HeldChunks& held_;
+  SlotAccounts& accounts_;
+  BatchTable& batches_;
+  ResultSpool& results_;
+  SlotSchedule schedule_{context_.options.slots, context_.options.bite, context_.options.start_gap};
+  Instant start_due_ = kNever;
+};
+
+}  // namespace fanmill::worker
+
+#endif  // FANMILL_WORKER_TASK_FLOW_H_
