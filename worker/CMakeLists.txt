@@ -4,11 +4,10 @@ add_subdirectory(exec)
 
 # The worker's side of the protocol: decides what runs, never runs it.
 add_library(worker_core STATIC batch_table.cc held_chunks.cc lane.cc leaving.cc output_transfer.cc
-  result_packer.cc result_spool.cc session.cc slot_account.cc slot_schedule.cc slot_tally.cc
-  task_flow.cc)
+  result_packer.cc result_spool.cc session.cc slot_account.cc slot_schedule.cc task_flow.cc)
 target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
 
-add_executable(fanmill-worker main.cc death_report.cc guarded_session.cc handler_flags.cc)
+add_executable(fanmill-worker main.cc death_report.cc handler_flags.cc)
 target_link_libraries(fanmill-worker PRIVATE worker_core worker_exec fanmill_daemon fanmill_version)
 fanmill_man_pages(fanmill-worker)
 fanmill_cold(fanmill-worker)

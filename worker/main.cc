@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/limits.h"
+#include "lib/core/wrapped_node.h"
 #include "lib/daemon/cluster_key.h"
 #include "lib/daemon/flags.h"
 #include "lib/daemon/host_health.h"
@@ -35,7 +36,6 @@
 #include "worker/death_report.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
-#include "worker/guarded_session.h"
 #include "worker/handler_flags.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
@@ -179,6 +179,35 @@ absl::Status CheckSpillDir(const std::string& folder) {
                                              ErrorText(errno),
                                              "; choose another directory with --spill-dir"));
 }
+
+// The session, whose guardian learns from the slot table whom to tell of its death.
+class GuardedSession final : public WrappedNode {
+ public:
+  GuardedSession(Session& session, SlotTable& table, const SessionOptions& options)
+      : WrappedNode(session), session_(session), table_(table) {
+    told_.incarnation = options.incarnation;
+    SetText(told_.name, options.name);
+    SetText(told_.controller, options.controller);
+    table_.identity().Set(told_);
+  }
+
+  // Cluster and ventilator change only when the controller says something.
+  void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
+    WrappedNode::Handle(now, from, message, outbox);
+    if (from.channel != Channel::kControl) return;
+    if (told_.cluster == session_.cluster() && told_.lease_endpoint == session_.lease_endpoint()) {
+      return;
+    }
+    told_.cluster = session_.cluster();
+    SetText(told_.lease_endpoint, session_.lease_endpoint());
+    table_.identity().Set(told_);
+  }
+
+ private:
+  const Session& session_;
+  SlotTable& table_;
+  WorkerIdentity told_{};
+};
 
 // The working child.
 absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
