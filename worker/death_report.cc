@@ -3,7 +3,7 @@
 #include <sys/wait.h>
 
 #include "lib/core/wire.h"
-#include "lib/net/send_once.h"
+#include "lib/net/client_sockets.h"
 #include "worker/process/guardian.h"
 
 namespace fanmill {

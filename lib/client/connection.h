@@ -17,8 +17,7 @@
 #include "lib/client/options.h"
 #include "lib/core/instant.h"
 #include "lib/core/wire.h"
-#include "lib/net/dealer.h"
-#include "lib/net/ear.h"
+#include "lib/net/client_sockets.h"
 #include "lib/net/keys.h"
 
 namespace fanmill::client {

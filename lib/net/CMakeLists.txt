@@ -3,8 +3,8 @@ add_library(fanmill_address STATIC address.cc key_file.cc keys.cc)
 target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq absl::statusor)
 
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.
-add_library(fanmill_net STATIC dealer.cc ear.cc hub.cc knock.cc lanes.cc line.cc listener.cc
-            lone_line.cc loop.cc own_cluster.cc send_once.cc sockets.cc trace.cc zap.cc)
+add_library(fanmill_net STATIC client_sockets.cc hub.cc knock.cc lanes.cc line.cc listener.cc
+            loop.cc own_cluster.cc sockets.cc trace.cc zap.cc)
 target_link_libraries(fanmill_net PUBLIC fanmill_address fanmill_spdlog)
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(fanmill_net PRIVATE FANMILL_CHECK_INVARIANTS)

@@ -19,8 +19,7 @@
 #include <vector>
 
 #include "lib/core/node.h"
-#include "lib/net/dealer.h"
-#include "lib/net/ear.h"
+#include "lib/net/client_sockets.h"
 #include "lib/os/local_peer.h"
 #include "lib/os/mailbox.h"
 

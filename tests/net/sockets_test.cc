@@ -13,7 +13,7 @@
 #include <string>
 #include <thread>
 
-#include "lib/net/dealer.h"
+#include "lib/net/client_sockets.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "tests/net/script_node.h"

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "lib/net/dealer.h"
+#include "lib/net/client_sockets.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"

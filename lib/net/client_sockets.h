@@ -1,0 +1,62 @@
+// Single connected sockets for programs that have no Loop, such as the command and the guardian.
+// Each socket has a context of its own and belongs to one thread.
+#ifndef FANMILL_LIB_NET_CLIENT_SOCKETS_H_
+#define FANMILL_LIB_NET_CLIENT_SOCKETS_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/core/instant.h"
+#include "lib/core/peer.h"
+#include "lib/core/signal.h"
+#include "proto/fanmill.pb.h"
+
+namespace fanmill {
+
+struct KeyPair;
+
+// Sends requests and waits for replies. It skips invalid frames.
+class Dealer {
+ public:
+  virtual ~Dealer() = default;
+  // False when the queue is full: nobody has been reading for a long time.
+  virtual bool Send(const v1::Envelope& envelope) = 0;
+  // The next message within `timeout`, else nothing. A signal of the process interrupts the wait.
+  virtual std::optional<v1::Envelope> Receive(Duration timeout) = 0;
+  // What the last refused frame was, for a person; empty: none was.
+  virtual std::string LastBadFrame() const = 0;
+};
+
+// `endpoint` is numeric, as Endpoints in the proto. `key`: null without CURVE; else outlives it.
+// kInvalidArgument, with what to do, for an endpoint that Sockets does not allow.
+absl::StatusOr<std::unique_ptr<Dealer>> ConnectDealer(Channel channel, const std::string& endpoint,
+                                                      const KeyPair* key, bool insecure_network);
+
+// Receives the cluster's signals and skips invalid frames. A signal waits until Receive is called,
+// but one that was sent while the connection was broken is lost.
+class Ear {
+ public:
+  virtual ~Ear() = default;
+  // The next signal that has come; never waits.
+  virtual std::optional<Signal> Receive() = 0;
+};
+
+// `endpoint` is the one of a Welcome; `prefixes`: which signals (SignalPrefix). The rest, and the
+// errors, as of ConnectDealer.
+absl::StatusOr<std::unique_ptr<Ear>> ConnectEar(const std::string& endpoint,
+                                                const std::vector<std::string>& prefixes,
+                                                const KeyPair* key, bool insecure_network);
+
+// Sends one message without a reply, from a process that is about to end.
+// Connects, sends, and waits until the message left this machine, `patience` at most: nobody can
+// tell whether it arrived. `endpoint` is numeric; `key` is null without CURVE.
+absl::Status SendOnce(Channel channel, const std::string& endpoint, const KeyPair* key,
+                      const v1::Envelope& envelope, Duration patience);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_NET_CLIENT_SOCKETS_H_
