@@ -2,6 +2,9 @@
 
 Its stdin is a socket to the client. The keeper sends the controller's endpoint there. It stops the
 cluster and deletes the folder when the socket closes, so even a killed client leaves nothing.
+
+The command lines are those of `fanmill up`, but every socket is in the private folder. `fanmill up`
+opens TCP ports, which other users could reach in a cluster without a key. A test compares the two.
 """
 from __future__ import annotations
 
