@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""docs/FAULTS.md names a test for each fault: all of them must exist. Usage: faults_test.py ROOT."""
+"""Checks that each fault of docs/FAULTS.md names tests that exist. Usage: faults_test.py ROOT."""
 import pathlib
 import re
 import sys
 
-FAULTS = 48
+FAULTS_MIN = 48
 
 
 def tests_in(root):
@@ -26,22 +26,21 @@ def tests_in(root):
 
 
 def faults_in(text):
-    """The rows: number -> names of tests."""
-    rows = {}
+    """Returns the fault and the names of its tests for each row of the tables."""
+    rows = []
     for line in text.splitlines():
-        cells = [cell.strip() for cell in line.strip("|").split("|")]
-        if len(cells) == 4 and cells[0].isdigit():
-            rows[int(cells[0])] = re.findall(r"`([\w]+(?:\.\w+)+)`", cells[3])
+        if line.startswith("| ") and line != "| fault | guarantee | tests |":
+            fault, _, tests = line.strip("| ").split(" |")
+            rows.append((fault, re.findall(r"`(\w+(?:\.\w+)+)`", tests)))
     return rows
 
 
 def wrong_with(rows, names):
-    wrong = [f"fault {number} has no row" for number in range(1, FAULTS + 1) if number not in rows]
-    for number, tests in sorted(rows.items()):
+    wrong = [f"only {len(rows)} faults have a row"] if len(rows) < FAULTS_MIN else []
+    for fault, tests in rows:
         if not tests:
-            wrong.append(f"fault {number} names no test")
-        wrong += [f"fault {number} names {test}, which does not exist"
-                  for test in tests if test not in names]
+            wrong.append(f"{fault}: the row names no test")
+        wrong += [f"{fault}: {test} does not exist" for test in tests if test not in names]
     return wrong
 
 
@@ -49,10 +48,11 @@ def main():
     root = pathlib.Path(sys.argv[1])
     names = tests_in(root)
     # The check itself must be able to fail.
-    doctored = {number: ["Nobody.WroteThis"] for number in range(2, FAULTS + 1)}
-    assert len(wrong_with(doctored, names)) == FAULTS, "a false table passes"
-    wrong = wrong_with(faults_in((root / "docs/FAULTS.md").read_text()), names)
-    print("\n".join(wrong) or f"{FAULTS} faults, each shown by a test that exists")
+    doctored = faults_in("| a | b | `Missing.Test` |\n| c | d | none |")
+    assert len(wrong_with(doctored, names)) == 3, "a false table passes"
+    rows = faults_in((root / "docs/FAULTS.md").read_text())
+    wrong = wrong_with(rows, names)
+    print("\n".join(wrong) or f"{len(rows)} faults, each shown by a test that exists")
     return 1 if wrong else 0
 
 
