@@ -1,4 +1,4 @@
-// One exit code table for every command; docs/CLUSTER.md lists it, and tests check it.
+// One exit code table for every command; docs/REFERENCE.md lists it, and tests check it.
 #ifndef FANMILL_CLI_BASE_EXIT_CODE_H_
 #define FANMILL_CLI_BASE_EXIT_CODE_H_
 

@@ -1,4 +1,4 @@
-"""Runs functions and commands in parallel on a Fanmill cluster. docs/API.md is the manual.
+"""Runs functions and commands in parallel on a Fanmill cluster. docs/PYTHON.md is the manual.
 
     import fanmill
 

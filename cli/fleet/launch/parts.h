@@ -1,4 +1,4 @@
-// The parts of a cluster on this machine as command lines: the one place that knows their flags.
+// Builds the command lines of the parts of a cluster on this machine.
 #ifndef FANMILL_CLI_FLEET_LAUNCH_PARTS_H_
 #define FANMILL_CLI_FLEET_LAUNCH_PARTS_H_
 
