@@ -23,9 +23,7 @@ int main(int argc, char** argv) {
   auto to = fanmill::client::Cluster::Connect(options);
   auto from = fanmill::client::Cluster::Connect(options);
   FANMILL_CHECK(to.ok() && from.ok());
-  fanmill::client::BatchSpec spec;
-  spec.handler = "noop";
-  auto writer = fanmill::client::BatchWriter::Open(**to, spec);
+  auto writer = fanmill::client::BatchWriter::Open(**to, fanmill::client::NewSpec("noop"));
   FANMILL_CHECK(writer.ok());
   fanmill::client::ResultReader reader(**from, (*writer)->batch());
   std::vector<fanmill::Duration> took;

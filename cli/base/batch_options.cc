@@ -14,6 +14,7 @@
 #include "cli/base/handler_options.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/value_lists.h"
+#include "lib/client/batch_writer.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -76,13 +77,7 @@ absl::StatusOr<uint32_t> Percent(const std::string& text) {
                             "100% and at most ", kTimeoutPercentMax, "%, such as 200%"));
 }
 
-absl::Status AddTimeout(const BatchOptions& options, client::BatchSpec& spec) {
-  if (!options.timeout.ends_with('%')) {
-    absl::StatusOr<std::optional<Duration>> timeout = DurationOption("--timeout", options.timeout);
-    if (!timeout.ok()) return timeout.status();
-    spec.timeout = *timeout;
-    return absl::OkStatus();
-  }
+absl::Status AddTimeoutPercent(const BatchOptions& options, pb::Spec& spec) {
   absl::StatusOr<uint32_t> percent = Percent(options.timeout);
   if (!percent.ok()) return percent.status();
   if (IsTool(options.handler)) {
@@ -94,48 +89,43 @@ absl::Status AddTimeout(const BatchOptions& options, client::BatchSpec& spec) {
                               " works only with COMMAND: --handler ", options.handler,
                               " takes a duration"));
   }
-  spec.timeout_percent = *percent;
+  spec.set_timeout_percent(*percent);
   return absl::OkStatus();
 }
 
-absl::Status AddDurations(const BatchOptions& options, client::BatchSpec& spec) {
-  if (absl::Status timeout = AddTimeout(options, spec); !timeout.ok()) return timeout;
-  std::optional<Duration> grace;
+absl::Status AddDurations(const BatchOptions& options, pb::Spec& spec) {
+  const bool is_percent = options.timeout.ends_with('%');
+  if (is_percent) {
+    if (absl::Status percent = AddTimeoutPercent(options, spec); !percent.ok()) return percent;
+  }
   const struct {
     const char* option;
-    const std::string text;
-    std::optional<Duration>& to;
-  } all[] = {{"--start-timeout", options.start_timeout, spec.start_timeout},
-             {"--expect", options.ExpectColumn() ? "" : options.expect, spec.expected},
-             {"--grace", options.grace, grace}};
+    std::string text;
+    void (pb::Spec::*set)(uint64_t);
+  } all[] = {{"--timeout", is_percent ? "" : options.timeout, &pb::Spec::set_timeout_us},
+             {"--start-timeout", options.start_timeout, &pb::Spec::set_start_timeout_us},
+             {"--expect", options.ExpectColumn() ? "" : options.expect, &pb::Spec::set_expected_us},
+             {"--grace", options.grace, &pb::Spec::set_grace_us}};
   for (const auto& each : all) {
     absl::StatusOr<std::optional<Duration>> duration = DurationOption(each.option, each.text);
     if (!duration.ok()) return duration.status();
-    each.to = *duration;
+    if (duration->has_value()) (spec.*each.set)((*duration)->count());
   }
-  const struct {
-    const char* option;
-    const std::string& text;
-    const std::optional<Duration>& limit;
-  } limits[] = {{"--timeout", options.timeout, spec.timeout},
-                {"--start-timeout", options.start_timeout, spec.start_timeout}};
-  for (const auto& each : limits) {
-    if (each.limit != Duration{0}) continue;
-    return Wrong(absl::StrCat(each.option, " ", Quoted(each.text),
+  for (const auto& limit : {all[0], all[1]}) {
+    if (ParseDuration(limit.text) != Duration{0}) continue;
+    return Wrong(absl::StrCat(limit.option, " ", Quoted(limit.text),
                               " is not possible; omit the option for no limit"));
   }
-  spec.grace = grace.value_or(spec.grace);
   return absl::OkStatus();
 }
 
-absl::Status AddRetries(const BatchOptions& options, client::BatchSpec& spec) {
-  spec.retries = options.retries;
-  spec.no_rerun = options.no_rerun;
-  spec.retry_on = options.retry_on;
+absl::Status AddRetries(const BatchOptions& options, pb::Spec& spec) {
+  spec.set_retries(options.retries);
+  spec.set_no_rerun(options.no_rerun);
   std::string why;
-  if (!RetryOn::Parse(options.retry_on, &why).has_value()) {
-    return Wrong(absl::StrCat("--retry-on ", Quoted(options.retry_on), ": ", why));
-  }
+  const std::optional<RetryOn> on = RetryOn::Parse(options.retry_on, &why);
+  if (!on) return Wrong(absl::StrCat("--retry-on ", Quoted(options.retry_on), ": ", why));
+  on->PackInto(spec);
   const size_t comma = options.retry_delay.find(',');
   const std::optional<Duration> first = ParseDuration(options.retry_delay.substr(0, comma));
   const std::optional<Duration> most =
@@ -149,15 +139,15 @@ absl::Status AddRetries(const BatchOptions& options, client::BatchSpec& spec) {
     return Wrong(absl::StrCat("--retry-delay ", Quoted(options.retry_delay),
                               ": the longest delay must come last, as in 100ms,10s"));
   }
-  spec.retry_delay = *first;
-  spec.retry_delay_max = *most;
+  spec.set_retry_delay_us(first->count());
+  spec.set_retry_delay_max_us(most->count());
   return absl::OkStatus();
 }
 
-absl::Status AddEnvironment(const BatchOptions& options, client::BatchSpec& spec) {
+absl::Status AddEnvironment(const BatchOptions& options, pb::Spec& spec) {
   for (const std::string& variable : options.env) {
     if (variable.find('=') != std::string::npos && variable[0] != '=') {
-      spec.env.push_back(variable);
+      spec.add_env(variable);
       continue;
     }
     const char* value = std::getenv(variable.c_str());
@@ -165,28 +155,28 @@ absl::Status AddEnvironment(const BatchOptions& options, client::BatchSpec& spec
       return Wrong(absl::StrCat("--env ", Quoted(variable),
                                 ": the variable is not set; set it, or use --env NAME=VALUE"));
     }
-    spec.env.push_back(absl::StrCat(variable, "=", value));
+    spec.add_env(absl::StrCat(variable, "=", value));
   }
   return absl::OkStatus();
 }
 
-absl::Status AddReplace(const BatchOptions& options, client::BatchSpec& spec) {
+absl::Status AddReplace(const BatchOptions& options, pb::Spec& spec) {
   if (options.replace.size() > kNameBytesMax || !IsUtf8(options.replace)) {
     return Wrong(absl::StrCat("-I ", Quoted(options.replace),
                               ": the text must be UTF-8, of at most ", kNameBytesMax, " bytes"));
   }
-  spec.replace = options.replace;
+  spec.set_replace(options.replace);
   return absl::OkStatus();
 }
 
 // Without COMMAND the values themselves are commands, as a person types them.
-void AddCommand(const BatchOptions& options, const Words& command, client::BatchSpec& spec) {
+void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spec) {
   if (command.empty()) {
-    spec.argv = {"/bin/sh", "-c", "{}"};
-    spec.replace.clear();
+    for (const char* word : {"/bin/sh", "-c", "{}"}) spec.add_argv(word);
+    spec.clear_replace();
   } else {
-    spec.argv = command;
-    spec.shell = options.shell;
+    spec.mutable_argv()->Assign(command.begin(), command.end());
+    spec.set_shell(options.shell);
   }
 }
 
@@ -333,29 +323,29 @@ void BatchOptions::AddTimesTo(CommandSpec& app) {
       ->ValueName("DURATION");
 }
 
-absl::StatusOr<client::BatchSpec> BatchOptions::ToSpec() const {
+absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   absl::StatusOr<CommandAndLists> words = SplitValueLists(command);
   if (!words.ok()) return words.status();
   if (absl::Status is = CheckHandlerWith(*this, words->command); !is.ok()) return is;
-  client::BatchSpec spec;
-  spec.handler = handler;
-  spec.min_workers = min_workers;
-  spec.hold = hold;
-  spec.name = BatchNameOf(*this, words->command);
+  pb::Spec spec = client::NewSpec(handler);
+  spec.set_min_workers(min_workers);
+  spec.set_hold(hold);
+  spec.set_name(BatchNameOf(*this, words->command));
   if (absl::Status durations = AddDurations(*this, spec); !durations.ok()) return durations;
   if (absl::Status again = AddRetries(*this, spec); !again.ok()) return again;
   if (absl::Status environment = AddEnvironment(*this, spec); !environment.ok()) return environment;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
   if (!HasCommand(handler)) return spec;
   if (tool_start_timeout > Duration{0}) {
-    spec.env.push_back(kToolStartTimeoutEntry + FormatDuration(tool_start_timeout));
+    spec.add_env(kToolStartTimeoutEntry + FormatDuration(tool_start_timeout));
   }
   if (absl::Status is = CheckCommand(*this, words->command); !is.ok()) return is;
   AddCommand(*this, words->command, spec);
-  if (const std::string note = NoteOnShellSigns(spec.argv); !note.empty()) Say(note);
+  if (const std::string note = NoteOnShellSigns(words->command); !note.empty()) Say(note);
   std::error_code error;
-  spec.cwd = std::filesystem::absolute(cwd.empty() ? "." : cwd, error).lexically_normal().string();
-  if (error) spec.cwd.clear();  // this directory is gone
+  spec.set_cwd(
+      std::filesystem::absolute(cwd.empty() ? "." : cwd, error).lexically_normal().string());
+  if (error) spec.clear_cwd();  // this directory is gone
   return spec;
 }
 

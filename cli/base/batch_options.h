@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "lib/client/options.h"
+#include "lib/client/status.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
@@ -57,7 +57,7 @@ struct BatchOptions {
 
   void AddTo(CommandSpec& app);
   // Checks them and makes the batch of it; an error names the option.
-  absl::StatusOr<client::BatchSpec> ToSpec() const;
+  absl::StatusOr<pb::Spec> ToSpec() const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;
 

@@ -81,8 +81,7 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(
 // `silent` receives the members that did not confirm, for the caller to show; that caller also
 // waits for the controller's end. `command`: what the user types for a shutdown.
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
-             std::vector<client::MemberStatus>* silent = nullptr,
-             const std::string& command = "fanmill shutdown");
+             client::Members* silent = nullptr, const std::string& command = "fanmill shutdown");
 
 void Say(const std::string& line);  // "fanmill: LINE" to stderr
 // Why nothing of the batch moves (0: of the cluster), in the words of who knows. Empty: nothing.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "lib/core/duration_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -90,13 +91,6 @@ std::optional<Eta> EtaOf(const ProgressFacts& facts) {
       slots;
   return Eta{FromSeconds(likely), FromSeconds(likely - kBandDeviations * spread),
              FromSeconds(likely + kBandDeviations * spread)};
-}
-
-std::string ClockText(Duration duration) {
-  const int64_t seconds = (duration.count() + 500'000) / 1'000'000;
-  if (seconds < 60) return absl::StrCat(seconds, "s");
-  if (seconds < 3600) return absl::StrFormat("%d:%02d", seconds / 60, seconds % 60);
-  return absl::StrFormat("%d:%02d:%02d", seconds / 3600, seconds / 60 % 60, seconds % 60);
 }
 
 std::string ProgressLine(const ProgressFacts& facts, int columns, Colours colours) {

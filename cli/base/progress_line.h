@@ -54,9 +54,6 @@ struct Eta {
 };
 std::optional<Eta> EtaOf(const ProgressFacts& facts);
 
-// "1:02:03", "4:05", "12s"
-std::string ClockText(Duration duration);
-
 enum class Colours { kNone, kAnsi };
 
 // At most `columns` wide: what matters least is left out first. Colours take no columns.

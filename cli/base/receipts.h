@@ -5,30 +5,29 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {
 
 // "worker 3 (node3:17)".
-std::string NameOf(const client::MemberStatus& member);
+std::string NameOf(const pb::Member& member);
 
 class Receipts {
  public:
   // `stop_command` stops the running tasks too; empty if they are being stopped.
   explicit Receipts(std::string stop_command = "") : stop_command_(std::move(stop_command)) {}
 
-  void Show(const std::vector<client::MemberStatus>& members, const std::string& waiting);
+  void Show(const client::Members& members, const std::string& waiting);
   // Those that have never confirmed.
-  std::vector<client::MemberStatus> Missing(const std::vector<client::MemberStatus>& members) const;
+  client::Members Missing(const client::Members& members) const;
   // `what`: the subject that should have stopped; `then`: a sentence to append. Returns the exit
   // code.
-  int ShowMissing(const std::vector<client::MemberStatus>& members, const std::string& what,
+  int ShowMissing(const client::Members& members, const std::string& what,
                   const std::string& then = "") const;
 
  private:
-  void ShowRunning(const std::vector<client::MemberStatus>& members);
+  void ShowRunning(const client::Members& members);
 
   const std::string stop_command_;
   bool said_running_ = false;

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
-#include "lib/client/ever_longer.h"
+#include "lib/client/await.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -16,15 +16,17 @@ constexpr Duration kSilentMax = Seconds(1);
 constexpr Duration kCancelPatience = Seconds(20);
 
 int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
-  std::vector<client::MemberStatus> workers;
+  client::Members workers;
   std::string waiting;
   const Instant begun = Now();
   bool said_waiting = false;
   client::EverLonger pause;
   while (Now() < begun + kCancelPatience) {
-    absl::StatusOr<bool> confirmed = cluster.Cancel(batch, &workers, &waiting);
-    if (!confirmed.ok()) return Complain(confirmed.status());
-    if (*confirmed) {
+    const absl::StatusOr<pb::CommandReply> reply = cluster.Cancel(batch);
+    if (!reply.ok()) return Complain(reply.status());
+    workers = reply->members();
+    waiting = client::FirstWaiting(*reply);
+    if (reply->done()) {
       const bool all = workers.empty();
       Say(absl::StrCat("batch ", batch, " is cancelled",
                        all ? ": all its processes have stopped"
@@ -49,8 +51,7 @@ int Cancel(const ClusterOptions& options, const std::vector<uint32_t>& batches) 
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   for (const uint32_t batch : batches) {  // all at once; what each says is heard below
-    std::vector<client::MemberStatus> workers;
-    const absl::Status asked = (*cluster)->Cancel(batch, &workers).status();
+    const absl::Status asked = (*cluster)->Cancel(batch).status();
     if (absl::IsUnavailable(asked)) return Complain(asked);
   }
   int code = kExitOk;

@@ -14,11 +14,11 @@ namespace {
 
 // Those that ended, but for the newest `keep`.
 absl::StatusOr<std::vector<uint32_t>> Older(client::Cluster& cluster, uint64_t keep) {
-  absl::StatusOr<client::ClusterStatus> status = cluster.Status();
+  absl::StatusOr<pb::CommandReply> status = cluster.Status();
   if (!status.ok()) return status.status();
   std::vector<uint32_t> ended;
-  for (const client::BatchStatus& batch : status->batches) {
-    if (batch.ended) ended.push_back(batch.batch);
+  for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
+    if (batch.ended()) ended.push_back(batch.progress.batch());
   }
   std::sort(ended.begin(), ended.end());
   ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));

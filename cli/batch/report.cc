@@ -7,6 +7,7 @@
 #include "cli/output/text_file.h"
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
 namespace {
@@ -23,20 +24,22 @@ int WritePage(client::Cluster& cluster, uint32_t batch, const std::string& path)
 int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::string& html) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  absl::StatusOr<client::Report> report = client::AwaitReport(**cluster, batch);
+  absl::StatusOr<pb::BatchReport> report = client::AwaitReport(**cluster, batch);
   if (!report.ok()) return Complain(report.status());
-  if (!report->complete) {
+  if (!report->complete()) {
+    const bool ended = IsEnd(report->phase());
     Say(absl::StrCat("batch ", batch,
-                     !report->ended  ? " has not ended yet; this is the report so far"
-                     : report->final ? ": timing data from some workers is missing"
-                                     : ": timing data from some workers has not arrived yet"));
+                     !ended            ? " has not ended yet; this is the report so far"
+                     : report->final() ? ": timing data from some workers is missing"
+                                       : ": timing data from some workers has not arrived yet"));
     // Such as the sink, which knows the figures.
-    const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(batch);
-    const bool waits = status.ok() && !status->batches.empty() && !report->ended;
-    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->batches[0].waiting));
+    const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
+    const bool waits = status.ok() && !ended;
+    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->progress.waiting()));
   }
   if (!html.empty()) return WritePage(**cluster, batch, html);
-  return PrintOut(json ? report->json : report->text);
+  const TimingReport timing = MakeTimingReport(*report);
+  return PrintOut(json ? ToJson(timing) : ToText(timing));
 }
 
 }  // namespace

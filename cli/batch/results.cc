@@ -48,17 +48,17 @@ class StoredPayloads {
 
   // Missing values are reported at the first result: the batch itself may be missing too.
   absl::StatusOr<TaskWords> Words() {
-    const absl::StatusOr<Recipe> recipe = reader_.ReadRecipe();
-    if (absl::IsUnavailable(recipe.status())) {
+    const absl::StatusOr<pb::Spec> spec = reader_.ReadSpec();
+    if (absl::IsUnavailable(spec.status())) {
       return absl::UnavailableError(
           absl::StrCat("cannot read the input values, which --tag, --joblog, --results and "
                        "--output jsonl need: ",
-                       recipe.status().message(),
+                       spec.status().message(),
                        " A ventilator of an older version does not answer this request."));
     }
-    if (!recipe.ok() && !IsMissing(recipe.status())) return recipe.status();
-    all_missing_ = recipe.status();
-    TaskWords words = WordsOf(recipe.value_or(Recipe()));
+    if (!spec.ok() && !IsMissing(spec.status())) return spec.status();
+    all_missing_ = spec.status();
+    TaskWords words = WordsOf(spec.ok() ? client::RecipeOf(*spec) : Recipe());
     words.read_payload = [this](uint64_t task) { return Read(task); };
     return words;
   }
@@ -105,10 +105,8 @@ class StoredPayloads {
 
 // Returns false if the controller no longer knows the batch.
 bool IsOfTool(client::Cluster& cluster, uint32_t batch) {
-  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
-  if (!status.ok() || status->batches.empty()) return false;
-  const std::string& handler = status->batches.front().handler;
-  return !handler.empty() && IsTool(handler);
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  return status.ok() && !status->progress.handler().empty() && IsTool(status->progress.handler());
 }
 
 int Results(const ClusterOptions& options, ResultsOptions wanted) {

@@ -21,19 +21,19 @@ constexpr Duration kCausesPatience = Seconds(1);
 
 // Batches come in the order of their numbers. Returns how many were left out.
 size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
-  const auto has_ended = [](const client::BatchStatus& batch) { return batch.ended; };
-  const auto ended = static_cast<size_t>(std::ranges::count_if(batches, has_ended));
+  const auto ended =
+      static_cast<size_t>(std::ranges::count_if(batches, &client::BatchStatus::ended));
   size_t left_out = ended - std::min(ended, kEndedShownMax);
   const size_t all = left_out;
   std::erase_if(batches, [&](const client::BatchStatus& batch) {
-    return batch.ended && left_out > 0 && left_out-- > 0;
+    return batch.ended() && left_out > 0 && left_out-- > 0;
   });
   return all;
 }
 
 std::string BatchTableFor(const ClusterOptions& options, std::vector<client::BatchStatus> batches) {
   for (client::BatchStatus& batch : batches) {
-    batch.waiting = WaitingInFleet(options.controller, batch.waiting);
+    batch.progress.set_waiting(WaitingInFleet(options.controller, batch.progress.waiting()));
   }
   return BatchTable(batches);
 }
@@ -41,17 +41,17 @@ std::string BatchTableFor(const ClusterOptions& options, std::vector<client::Bat
 int List(const ClusterOptions& options, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
+  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  return PrintOut(json ? BatchLines(*status) : BatchTableFor(options, status->batches));
+  return PrintOut(json ? BatchLines(*status) : BatchTableFor(options, client::BatchesOf(*status)));
 }
 
 int Status(const ClusterOptions& options, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
+  absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   const std::optional<fleet::FleetView> view =
-      fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members : nullptr);
+      fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members() : nullptr);
   if (!status.ok()) {
     const int code = Complain(status.status());
     if (!view.has_value()) return code;
@@ -60,10 +60,11 @@ int Status(const ClusterOptions& options, bool json) {
   }
   const std::string slurm = SlurmStatus(options.controller);
   if (json) return PrintOut(StatusLine(*status, slurm, SlurmReportOf(options.controller), view));
-  const size_t left_out = LeaveOutOldEnded(status->batches);
-  std::string text = absl::StrCat(MemberTable(status->members), DurabilityLine(status->durability),
+  std::vector<client::BatchStatus> batches = client::BatchesOf(*status);
+  const size_t left_out = LeaveOutOldEnded(batches);
+  std::string text = absl::StrCat(MemberTable(*status), DurabilityLine(status->durability()),
                                   SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
-                                  "\n", BatchTableFor(options, status->batches));
+                                  "\n", BatchTableFor(options, batches));
   if (left_out > 0) {
     absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
   }
@@ -73,17 +74,17 @@ int Status(const ClusterOptions& options, bool json) {
 int StatusOfBatch(const ClusterOptions& options, uint32_t number, bool json) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status(number);
+  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status(number);
   if (!status.ok()) return Complain(status.status());
   std::optional<std::vector<FailureCause>> causes = std::vector<FailureCause>();
-  if (std::ranges::any_of(status->batches, [](const client::BatchStatus& batch) {
-        return batch.failed > 0 || batch.retried > 0;
+  if (std::ranges::any_of(status->batches(), [](const pb::BatchProgress& batch) {
+        return batch.failed() > 0 || batch.retried() > 0;
       })) {
     (*cluster)->SetPatience(kCausesPatience);
     causes = ReadCauses(**cluster, number);
   }
   if (json) return PrintOut(BatchLines(*status, causes.has_value() ? &*causes : nullptr));
-  std::string text = BatchTableFor(options, status->batches);
+  std::string text = BatchTableFor(options, client::BatchesOf(*status));
   if (!causes.has_value()) return PrintOut(text);
   WorkerHosts hosts;
   const size_t shown = std::min(causes->size(), kFailuresShownMax);

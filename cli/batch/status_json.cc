@@ -4,24 +4,32 @@
 
 #include "cli/batch/tables.h"
 #include "lib/core/names.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
 
-double InSeconds(Duration duration) { return static_cast<double>(duration.count()) / 1e6; }
-
-Json OfBatch(const client::BatchStatus& batch) {
-  return {{"batch", batch.batch},         {"name", batch.name},
-          {"phase", batch.phase},         {"ended", batch.ended},
-          {"handler", batch.handler},     {"tasks", batch.tasks},
-          {"sealed", batch.sealed},       {"ok", batch.ok},
-          {"failed", batch.failed},       {"lost", batch.lost},
-          {"cancelled", batch.cancelled}, {"out", batch.outstanding},
-          {"retried", batch.retried},     {"age_s", InSeconds(batch.age)},
-          {"waiting", batch.waiting},     {"results_dropped", batch.results_dropped},
-          {"set_aside", batch.set_aside}};
+Json OfBatch(const client::BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
+  return {{"batch", batch.batch()},
+          {"name", batch.name()},
+          {"phase", PhaseName(status.phase)},
+          {"ended", status.ended()},
+          {"handler", batch.handler()},
+          {"tasks", batch.tasks()},
+          {"sealed", batch.sealed()},
+          {"ok", batch.ok()},
+          {"failed", batch.failed()},
+          {"lost", batch.lost()},
+          {"cancelled", batch.cancelled_tasks()},
+          {"out", batch.outstanding()},
+          {"retried", batch.retried()},
+          {"age_s", InSeconds(batch.age_us())},
+          {"waiting", batch.waiting()},
+          {"results_dropped", batch.results_dropped()},
+          {"set_aside", batch.set_aside()}};
 }
 
 Json OfCauses(const std::vector<FailureCause>& causes) {
@@ -45,21 +53,21 @@ Json OfCauses(const std::vector<FailureCause>& causes) {
   return list;
 }
 
-Json OfMember(const client::MemberStatus& member) {
-  return {{"role", member.role},
-          {"number", member.number},
-          {"name", member.name},
-          {"host", member.host},
-          {"pid", member.pid},
+Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
+  return {{"role", RoleName(member.role())},
+          {"number", member.number()},
+          {"name", member.name()},
+          {"host", member.host()},
+          {"pid", member.pid()},
           {"state", StateOf(member)},
-          {"slots", member.slots},
-          {"running", member.running},
-          {"silent_s", InSeconds(member.silent)},
-          {"waiting", member.waiting},
-          {"draining", member.draining},
-          {"via", member.via},
+          {"slots", member.slots()},
+          {"running", member.running()},
+          {"silent_s", InSeconds(member.silent_us())},
+          {"waiting", client::WhyJoining(status, member)},
+          {"draining", member.draining()},
+          {"via", member.via()},
           {"end", EndOf(member)},
-          {"death", member.death}};
+          {"death", member.death()}};
 }
 
 void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& line) {
@@ -98,10 +106,9 @@ std::string LineOf(const Json& json) {
 
 }  // namespace
 
-std::string BatchLines(const client::ClusterStatus& status,
-                       const std::vector<FailureCause>* causes) {
+std::string BatchLines(const pb::CommandReply& status, const std::vector<FailureCause>* causes) {
   std::string lines;
-  for (const client::BatchStatus& batch : status.batches) {
+  for (const client::BatchStatus& batch : client::BatchesOf(status)) {
     Json line = OfBatch(batch);
     if (causes != nullptr) line["failures"] = OfCauses(*causes);
     lines += LineOf(line);
@@ -109,14 +116,16 @@ std::string BatchLines(const client::ClusterStatus& status,
   return lines;
 }
 
-std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+std::string StatusLine(const pb::CommandReply& status, const std::string& slurm,
                        const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
-  for (const client::MemberStatus& member : status.members) members.push_back(OfMember(member));
-  for (const client::BatchStatus& batch : status.batches) batches.push_back(OfBatch(batch));
-  Json line = {{"members", members}, {"batches", batches}, {"durability", status.durability}};
+  for (const pb::Member& member : status.members()) members.push_back(OfMember(status, member));
+  for (const auto& batch : client::BatchesOf(status)) batches.push_back(OfBatch(batch));
+  Json line = {{"members", members},
+               {"batches", batches},
+               {"durability", DurabilityName(status.durability())}};
   if (!slurm.empty()) AddSlurm(slurm, report, line);
   if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);

@@ -16,12 +16,12 @@ namespace fanmill::cli {
 
 // {"batch": 3, "phase": "running", ...} for each batch. With `causes`, which are those of the
 // only batch, it has "failures" too.
-std::string BatchLines(const client::ClusterStatus& status,
+std::string BatchLines(const pb::CommandReply& status,
                        const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
 // "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is empty. With
 // `view`, it also has "hosts", "restarts", "problems" and "supervisor".
-std::string StatusLine(const client::ClusterStatus& status, const std::string& slurm,
+std::string StatusLine(const pb::CommandReply& status, const std::string& slurm,
                        const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view);
 

@@ -20,8 +20,8 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
+#include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
-#include "lib/core/names.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -68,8 +68,8 @@ int ConcludeWait(uint32_t batch, Following& follow) {
   }
   if (followed->ended) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
-    const absl::StatusOr<client::ClusterStatus> status = follow.cluster().Status(batch);
-    if (status.ok() && !status->batches.empty()) SaySetAside(status->batches.front());
+    const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
+    if (status.ok()) SaySetAside(status->progress);
     return Conclude(batch, *followed);
   }
   return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
@@ -78,16 +78,13 @@ int ConcludeWait(uint32_t batch, Following& follow) {
 // Whether the ventilator takes no more tasks because somebody has cancelled the batch.
 bool CancelledMeanwhile(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
   if (!absl::IsFailedPrecondition(why)) return false;
-  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
-  if (!status.ok() || status->batches.empty()) return false;
-  const std::string& phase = status->batches.front().phase;
-  return phase == PhaseName(v1::DRAINING) || phase == PhaseName(v1::BATCH_CANCELLED);
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  return status.ok() && status->is_cancelled();
 }
 
 absl::Status CancelNew(client::Cluster& cluster, uint32_t batch) {
   if (absl::Status known = client::AwaitKnown(cluster, batch); !known.ok()) return known;
-  std::vector<client::MemberStatus> workers;
-  return cluster.Cancel(batch, &workers).status();
+  return cluster.Cancel(batch).status();
 }
 
 // A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
@@ -126,13 +123,11 @@ void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why
   if (!why.empty()) {
     return Say(absl::StrCat("batch ", batch, ": cannot send more tasks yet: ", why));
   }
-  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
-  if (!status.ok() || status->batches.empty()) return;
-  const client::BatchStatus& shown = status->batches.front();
-  if (shown.phase != PhaseName(v1::FORMING)) return;
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok() || status->phase != pb::FORMING) return;
   Say(absl::StrCat("batch ", batch,
                    " has not started yet, and the cluster has no space for more of ",
-                   "its tasks until then: ", shown.waiting));
+                   "its tasks until then: ", status->progress.waiting()));
 }
 
 void SayOutage(uint32_t batch, bool silent) {
@@ -145,9 +140,9 @@ void SayOutage(uint32_t batch, bool silent) {
 // The name of a worker's tool may be misspelt.
 void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
   if (!client::AwaitKnown(cluster, batch).ok()) return;
-  const absl::StatusOr<client::ClusterStatus> status = cluster.Status(batch);
-  if (!status.ok() || status->batches.empty()) return;
-  const std::string& waiting = status->batches.front().waiting;
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok()) return;
+  const std::string& waiting = status->progress.waiting();
   if (waiting.find("with handler") == waiting.npos) return;
   Say(absl::StrCat("batch ", batch, ": ", waiting));
 }
@@ -165,9 +160,9 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
         absl::InvalidArgumentError("-k, --tag, --output, --results and --joblog need --wait; to "
                                    "print the outputs later, use fanmill results"));
   }
-  absl::StatusOr<client::BatchSpec> spec = submit.batch.ToSpec();
+  absl::StatusOr<pb::Spec> spec = submit.batch.ToSpec();
   if (!spec.ok()) return Complain(spec.status());
-  if (HasCommand(spec->handler) && spec->cwd.empty()) {  // or each worker would take its own
+  if (HasCommand(spec->handler()) && spec->cwd().empty()) {  // or each worker would take its own
     return Complain(
         absl::InvalidArgumentError("the current directory no longer exists, and the tasks would "
                                    "run there: choose another one with --cwd"));
@@ -177,7 +172,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (submit.batch.dry_run) return DryRun(*source, *spec);
   TaskValues values;
   WorkerHosts hosts;
-  TaskWords words = WordsOf(RecipeOf(*spec), values);
+  TaskWords words = WordsOf(client::RecipeOf(*spec), values);
   words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   auto output =
       submit.wait ? Output::Open(submit.output, std::move(words)) : std::make_unique<Output>();
@@ -213,7 +208,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (sent.ok()) sent = (*writer)->Seal();
   if (!sent.ok()) return ConcludeUnsent(options, **cluster, batch, sent, follow);
   if (submit.wait) return ConcludeWait(batch, *follow);
-  if (IsWorkersTool(spec->handler)) SayIfNotOffered(**cluster, batch);
+  if (IsWorkersTool(spec->handler())) SayIfNotOffered(**cluster, batch);
   return PrintId(batch);
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::cli {
@@ -26,47 +27,46 @@ std::string CalendarTime(std::time_t time) {
   return text;
 }
 
-std::string Age(Duration age) { return absl::StrFormat("%.1fs", age.count() / 1e6); }
-
-std::string ShownStateOf(const client::MemberStatus& member) {
+std::string ShownStateOf(const pb::Member& member) {
   const std::string state = StateOf(member);
   if (EndOf(member) == "drained") return "drained";
-  return member.draining && state == "ready" ? "draining" : state;
+  return member.draining() && state == "ready" ? "draining" : state;
 }
 
 }  // namespace
 
-std::string StateOf(const client::MemberStatus& member) {
-  if (member.gone) return "gone";
-  if (member.role == "worker" && !member.ready) return "joining";
+std::string StateOf(const pb::Member& member) {
+  if (member.gone()) return "gone";
+  if (member.role() == pb::WORKER && !member.ready()) return "joining";
   return "ready";
 }
 
-std::string EndOf(const client::MemberStatus& member) {
-  if (member.role != "worker" || !member.gone) return "";
+std::string EndOf(const pb::Member& member) {
+  if (member.role() != pb::WORKER || !member.gone()) return "";
   if (fleet::HasLeftInOrder(member)) return "drained";
-  return member.death.empty() ? "silent" : "died";
+  return member.death().empty() ? "silent" : "died";
 }
 
 std::string BatchTable(const std::vector<client::BatchStatus>& batches) {
   std::string table =
       absl::StrFormat("%6s  %-10s %10s %10s %8s %8s %8s  %-7s  %s\n", "BATCH", "PHASE", "TASKS",
                       "OK", "FAILED", "OUT", "AGE", "HANDLER", "NAME");
-  for (const client::BatchStatus& batch : batches) {
-    absl::StrAppendFormat(
-        &table, "%6u  %-10s %10s %10u %8u %8u %8s  %-7s  %s%s\n", batch.batch, batch.phase,
-        absl::StrCat(batch.tasks, batch.sealed ? "" : "+"), batch.ok, batch.failed,
-        batch.outstanding, Age(batch.age), Printable(batch.handler, kCellBytesMax),
-        Printable(batch.name, kCellBytesMax), batch.results_dropped ? "  (results dropped)" : "");
-    if (batch.lost > 0) {
-      absl::StrAppend(&table, "        ", batch.lost,
-                      batch.lost == 1 ? " failed task was" : " failed tasks were",
+  for (const auto& [batch, phase] : batches) {
+    absl::StrAppendFormat(&table, "%6u  %-10s %10s %10u %8u %8u %8s  %-7s  %s%s\n", batch.batch(),
+                          PhaseName(phase), absl::StrCat(batch.tasks(), batch.sealed() ? "" : "+"),
+                          batch.ok(), batch.failed(), batch.outstanding(),
+                          AgeText(client::AgeOf(batch)), Printable(batch.handler(), kCellBytesMax),
+                          Printable(batch.name(), kCellBytesMax),
+                          batch.results_dropped() ? "  (results dropped)" : "");
+    if (batch.lost() > 0) {
+      absl::StrAppend(&table, "        ", batch.lost(),
+                      batch.lost() == 1 ? " failed task was" : " failed tasks were",
                       " given up because the workers died or stopped responding; details: "
                       "fanmill results ",
-                      batch.batch, " --json\n");
+                      batch.batch(), " --json\n");
     }
-    std::vector<std::string> reasons = batch.set_aside;
-    if (!batch.waiting.empty()) reasons.insert(reasons.begin(), batch.waiting);
+    std::vector<std::string> reasons(batch.set_aside().begin(), batch.set_aside().end());
+    if (!batch.waiting().empty()) reasons.insert(reasons.begin(), batch.waiting());
     for (const std::string& reason : reasons) {
       absl::StrAppend(&table, "        ", Printable(reason, kReasonShownMax), "\n");
     }
@@ -74,34 +74,35 @@ std::string BatchTable(const std::vector<client::BatchStatus>& batches) {
   return table;
 }
 
-std::string MemberTable(const std::vector<client::MemberStatus>& members) {
+std::string MemberTable(const pb::CommandReply& status) {
   std::string table = absl::StrFormat("%-11s %4s  %-8s %6s %8s %8s  %s\n", "ROLE", "NO", "STATE",
                                       "SLOTS", "RUNNING", "HEARD", "NAME");
   std::map<std::string, size_t> joining;  // workers by reason
-  for (const client::MemberStatus& member : members) {
+  for (const pb::Member& member : status.members()) {
     const auto if_worker = [&member](uint32_t number) {
-      return member.role == "worker" ? absl::StrCat(number) : std::string("-");
+      return member.role() == pb::WORKER ? absl::StrCat(number) : std::string("-");
     };
     const std::string name =
-        member.name.empty() ? absl::StrCat(member.host, ":", member.pid) : member.name;
+        member.name().empty() ? absl::StrCat(member.host(), ":", member.pid()) : member.name();
     const std::string via =
-        member.via.empty() ? "" : " (through " + Printable(member.via, kCellBytesMax) + ")";
+        member.via().empty() ? "" : " (through " + Printable(member.via(), kCellBytesMax) + ")";
     const std::string death =
-        member.death.empty() ? "" : " (died: " + Printable(member.death, kCellBytesMax) + ")";
-    absl::StrAppendFormat(&table, "%-11s %4s  %-8s %6s %8s %8s  %s\n", member.role,
-                          if_worker(member.number), ShownStateOf(member), if_worker(member.slots),
-                          if_worker(member.running), Age(member.silent),
+        member.death().empty() ? "" : " (died: " + Printable(member.death(), kCellBytesMax) + ")";
+    absl::StrAppendFormat(&table, "%-11s %4s  %-8s %6s %8s %8s  %s\n", RoleName(member.role()),
+                          if_worker(member.number()), ShownStateOf(member),
+                          if_worker(member.slots()), if_worker(member.running()),
+                          AgeText(Micros(member.silent_us())),
                           absl::StrCat(Printable(name, kCellBytesMax), via, death));
-    if (!member.waiting.empty()) ++joining[member.waiting];
+    if (const std::string why = client::WhyJoining(status, member); !why.empty()) ++joining[why];
   }
   for (const auto& [why, workers] : joining) {
     absl::StrAppend(&table, "        ", CountText(workers, "worker"),
                     " joining: ", Printable(why, kReasonShownMax), "\n");
   }
-  const auto is_missed = [](const client::MemberStatus& member) {
-    return member.role != "worker" && member.gone;
+  const auto is_missed = [](const pb::Member& member) {
+    return member.role() != pb::WORKER && member.gone();
   };
-  if (!joining.empty() || std::ranges::any_of(members, is_missed)) {
+  if (!joining.empty() || std::ranges::any_of(status.members(), is_missed)) {
     table += "        to find the cause: fanmill doctor\n";
   }
   return table;
@@ -132,10 +133,10 @@ std::string FleetLines(const fleet::FleetView& view) {
   return text;
 }
 
-std::string DurabilityLine(const std::string& durability) {
-  if (durability == "full")
+std::string DurabilityLine(pb::Durability durability) {
+  if (durability == pb::DURABLE_ON_DISK)
     return "Durability: full (acknowledged tasks and results survive a machine crash)\n";
-  if (durability == "os")
+  if (durability == pb::DURABLE_IN_OS)
     return "Durability: os (a machine crash may lose acknowledged tasks and results)\n";
   return "";
 }

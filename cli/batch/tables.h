@@ -12,17 +12,17 @@ namespace fanmill::cli {
 
 // "ready", "joining" or "gone". A table shows "draining" for a ready worker that drains, and
 // "drained" for one that has left in order.
-std::string StateOf(const client::MemberStatus& member);
+std::string StateOf(const pb::Member& member);
 // Returns "drained", "died" or "silent" for a worker that is gone, and otherwise nothing.
-std::string EndOf(const client::MemberStatus& member);
+std::string EndOf(const pb::Member& member);
 std::string BatchTable(const std::vector<client::BatchStatus>& batches);
-std::string MemberTable(const std::vector<client::MemberStatus>& members);
+std::string MemberTable(const pb::CommandReply& status);
 // The problem and its cure in one line.
 std::string ProblemText(const fleet::FleetProblem& problem);
 // The problems, such as hosts without a worker, and the newest restarts.
 std::string FleetLines(const fleet::FleetView& view);
 // What is lost when a machine crashes; nothing while that is not known.
-std::string DurabilityLine(const std::string& durability);
+std::string DurabilityLine(pb::Durability durability);
 // "Slurm: ", and the text of SlurmStatus; nothing if that is empty.
 std::string SlurmLines(const std::string& text);
 

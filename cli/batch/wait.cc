@@ -14,21 +14,22 @@ namespace fanmill::cli {
 namespace {
 
 // What came of the tasks; which of them failed and why stands in their results.
-Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& batch) {
+Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
   Followed outcome;
-  outcome.end = {batch.phase == "cancelled", batch.ok, batch.failed, batch.cancelled};
-  outcome.deleted = batch.results_dropped;
-  if (batch.failed == 0) return outcome;
+  outcome.end = client::EndOf(status);
+  outcome.deleted = batch.results_dropped();
+  if (batch.failed() == 0) return outcome;
   WorkerHosts hosts;
-  hosts.Use(cluster, batch.batch);
+  hosts.Use(cluster, batch.batch());
   if (outcome.deleted) {
-    const auto causes = ReadCauses(cluster, batch.batch);
+    const auto causes = ReadCauses(cluster, batch.batch());
     if (causes.has_value()) outcome.failures.UseCauses(*causes, HostWords(hosts));
     return outcome;
   }
   Output nothing(HostWords(hosts));
   absl::StatusOr<Followed> followed =
-      Follow(cluster, batch.batch, nothing,
+      Follow(cluster, batch.batch(), nothing,
              {.stop = [] { return SignalSeen() != 0; }, .only_failed = true});
   return followed.ok() && followed->ended ? *followed : outcome;
 }
@@ -41,8 +42,8 @@ int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
   };
   absl::StatusOr<client::BatchStatus> status = AwaitEnd(cluster, batch, stop, reword);
   if (!status.ok()) return Complain(status.status());
-  if (status->ended) {
-    SaySetAside(*status);
+  if (status->ended()) {
+    SaySetAside(status->progress);
     return Conclude(batch, OutcomeOf(cluster, *status));
   }
   if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();

@@ -72,7 +72,7 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
   if (cluster_ == nullptr) {
     if (absl::Status opened = Open(); !opened.ok()) return opened;
   }
-  absl::StatusOr<pb::CommandReply> reply = cluster_->connection().Command(pb::Command::STATUS, 0);
+  absl::StatusOr<pb::CommandReply> reply = cluster_->Status();
   if (!reply.ok()) return reply.status();
   sample.status = *std::move(reply);
   return absl::OkStatus();
@@ -104,10 +104,9 @@ absl::Status Sampler::AskDetails(const dashboard::Questions& questions, dashboar
 
 void Sampler::AskReports(const dashboard::Questions& questions, dashboard::Sample& sample) {
   for (const uint32_t batch : questions.reports) {
-    absl::StatusOr<pb::CommandReply> reply =
-        cluster_->connection().Command(pb::Command::REPORT, batch);
+    absl::StatusOr<pb::BatchReport> reply = cluster_->ReportOf(batch);
     if (absl::IsUnavailable(reply.status())) return;  // the next sample shows why
-    if (reply.ok()) sample.reports[batch] = std::move(*reply->mutable_report());
+    if (reply.ok()) sample.reports[batch] = *std::move(reply);
   }
 }
 

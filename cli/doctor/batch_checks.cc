@@ -24,25 +24,20 @@ struct BatchVerdict {
   bool may_be_early = false;  // Slurm's next report may change it
 };
 
-bool IsReadyWorker(const client::MemberStatus& member) {
-  return member.role == "worker" && member.ready && !member.gone && !member.draining;
-}
-
 uint64_t CountReady(const FleetFacts& facts, const std::string& name_prefix = "") {
-  return static_cast<uint64_t>(std::ranges::count_if(facts.status->members, [&](const auto& each) {
-    return IsReadyWorker(each) && each.name.starts_with(name_prefix);
-  }));
+  return std::ranges::count_if(facts.status->members(), [&](const auto& each) {
+    return client::IsReadyWorker(each) && each.name().starts_with(name_prefix);
+  });
 }
 
-uint64_t WorkersNeeded(const FleetFacts& facts, const BatchStatus& batch) {
-  const bool has_barrier =
-      batch.phase == "forming" && !facts.with_start_timeout.contains(batch.batch);
-  return has_barrier ? std::max(batch.min_workers, 1u) : 1;
+uint64_t WorkersNeeded(const BatchStatus& status) {
+  const bool has_barrier = status.phase == pb::FORMING && status.progress.start_timeout_us() == 0;
+  return has_barrier ? std::max(status.progress.min_workers(), 1u) : 1;
 }
 
-std::string WhyBatchWaits(const BatchStatus& batch) {
-  return absl::StrCat("batch ", batch.batch, ": ",
-                      absl::StrReplaceAll(batch.waiting, {{"ready; start one", "ready"}}));
+std::string WhyBatchWaits(const pb::BatchProgress& batch) {
+  return absl::StrCat("batch ", batch.batch(), ": ",
+                      absl::StrReplaceAll(batch.waiting(), {{"ready; start one", "ready"}}));
 }
 
 std::string HowToAddWorkers(const FleetFacts& facts) {
@@ -52,12 +47,13 @@ std::string HowToAddWorkers(const FleetFacts& facts) {
   return "start workers with fanmill add HOST";
 }
 
-Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& batch) {
-  const std::string cancel = absl::StrCat(", or drop the batch: fanmill cancel ", batch.batch);
-  const uint64_t needed = WorkersNeeded(facts, batch);
+Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
+  const std::string cancel = absl::StrCat(", or drop the batch: fanmill cancel ", batch.batch());
+  const uint64_t needed = WorkersNeeded(status);
   if (CountReady(facts) >= needed) {
     return {"no_worker", WhyBatchWaits(batch),
-            absl::StrCat("start workers that offer '", batch.handler, "' (--tool)", cancel)};
+            absl::StrCat("start workers that offer '", batch.handler(), "' (--tool)", cancel)};
   }
   if (needed > 1) {
     return {"too_few_workers", WhyBatchWaits(batch),
@@ -69,85 +65,86 @@ Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& batch) {
 }
 
 // REQUIRES: the batch waits for workers, and the cluster uses Slurm.
-BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& batch) {
-  const uint64_t needed = WorkersNeeded(facts, batch);
+BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
+  const uint64_t needed = WorkersNeeded(status);
   const uint64_t others = CountReady(facts) - CountReady(facts, fleet::WorkerNameOf(""));
   if (CountReady(facts) >= needed || needed > others + facts.slurm->workers_max) {
-    return {BatchVerdict::kBlocked, LackOfWorkers(facts, batch)};
+    return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
   }
-  const std::string name = absl::StrCat("batch ", batch.batch);
+  const std::string name = absl::StrCat("batch ", batch.batch());
   if (!facts.report.problems.empty()) {
     return {BatchVerdict::kWaits,
             {"", name + " gets no worker until Slurm runs a job", ""},
-            batch.age < kSeenWhileAwaited};
+            client::AgeOf(batch) < kSeenWhileAwaited};
   }
-  if (batch.tasks == 0) return {BatchVerdict::kWaits, {"", name + " has no tasks yet", ""}};
+  if (batch.tasks() == 0) return {BatchVerdict::kWaits, {"", name + " has no tasks yet", ""}};
   bool is_coming = false;
   for (const fleet::ReportedJob& job : facts.report.jobs) {
     is_coming = is_coming || job.state == "waiting" || job.state == "starting";
     // A job has no reason until Slurm's scheduler has looked at it.
     if (job.state != "waiting" || job.reason.empty()) continue;
-    if (!facts.report.is_awaited || batch.age < kSeenWhileAwaited) continue;
+    if (!facts.report.is_awaited || client::AgeOf(batch) < kSeenWhileAwaited) continue;
     return {
         BatchVerdict::kWaits,
         {"", absl::StrCat(name, " waits for its turn in Slurm's queue (", job.reason, ")"), ""}};
   }
-  if (!is_coming) return {BatchVerdict::kBlocked, LackOfWorkers(facts, batch), true};
+  if (!is_coming) return {BatchVerdict::kBlocked, LackOfWorkers(facts, status), true};
   return {BatchVerdict::kUnknown,
           {"", name + " waits for a Slurm job that is new or is starting", ""},
           true};
 }
 
-bool AreAllHostsSetAside(const BatchStatus& batch) {
-  return !batch.set_aside.empty() && batch.set_aside.front().ends_with(" for other hosts");
+bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
+  return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
 }
 
 // The controller and the ventilator report why a batch waits only as a text.
-BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& batch) {
-  const std::string name = absl::StrCat("batch ", batch.batch);
-  if (batch.ended || batch.phase == "draining") return {};
-  if (batch.held) {
+BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
+  const std::string name = absl::StrCat("batch ", batch.batch());
+  if (status.ended() || status.phase == pb::DRAINING) return {};
+  if (client::IsHeld(batch)) {
     return {BatchVerdict::kWaits,
-            {"", absl::StrCat(name, " is held; to start it: fanmill start ", batch.batch), ""}};
+            {"", absl::StrCat(name, " is held; to start it: fanmill start ", batch.batch()), ""}};
   }
-  if (facts.slurm.has_value() && batch.cost > facts.slurm->job_time && batch.age < kSeenAlways &&
-      facts.report.problems.empty()) {
+  if (facts.slurm.has_value() && client::CostOf(batch) > facts.slurm->job_time &&
+      client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};
   }
-  if (absl::StrContains(batch.waiting, "waiting for workers with handler")) {
-    const bool starts_later = facts.with_start_timeout.contains(batch.batch) &&
-                              batch.phase == "forming" &&
-                              !absl::StrContains(batch.waiting, "': 0 of ");
+  if (absl::StrContains(batch.waiting(), "waiting for workers with handler")) {
+    const bool starts_later = batch.start_timeout_us() != 0 && status.phase == pb::FORMING &&
+                              !absl::StrContains(batch.waiting(), "': 0 of ");
     if (starts_later) {
       return {BatchVerdict::kWaits,
               {"", WhyBatchWaits(batch) + "; it starts after its --start-timeout", ""}};
     }
-    if (facts.slurm.has_value()) return JudgeSlurmWait(facts, batch);
-    return {BatchVerdict::kBlocked, LackOfWorkers(facts, batch)};
+    if (facts.slurm.has_value()) return JudgeSlurmWait(facts, status);
+    return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
   }
   if (AreAllHostsSetAside(batch)) {
     return {BatchVerdict::kBlocked,
             {"hosts_set_aside",
-             absl::StrCat(name, " has no host left: ", absl::StrJoin(batch.set_aside, "; ")),
+             absl::StrCat(name, " has no host left: ", absl::StrJoin(batch.set_aside(), "; ")),
              "repair these hosts, or add one that can run the tasks"}};
   }
-  if (absl::StrContains(batch.waiting, "the submitter, which cannot be reached")) {
+  if (absl::StrContains(batch.waiting(), "the submitter, which cannot be reached")) {
     return {BatchVerdict::kBlocked,
             {"submitter_gone", name + " waits for more tasks, and its submitter cannot be reached",
-             absl::StrCat("if the submitter has exited: fanmill cancel ", batch.batch)}};
+             absl::StrCat("if the submitter has exited: fanmill cancel ", batch.batch())}};
   }
-  if (!batch.waiting.empty()) return {BatchVerdict::kWaits, {"", WhyBatchWaits(batch), ""}};
-  if (batch.set_aside.empty()) return {};
+  if (!batch.waiting().empty()) return {BatchVerdict::kWaits, {"", WhyBatchWaits(batch), ""}};
+  if (batch.set_aside().empty()) return {};
   return {BatchVerdict::kWaits,
-          {"", absl::StrCat(name, ": ", absl::StrJoin(batch.set_aside, "; ")), ""}};
+          {"", absl::StrCat(name, ": ", absl::StrJoin(batch.set_aside(), "; ")), ""}};
 }
 
 }  // namespace
 
 bool IsSlurmReportBehind(const FleetFacts& facts) {
   return facts.status.has_value() &&
-         std::ranges::any_of(facts.status->batches, [&facts](const BatchStatus& batch) {
+         std::ranges::any_of(client::BatchesOf(*facts.status), [&facts](const BatchStatus& batch) {
            return JudgeBatch(facts, batch).may_be_early;
          });
 }
@@ -156,12 +153,12 @@ void CheckBatches(const FleetFacts& facts, Findings& findings) {
   if (!facts.status.has_value()) return;
   const bool has_other_problems = findings.HasProblem();
   bool is_any_open = false;
-  for (const BatchStatus& batch : facts.status->batches) {
+  for (const BatchStatus& batch : client::BatchesOf(*facts.status)) {
     BatchVerdict verdict = JudgeBatch(facts, batch);
     if (has_other_problems && verdict.says.cause == "no_worker") {
       verdict.says.fix = "solve the problems above, or " + verdict.says.fix;
     }
-    is_any_open = is_any_open || !batch.ended;
+    is_any_open = is_any_open || !batch.ended();
     if (verdict.kind == BatchVerdict::kWaits) findings.Remark("batches", verdict.says.text);
     if (verdict.kind == BatchVerdict::kUnknown) findings.Postpone("batches", verdict.says.text);
     if (verdict.kind == BatchVerdict::kBlocked) findings.Add("batches", verdict.says);

@@ -75,17 +75,13 @@ bool Judge(const doctor::Evidence& evidence, const Address& controller,
 }
 
 // `cluster` is null if the controller has not replied.
-FleetFacts ReadFleetFacts(const std::string& controller, client::Cluster* cluster,
-                          const doctor::Evidence& evidence) {
+FleetFacts ReadFleetFacts(const std::string& controller, client::Cluster* cluster) {
   FleetFacts facts;
   if (cluster != nullptr) {
     if (auto status = cluster->Status(); status.ok()) facts.status = *std::move(status);
   }
-  for (const pb::BatchProgress& batch : evidence.status.batches()) {
-    if (batch.start_timeout_us() != 0) facts.with_start_timeout.insert(batch.batch());
-  }
-  facts.view =
-      fleet::ViewOwnFleet(controller, facts.status.has_value() ? &facts.status->members : nullptr);
+  facts.view = fleet::ViewOwnFleet(controller,
+                                   facts.status.has_value() ? &facts.status->members() : nullptr);
   facts.slurm = SlurmPlanOf(controller);
   facts.report = SlurmReportOf(controller);
   return facts;
@@ -97,12 +93,12 @@ FleetFacts JudgeFleet(const ClusterOptions& cluster, const DoctorOptions& option
   std::unique_ptr<client::Cluster> client;
   if (is_running) client = Connect(cluster).value_or(nullptr);
   if (client != nullptr) client->SetPatience(options.timeout);
-  FleetFacts facts = ReadFleetFacts(cluster.controller, client.get(), evidence);
+  FleetFacts facts = ReadFleetFacts(cluster.controller, client.get());
   if (IsSlurmReportBehind(facts)) Say("waiting a few seconds for the state of the Slurm jobs");
   const Instant give_up = Now() + kSlurmReportPatience;
   while (IsSlurmReportBehind(facts) && Now() < give_up) {
     WaitFor(kSlurmReportEvery);
-    facts = ReadFleetFacts(cluster.controller, client.get(), evidence);
+    facts = ReadFleetFacts(cluster.controller, client.get());
   }
   CheckRecord(facts, options.worker, findings);
   CheckSlurm(facts, findings);

@@ -111,10 +111,4 @@ nlohmann::ordered_json Findings::ToJson() const {
       {"schema", "fanmill.doctor/1"}, {"problems", Count(Result::kProblem)}, {"checks", checks}};
 }
 
-std::string RoughTime(Duration time) {
-  const double ms = static_cast<double>(time.count()) / 1e3;
-  if (ms >= 1000) return absl::StrFormat("%.1f s", ms / 1e3);
-  return absl::StrFormat("%.*f ms", ms < 10 ? 2 : 0, ms);
-}
-
 }  // namespace fanmill::cli

@@ -60,9 +60,6 @@ class Findings {
   bool is_postponed_ = false;
 };
 
-// Returns "0.35 ms", "120 ms" or "3.2 s".
-std::string RoughTime(Duration time);
-
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_DOCTOR_FINDINGS_H_

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -14,15 +13,14 @@
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/slurm/slurm_plan.h"
 #include "cli/fleet/slurm/slurm_report.h"
-#include "lib/client/cluster.h"
+#include "lib/client/status.h"
 
 namespace fanmill::cli {
 
 struct FleetFacts {
-  std::optional<client::ClusterStatus> status;  // empty: the controller has not replied
-  std::set<uint32_t> with_start_timeout;        // batches
-  std::optional<fleet::FleetView> view;         // empty: fanmill up has not started this cluster
-  std::optional<fleet::SlurmPlan> slurm;        // empty: it uses no Slurm jobs
+  std::optional<pb::CommandReply> status;  // empty: the controller has not replied
+  std::optional<fleet::FleetView> view;    // empty: fanmill up has not started this cluster
+  std::optional<fleet::SlurmPlan> slurm;   // empty: it uses no Slurm jobs
   fleet::SlurmReport report;
 };
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/doctor/checks.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/host_health.h"
 

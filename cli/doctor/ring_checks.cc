@@ -6,6 +6,7 @@
 #include "cli/doctor/checks.h"
 #include "cli/doctor/ports.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/names.h"
 
 namespace fanmill::cli {

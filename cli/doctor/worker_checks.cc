@@ -7,6 +7,7 @@
 #include "cli/doctor/checks.h"
 #include "cli/doctor/ports.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
 
 namespace fanmill::cli {
 namespace {

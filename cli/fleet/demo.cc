@@ -22,6 +22,7 @@
 #include "lib/core/random.h"
 #include "lib/net/keys.h"
 #include "lib/os/process.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
 namespace {
@@ -121,10 +122,9 @@ int Fail(const absl::Status& status) {
 
 // The Guide's: each task sleeps between 1 and 100 ms, drawn at random, and its cost is declared.
 absl::StatusOr<uint32_t> SubmitGuidesBatch(client::Cluster& cluster) {
-  client::BatchSpec spec;
-  spec.handler = "sleep";
-  spec.name = "the Guide's batch";
-  spec.min_workers = kWorkers;
+  pb::Spec spec = client::NewSpec("sleep");
+  spec.set_name("the Guide's batch");
+  spec.set_min_workers(kWorkers);
   auto writer = client::BatchWriter::Open(cluster, spec);
   if (!writer.ok()) return writer.status();
   Random random(kSeed);
@@ -149,9 +149,9 @@ int RunBatch(DemoCluster& demo) {
   if (!health.ok()) return Fail(health);
   if (!followed.ok()) return Fail(followed.status());
   if (!followed->ended) return Fail(absl::CancelledError("the batch did not end"));
-  absl::StatusOr<client::Report> report = client::AwaitReport(cluster, *batch, true);
+  absl::StatusOr<pb::BatchReport> report = client::AwaitReport(cluster, *batch, true);
   if (!report.ok()) return Fail(report.status());
-  const int printed = PrintOut(report->text);
+  const int printed = PrintOut(ToText(MakeTimingReport(*report)));
   return printed == kExitOk ? Conclude(*batch, *followed) : printed;
 }
 

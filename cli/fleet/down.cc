@@ -36,9 +36,9 @@ struct DownOptions {
 };
 
 struct Ends {
-  bool is_complete = false;                  // the controller has ended the cluster in order
-  std::vector<client::MemberStatus> silent;  // did not confirm to the controller that they stopped
-  std::vector<std::string> known;            // names of workers that have ended nevertheless
+  bool is_complete = false;        // the controller has ended the cluster in order
+  client::Members silent;          // did not confirm to the controller that they stopped
+  std::vector<std::string> known;  // names of workers that have ended nevertheless
 };
 
 // The address is empty if no controller has written one.
@@ -52,8 +52,7 @@ void StopRunningTasks(const std::string& state) {
   const ClusterOptions options = ClusterIn(state);
   if (options.controller.empty() || !fleet::CheckMachine(state).ok()) return;
   const auto cluster = Connect(options);
-  std::vector<client::MemberStatus> members;
-  if (cluster.ok()) (void)(*cluster)->Shutdown(true, &members);
+  if (cluster.ok()) (void)(*cluster)->Shutdown(true);
 }
 
 bool HasController(const fleet::ClusterRecord& record) {
@@ -123,12 +122,13 @@ absl::Status StopThere(fleet::ClusterRecord& record, const fleet::SshOptions& ss
 }
 
 // Names those that did not confirm and are not known to have ended. Returns the exit code.
-int ShowSilent(Ends& ends) {
-  std::erase_if(ends.silent, [&ends](const client::MemberStatus& member) {
-    return member.role == "worker" &&
-           std::ranges::find(ends.known, member.name) != ends.known.end();
-  });
-  return Receipts().ShowMissing(ends.silent, "it");
+int ShowSilent(const Ends& ends) {
+  client::Members unknown;
+  for (const pb::Member& member : ends.silent) {
+    const bool is_known = std::ranges::count(ends.known, member.name()) > 0;
+    if (member.role() != pb::WORKER || !is_known) *unknown.Add() = member;
+  }
+  return Receipts().ShowMissing(unknown, "it");
 }
 
 void SayLeft(const fleet::ClusterRecord& record) {

@@ -1,7 +1,6 @@
 // fanmill drain: single workers leave, and the cluster goes on without them.
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -11,7 +10,7 @@
 #include "cli/base/receipts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/up_plan.h"
-#include "lib/client/ever_longer.h"
+#include "lib/client/await.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -27,23 +26,23 @@ constexpr size_t kReasonBytesShown = 400;
 constexpr Duration kRecordPatience = Seconds(60);
 constexpr Duration kDrainRecordRetry = Millis(20);
 
-using Members = std::vector<client::MemberStatus>;
+using client::Members;
 
 // The workers that the user means by `name`: a number comes before a name, a name before a host,
 // and workers that are there before those that have gone.
 Members WorkersCalled(const Members& members, const std::string& name) {
-  using Member = client::MemberStatus;
-  const std::vector<std::function<bool(const Member&)>> readings = {
-      [&](const Member& worker) { return absl::StrCat(worker.number) == name; },
-      [&](const Member& worker) { return worker.name == name; },
-      [&](const Member& worker) { return worker.host == name; },
+  const std::vector<std::function<bool(const pb::Member&)>> readings = {
+      [&](const pb::Member& worker) { return absl::StrCat(worker.number()) == name; },
+      [&](const pb::Member& worker) { return worker.name() == name; },
+      [&](const pb::Member& worker) { return worker.host() == name; },
   };
   for (const bool gone : {false, true}) {
     for (const auto& is_called : readings) {
       Members found;
-      std::ranges::copy_if(members, std::back_inserter(found), [&](const Member& member) {
-        return member.role == "worker" && member.gone == gone && is_called(member);
-      });
+      for (const pb::Member& member : members) {
+        if (member.role() != pb::WORKER || member.gone() != gone) continue;
+        if (is_called(member)) *found.Add() = member;
+      }
       if (!found.empty()) return found;
     }
   }
@@ -57,33 +56,26 @@ Members AllWorkersCalled(const Members& members, const std::vector<std::string>&
   for (const std::string& name : names) {
     const Members workers = WorkersCalled(members, name);
     if (workers.empty()) unknown.push_back(name);
-    all.insert(all.end(), workers.begin(), workers.end());
+    all.MergeFrom(workers);
   }
   return all;
 }
 
-std::vector<uint32_t> NumbersOf(const Members& workers) {
-  std::vector<uint32_t> numbers;
-  numbers.reserve(workers.size());
-  for (const client::MemberStatus& worker : workers) numbers.push_back(worker.number);
-  return numbers;
-}
-
-void ShowStranded(const std::vector<client::BatchStatus>& batches) {
-  if (batches.empty()) return;
-  const client::BatchStatus& first = batches.front();
-  const size_t more = batches.size() - 1;
-  Say(absl::StrCat("batch ", first.batch, more == 0 ? "" : absl::StrCat(" and ", more, " more"),
+void ShowStranded(const pb::CommandReply& reply) {
+  if (reply.batches().empty()) return;
+  const pb::BatchProgress& first = reply.batches(0);
+  const int more = reply.batches_size() - 1;
+  Say(absl::StrCat("batch ", first.batch(), more == 0 ? "" : absl::StrCat(" and ", more, " more"),
                    " will wait: no other ready worker has the handler '",
-                   Printable(first.handler, kHandlerBytesShown), "'. Start one to continue"));
+                   Printable(first.handler(), kHandlerBytesShown), "'. Start one to continue"));
 }
 
 // SIGTERM has the same effect on a worker as this command. R103
 int ExplainOldController(const Members& workers) {
   std::vector<std::string> commands;
   commands.reserve(workers.size());
-  for (const client::MemberStatus& worker : workers) {
-    commands.push_back(absl::StrCat("kill ", worker.pid, " on ", worker.host));
+  for (const pb::Member& worker : workers) {
+    commands.push_back(absl::StrCat("kill ", worker.pid(), " on ", worker.host()));
   }
   return Complain(absl::FailedPreconditionError(absl::StrCat(
       "the controller is older than this command and cannot drain single workers. Restart it with "
@@ -117,12 +109,12 @@ absl::Status StrikeOffWorkersHere(const fleet::ClusterRecord& record, const Memb
   fleet::Request request = RememberedRequest(record.state());
   fleet::ClusterSettings& settings = request.settings;
   const size_t before = settings.drained.size();
-  for (const client::MemberStatus& worker : workers) {
+  for (const pb::Member& worker : workers) {
     const bool is_here = std::ranges::any_of(record.processes(), [&worker](const auto& process) {
-      return process.IsWorker() && process.name == worker.name;
+      return process.IsWorker() && process.name == worker.name();
     });
-    if (!is_here || std::ranges::count(settings.drained, worker.name) > 0) continue;
-    settings.drained.push_back(worker.name);
+    if (!is_here || std::ranges::count(settings.drained, worker.name()) > 0) continue;
+    settings.drained.push_back(worker.name());
     if (request.IsRemote() && settings.workers > 0u) --*settings.workers;
   }
   return settings.drained.size() == before ? absl::OkStatus() : RecordSettings(record, settings);
@@ -135,8 +127,8 @@ absl::Status StrikeOff(const std::string& controller, const Members& workers) {
   std::optional<fleet::ClusterRecord>& record = *opened;
   if (!record.has_value()) return absl::OkStatus();
   absl::Status recorded = StrikeOffWorkersHere(*record, workers);
-  for (const client::MemberStatus& worker : workers) {
-    if (HasHost(*record, worker.name)) recorded.Update(record->DropHost(worker.name));
+  for (const pb::Member& worker : workers) {
+    if (HasHost(*record, worker.name())) recorded.Update(record->DropHost(worker.name()));
   }
   return recorded;
 }
@@ -168,34 +160,32 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<client::ClusterStatus> status = (*cluster)->Status();
+  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
   std::vector<std::string> unknown;
-  const Members called = AllWorkersCalled(status->members, names, unknown);
+  const Members called = AllWorkersCalled(status->members(), names, unknown);
   const absl::Status known = StrikeOffHostsWithoutWorker(options.controller, unknown);
   if (!known.ok()) return Complain(known);
   if (called.empty()) return kExitOk;
-  const std::vector<uint32_t> numbers = NumbersOf(called);
   Receipts receipts(now ? "" : "fanmill drain --now " + ShellQuote(names));
   bool is_first = true;
   client::EverLonger pause;
   while (SignalSeen() == 0) {
-    Members workers;
-    std::vector<client::BatchStatus> stranded;
-    const absl::StatusOr<bool> left = (*cluster)->Drain(numbers, now, &workers, &stranded);
-    if (absl::IsCancelled(left.status())) break;
-    if (absl::IsFailedPrecondition(left.status())) return ExplainOldController(called);
-    if (!left.ok()) return Complain(left.status());
+    const absl::StatusOr<pb::CommandReply> reply = (*cluster)->Drain(called, now);
+    if (absl::IsCancelled(reply.status())) break;
+    if (absl::IsFailedPrecondition(reply.status())) return ExplainOldController(called);
+    if (!reply.ok()) return Complain(reply.status());
     if (std::exchange(is_first, false)) {
-      ShowStranded(stranded);
+      ShowStranded(*reply);
       const absl::Status struck_off = StrikeOff(options.controller, called);
       if (!struck_off.ok()) {
         Say(absl::StrCat("these workers may start again, because the drain is not on record: ",
                          Printable(std::string(struck_off.message()), kReasonBytesShown)));
       }
     }
+    const Members& workers = reply->members();
     receipts.Show(workers, "");
-    if (*left) return receipts.ShowMissing(workers, "it", "; if it returns, it leaves");
+    if (reply->done()) return receipts.ShowMissing(workers, "it", "; if it returns, it leaves");
     WaitFor(pause.Next());
   }
   if (!is_first) Say("the workers still leave, without this command");

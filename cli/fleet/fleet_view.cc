@@ -20,9 +20,9 @@ namespace {
 
 HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
                     const HostFailures& failures, const std::set<std::string>& left) {
-  const client::MemberStatus* const worker = workers.Find(name);
-  if (worker != nullptr && !worker->gone) {
-    return {name, worker->draining ? "draining" : worker->ready ? "ready" : "joining", ""};
+  const pb::Member* const worker = workers.Find(name);
+  if (worker != nullptr && !worker->gone()) {
+    return {name, worker->draining() ? "draining" : worker->ready() ? "ready" : "joining", ""};
   }
   if (const auto failure = failures.find(name); failure != failures.end()) {
     return {name, "failed", failure->second};
@@ -31,8 +31,8 @@ HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
     return {name, "left", "its worker received a stop request, and has left"};
   }
   if (worker == nullptr) return {name, "lost", "it has no worker"};
-  if (worker->death.empty()) return {name, "lost", "its worker does not reply"};
-  return {name, "lost", absl::StrCat("its worker died (", worker->death, ")")};
+  if (worker->death().empty()) return {name, "lost", "its worker does not reply"};
+  return {name, "lost", absl::StrCat("its worker died (", worker->death(), ")")};
 }
 
 FleetProblem ProblemOfHost(const HostView& host, bool is_supervised) {
@@ -64,7 +64,7 @@ void AddEndedParts(const std::string& state, const Members* members, FleetView& 
     if (process.Runs() || left.contains(process.name)) continue;
     if (process.IsWorker()) {
       if (members == nullptr || std::ranges::count(drained, process.name) > 0) continue;
-      const client::MemberStatus* const worker = workers.Find(process.name);
+      const pb::Member* const worker = workers.Find(process.name);
       // Without a supervisor, only the controller knows why a worker has ended.
       if (worker == nullptr ? !is_supervised : HasLeftInOrder(*worker)) continue;
     }

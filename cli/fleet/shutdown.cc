@@ -6,7 +6,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
-#include "lib/client/ever_longer.h"
+#include "lib/client/await.h"
 #include "lib/core/count_text.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/address.h"
@@ -25,14 +25,14 @@ constexpr size_t kUnfinishedShown = 10;  // batches; more are counted
 // Lists the batches that a shutdown leaves unfinished.
 void ShowUnfinished(const std::vector<client::BatchStatus>& batches) {
   size_t unfinished = 0;
-  for (const client::BatchStatus& batch : batches) {
-    const uint64_t ended = batch.ok + batch.failed + batch.cancelled;
-    if (ended >= batch.tasks || batch.phase == "draining") continue;
+  for (const auto& [batch, phase] : batches) {
+    const uint64_t ended = client::EndedOf(batch);
+    if (ended >= batch.tasks() || phase == pb::DRAINING) continue;
     if (++unfinished > kUnfinishedShown) continue;
-    Say(absl::StrCat("batch ", batch.batch, " has ", CountText(batch.tasks - ended, "task"),
+    Say(absl::StrCat("batch ", batch.batch(), " has ", CountText(batch.tasks() - ended, "task"),
                      " left and continues when the cluster starts again. To drop it then: fanmill "
                      "cancel ",
-                     batch.batch));
+                     batch.batch()));
   }
   if (unfinished <= kUnfinishedShown) return;
   Say(absl::StrCat("further batches that continue then: ", unfinished - kUnfinishedShown));
@@ -49,7 +49,7 @@ void AwaitItsEnd(const ClusterOptions& options) {
 }  // namespace
 
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
-             std::vector<client::MemberStatus>* silent, const std::string& command) {
+             client::Members* silent, const std::string& command) {
   absl::StatusOr<std::optional<Duration>> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
   const absl::Status found = FindCluster(options.controller, options.key);
@@ -59,19 +59,18 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
   if (!cluster.ok()) return Complain(cluster.status());
   const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
   Receipts receipts(now ? "" : command + " --now");
-  std::vector<client::MemberStatus> members;
-  std::vector<client::BatchStatus> unfinished;
-  std::string waiting;
+  client::Members members;
   bool asked = false;
   client::EverLonger pause;
   do {
-    absl::StatusOr<bool> done = (*cluster)->Shutdown(now, &members, &waiting, &unfinished);
-    if (absl::IsCancelled(done.status())) break;
-    if (!done.ok()) return Complain(done.status());
+    const absl::StatusOr<pb::CommandReply> reply = (*cluster)->Shutdown(now);
+    if (absl::IsCancelled(reply.status())) break;
+    if (!reply.ok()) return Complain(reply.status());
     asked = true;
-    receipts.Show(members, waiting);
-    if (*done) {
-      ShowUnfinished(unfinished);
+    members = reply->members();
+    receipts.Show(members, client::FirstWaiting(*reply));
+    if (reply->done()) {
+      ShowUnfinished(client::BatchesOf(*reply));
       if (silent == nullptr) {
         AwaitItsEnd(options);
         return receipts.ShowMissing(members, "it");

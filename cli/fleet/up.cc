@@ -169,9 +169,9 @@ std::vector<fleet::Host> HostsToVisit(const Requests& requests, const fleet::Mem
   const fleet::WorkersByName workers(&members);
   std::vector<fleet::Host> hosts = requests.all.hosts;
   std::erase_if(hosts, [&](const fleet::Host& host) {
-    const client::MemberStatus* const worker = workers.Find(host.name);
+    const pb::Member* const worker = workers.Find(host.name);
     const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
-    return worker != nullptr && worker->ready && !worker->gone && known != nullptr &&
+    return worker != nullptr && worker->ready() && !worker->gone() && known != nullptr &&
            host.HasSameWorker(*known);
   });
   return hosts;
@@ -211,12 +211,12 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   if (const absl::Status ready = launch.Run(patience); !ready.ok()) return Complain(ready);
   absl::Status recorded = Remember(record, requests);
   if (!options.hosts.ssh.empty()) recorded.Update(RecordSsh(record, ssh));
-  const client::ClusterStatus status = launch.cluster().Status().value_or(client::ClusterStatus());
+  const pb::CommandReply status = launch.cluster().Status().value_or(pb::CommandReply());
   if (!options.fresh) SayForgotten(requests.remembered, requests.all);
   SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
                status);
   SayContinued(status);
-  const std::vector<fleet::Host> hosts = HostsToVisit(requests, status.members);
+  const std::vector<fleet::Host> hosts = HostsToVisit(requests, status.members());
   int code = kExitOk;
   if (!hosts.empty()) code = StartHosts(record, ssh, hosts, launch.cluster(), patience);
   recorded.Update(ReplaceSupervisor(record, requests.all.settings.restarts.value_or(true)));

@@ -43,23 +43,23 @@ void SayForgotten(const fleet::Request& remembered, const fleet::Request& all) {
 void SayUnapplied(const std::string& state, const fleet::ClusterSettings& remembered,
                   const fleet::ClusterSettings& typed,
                   const std::vector<fleet::RecordedProcess>& earlier,
-                  const client::ClusterStatus& status) {
+                  const pb::CommandReply& status) {
   const std::string where = StateWords(state);
-  if (!typed.durability.empty() && !status.durability.empty() &&
-      typed.durability != status.durability) {
-    Say(absl::StrCat("the running servers keep --durability ", status.durability,
+  const std::string durability(DurabilityName(status.durability()));
+  if (!typed.durability.empty() && status.done() && typed.durability != durability) {
+    Say(absl::StrCat("the running servers keep --durability ", durability,
                      "; to change it: fanmill down", where, ", then fanmill up", where));
   }
   const bool has_other_settings =
       fleet::Overridden(remembered.worker, typed.worker) != remembered.worker;
-  const fleet::WorkersByName workers(&status.members);
+  const fleet::WorkersByName workers(&status.members());
   std::vector<std::string> outdated;
   size_t staying = 0;
   for (const fleet::RecordedProcess& process : earlier) {
-    const client::MemberStatus* const worker = workers.Find(process.name);
-    if (!process.IsWorker() || worker == nullptr || worker->gone || worker->draining) continue;
+    const pb::Member* const worker = workers.Find(process.name);
+    if (!process.IsWorker() || worker == nullptr || worker->gone() || worker->draining()) continue;
     ++staying;
-    if (has_other_settings || (typed.slots > 0 && typed.slots != worker->slots)) {
+    if (has_other_settings || (typed.slots > 0 && typed.slots != worker->slots())) {
       outdated.push_back(process.name);
     }
   }
@@ -75,18 +75,18 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                    ", then repeat this command"));
 }
 
-void SayContinued(const client::ClusterStatus& status) {
+void SayContinued(const pb::CommandReply& status) {
   // A worker is ready only after the ventilator has read its tasks, and counted them.
-  const bool is_counted = std::ranges::any_of(
-      status.members, [](const auto& member) { return member.role == "worker" && member.ready; });
+  const bool is_counted = std::ranges::any_of(status.members(), [](const auto& member) {
+    return member.role() == pb::WORKER && member.ready();
+  });
   size_t count = 0;
-  for (const client::BatchStatus& batch : status.batches) {
-    const uint64_t ended = batch.ok + batch.failed + batch.cancelled;
-    if (batch.ended || batch.phase == "draining" || ++count > kBatchesNamed) continue;
-    const std::string left =
-        is_counted ? absl::StrCat(" (tasks left: ", batch.tasks - ended, ")") : "";
-    Say(absl::StrCat("batch ", batch.batch, " continues", left, "; to drop it: fanmill cancel ",
-                     batch.batch));
+  for (const auto& [batch, phase] : client::BatchesOf(status)) {
+    if (IsEnd(phase) || phase == pb::DRAINING || ++count > kBatchesNamed) continue;
+    const uint64_t tasks = batch.tasks() - client::EndedOf(batch);
+    const std::string left = is_counted ? absl::StrCat(" (tasks left: ", tasks, ")") : "";
+    Say(absl::StrCat("batch ", batch.batch(), " continues", left, "; to drop it: fanmill cancel ",
+                     batch.batch()));
   }
   if (count > kBatchesNamed) {
     Say(absl::StrCat("further batches that continue: ", count - kBatchesNamed));

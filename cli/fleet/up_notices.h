@@ -20,9 +20,9 @@ void SayForgotten(const fleet::Request& remembered, const fleet::Request& all);
 void SayUnapplied(const std::string& state, const fleet::ClusterSettings& remembered,
                   const fleet::ClusterSettings& typed,
                   const std::vector<fleet::RecordedProcess>& earlier,
-                  const client::ClusterStatus& status);
+                  const pb::CommandReply& status);
 // Names the batches that an earlier shutdown left unfinished.
-void SayContinued(const client::ClusterStatus& status);
+void SayContinued(const pb::CommandReply& status);
 void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
                  const std::string& controller, const fleet::Request& request);
 

@@ -4,6 +4,7 @@
 
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 
@@ -12,10 +13,10 @@ namespace {
 
 constexpr Duration kFlushAfter = Millis(20);
 
-absl::Status PrintCommands(TaskSource& source, const client::BatchSpec& spec) {
-  const Template command(RecipeOf(spec));
+absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
+  const Template command(client::RecipeOf(spec));
   const auto line_of = [&](std::string_view payload, uint64_t number) {
-    return IsTool(spec.handler) ? std::string(payload) : command.CommandLine(payload, number);
+    return IsTool(spec.handler()) ? std::string(payload) : command.CommandLine(payload, number);
   };
   TaskSource::Task task;
   for (uint64_t number = 1; SignalSeen() == 0;) {
@@ -32,7 +33,7 @@ absl::Status PrintCommands(TaskSource& source, const client::BatchSpec& spec) {
 
 }  // namespace
 
-int DryRun(TaskSource& source, const client::BatchSpec& spec) {
+int DryRun(TaskSource& source, const pb::Spec& spec) {
   WatchSignals();
   const absl::Status printed = PrintCommands(source, spec);
   if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;  // as quietly as any filter

@@ -20,6 +20,7 @@
 #include "cli/input/number_source.h"
 #include "cli/input/table_header.h"
 #include "cli/input/table_source.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -89,11 +90,18 @@ absl::Status TakeListNames(std::vector<ValueList>& lists, std::vector<std::strin
   return absl::OkStatus();
 }
 
+// Returns the recipe that the batch would have if its values had these names.
+Recipe WithNames(const pb::Spec& spec, std::vector<std::string> names) {
+  Recipe recipe = client::RecipeOf(spec);
+  recipe.names = std::move(names);
+  return recipe;
+}
+
 // The names in COMMAND, each once.
-std::vector<std::string> NamesInCommand(const client::BatchSpec& spec,
+std::vector<std::string> NamesInCommand(const pb::Spec& spec,
                                         const std::vector<std::string>& known) {
   std::vector<std::string> names;
-  for (const std::string& word : spec.argv) {
+  for (const std::string& word : spec.argv()) {
     for (const std::string& name : NamesIn(word, known)) {
       if (std::ranges::find(names, name) == names.end()) names.push_back(name);
     }
@@ -108,9 +116,9 @@ std::string OtherNameInExpect(const BatchOptions& options, const std::vector<std
 }
 
 // A key with a blank or a bracket is one only if the first object has it: { print $1 } is none.
-absl::Status AddUnusualKeys(const client::BatchSpec& spec, LineReader& lines,
+absl::Status AddUnusualKeys(const pb::Spec& spec, LineReader& lines,
                             std::vector<std::string>& keys) {
-  Recipe recipe{spec.argv, spec.shell, spec.replace, true, keys};
+  Recipe recipe = WithNames(spec, keys);
   if (lines.rules() == InputRules::kFirst || TextsInBraces(recipe).empty()) {
     return absl::OkStatus();
   }
@@ -124,18 +132,18 @@ absl::Status AddUnusualKeys(const client::BatchSpec& spec, LineReader& lines,
 }
 
 // Returns the keys that COMMAND and --expect name.
-absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const client::BatchSpec& spec,
+absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const pb::Spec& spec,
                                      LineReader& lines) {
   JsonlWanted wanted;
   if (lines.rules() >= InputRules::kThird) wanted.on_lone_array = Say;
-  if (IsTool(spec.handler)) {
+  if (IsTool(spec.handler())) {
     wanted.is_text = true;
     wanted.last_key = options.ExpectColumn().value_or("");
     return wanted;
   }
   wanted.keys = NamesInCommand(spec, {});
   if (absl::Status added = AddUnusualKeys(spec, lines, wanted.keys); !added.ok()) return added;
-  const Template command({spec.argv, spec.shell, spec.replace, true, wanted.keys});
+  const Template command(WithNames(spec, wanted.keys));
   if (!wanted.keys.empty() &&
       (command.copies_of_values() > 0 || command.values_needed() > wanted.keys.size())) {
     return absl::InvalidArgumentError(
@@ -163,10 +171,10 @@ absl::StatusOr<std::string> SeparatorOf(const std::string& typed) {
   return separator;
 }
 
-absl::StatusOr<TableHeader> HeaderOf(const BatchOptions& options, const client::BatchSpec& spec,
+absl::StatusOr<TableHeader> HeaderOf(const BatchOptions& options, const pb::Spec& spec,
                                      LineReader& lines, const TableFormat& format) {
   std::vector<std::string> names;
-  if (!IsTool(spec.handler)) names = NamesNeeded({spec.argv, spec.shell, spec.replace, true, {}});
+  if (!IsTool(spec.handler())) names = NamesNeeded(WithNames(spec, {}));
   if (std::string name = OtherNameInExpect(options, names); !name.empty()) {
     names.push_back(std::move(name));
   }
@@ -177,12 +185,12 @@ absl::StatusOr<TableHeader> HeaderOf(const BatchOptions& options, const client::
 }
 
 absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& options, LineReader lines,
-                                                      client::BatchSpec& spec,
+                                                      pb::Spec& spec,
                                                       std::vector<std::string>& findings) {
   if (options.jsonl) {
     absl::StatusOr<JsonlWanted> wanted = WantedOf(options, spec, lines);
     if (!wanted.ok()) return wanted.status();
-    spec.names = wanted->keys;
+    spec.mutable_names()->Assign(wanted->keys.begin(), wanted->keys.end());
     return std::make_unique<JsonlSource>(std::move(lines), *std::move(wanted));
   }
   if (!options.csv && options.colsep.empty()) return std::make_unique<LineSource>(std::move(lines));
@@ -218,7 +226,7 @@ absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<
   return opened;
 }
 
-absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, client::BatchSpec& spec,
+absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& spec,
                                        InputRules rules) {
   OpenedSource opened;
   std::string name = options.file;
@@ -247,17 +255,17 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, client::Batc
 
 // How many bytes of values fit into a command that takes as many as there are: Linux gives a
 // program 128 KiB in one argument, and a quarter of the stack in all, its environment included.
-size_t RoomForValues(const client::BatchSpec& spec) {
-  const Template command({spec.argv, spec.shell, spec.replace, spec.packed, spec.names});
+size_t RoomForValues(const pb::Spec& spec) {
+  const Template command(client::RecipeOf(spec));
   const size_t copies = command.copies_of_values();
-  if (spec.handler != "exec" || copies == 0 || command.values_needed() > 0) return SIZE_MAX;
+  if (spec.handler() != "exec" || copies == 0 || command.values_needed() > 0) return SIZE_MAX;
   size_t taken = kSpareCommandBytes;
   const auto take = [&taken](std::string_view text) { taken += text.size() + 1 + sizeof(char*); };
-  for (const std::string& word : spec.argv) take(word);
+  for (const std::string& word : spec.argv()) take(word);
   auto room = size_t{128} << 10;
   if (!command.joins_values()) {
     for (char** variable = environ; *variable != nullptr; ++variable) take(*variable);
-    for (const std::string& variable : spec.env) take(variable);
+    for (const std::string& variable : spec.env()) take(variable);
     room = std::min(static_cast<size_t>(sysconf(_SC_ARG_MAX)), kTaskPayloadBytesMax + taken);
   }
   return (room - std::min(room, taken)) / copies;
@@ -275,18 +283,18 @@ absl::StatusOr<OpenedSource> OpenArray(const std::string& text) {
 
 }  // namespace
 
-absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, client::BatchSpec& spec,
+absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& spec,
                                         InputRules rules) {
   absl::StatusOr<CommandAndLists> words = SplitValueLists(options.command);
   if (!words.ok()) return words.status();
   if (absl::Status lists = CheckLists(options, words->lists); !lists.ok()) return lists;
-  spec.packed = options.csv || !options.colsep.empty() || options.jsonl || options.header ||
-                options.per_task > 1 || words->lists.size() > 1;
-  if (spec.packed && options.handler == "sleep") {
+  spec.set_packed(options.csv || !options.colsep.empty() || options.jsonl || options.header ||
+                  options.per_task > 1 || words->lists.size() > 1);
+  if (spec.packed() && options.handler == "sleep") {
     return absl::InvalidArgumentError(
         "--handler sleep takes one value for each task, the time to sleep");
   }
-  if (spec.packed && words->command.empty() && options.handler == "exec") {
+  if (spec.packed() && words->command.empty() && options.handler == "exec") {
     return absl::InvalidArgumentError(
         "COMMAND is missing. Without it, each value runs as a command, so a task can have only one "
         "value");

@@ -31,7 +31,7 @@ struct OpenedSource {
 
 // Decides, too, whether tasks have several values, and which names of them COMMAND takes of JSON:
 // `spec` is told. Fails on options that contradict each other, and on what cannot be read.
-absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, client::BatchSpec& spec,
+absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& spec,
                                         InputRules rules);
 
 }  // namespace fanmill::cli

@@ -10,6 +10,7 @@
 #include "cli/input/names.h"
 #include "cli/input/open_source.h"
 #include "cli/input/tool_value.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
 #include "lib/core/count_text.h"
@@ -54,21 +55,21 @@ absl::Status CheckNumbers(const Template& command, Recipe recipe) {
 
 // A column may be called by a name that looks the same, and that of a table in any letter case.
 // Adds each such name of a table to `findings`.
-absl::Status MatchNames(const BatchOptions& options, InputRules rules, client::BatchSpec& spec,
+absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& recipe,
                         std::vector<std::string>& findings) {
-  std::vector<std::string> words = RecipeOf(spec).words;
+  std::vector<std::string> words = recipe.words;
   words.push_back(options.expect);
-  const std::vector<std::string> written = spec.names;
-  AcceptLookAlikes(words, spec.names);
+  const std::vector<std::string> written = recipe.names;
+  AcceptLookAlikes(words, recipe.names);
   if (rules >= InputRules::kThird && (options.csv || !options.colsep.empty())) {
-    AcceptAnyCase(words, spec.names);
+    AcceptAnyCase(words, recipe.names);
     for (size_t i = 0; i < written.size(); ++i) {
-      if (spec.names[i] == written[i]) continue;
-      findings.push_back(absl::StrCat("{", Printable(spec.names[i], kValueShownBytesMax),
+      if (recipe.names[i] == written[i]) continue;
+      findings.push_back(absl::StrCat("{", Printable(recipe.names[i], kValueShownBytesMax),
                                       "} is the column ", Quoted(written[i])));
     }
   }
-  return CheckColumns(RecipeOf(spec));
+  return CheckColumns(recipe);
 }
 
 }  // namespace
@@ -87,17 +88,14 @@ absl::StatusOr<std::string> SleepValue(std::string_view text) {
                    ": --handler sleep takes microseconds (1500) or a duration (50ms, 1.5s, 2m)"));
 }
 
-Recipe RecipeOf(const client::BatchSpec& spec) {
-  if (IsTool(spec.handler)) return {{}, false, "", spec.packed, spec.names, true};
-  return {spec.argv, spec.shell, spec.replace, spec.packed, spec.names};
-}
-
-absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client::BatchSpec& spec,
+absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spec& spec,
                                             InputRules rules, bool is_quiet) {
   const bool checks = rules != InputRules::kFirst;  // else COMMAND has passed those of its time
   if (checks) {
-    if (absl::Status script = CheckScriptIn(spec.argv, spec.shell); !script.ok()) return script;
-    if (absl::Status own = CheckForeignPlaceholders(RecipeOf(spec)); !own.ok()) return own;
+    const absl::Status script =
+        CheckScriptIn({spec.argv().begin(), spec.argv().end()}, spec.shell());
+    if (!script.ok()) return script;
+    if (absl::Status own = CheckForeignPlaceholders(client::RecipeOf(spec)); !own.ok()) return own;
   }
   TaskSource source;
   source.sleep_ = options.handler == "sleep";
@@ -106,22 +104,24 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   source.file_ = std::move(opened->file);
   source.source_ = std::move(opened->source);
   source.if_empty_ = std::move(opened->if_empty);
-  source.packed_ = spec.packed;
+  source.packed_ = spec.packed();
+  Recipe recipe = client::RecipeOf(spec);
   if (options.header) {
-    absl::Status named = source.TakeNames(spec, opened->names);
-    if (named.ok() && checks) named = MatchNames(options, rules, spec, opened->findings);
+    recipe.names = opened->names;
+    absl::Status named = source.TakeNames(recipe.names);
+    if (named.ok() && checks) named = MatchNames(options, rules, recipe, opened->findings);
     if (!opened->findings.empty() && !is_quiet) {
       Say(absl::StrCat("reading ", opened->name, ": ", absl::StrJoin(opened->findings, ", ")));
     }
     if (!named.ok()) return named;
+    spec.mutable_names()->Assign(recipe.names.begin(), recipe.names.end());
   }
-  const Recipe recipe = RecipeOf(spec);
   const Template command(recipe);
   if (!recipe.words.empty() && !command.error().empty())
     return absl::InvalidArgumentError(command.error());
   if (absl::Status numbers = CheckNumbers(command, recipe); !numbers.ok()) return numbers;
   source.values_needed_ = command.values_needed();
-  const size_t width = options.header ? spec.names.size() : opened->width;
+  const size_t width = options.header ? recipe.names.size() : opened->width;
   if (width > 0 && source.values_needed_ > width) {
     return absl::InvalidArgumentError(absl::StrCat("COMMAND contains {", source.values_needed_,
                                                    "}, but each task has ",
@@ -129,9 +129,9 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   }
   if (width > 0) source.values_needed_ = 0;  // -n: the last task may have fewer
   if (absl::Status cost = source.TakeCost(options, recipe); !cost.ok()) return cost;
-  const bool values_are_payloads = !spec.packed && !source.cost_index_.has_value();
+  const bool values_are_payloads = !spec.packed() && !source.cost_index_.has_value();
   source.may_be_quoted_ = !options.csv && (options.colsep == "\\t" || options.colsep == "\t");
-  source.commands_ = checks && RunsEachValue(recipe.words, spec.replace);
+  source.commands_ = checks && RunsEachValue(recipe.words, spec.replace());
   source.plain_ = values_are_payloads && !source.sleep_ && !source.commands_;
   if (values_are_payloads) source.range_ = opened->range;
   if (checks && opened->reads_text) {
@@ -140,10 +140,13 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, client:
   if (opened->range.has_value() && !recipe.words.empty() && command.appends() && !options.dry_run) {
     ShowAddedNumber(command, *opened->range);
   }
-  if (IsTool(spec.handler) && std::exchange(spec.packed, false)) {
-    if (absl::Status keys = CheckKeys(spec.names); !keys.ok()) return keys;
+  if (recipe.is_tool && recipe.packed) {
+    if (absl::Status keys = CheckKeys(recipe.names); !keys.ok()) return keys;
     source.packed_ = false;
-    if (!options.jsonl) source.json_keys_ = std::exchange(spec.names, {});
+    spec.set_packed(false);
+    if (options.jsonl) return source;
+    source.json_keys_ = recipe.names;
+    spec.clear_names();
   }
   return source;
 }
@@ -156,15 +159,14 @@ absl::Status TaskSource::LookAhead() {
   }
 }
 
-absl::Status TaskSource::TakeNames(client::BatchSpec& spec, const std::vector<std::string>& names) {
-  spec.names = names;
+absl::Status TaskSource::TakeNames(std::vector<std::string>& names) {
   if (names.empty()) {
     if (absl::Status read = LookAhead(); !read.ok()) return read;
     if (!std::exchange(looked_ahead_, false))
       return absl::InvalidArgumentError("--header: " + if_empty_ + ", so there are no names");
-    spec.names.assign(values_.begin(), values_.end());
+    names.assign(values_.begin(), values_.end());
   }
-  return CheckNames(spec.names);
+  return CheckNames(names);
 }
 
 // The first row of a table shows a wrong separator, and the first value that --header is missing.

@@ -28,9 +28,6 @@ namespace fanmill::cli {
 // that number, or a duration such as 50ms.
 absl::StatusOr<std::string> SleepValue(std::string_view text);
 
-// What the batch's commands are made from: Template(RecipeOf(spec)) makes them.
-Recipe RecipeOf(const client::BatchSpec& spec);
-
 class TaskSource {
  public:
   struct Task {
@@ -44,7 +41,7 @@ class TaskSource {
   // and completes the spec with it. Fails on a bad option, an unreadable file, a {name} that there
   // is not, and a first row that cannot be read. `rules`: of a run that is resumed, its own.
   // Prints how it reads a table that differs from the options, unless `is_quiet`.
-  static absl::StatusOr<TaskSource> Open(const BatchOptions& options, client::BatchSpec& spec,
+  static absl::StatusOr<TaskSource> Open(const BatchOptions& options, pb::Spec& spec,
                                          InputRules rules = kNewestRules, bool is_quiet = false);
 
   // Adds every task to the batch as fast as both sides go; of a range those that it does not have
@@ -70,7 +67,7 @@ class TaskSource {
 
   TaskSource() = default;
   absl::Status LookAhead();  // waits for the values of the next task, if there is one
-  absl::Status TakeNames(client::BatchSpec& spec, const std::vector<std::string>& names);
+  absl::Status TakeNames(std::vector<std::string>& names);  // reads them, if there are none yet
   absl::Status CheckFirst(const BatchOptions& options, const Recipe& recipe);
   absl::Status TakeCost(const BatchOptions& options, const Recipe& recipe);
   absl::Status MakeTask(Task& task);

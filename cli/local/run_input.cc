@@ -68,7 +68,7 @@ bool MayDiffer(const RunOrder& order) {
 
 }  // namespace
 
-absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, client::BatchSpec& spec) {
+absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, pb::Spec& spec) {
   absl::StatusOr<TaskSource> source = TaskSource::Open(options.batch, spec);
   if (!source.ok()) return source.status();
   RunInput input;
@@ -83,7 +83,7 @@ RunInput RunInput::Again(std::vector<FailedTask> tasks) {
 }
 
 absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress& shown,
-                                        client::BatchSpec& spec, TaskValues& values) {
+                                        pb::Spec& spec, TaskValues& values) {
   RunInput input;
   const std::string manifest = JournalIn(order.kept->path(), kManifest);
   absl::StatusOr<KeptBatch> kept =
@@ -98,8 +98,8 @@ absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress
         "its tasks, including those that had finished"));
   }
   input.over_ = kept->number == 0 && shown.batch != 0;
-  spec.packed = order.facts.packed;
-  spec.names = order.facts.names;
+  spec.set_packed(order.facts.packed);
+  spec.mutable_names()->Assign(order.facts.names.begin(), order.facts.names.end());
   if (order.facts.round > 1) {
     auto failed = FailedTasksFile::Read(order.kept->FailedOf(order.facts.round - 1));
     if (!failed.ok()) return failed.status();
@@ -115,7 +115,7 @@ absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress
 }
 
 // Whether the file has values behind those that the run had read, which are the same.
-absl::StatusOr<bool> RunInput::HasMoreValues(const RunOrder& order, client::BatchSpec spec) {
+absl::StatusOr<bool> RunInput::HasMoreValues(const RunOrder& order, pb::Spec spec) {
   if (absl::Status opened = OpenSource(order, spec); !opened.ok()) return opened;
   TaskValues unused;
   if (absl::Status same = Compare(order, spec, unused); !same.ok()) return same;
@@ -127,7 +127,7 @@ absl::StatusOr<bool> RunInput::HasMoreValues(const RunOrder& order, client::Batc
 
 // All values had been read, and the file has changed since. Lists grow, so more values behind the
 // old ones are added to the run.
-absl::Status RunInput::TakeAddedValues(const RunOrder& order, client::BatchSpec& spec) {
+absl::Status RunInput::TakeAddedValues(const RunOrder& order, pb::Spec& spec) {
   const absl::StatusOr<bool> more = HasMoreValues(order, spec);
   source_.reset();
   if (more.ok() && !*more) return absl::OkStatus();
@@ -139,7 +139,7 @@ absl::Status RunInput::TakeAddedValues(const RunOrder& order, client::BatchSpec&
   return OpenSource(order, spec);
 }
 
-absl::Status RunInput::OpenSource(const RunOrder& order, client::BatchSpec& spec) {
+absl::Status RunInput::OpenSource(const RunOrder& order, pb::Spec& spec) {
   const RunOptions& options = order.options;
   if (IsPassedList(options.batch.file) && !HasPassedList(options.batch.file)) {
     return absl::InvalidArgumentError(
@@ -158,14 +158,13 @@ absl::Status RunInput::OpenSource(const RunOrder& order, client::BatchSpec& spec
   return absl::OkStatus();
 }
 
-absl::Status RunInput::Compare(const RunOrder& order, const client::BatchSpec& spec,
-                               TaskValues& values) {
+absl::Status RunInput::Compare(const RunOrder& order, const pb::Spec& spec, TaskValues& values) {
   const RunOptions& options = order.options;
   KeptValues kept = KeptInto(values);
   kept.on_task = [&](uint64_t task, std::string_view payload) {
     values.Add(task, payload);
     absl::Status same = source_.has_value()
-                            ? CheckTask(task, payload, spec.packed, options.ReadsStdin())
+                            ? CheckTask(task, payload, spec.packed(), options.ReadsStdin())
                             : absl::OkStatus();
     return same.ok() ? same : Changed(order, std::string(same.message()));
   };

@@ -20,19 +20,18 @@
 #include "cli/local/run_order.h"
 #include "cli/local/run_progress.h"
 #include "lib/client/batch_writer.h"
-#include "lib/client/options.h"
 
 namespace fanmill::cli {
 
 class RunInput {
  public:
   // Of one that begins. Completes `spec`.
-  static absl::StatusOr<RunInput> Begin(const RunOptions& options, client::BatchSpec& spec);
+  static absl::StatusOr<RunInput> Begin(const RunOptions& options, pb::Spec& spec);
   // Opens the input of a run that is resumed after `shown`. kInvalidArgument: a value that the run
   // had read has changed. The rest of the input is read as it is now, with a message if the file
   // has changed. `values` gets the values of the tasks that exist already.
   static absl::StatusOr<RunInput> GoOn(const RunOrder& order, const RunProgress& shown,
-                                       client::BatchSpec& spec, TaskValues& values);
+                                       pb::Spec& spec, TaskValues& values);
   // Of the tasks that failed, once more.
   static RunInput Again(std::vector<FailedTask> tasks);
 
@@ -48,11 +47,11 @@ class RunInput {
                      TaskValues* values, std::atomic<uint64_t>& read);
 
  private:
-  absl::Status OpenSource(const RunOrder& order, client::BatchSpec& spec);
-  absl::Status Compare(const RunOrder& order, const client::BatchSpec& spec, TaskValues& values);
+  absl::Status OpenSource(const RunOrder& order, pb::Spec& spec);
+  absl::Status Compare(const RunOrder& order, const pb::Spec& spec, TaskValues& values);
   absl::Status CheckTask(uint64_t task, std::string_view payload, bool packed, bool from_stdin);
-  absl::StatusOr<bool> HasMoreValues(const RunOrder& order, client::BatchSpec spec);
-  absl::Status TakeAddedValues(const RunOrder& order, client::BatchSpec& spec);
+  absl::StatusOr<bool> HasMoreValues(const RunOrder& order, pb::Spec spec);
+  absl::Status TakeAddedValues(const RunOrder& order, pb::Spec& spec);
   absl::Status Changed(const RunOrder& order, const std::string& how) const;
 
   bool over_ = false;

@@ -22,6 +22,7 @@
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_choice.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
@@ -45,16 +46,16 @@ constexpr Duration kLastWordsMax = Seconds(2);
 constexpr size_t kPathShownBytes = 300;
 
 // Better now than once for each task.
-absl::Status FindProgram(const client::BatchSpec& spec) {
+absl::Status FindProgram(const pb::Spec& spec) {
   std::optional<std::string> program;
-  if (spec.handler == "exec") program = Template(RecipeOf(spec)).program();
-  if (spec.handler == kToolHandler && !spec.shell) program = spec.argv[0];
+  if (spec.handler() == "exec") program = Template(client::RecipeOf(spec)).program();
+  if (spec.handler() == kToolHandler && !spec.shell()) program = spec.argv(0);
   if (!program.has_value()) return absl::OkStatus();
   std::string search = std::getenv("PATH") == nullptr ? kDefaultSearchPath : std::getenv("PATH");
-  for (const std::string& variable : spec.env) {
+  for (const std::string& variable : spec.env()) {
     if (variable.starts_with("PATH=")) search = variable.substr(5);
   }
-  const Resolved resolved = Resolve(*program, search, spec.cwd);
+  const Resolved resolved = Resolve(*program, search, spec.cwd());
   if (resolved.failure.error == ENOENT) {
     const std::string advice = BashFunctionAdvice(*program, OwnEnvironment());
     if (!advice.empty()) return absl::InvalidArgumentError(advice);
@@ -71,8 +72,8 @@ Progress::Style StyleOf(const RunOptions& options) {
 
 // A task that wrote to stdout itself, which nobody reads any more.
 bool WroteToNobody(const client::Result& result) {
-  const bool by_signal = result.status == "signalled" && result.code == SIGPIPE;
-  const bool by_its_shell = result.status == "failed" && result.code == kExitSignalBase + SIGPIPE;
+  const bool by_signal = result.status == pb::SIGNALLED && result.code == SIGPIPE;
+  const bool by_its_shell = result.status == pb::FAILED && result.code == kExitSignalBase + SIGPIPE;
   if (!by_signal && !by_its_shell) return false;
   pollfd out{STDOUT_FILENO, 0, 0};
   return poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0;
@@ -110,9 +111,9 @@ int Running::Go() {
 
 absl::Status Running::LookAtInput() {
   if (absl::Status kept = OpenKept(); !kept.ok()) return kept;
-  absl::StatusOr<client::BatchSpec> spec = options_.batch.ToSpec();
+  absl::StatusOr<pb::Spec> spec = options_.batch.ToSpec();
   if (!spec.ok()) return spec.status();
-  if (HasCommand(spec->handler) && spec->cwd.empty()) {
+  if (HasCommand(spec->handler()) && spec->cwd().empty()) {
     return absl::InvalidArgumentError(
         "the current directory no longer exists, and the tasks would run there: change to another "
         "one, or choose one with --cwd");
@@ -140,7 +141,7 @@ absl::Status Running::NoteFile() {
 }
 
 int Running::ShowOnly() {
-  absl::StatusOr<client::BatchSpec> spec = options_.batch.ToSpec();
+  absl::StatusOr<pb::Spec> spec = options_.batch.ToSpec();
   if (!spec.ok()) return Complain(spec.status());
   absl::StatusOr<RunInput> input = RunInput::Begin(options_, *spec);
   return input.ok() ? DryRun(input->source(), *spec) : Complain(input.status());
@@ -148,15 +149,15 @@ int Running::ShowOnly() {
 
 int Running::BeginIn(EmbeddedCluster& cluster) {
   if (absl::Status found = FindProgram(spec_); !found.ok()) return Complain(found);
-  words_ = WordsOf(RecipeOf(spec_), values_);
+  words_ = WordsOf(client::RecipeOf(spec_), values_);
   absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
   if (!output.ok()) return Complain(output.status());
   if (absl::Status opened = OpenReportFile(); !opened.ok()) return Complain(opened);
   if (order_.kept.has_value() && !goes_on()) {
     order_.facts.printed_to = {order_.stdout_target};
-    order_.facts.packed = spec_.packed;
-    order_.facts.names = spec_.names;
-    order_.facts.env = spec_.env;
+    order_.facts.packed = spec_.packed();
+    order_.facts.names.assign(spec_.names().begin(), spec_.names().end());
+    order_.facts.env.assign(spec_.env().begin(), spec_.env().end());
     absl::Status written = order_.facts.Write(order_.kept->path());
     if (!written.ok()) return Complain(written);
   }
@@ -273,7 +274,7 @@ EmbeddedOptions Running::ClusterOptions() {
 }
 
 int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
-  const bool ends_are_final = spec_.handler == "exec" && spec_.retries == 0;
+  const bool ends_are_final = spec_.handler() == "exec" && spec_.retries() == 0;
   tally_.emplace(
       *Halt::Parse(options_.halt), ends_are_final, cluster.epoch(),
       [this] { events_.Tell(Events::kHalted); }, cluster, table_.slots());
@@ -328,7 +329,7 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   const int code =
       End({followed, sent, input.over(), stopping_.signal(), options_.progress || ProgressFits()},
           **control, output);
-  if (IsTool(spec_.handler) && followed.ok() && (followed->ended || cut_)) {
+  if (IsTool(spec_.handler()) && followed.ok() && (followed->ended || cut_)) {
     cluster.DrainWorker();  // the tools see the end of their stdin, and may finish their files
     events_.AwaitAny(Events::kWorkerLeft | Events::kTrouble);
   }

@@ -91,7 +91,7 @@ class Running {
   std::optional<ProgressFile> progress_;  // with order_.kept; so are the next two
   std::optional<FailedTasksFile> failed_;
   std::optional<OutputRoom> output_room_;
-  client::BatchSpec spec_;
+  pb::Spec spec_;
   std::optional<RunInput> input_;
   Events events_;
   TaskValues values_;

@@ -12,6 +12,8 @@
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
 namespace {
@@ -124,9 +126,10 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
     Say("no report is available: all tasks had ended earlier, and their timing data is lost");
     return kExitOk;
   }
-  const absl::StatusOr<client::Report> report = client::AwaitReport(control, batch_, ended);
+  const absl::StatusOr<pb::BatchReport> report = client::AwaitReport(control, batch_, ended);
   if (!report.ok()) return Complain(report.status());
-  absl::StatusOr<std::string> said = options_.report == "text" ? report->run_text : report->json;
+  const TimingReport timing = MakeTimingReport(*report);
+  absl::StatusOr<std::string> said = options_.report == "text" ? ToRunText(timing) : ToJson(timing);
   if (options_.report == "html") {
     page::PageFacts facts;
     if (words_.number) facts.number = words_.number;

@@ -5,6 +5,7 @@
 
 #include "cli/local/kept_values.h"
 #include "cli/local/running.h"
+#include "lib/client/value_reader.h"
 
 namespace fanmill::cli {
 
@@ -35,7 +36,7 @@ absl::Status Running::PrintRound(uint32_t round, client::Cluster& cluster) {
   output_options.round = round;
   output_options.turn = progress->last().turn;
   TaskValues failed_before;
-  TaskWords words = WordsOf(RecipeOf(spec_), round == 1 ? first_values_ : failed_before);
+  TaskWords words = WordsOf(client::RecipeOf(spec_), round == 1 ? first_values_ : failed_before);
   if (round > 1) {
     auto tasks = FailedTasksFile::Read(order_.kept_run().FailedOf(round - 1));
     if (!tasks.ok()) return tasks.status();

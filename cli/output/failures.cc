@@ -63,9 +63,9 @@ bool IsMeantForBash(std::string_view said) {
 }
 
 // `attempt`: of all these tasks; 0: they differ.
-std::string CauseText(std::string text, std::string_view status, uint32_t attempt,
+std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
-  const bool has_run = status != "lost" && status != "not_started";
+  const bool has_run = status != pb::LOST && status != pb::NOT_STARTED;
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {
@@ -75,7 +75,8 @@ std::string CauseText(std::string text, std::string_view status, uint32_t attemp
 }
 
 std::string ExampleKey(const client::Result& result) {
-  return absl::StrCat(result.status, result.code, " ", LinePattern(result.error_line).LooseKey());
+  return absl::StrCat(result.status, " ", result.code, " ",
+                      LinePattern(result.error_line).LooseKey());
 }
 
 // "3, 5-7" of ascending numbers, from 1.
@@ -130,7 +131,7 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
   const uint32_t attempt = cause.attempt_min == cause.attempt_max ? cause.attempt_min : 0;
   const bool differ = cause.lines_differ && cause.status != pb::OK;
   return absl::StrCat(TasksText(cause, words), ": ",
-                      CauseText(cause.why, StatusName(cause.status), attempt, cause.line),
+                      CauseText(cause.why, cause.status, attempt, cause.line),
                       differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
 }
 
@@ -152,15 +153,15 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   if (!command.empty()) example.push_back(Shown(command));
   if (shown_ >= kFailuresShownMax) return;
   ++shown_;
-  const std::string text = CauseText(WhyFailed(result.status, result.code), result.status,
-                                     result.attempt, LastErrorLine(result.err));
+  const std::string text = CauseText(WhyFailed(StatusName(result.status), result.code),
+                                     result.status, result.attempt, LastErrorLine(result.err));
   auto cause = std::find_if(causes_.begin(), causes_.end(),
                             [&text](const Cause& known) { return known.text == text; });
   if (cause == causes_.end())
     cause = causes_.insert(cause, Cause{text, {}, {}, ToolLinesIn(result.err)});
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);
   // The text names the host that could not start a task.
-  if (!host.empty() && result.status != "not_started") cause->hosts.insert(host);
+  if (!host.empty() && result.status != pb::NOT_STARTED) cause->hosts.insert(host);
 }
 
 void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words) {

@@ -12,7 +12,6 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/details_reader.h"
-#include "lib/client/waiting_reasons.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -47,15 +46,13 @@ class Pause {
 
  private:
   std::optional<ReadingPause::Seen> Look() {
-    const absl::StatusOr<client::ClusterStatus> status = cluster_.Status(batch_);
-    if (!status.ok() || status->batches.empty()) return std::nullopt;
-    const client::BatchStatus& batch = status->batches.front();
-    const bool slots_run =
-        std::any_of(status->members.begin(), status->members.end(),
-                    [](const client::MemberStatus& member) { return member.running > 0; });
-    const bool runs = !batch.ended && batch.outstanding > 0 && slots_run;
-    return ReadingPause::Seen{runs && batch.ended_through <= output_.turn(),
-                              batch.ok + batch.failed};
+    const absl::StatusOr<pb::CommandReply> status = cluster_.Status(batch_);
+    if (!status.ok() || status->batches().empty()) return std::nullopt;
+    const auto [batch, phase] = client::BatchesOf(*status).front();
+    const bool slots_run = std::ranges::any_of(status->members(), &pb::Member::running);
+    const bool runs = !IsEnd(phase) && batch.outstanding() > 0 && slots_run;
+    return ReadingPause::Seen{runs && batch.ended_through() <= output_.turn(),
+                              batch.ok() + batch.failed()};
   }
 
   client::Cluster& cluster_;
@@ -73,7 +70,7 @@ class Follower {
         output_(output),
         watch_(watch),
         results_(cluster, batch,
-                 {.on_still = [this](const client::BatchStatus& status) { OnReason(status); },
+                 {.on_still = [this](const pb::BatchProgress& status) { OnReason(status); },
                   .on_outage = std::bind_front(SayOutage, batch)},
                  {.is_new = watch.is_new, .only_failed = watch.only_failed, .from = watch.from}),
         pause_(cluster, batch, output, watch) {}
@@ -111,14 +108,14 @@ class Follower {
     return watch_.on_shown(all ? std::optional(results_.reader().place()) : std::nullopt);
   }
 
-  void OnReason(const client::BatchStatus& batch) {
+  void OnReason(const pb::BatchProgress& batch) {
     if (watch_.on_pause) {
-      is_still_ = !batch.waiting.empty();
-      watch_.on_pause(batch.waiting);
+      is_still_ = !batch.waiting().empty();
+      watch_.on_pause(batch.waiting());
     }
-    const bool is_trouble = !output_.HoldsBack() && !batch.passing;
-    if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch.waiting)) {
-      SayWaiting(batch_, watch_.reword(batch.waiting));
+    const bool is_trouble = !output_.HoldsBack() && !batch.passing();
+    if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch.waiting())) {
+      SayWaiting(batch_, watch_.reword(batch.waiting()));
     }
   }
 
@@ -190,8 +187,8 @@ absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t 
                                              const std::function<bool()>& stop,
                                              const Reword& reword) {
   client::WaitingReasons reasons;
-  const auto say_reason = [&](const client::BatchStatus& status) {
-    if (reasons.IsNew(status.waiting)) SayWaiting(status.batch, reword(status.waiting));
+  const auto say_reason = [&](const pb::BatchProgress& status) {
+    if (reasons.IsNew(status.waiting())) SayWaiting(status.batch(), reword(status.waiting()));
   };
   return client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
 }
@@ -211,8 +208,8 @@ void SayFailures(const Failures& failures) {
   }
 }
 
-void SaySetAside(const client::BatchStatus& batch) {
-  for (const std::string& host : batch.set_aside) SayWaiting(batch.batch, host);
+void SaySetAside(const pb::BatchProgress& batch) {
+  for (const std::string& host : batch.set_aside()) SayWaiting(batch.batch(), host);
 }
 
 int Conclude(uint32_t batch, const Followed& followed) {

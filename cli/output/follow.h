@@ -78,7 +78,7 @@ void SayOutage(uint32_t batch, const char* server, bool silent);
 void SayFailures(const Failures& failures);
 
 // Names on stderr the hosts whose tasks went to others.
-void SaySetAside(const client::BatchStatus& batch);
+void SaySetAside(const pb::BatchProgress& batch);
 
 // The exit code of a batch that ended, and the words about it on stderr.
 int Conclude(uint32_t batch, const Followed& followed);

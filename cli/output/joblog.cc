@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "cli/output/one_line_command.h"
+#include "lib/core/duration_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -15,15 +16,13 @@ constexpr char kColumns[] =
     "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n";
 constexpr int kSigTerm = 15;
 
-double InSeconds(Duration duration) { return static_cast<double>(duration.count()) / 1e6; }
-
 // What GNU parallel logs in such a case; readers of the log ask whether both are 0.
 std::pair<int, int> ExitvalAndSignal(const client::Result& result) {
   if (result.ok()) return {0, 0};
-  if (result.status == "failed") return {result.code, 0};
-  if (result.status == "signalled") return {0, result.code};
-  if (result.status == "timed_out") return {-1, kSigTerm};
-  if (result.status == "not_started") return {127, 0};  // as of a shell that finds no program
+  if (result.status == pb::FAILED) return {result.code, 0};
+  if (result.status == pb::SIGNALLED) return {0, result.code};
+  if (result.status == pb::TIMED_OUT) return {-1, kSigTerm};
+  if (result.status == pb::NOT_STARTED) return {127, 0};  // as of a shell that finds no program
   return {-1, 0};
 }
 

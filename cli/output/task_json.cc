@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "lib/core/duration_text.h"
+#include "lib/core/names.h"
 #include "lib/core/printable.h"
 #include "lib/details/line_pattern.h"
 
@@ -48,22 +50,19 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
   Json line;
   line["task"] = words.NumberOf(result.task);
   if (payload != nullptr) line["values"] = ValuesJson(*payload, words);
-  line["status"] = result.status;
+  line["status"] = StatusName(result.status);
   line["code"] = result.code;
-  line["run_s"] = static_cast<double>(result.run.count()) / 1e6;
+  line["run_s"] = InSeconds(result.run);
   line["worker"] = result.worker;
   if (std::string host = words.HostOf(result); !host.empty()) line["host"] = host;
   line["attempt"] = result.attempt;
   if (result.slot != 0) {
     line["slot"] = result.slot;
-    line["start_unix_s"] = static_cast<double>(result.start.count()) / 1e6;
+    line["start_unix_s"] = InSeconds(result.start);
     // A sink of an older version sends no start since the batch's START.
-    if (result.began > Duration{0})
-      line["began_s"] = static_cast<double>(result.began.count()) / 1e6;
+    if (result.began > Duration{0}) line["began_s"] = InSeconds(result.began);
   }
-  if (result.expected > Duration{0}) {
-    line["expected_s"] = static_cast<double>(result.expected.count()) / 1e6;
-  }
+  if (result.expected > Duration{0}) line["expected_s"] = InSeconds(result.expected);
   if (!result.error_line.empty()) {
     const LinePattern pattern(result.error_line);
     line["error_line"] = pattern.Text();

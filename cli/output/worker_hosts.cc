@@ -18,10 +18,10 @@ std::string WorkerHosts::Of(const client::Result& result) {
   const auto known = hosts_.find(worker);
   if (known != hosts_.end()) return known->second;
   if (cluster_ == nullptr || Now() < ask_at_) return "";
-  const absl::StatusOr<client::Report> report = cluster_->ReportOf(batch_);
+  const absl::StatusOr<pb::BatchReport> report = cluster_->ReportOf(batch_);
   if (report.ok()) {  // a restarted controller may have forgotten some: they stay known
-    for (const auto& [number, host] : report->hosts) {
-      hosts_[number] = Printable(host, kHostBytesShown);
+    for (const pb::WorkerReport& each : report->workers()) {
+      hosts_[each.number()] = Printable(each.host(), kHostBytesShown);
     }
   }
   const auto found = hosts_.find(worker);

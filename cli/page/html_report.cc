@@ -9,7 +9,6 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/output/task_words.h"
-#include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/os/clock.h"
@@ -46,11 +45,12 @@ std::string JoinUsed(const std::vector<std::string>& values, const std::set<size
 
 void AddValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts) {
   client::ValueReader reader(cluster, batch);
-  const absl::StatusOr<Recipe> recipe = reader.ReadRecipe();
-  if (!recipe.ok()) return;
-  facts.command = absl::StrJoin(recipe->words, " ");
-  const TaskWords words = WordsOf(*recipe);
-  const std::set<size_t> used = UsedValues(*recipe);
+  const absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
+  if (!spec.ok()) return;
+  const Recipe recipe = client::RecipeOf(*spec);
+  facts.command = absl::StrJoin(recipe.words, " ");
+  const TaskWords words = WordsOf(recipe);
+  const std::set<size_t> used = UsedValues(recipe);
   const Instant deadline = Now() + kValueReadingMax;
   uint64_t task = 0;
   for (const uint64_t named : page::TasksNamedOnPage(facts.details)) {
@@ -67,9 +67,9 @@ void AddValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts)
 
 absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
                                        page::PageFacts facts) {
-  absl::StatusOr<v1::CommandReply> reply = cluster.connection().Command(v1::Command::REPORT, batch);
-  if (!reply.ok()) return reply.status();
-  facts.report = std::move(*reply->mutable_report());
+  absl::StatusOr<v1::BatchReport> report = cluster.ReportOf(batch);
+  if (!report.ok()) return report.status();
+  facts.report = *std::move(report);
   absl::StatusOr<v1::BatchDetails> details =
       client::ReadDetails(cluster, batch, v1::DetailsRequest::ALL);
   if (absl::IsCancelled(details.status())) return details.status();

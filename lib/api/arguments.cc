@@ -7,6 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/api/errors.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -36,7 +38,7 @@ void RefuseNul(const std::string& text) {
                             "' in the Job contains a NUL byte, which a program cannot receive"));
 }
 
-void SetHandler(const Job& job, BatchSpec& spec) {
+void SetHandler(const Job& job, pb::Spec& spec) {
   if (job.handler == "exec" || job.handler == "tool") {
     ThrowInvalid(absl::StrCat("the handler '", job.handler,
                               "' needs a program; set Job::command or Job::tool instead"));
@@ -44,34 +46,34 @@ void SetHandler(const Job& job, BatchSpec& spec) {
   if (!job.cwd.empty() || !job.env.empty()) {
     ThrowInvalid("Job::cwd and Job::env need a tool or a command; a handler uses the worker's");
   }
-  spec.handler = CheckedName("Job::handler", job.handler);
+  spec.set_handler(CheckedName("Job::handler", job.handler));
 }
 
-void SetProgram(const Job& job, BatchSpec& spec) {
-  spec.handler = job.tool.empty() ? "exec" : "tool";
-  spec.argv = job.tool.empty() ? job.command : job.tool;
-  for (const std::string& word : spec.argv) RefuseNul(word);
-  if (spec.argv[0].empty()) ThrowInvalid("the name of the Job's program is empty");
-  if (spec.name.empty()) spec.name = Printable(spec.argv[0], kTypedBytesShown);
+void SetProgram(const Job& job, pb::Spec& spec) {
+  spec.set_handler(job.tool.empty() ? "exec" : "tool");
+  const std::vector<std::string>& argv = job.tool.empty() ? job.command : job.tool;
+  spec.mutable_argv()->Assign(argv.begin(), argv.end());
+  for (const std::string& word : argv) RefuseNul(word);
+  if (argv[0].empty()) ThrowInvalid("the name of the Job's program is empty");
+  if (spec.name().empty()) spec.set_name(Printable(argv[0], kTypedBytesShown));
   if (job.command.empty()) return;
-  Recipe recipe;
-  recipe.words = job.command;
-  const Template command(recipe);
+  const Template command(RecipeOf(spec));
   if (!command.error().empty()) ThrowInvalid("Job::command: " + command.error());
 }
 
-void SetEnvironment(const Job& job, BatchSpec& spec) {
+void SetEnvironment(const Job& job, pb::Spec& spec) {
   for (const std::string& pair : job.env) {
     RefuseNul(pair);
     if (pair.starts_with('=') || pair.find('=') == std::string::npos) {
       ThrowInvalid(absl::StrCat("invalid entry '", Printable(pair, kTypedBytesShown),
                                 "' in Job::env (expected NAME=VALUE)"));
     }
+    spec.add_env(pair);
   }
-  spec.env = job.env;
   RefuseNul(job.cwd);
   std::error_code error;
-  spec.cwd = std::filesystem::absolute(job.cwd.empty() ? "." : job.cwd, error).lexically_normal();
+  const auto cwd = std::filesystem::absolute(job.cwd.empty() ? "." : job.cwd, error);
+  spec.set_cwd(cwd.lexically_normal().string());
   if (error)
     ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
 }
@@ -88,19 +90,19 @@ Options OptionsOf(const ClusterOptions& given) {
   return options;
 }
 
-BatchSpec SpecOf(const Job& job) {
+pb::Spec SpecOf(const Job& job) {
   if (!job.handler.empty() + !job.tool.empty() + !job.command.empty() != 1) {
     ThrowInvalid("a Job needs exactly one of handler, tool and command");
   }
   if (job.retries > kRetriesMax)
     ThrowInvalid(absl::StrCat("Job::retries must be at most ", kRetriesMax));
-  BatchSpec spec;
-  spec.name = CheckedName("Job::name", job.name);
+  pb::Spec spec = NewSpec(job.handler);
+  spec.set_name(CheckedName("Job::name", job.name));
   if (job.no_rerun && job.retries > 0) ThrowInvalid("Job::no_rerun excludes Job::retries");
-  spec.retries = job.retries;
-  spec.no_rerun = job.no_rerun;
-  spec.timeout = CheckedDuration("Job::timeout", job.timeout);
-  spec.grace = CheckedDuration("Job::grace", job.grace);
+  spec.set_retries(job.retries);
+  spec.set_no_rerun(job.no_rerun);
+  spec.set_timeout_us(CheckedDuration("Job::timeout", job.timeout).count());
+  spec.set_grace_us(CheckedDuration("Job::grace", job.grace).count());
   if (job.handler.empty()) {
     SetProgram(job, spec);
     SetEnvironment(job, spec);

@@ -9,6 +9,7 @@
 
 #include "fanmill/client.h"
 #include "lib/client/options.h"
+#include "lib/client/status.h"
 
 namespace fanmill::client {
 
@@ -17,7 +18,7 @@ inline constexpr std::chrono::milliseconds kLongestDuration = std::chrono::days(
 
 // Finds the address and the key as the fanmill command does.
 Options OptionsOf(const ClusterOptions& given);
-BatchSpec SpecOf(const Job& job);
+pb::Spec SpecOf(const Job& job);
 void CheckValue(uint64_t task, std::string_view value);
 
 }  // namespace fanmill::client

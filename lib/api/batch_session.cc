@@ -9,11 +9,11 @@
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
 #include "lib/client/await.h"
-#include "lib/client/ever_longer.h"
 #include "lib/command/values.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::client {
 namespace {
@@ -32,7 +32,7 @@ std::string JoinedByTabs(const std::string& packed) {
 BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
     : session_(std::move(session)), id_(id) {}
 
-BatchSession::BatchSession(std::shared_ptr<Session> session, const BatchSpec& spec)
+BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec)
     : session_(std::move(session)),
       writer_(OrThrow(BatchWriter::Open(session_->cluster(), spec))),
       id_(writer_->batch()) {
@@ -46,8 +46,7 @@ BatchSession::~BatchSession() {
   if (writer_ == nullptr) return;
   DropWriter();
   Cluster& cluster = session_->cluster();
-  std::vector<MemberStatus> workers;
-  if (AwaitKnown(cluster, id_).ok()) cluster.Cancel(id_, &workers).IgnoreError();
+  if (AwaitKnown(cluster, id_).ok()) cluster.Cancel(id_).IgnoreError();
 }
 
 uint64_t BatchSession::Add(std::string_view value) {
@@ -74,13 +73,12 @@ void BatchSession::Close() {
 // its seal, and only the reply was lost.
 void BatchSession::CheckSent(const absl::Status& sent) {
   if (!absl::IsFailedPrecondition(sent)) return OrThrow(sent);
-  const absl::StatusOr<ClusterStatus> status = session_->cluster().Status(id_);
-  if (!status.ok() || status->batches.empty()) return OrThrow(sent);
-  const BatchStatus& batch = status->batches.front();
-  if (batch.phase == "cancelled" || batch.phase == "draining") {
+  const absl::StatusOr<BatchStatus> batch = session_->cluster().StatusOf(id_);
+  if (!batch.ok()) return OrThrow(sent);
+  if (batch->is_cancelled()) {
     throw Error(Error::Kind::kCancelled, absl::StrCat("batch ", id_, " was cancelled"));
   }
-  if (!batch.ended || batch.tasks != writer_->added()) OrThrow(sent);
+  if (!batch->ended() || batch->progress.tasks() != writer_->added()) OrThrow(sent);
 }
 
 bool BatchSession::WaitUntil(Instant deadline) {
@@ -98,32 +96,27 @@ std::optional<api::Result> BatchSession::Next() {
 }
 
 api::BatchProgress BatchSession::Progress() {
-  const ClusterStatus status = OrThrow(Controller().Status(id_));
-  if (status.batches.empty()) {
-    throw Error(Error::Kind::kNotFound,
-                absl::StrCat("the controller has no status of batch ", id_));
-  }
-  const BatchStatus& batch = status.batches.front();
-  return {batch.tasks, batch.ok, batch.failed, batch.cancelled, batch.ended, batch.waiting};
+  const auto [batch, phase] = OrThrow(Controller().StatusOf(id_));
+  return {batch.tasks(),           batch.ok(),   batch.failed(),
+          batch.cancelled_tasks(), IsEnd(phase), batch.waiting()};
 }
 
 api::BatchReport BatchSession::Report() {
-  client::Report report = OrThrow(AwaitReport(Controller(), id_, end_.has_value()));
-  return {report.complete, std::move(report.text), std::move(report.json)};
+  const pb::BatchReport report = OrThrow(AwaitReport(Controller(), id_, end_.has_value()));
+  const TimingReport timing = MakeTimingReport(report);
+  return {report.complete(), ToText(timing), ToJson(timing)};
 }
 
 bool BatchSession::Cancel() {
   const Instant begun = Now();
   for (EverLonger pause; Now() - begun < kReceiptsWait; WaitFor(pause.Next())) {
-    std::vector<MemberStatus> unconfirmed;
-    std::string waiting;
-    const absl::StatusOr<bool> done = Controller().Cancel(id_, &unconfirmed, &waiting);
-    if (absl::IsFailedPrecondition(done.status()) && Progress().ended) return true;
-    OrThrow(done.status());
+    const absl::StatusOr<pb::CommandReply> reply = Controller().Cancel(id_);
+    if (absl::IsFailedPrecondition(reply.status()) && Progress().ended) return true;
+    OrThrow(reply.status());
     cancelled_here_ = true;
     DropWriter();
-    if (*done) return unconfirmed.empty();
-    if (Now() - begun > kStillAfter) OnWaiting(waiting);
+    if (reply->done()) return reply->members().empty();
+    if (Now() - begun > kStillAfter) OnWaiting(FirstWaiting(*reply));
   }
   return false;
 }
@@ -161,7 +154,7 @@ bool BatchSession::ReadInput(api::Result& result) {
   if (absl::IsNotFound(input.status())) OrThrow(absl::DataLossError(input.status().message()));
   result.input = OrThrow(std::move(input));
   inputs_.Forget(result.task);
-  if (!is_packed_.has_value()) is_packed_ = OrThrow(inputs_.ReadRecipe()).packed;
+  if (!is_packed_.has_value()) is_packed_ = OrThrow(inputs_.ReadSpec()).packed();
   if (*is_packed_) result.input = JoinedByTabs(result.input);
   return true;
 }
@@ -201,14 +194,14 @@ void BatchSession::DropWriter() {
 }
 
 WaitObserver BatchSession::Observer() {
-  return {[this](const BatchStatus& batch) { OnWaiting(batch.waiting); },
+  return {[this](const pb::BatchProgress& batch) { OnWaiting(batch.waiting()); },
           [this](const char* server, bool silent) { OnWaiting(OutageText(server, silent)); }};
 }
 
 void BatchSession::OnFull(const std::string& why) {
   if (!why.empty()) return OnWaiting("cannot send more tasks yet: " + why);
-  const absl::StatusOr<ClusterStatus> status = session_->cluster().Status(id_);
-  if (status.ok() && !status->batches.empty()) OnWaiting(status->batches.front().waiting);
+  const absl::StatusOr<BatchStatus> batch = session_->cluster().StatusOf(id_);
+  if (batch.ok()) OnWaiting(batch->progress.waiting());
 }
 
 void BatchSession::OnWaiting(const std::string& reason) {

@@ -15,7 +15,6 @@
 #include "lib/client/batch_follower.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
-#include "lib/client/waiting_reasons.h"
 
 namespace fanmill::client {
 
@@ -24,7 +23,7 @@ class BatchSession {
   // Reads an existing batch.
   BatchSession(std::shared_ptr<Session> session, uint32_t id);
   // Opens a batch.
-  BatchSession(std::shared_ptr<Session> session, const BatchSpec& spec);
+  BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec);
   ~BatchSession();
 
   Session& session() { return *session_; }

@@ -15,13 +15,13 @@ constexpr size_t kErrorTailBytes = 1000;
 
 std::pair<api::Result::Status, std::string> FailureOf(const Result& row) {
   using enum api::Result::Status;
-  if (row.status == "failed") return {kFailed, absl::StrCat("failed with code ", row.code)};
-  if (row.status == "signalled") {
+  if (row.status == pb::FAILED) return {kFailed, absl::StrCat("failed with code ", row.code)};
+  if (row.status == pb::SIGNALLED) {
     return {kSignalled,
             absl::StrCat("killed by signal ", row.code, " (", strsignal(row.code), ")")};
   }
-  if (row.status == "timed_out") return {kTimedOut, "timed out"};
-  if (row.status == "not_started") return {kNotStarted, "could not start"};
+  if (row.status == pb::TIMED_OUT) return {kTimedOut, "timed out"};
+  if (row.status == pb::NOT_STARTED) return {kNotStarted, "could not start"};
   return {kLost, "lost"};
 }
 
@@ -37,7 +37,7 @@ std::string_view TailOf(std::string_view text) {
 std::optional<api::Result> ResultJoiner::Take(Result&& row) {
   if (row.part) {
     (row.is_stderr ? parts_.stderr_text : parts_.value) += row.text;
-    is_damaged_ = is_damaged_ || row.status == "lost";
+    is_damaged_ = is_damaged_ || row.status == pb::LOST;
     return std::nullopt;
   }
   api::Result result = std::exchange(parts_, {});

@@ -2,7 +2,6 @@
 
 #include <optional>
 
-#include "lib/client/ever_longer.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -32,7 +31,7 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
   Outage outage("the controller", observer.on_outage);
   cluster.SetPatience(kRetryPatience);
   do {  // at least once, so that an ended batch never counts as timed out
-    absl::StatusOr<ClusterStatus> status = cluster.Status(batch);
+    const absl::StatusOr<BatchStatus> status = cluster.StatusOf(batch);
     if (absl::IsCancelled(status.status())) break;
     if (absl::IsUnavailable(status.status())) {
       if (cluster.ShutdownHeard()) return ShutDownMeanwhile(batch, last, "wait");
@@ -41,21 +40,20 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
     }
     if (!status.ok()) return status.status();
     outage.OnAnswer();
-    if (!status->batches.empty()) last = status->batches.front();
-    const bool ended = last.has_value() && last->ended;
-    if (last.has_value() && (ended || Now() - begun > kStillAfter)) observer.on_still(*last);
-    if (ended) break;
+    last = *status;
+    if (last->ended() || Now() - begun > kStillAfter) observer.on_still(last->progress);
+    if (last->ended()) break;
     WaitFor(pause.Next());
   } while (!stop());
   return last.value_or(BatchStatus());
 }
 
-absl::StatusOr<Report> AwaitReport(Cluster& cluster, uint32_t batch, bool ended) {
+absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bool ended) {
   const Instant deadline = Now() + kAccountsWait;
   for (EverLonger pause;; WaitFor(pause.Next())) {
-    absl::StatusOr<Report> report = cluster.ReportOf(batch);
-    if (!report.ok() || report->final || Now() >= deadline) return report;
-    if (!report->ended && !ended) return report;
+    absl::StatusOr<pb::BatchReport> report = cluster.ReportOf(batch);
+    if (!report.ok() || report->final() || Now() >= deadline) return report;
+    if (!IsEnd(report->phase()) && !ended) return report;
   }
 }
 

@@ -2,8 +2,10 @@
 #ifndef FANMILL_LIB_CLIENT_AWAIT_H_
 #define FANMILL_LIB_CLIENT_AWAIT_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
@@ -16,9 +18,18 @@ inline constexpr Duration kStillAfter = Seconds(1);
 // How long the controller may take to learn of a batch that the ventilator has opened.
 inline constexpr Duration kNewBatchDelayMax = Seconds(5);
 
+// A poll interval that doubles from 1 ms to 50 ms.
+class EverLonger {
+ public:
+  Duration Next() { return std::exchange(next_, std::min(next_ * 2, Millis(50))); }
+
+ private:
+  Duration next_ = Millis(1);
+};
+
 // Receives the explanations of a long wait. Both functions are required.
 struct WaitObserver {
-  std::function<void(const BatchStatus&)> on_still;  // BatchStatus::waiting has the reason
+  std::function<void(const pb::BatchProgress&)> on_still;  // its `waiting` has the reason
   Outage::Callback on_outage;
 };
 
@@ -32,7 +43,7 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
 
 // Returns the report. If the batch has just ended, waits for the last accounts of the workers.
 // `ended`: the caller knows of the end, which may reach the controller a little later.
-absl::StatusOr<Report> AwaitReport(Cluster& cluster, uint32_t batch, bool ended = false);
+absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bool ended = false);
 
 }  // namespace fanmill::client
 

@@ -12,12 +12,10 @@ namespace {
 constexpr Duration kStillAfterMax = Seconds(30);
 
 // Returns an error if the controller knows of another end than a cancel.
-absl::Status LostBySink(const absl::StatusOr<ClusterStatus>& status, absl::string_view why) {
-  if (!status.ok() || status->batches.empty()) return absl::OkStatus();
-  const BatchStatus& batch = status->batches.front();
-  if (!batch.ended || batch.phase == "cancelled") return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("batch ", batch.batch, " has ended (", batch.phase, "), but ", why));
+absl::Status LostBySink(const absl::StatusOr<BatchStatus>& batch, absl::string_view why) {
+  if (!batch.ok() || !batch->ended() || batch->is_cancelled()) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("batch ", batch->progress.batch(), " has ended (",
+                                          std::string(PhaseName(batch->phase)), "), but ", why));
 }
 
 }  // namespace
@@ -62,7 +60,7 @@ absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
   const std::optional<BatchEnd> end = reader_.end().has_value() ? reader_.end() : OnStill();
   if (end.has_value() && end->cancelled) {  // a sink that lost a batch reports it as cancelled
     absl::Status lost =
-        LostBySink(cluster_.Status(batch_), "the sink has lost its results; see the sink's log");
+        LostBySink(cluster_.StatusOf(batch_), "the sink has lost its results; see the sink's log");
     if (!lost.ok()) return lost;
   }
   return end_ = end;
@@ -88,14 +86,14 @@ void BatchFollower::OnResult(const Result& result) {
   moved_ = Now();
   ask_after_ = kStillAfter;
   reported_end_.reset();
-  if (result.part && result.status == "lost") torn_ = result.task;
+  if (result.part && result.status == pb::LOST) torn_ = result.task;
   if (!result.part && torn_ != result.task) ++intact_;
 }
 
 // The sink does not know a batch that has not started, or whose results it has deleted or lost.
 // The controller knows which case it is.
 absl::Status BatchFollower::OnUnknownToSink() {
-  const absl::StatusOr<ClusterStatus> status = cluster_.Status(batch_);
+  const absl::StatusOr<BatchStatus> status = cluster_.StatusOf(batch_);
   if (status.ok()) return LostBySink(status, reply_.message());
   const bool is_too_new =
       absl::IsNotFound(status.status()) && options_.is_new && Now() - moved_ < kNewBatchDelayMax;
@@ -114,13 +112,11 @@ std::optional<BatchEnd> BatchFollower::OnStill() {
 }
 
 void BatchFollower::AskController() {
-  const absl::StatusOr<ClusterStatus> status = cluster_.Status(batch_);
-  if (!status.ok() || status->batches.empty()) return;  // results arrive without the controller
-  const BatchStatus& batch = last_.emplace(status->batches.front());
-  if (batch.ended) {
-    reported_end_ = BatchEnd{batch.phase == "cancelled", batch.ok, batch.failed, batch.cancelled};
-  }
-  const bool submitter_pauses = batch.passing && batch.ok + batch.failed >= batch.tasks;
+  const absl::StatusOr<BatchStatus> status = cluster_.StatusOf(batch_);
+  if (!status.ok()) return;  // results arrive without the controller
+  const pb::BatchProgress& batch = last_.emplace(*status).progress;
+  if (status->ended()) reported_end_ = EndOf(*status);
+  const bool submitter_pauses = batch.passing() && batch.ok() + batch.failed() >= batch.tasks();
   if (!submitter_pauses) observer_.on_still(batch);
 }
 

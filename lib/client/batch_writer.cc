@@ -8,7 +8,6 @@
 #include "lib/client/connection.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
-#include "lib/core/retry_on.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -22,41 +21,6 @@ constexpr Duration kPumpEvery = Millis(100);
 // which does not know yet that there is one.  R112
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);  // without room, until it is told
-
-absl::Status AddRetries(const BatchSpec& from, v1::Spec& spec) {
-  std::string why;
-  const std::optional<RetryOn> on = RetryOn::Parse(from.retry_on, &why);
-  if (!on) return absl::InvalidArgumentError(absl::StrCat("retry_on: ", why));
-  on->PackInto(spec);
-  spec.set_retries(from.retries);
-  spec.set_no_rerun(from.no_rerun);
-  spec.set_retry_delay_us(static_cast<uint64_t>(from.retry_delay.count()));
-  spec.set_retry_delay_max_us(static_cast<uint64_t>(from.retry_delay_max.count()));
-  return absl::OkStatus();
-}
-
-v1::Spec ToSpec(const BatchSpec& from) {
-  v1::Spec spec;
-  spec.set_handler(from.handler);
-  for (const std::string& word : from.argv) spec.add_argv(word);
-  spec.set_shell(from.shell);
-  spec.set_cwd(from.cwd);
-  for (const std::string& pair : from.env) spec.add_env(pair);
-  if (from.timeout) spec.set_timeout_us(static_cast<uint64_t>(from.timeout->count()));
-  spec.set_grace_us(static_cast<uint64_t>(from.grace.count()));
-  if (from.expected) spec.set_expected_us(static_cast<uint64_t>(from.expected->count()));
-  spec.set_min_workers(from.min_workers);
-  if (from.start_timeout) {
-    spec.set_start_timeout_us(static_cast<uint64_t>(from.start_timeout->count()));
-  }
-  spec.set_hold(from.hold);
-  spec.set_name(from.name);
-  spec.set_packed(from.packed);
-  for (const std::string& name : from.names) spec.add_names(name);
-  spec.set_replace(from.replace);
-  spec.set_timeout_percent(from.timeout_percent);
-  return spec;
-}
 
 }  // namespace
 
@@ -216,19 +180,28 @@ void BatchWriter::OnFull(std::function<void(const std::string&)> tell) {
 void BatchWriter::OnOutage(std::function<void(bool)> tell) { state_->on_outage = std::move(tell); }
 uint64_t BatchWriter::added() const { return state_->queue.added(); }
 
+v1::Spec NewSpec(const std::string& handler) {
+  v1::Spec spec;
+  spec.set_handler(handler);
+  spec.set_grace_us(Seconds(5).count());
+  spec.set_retry_delay_us(Millis(100).count());
+  spec.set_retry_delay_max_us(Seconds(10).count());
+  spec.set_min_workers(1);
+  return spec;
+}
+
 BatchToken BatchToken::New() { return {RandomId(), RandomId()}; }
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
-                                                               const BatchSpec& spec,
+                                                               const v1::Spec& spec,
                                                                BatchToken token, uint64_t durable) {
   Connection& connection = cluster.connection();
   v1::Envelope envelope;
   v1::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(token.high);
   open.set_token_low(token.low);
-  *open.mutable_spec() = ToSpec(spec);
-  if (absl::Status added = AddRetries(spec, *open.mutable_spec()); !added.ok()) return added;
-  if (const size_t bytes = open.spec().ByteSizeLong(); bytes > kSpecBytesMax) {
+  *open.mutable_spec() = spec;
+  if (const size_t bytes = spec.ByteSizeLong(); bytes > kSpecBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat("the command and its options have ", bytes,
                                                    " bytes; the limit is ", kSpecBytesMax,
                                                    ". Put large data into a file"));
@@ -242,7 +215,7 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   if (!answer.ok()) return answer.status();
   const v1::BatchOpened& opened = answer->batch_opened();
   if (opened.batch() == 0) return absl::FailedPreconditionError(opened.error());
-  if (spec.no_rerun && !opened.no_rerun()) {  // R151
+  if (spec.no_rerun() && !opened.no_rerun()) {  // R151
     return absl::FailedPreconditionError(absl::StrCat(
         "the cluster runs an older version of Fanmill, which ignores --no-rerun. Drop the empty "
         "batch with fanmill cancel ",

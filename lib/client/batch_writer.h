@@ -12,7 +12,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
-#include "lib/client/options.h"
 
 namespace fanmill::client {
 
@@ -23,11 +22,14 @@ struct BatchToken {
   static BatchToken New();
 };
 
+// Returns a spec with the default grace, retry delays and number of workers.
+pb::Spec NewSpec(const std::string& handler);
+
 class BatchWriter {
  public:
   // The cluster outlives the writer. A batch that was opened before goes on behind the `durable`
   // tasks that it has; of its spec nothing changes.
-  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const BatchSpec& spec,
+  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const pb::Spec& spec,
                                                            BatchToken token = BatchToken::New(),
                                                            uint64_t durable = 0);
   ~BatchWriter();

@@ -23,7 +23,7 @@ std::string OutageText(const char* server, bool silent) {
                 : absl::StrCat(server, " replies again");
 }
 
-absl::Status ShutDownMeanwhile(uint32_t batch, const std::optional<client::BatchStatus>& last,
+absl::Status ShutDownMeanwhile(uint32_t batch, const std::optional<BatchStatus>& last,
                                const char* again) {
   const std::string go_on = absl::StrCat(
       "start the cluster again with the same --state, then run: fanmill ", again, " ", batch);
@@ -32,17 +32,18 @@ absl::Status ShutDownMeanwhile(uint32_t batch, const std::optional<client::Batch
         absl::StrCat("the cluster was shut down before it reported whether batch ", batch,
                      " had ended. To find out, ", go_on));
   }
-  const std::string tasks = absl::StrCat(last->ok, " of ", CountText(last->tasks, "task"),
-                                         " succeeded, ", last->failed, " failed");
-  if (last->ended) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the cluster was shut down before all results of batch ", batch,
-                     " were read. The batch has ended (", last->phase, "): ", tasks,
-                     ". To see the results, ", go_on));
+  const std::string tasks =
+      absl::StrCat(last->progress.ok(), " of ", CountText(last->progress.tasks(), "task"),
+                   " succeeded, ", last->progress.failed(), " failed");
+  const std::string phase(PhaseName(last->phase));
+  if (last->ended()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster was shut down before all results of batch ", batch,
+        " were read. The batch has ended (", phase, "): ", tasks, ". To see the results, ", go_on));
   }
   return absl::FailedPreconditionError(absl::StrCat(
-      "the cluster was shut down before batch ", batch, " ended. Its last known state is ",
-      last->phase, ": ", tasks, ". To continue the batch, ", go_on));
+      "the cluster was shut down before batch ", batch, " ended. Its last known state is ", phase,
+      ": ", tasks, ". To continue the batch, ", go_on));
 }
 
 }  // namespace fanmill::client

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "lib/client/cluster.h"
+#include "lib/client/status.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::client {

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "lib/client/connection.h"
-#include "lib/core/names.h"
 
 namespace fanmill::client {
 namespace {
@@ -16,7 +15,7 @@ Result ToResult(v1::TerminalRow& row) {
   result.part = row.part();
   result.is_stderr = row.stream() == 2;
   result.text = std::move(*row.mutable_bytes());
-  result.status = std::string(StatusName(row.status()));
+  result.status = row.status();
   result.code = row.code();
   result.epoch = row.epoch();
   result.attempt = row.attempt();

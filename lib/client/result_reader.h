@@ -13,31 +13,35 @@
 
 namespace fanmill::client {
 
-// One task's terminal result; or, before it, a part of an output too large for one message.
-struct Result {
+// The fields of a Result that have a fixed size.
+struct ResultHead {
   uint64_t task = 0;  // from 0
   bool part = false;  // only task, is_stderr and text hold: more of this task follows
   bool is_stderr = false;
-  std::string text;
-  std::string status;    // "ok", "failed", "signalled", "timed_out", "not_started", "lost"
+  pb::Status status = pb::OK;
   int32_t code = 0;      // exit code or signal
   uint64_t epoch = 0;    // of the ventilator that made the attempt
   uint32_t attempt = 0;  // 1: the first
   uint32_t worker = 0;
-  // The next four are 0 or empty if the task was lost, or ran under an older version.
+  // The next three and `host` are 0 or empty if the task was lost, or ran under an older version.
   uint32_t slot = 0;  // from 1
-  std::string host;
   Duration start{0};  // since 1970, by the worker's clock
   Duration began{0};  // the same, since the batch's START
   Duration run{0};
   Duration expected{0};  // declared cost; 0: none
+  uint64_t dropped = 0;  // bytes of output beyond the limit, not kept
+
+  bool ok() const { return status == pb::OK; }
+};
+
+// One task's terminal result; or, before it, a part of an output too large for one message.
+struct Result : ResultHead {
+  std::string text;
+  std::string host;
   std::string value;
   std::string out;
-  std::string err;         // of "not_started" and "lost": why, in Fanmill's words
+  std::string err;         // of NOT_STARTED and LOST: why, in Fanmill's words
   std::string error_line;  // of a task that failed; LinePattern reads its marks. R141
-  uint64_t dropped = 0;    // bytes of output beyond the limit, not kept
-
-  bool ok() const { return status == "ok"; }
 };
 
 struct BatchEnd {
@@ -46,6 +50,11 @@ struct BatchEnd {
   uint64_t failed = 0;
   uint64_t cancelled_tasks = 0;
 };
+
+inline BatchEnd EndOf(const BatchStatus& batch) {
+  const pb::BatchProgress& tasks = batch.progress;
+  return {batch.is_cancelled(), tasks.ok(), tasks.failed(), tasks.cancelled_tasks()};
+}
 
 // How far a batch was read: what stands before the sink's cursor, and so many results behind it.
 struct ReadPlace {

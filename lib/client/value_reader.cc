@@ -2,6 +2,7 @@
 
 #include <numeric>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/client/connection.h"
@@ -14,6 +15,13 @@ namespace {
 constexpr Duration kAskForValuesEvery = Millis(10);
 
 }  // namespace
+
+Recipe RecipeOf(const v1::Spec& spec) {
+  const std::vector<std::string> names(spec.names().begin(), spec.names().end());
+  if (IsTool(spec.handler())) return {{}, false, "", spec.packed(), names, true};
+  return {
+      {spec.argv().begin(), spec.argv().end()}, spec.shell(), spec.replace(), spec.packed(), names};
+}
 
 struct ValueReader::Block {
   explicit Block(v1::AppendTasks append) : tasks(std::move(append)), left(tasks.count()) {
@@ -40,11 +48,11 @@ struct ValueReader::Block {
 ValueReader::ValueReader(Cluster& cluster, uint32_t batch) : cluster_(cluster), batch_(batch) {}
 ValueReader::~ValueReader() = default;
 
-absl::StatusOr<Recipe> ValueReader::ReadRecipe() {
+absl::StatusOr<v1::Spec> ValueReader::ReadSpec() {
   if (cursor_ == 0) {
     if (absl::Status fetched = Fetch(); !fetched.ok()) return fetched;
   }
-  if (recipe_.has_value()) return *recipe_;
+  if (spec_.has_value()) return *spec_;
   return absl::DataLossError(absl::StrCat(
       "the command of batch ", batch_, " is missing from the manifest; see the ventilator's log"));
 }
@@ -88,15 +96,7 @@ absl::Status ValueReader::Fetch() {
   asked_ = 0;
   v1::ValuesReply& reply = *answer->mutable_values_reply();
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
-  if (const v1::Spec& spec = reply.spec(); reply.has_spec()) {
-    recipe_ = Recipe{{spec.argv().begin(), spec.argv().end()},
-                     spec.shell(),
-                     spec.replace(),
-                     spec.packed(),
-                     {spec.names().begin(), spec.names().end()},
-                     IsTool(spec.handler())};
-    if (recipe_->is_tool) recipe_->words.clear();
-  }
+  if (reply.has_spec()) spec_ = reply.spec();
   for (v1::AppendTasks& append : *reply.mutable_tasks()) {
     read_ = append.first() + append.count();
     blocks_[read_] = std::make_unique<Block>(std::move(append));

@@ -16,6 +16,9 @@
 
 namespace fanmill::client {
 
+// Returns how the batch makes a command from a payload: Template(RecipeOf(spec)) makes it.
+Recipe RecipeOf(const pb::Spec& spec);
+
 // Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged;
 // kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.
 class ValueReader {
@@ -24,8 +27,8 @@ class ValueReader {
   ValueReader(Cluster& cluster, uint32_t batch);
   ~ValueReader();
 
-  // Returns how the batch makes a command from a payload.
-  absl::StatusOr<Recipe> ReadRecipe();
+  // Returns the spec with which the batch was opened.
+  absl::StatusOr<pb::Spec> ReadSpec();
   // Returns the payload with which the task was submitted. REQUIRES: the task is not forgotten.
   absl::StatusOr<std::string> Of(uint64_t task);
   // Frees memory. Call it at most once for each task, after Of.
@@ -40,7 +43,7 @@ class ValueReader {
 
   Cluster& cluster_;
   uint32_t batch_;
-  std::optional<Recipe> recipe_;
+  std::optional<pb::Spec> spec_;
   uint64_t cursor_ = 0;
   uint64_t asked_ = 0;  // the request that has no reply yet; 0: none
   uint64_t read_ = 0;   // all tasks below it were read

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 
 namespace fanmill {
 namespace {
@@ -20,6 +21,12 @@ std::optional<int64_t> UnitMicros(std::string_view name) {
     if (unit.name == name) return unit.micros;
   }
   return std::nullopt;
+}
+
+std::string WithDecimals(double number, int decimals) {
+  char text[32];
+  std::snprintf(text, sizeof text, "%.*f", decimals, number);
+  return text;
 }
 
 }  // namespace
@@ -62,6 +69,29 @@ std::string FormatDuration(Duration duration) {
     }
   }
   return {};
+}
+
+std::string AgeText(Duration age) { return WithDecimals(InSeconds(age), 1) + "s"; }
+
+std::string ClockText(Duration duration) {
+  const int64_t seconds = (duration.count() + 500'000) / 1'000'000;
+  const auto next = [](int64_t n) { return (n % 60 < 10 ? ":0" : ":") + std::to_string(n % 60); };
+  if (seconds < 60) return std::to_string(seconds) + "s";
+  if (seconds < 3600) return std::to_string(seconds / 60) + next(seconds);
+  return std::to_string(seconds / 3600) + next(seconds / 60) + next(seconds);
+}
+
+std::string RoughTime(Duration time) {
+  const double ms = static_cast<double>(time.count()) / 1e3;
+  if (ms >= 1000) return WithDecimals(ms / 1e3, 1) + " s";
+  return WithDecimals(ms, ms < 10 ? 2 : 0) + " ms";
+}
+
+std::string AboutText(Duration duration) {
+  const int64_t minutes = std::max<int64_t>((duration + Seconds(60) - Micros(1)) / Seconds(60), 1);
+  if (minutes < 120) return std::to_string(minutes) + " min";
+  const std::string hours = WithDecimals(static_cast<double>(minutes) / 60, 1);
+  return (hours.ends_with(".0") ? hours.substr(0, hours.size() - 2) : hours) + " h";
 }
 
 }  // namespace fanmill

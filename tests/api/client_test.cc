@@ -180,7 +180,7 @@ TEST_F(Client, CancelIsAnErrorForTheSender) {
 
 TEST(ClientResult, IsLostIfItsOutputWasCut) {
   client::Result row;
-  row.status = "ok";
+  row.status = pb::OK;
   row.dropped = 5;
   const Result result = client::ResultJoiner().Take(std::move(row)).value_or(Result());
   EXPECT_EQ(result.status, Result::Status::kLost);

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "lib/core/printable.h"
+#include "lib/core/retry_on.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::cli {
@@ -39,36 +40,39 @@ TEST(BatchOptions, BecomeTheSpec) {
   options.name = "nightly";
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok()) << spec.status();
-  EXPECT_EQ(spec->handler, "exec");
-  EXPECT_THAT(spec->argv, ElementsAre("echo", "{}"));
-  EXPECT_EQ(spec->retries, 2u);
-  EXPECT_EQ(spec->min_workers, 3u);
-  EXPECT_TRUE(spec->hold);
-  EXPECT_EQ(spec->timeout, Seconds(600));
-  EXPECT_EQ(spec->start_timeout, Millis(1500));
-  EXPECT_EQ(spec->expected, Millis(50));
-  EXPECT_EQ(spec->grace, Seconds(1));
-  EXPECT_EQ(spec->cwd, "/usr");
-  EXPECT_THAT(spec->env, ElementsAre("NAME=a b=c"));
-  EXPECT_EQ(spec->name, "nightly");
+  EXPECT_EQ(spec->handler(), "exec");
+  EXPECT_THAT(spec->argv(), ElementsAre("echo", "{}"));
+  EXPECT_EQ(spec->retries(), 2u);
+  EXPECT_EQ(spec->min_workers(), 3u);
+  EXPECT_TRUE(spec->hold());
+  EXPECT_EQ(Micros(spec->timeout_us()), Seconds(600));
+  EXPECT_EQ(Micros(spec->start_timeout_us()), Millis(1500));
+  EXPECT_EQ(Micros(spec->expected_us()), Millis(50));
+  EXPECT_EQ(Micros(spec->grace_us()), Seconds(1));
+  EXPECT_EQ(spec->cwd(), "/usr");
+  EXPECT_THAT(spec->env(), ElementsAre("NAME=a b=c"));
+  EXPECT_EQ(spec->name(), "nightly");
 }
 
 TEST(BatchOptions, TryAgainWhatIsWorthItAfterAWhile) {
   BatchOptions options = Echo();
   const auto usual = options.ToSpec();
   ASSERT_TRUE(usual.ok());
-  EXPECT_EQ(usual->retry_on, "any");
-  EXPECT_EQ(usual->retry_delay, Millis(100));
-  EXPECT_EQ(usual->retry_delay_max, Seconds(10));
+  EXPECT_TRUE(RetryOn::Of(*usual).any);
+  EXPECT_EQ(Micros(usual->retry_delay_us()), Millis(100));
+  EXPECT_EQ(Micros(usual->retry_delay_max_us()), Seconds(10));
   options.retry_on = "75,timeout";
   options.retry_delay = "2s";
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok());
-  EXPECT_EQ(spec->retry_on, "75,timeout");
-  EXPECT_EQ(spec->retry_delay, Seconds(2));
-  EXPECT_EQ(spec->retry_delay_max, Seconds(2)) << "the same each time";
+  const RetryOn on = RetryOn::Of(*spec);
+  EXPECT_TRUE(on.Covers(pb::FAILED, 75) && on.Covers(pb::TIMED_OUT, 0));
+  EXPECT_FALSE(on.Covers(pb::FAILED, 1) || on.Covers(pb::SIGNALLED, 9) ||
+               on.Covers(pb::NOT_STARTED, 0));
+  EXPECT_EQ(Micros(spec->retry_delay_us()), Seconds(2));
+  EXPECT_EQ(Micros(spec->retry_delay_max_us()), Seconds(2)) << "the same each time";
   options.retry_delay = "0";
-  EXPECT_EQ(options.ToSpec()->retry_delay, Duration{0});
+  EXPECT_EQ(Micros(options.ToSpec()->retry_delay_us()), Duration{0});
 }
 
 TEST(BatchOptions, SayWhatIsWrongWithARetryWithAnExample) {
@@ -88,10 +92,10 @@ TEST(BatchOptions, SayWhatIsWrongWithARetryWithAnExample) {
 TEST(BatchOptions, RunTasksWhereTheSubmitterIsUnderTheNameOfTheProgram) {
   const auto spec = Echo().ToSpec();
   ASSERT_TRUE(spec.ok());
-  EXPECT_TRUE(std::filesystem::equivalent(spec->cwd, std::filesystem::current_path()));
-  EXPECT_EQ(spec->name, "echo");
-  EXPECT_FALSE(spec->timeout.has_value());
-  EXPECT_FALSE(spec->expected.has_value());
+  EXPECT_TRUE(std::filesystem::equivalent(spec->cwd(), std::filesystem::current_path()));
+  EXPECT_EQ(spec->name(), "echo");
+  EXPECT_EQ(spec->timeout_us(), 0u);
+  EXPECT_EQ(spec->expected_us(), 0u);
 }
 
 TEST(BatchOptions, PassVariablesOnByName) {
@@ -100,7 +104,7 @@ TEST(BatchOptions, PassVariablesOnByName) {
   options.env = {"FANMILL_TEST_VARIABLE"};
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok());
-  EXPECT_THAT(spec->env, ElementsAre("FANMILL_TEST_VARIABLE=its value"));
+  EXPECT_THAT(spec->env(), ElementsAre("FANMILL_TEST_VARIABLE=its value"));
   unsetenv("FANMILL_TEST_VARIABLE");
   EXPECT_THAT(ErrorOf(options), HasSubstr("the variable is not set"));
 }
@@ -130,7 +134,7 @@ TEST(BatchOptions, NameABatchInUtf8WhateverItsCommandIs) {
   options.command = {"/bin/\xff" + std::string(50, 'x') + "\xc3\xbc\xc3\xbc\xc3\xbc\xc3\xbc"};
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok());
-  EXPECT_TRUE(IsUtf8(spec->name)) << spec->name;
+  EXPECT_TRUE(IsUtf8(spec->name())) << spec->name();
 }
 
 TEST(BatchOptions, SuggestAShellForACommandInOneWord) {

@@ -191,10 +191,10 @@ TEST(Report, IsWaitedForOnlyUntilItIsFinal) {
   });
   auto cluster = Cluster::Connect(controller.ClientOptions());
   ASSERT_TRUE(cluster.ok());
-  const absl::StatusOr<Report> report = AwaitReport(**cluster, 1);
+  const absl::StatusOr<v1::BatchReport> report = AwaitReport(**cluster, 1);
   ASSERT_TRUE(report.ok());
-  EXPECT_TRUE(report->final);
-  EXPECT_FALSE(report->complete);
+  EXPECT_TRUE(report->final());
+  EXPECT_FALSE(report->complete());
   EXPECT_EQ(controller.requests(), 1);
 }
 

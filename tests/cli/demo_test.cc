@@ -56,8 +56,8 @@ class Demo : public ::testing::Test {
       if (!cluster.ok()) continue;
       const auto status = (*cluster)->Status();
       if (!status.ok()) continue;
-      for (const client::MemberStatus& member : status->members) {
-        if (member.running > 0) return true;
+      for (const pb::Member& member : status->members()) {
+        if (member.running() > 0) return true;
       }
     }
     return false;

@@ -8,6 +8,7 @@
 
 #include "cli/base/command_words.h"
 #include "cli/input/task_source.h"
+#include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
@@ -21,13 +22,13 @@ struct Made {
   Words commands;  // each as a shell reads it
   std::vector<std::optional<Duration>> costs;
   Words payloads;
-  client::BatchSpec spec;
+  pb::Spec spec;
   std::optional<ArrayRange> range;
   std::string error;
 };
 
 inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
-  absl::StatusOr<client::BatchSpec> spec = options.ToSpec();
+  absl::StatusOr<pb::Spec> spec = options.ToSpec();
   made.error = std::string(spec.status().message());
   if (!spec.ok()) return;
   absl::StatusOr<TaskSource> source = TaskSource::Open(options, *spec, rules);
@@ -35,7 +36,7 @@ inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
   if (!source.ok()) return;
   made.spec = *spec;
   made.range = source->range();
-  const Template command(RecipeOf(*spec));
+  const Template command(client::RecipeOf(*spec));
   TaskSource::Task task;
   while (true) {
     const absl::StatusOr<Got> got = source->Next(Seconds(60), task);

@@ -5,6 +5,8 @@
 
 #include <cmath>
 
+#include "lib/core/duration_text.h"
+
 namespace fanmill::cli {
 namespace {
 

@@ -20,7 +20,7 @@ TEST(TaskSource, MakesATaskOfEachLine) {
   const Made made = MakeOf("a b\n\nc.d\r\nit's\n\xff\n-x", {"echo"});
   EXPECT_THAT(made.commands, ElementsAre("echo 'a b'", "echo ''", "echo c.d", R"(echo 'it'\''s')",
                                          "echo '\xff'", "echo -x"));
-  EXPECT_FALSE(made.spec.packed);
+  EXPECT_FALSE(made.spec.packed());
   EXPECT_THAT(MakeOf("d/a.b\n", {"mv", "{}", "{//}/{/.}-{#}"}).commands,
               ElementsAre("mv d/a.b d/a-1"));
   EXPECT_THAT(MakeOf("", {"echo"}).commands, IsEmpty());
@@ -49,7 +49,7 @@ TEST(TaskSource, KeepsARangeARange) {
 TEST(TaskSource, TakesValuesFromTheCommandLine) {
   EXPECT_THAT(Make({"echo", "x", ":::", "a b", "", "c"}).commands,
               ElementsAre("echo x 'a b'", "echo x ''", "echo x c"));
-  EXPECT_FALSE(Make({"echo", ":::", "a"}).spec.packed);
+  EXPECT_FALSE(Make({"echo", ":::", "a"}).spec.packed());
   EXPECT_THAT(Make({"echo", ":::"}).commands, IsEmpty());
   EXPECT_THAT(Make({"--", "-x", ":::", "a", "--", "-b"}).commands,
               ElementsAre("-x a", "-x --", "-x -b"));
@@ -81,7 +81,7 @@ TEST(TaskSource, GivesATaskSeveralValues) {
               ElementsAre("echo 1 2", "echo 3"));
   EXPECT_THAT(Make({"-n", "2", "echo", ":::", "a", "b", "c"}).commands,
               ElementsAre("echo a b", "echo c"));
-  EXPECT_FALSE(MakeOf("a\n", {"-n1", "echo"}).spec.packed);
+  EXPECT_FALSE(MakeOf("a\n", {"-n1", "echo"}).spec.packed());
 }
 
 TEST(TaskSource, BoundsTheValuesOfATask) {
@@ -129,7 +129,7 @@ TEST(TaskSource, TakesNamesFromTheFirstLine) {
   const Made made = MakeOf("name,full path\nn,d/f.x\n",
                            {"--csv", "--header", "echo", "{name}", "{full path/.}", "{2}", "{}."});
   EXPECT_THAT(made.commands, ElementsAre("echo n f d/f.x 'n d/f.x.'"));
-  EXPECT_THAT(made.spec.names, ElementsAre("name", "full path"));
+  EXPECT_THAT(made.spec.names(), ElementsAre("name", "full path"));
   EXPECT_THAT(MakeOf("host\na\nb\n", {"--header", "ping", "{host}"}).commands,
               ElementsAre("ping a", "ping b"));
   EXPECT_THAT(Make({"--header", "echo", "{b}{a}", ":::", "a", "1", "2", ":::", "b", "x"}).commands,
@@ -186,7 +186,7 @@ TEST(TaskSource, TakesKeysOfJsonObjects) {
   EXPECT_THAT(made.commands,
               ElementsAre("get 'a\"b \xc3\xbc' 12345678901234567890123 '{\"y\" : [1, \"}\"]}'",
                           "get '' true null"));
-  EXPECT_THAT(made.spec.names, ElementsAre("url", "n", "x"));
+  EXPECT_THAT(made.spec.names(), ElementsAre("url", "n", "x"));
 }
 
 TEST(TaskSource, TakesOtherJsonByPosition) {
@@ -217,7 +217,7 @@ TEST(TaskSource, RefusesJsonThatIsNotWhatCommandTakes) {
 
 TEST(TaskSource, TakesEachValueAsACommandWhereThereIsNone) {
   const Made made = MakeOf("echo a | wc\n# nothing\n\n", {});
-  EXPECT_THAT(made.spec.argv, ElementsAre("/bin/sh", "-c", "{}"));
+  EXPECT_THAT(made.spec.argv(), ElementsAre("/bin/sh", "-c", "{}"));
   EXPECT_THAT(made.commands,
               ElementsAre("/bin/sh -c 'echo a | wc'", "/bin/sh -c '# nothing'", "/bin/sh -c ''"));
   EXPECT_THAT(Make({":::", "echo 1", "ls"}).commands,
@@ -254,7 +254,7 @@ TEST(TaskSource, TakesTheCostOfATaskFromItsValues) {
   const Made array = Make({"--array", "1-2", "--expect", "{}", "sleep"});
   EXPECT_THAT(array.costs, ElementsAre(Seconds(1), Seconds(2)));
   EXPECT_FALSE(array.range.has_value());
-  EXPECT_EQ(MakeOf("x\n", {"--expect", "50ms", "echo"}).spec.expected, Millis(50));
+  EXPECT_EQ(Micros(MakeOf("x\n", {"--expect", "50ms", "echo"}).spec.expected_us()), Millis(50));
 }
 
 TEST(TaskSource, RefusesACostThatIsNone) {
@@ -299,7 +299,7 @@ TEST(TaskSource, RefusesOptionsThatContradictEachOther) {
     EXPECT_THAT(Make(each.words).error, HasSubstr(each.said))
         << ::testing::PrintToString(each.words);
   }
-  EXPECT_EQ(Make({"--timeout", "1000000%", "echo", ":::"}).spec.timeout_percent, 1000000u);
+  EXPECT_EQ(Make({"--timeout", "1000000%", "echo", ":::"}).spec.timeout_percent(), 1000000u);
 }
 
 TEST(TaskSource, MakesMicrosecondsOfWhatToSleep) {

@@ -1,9 +1,9 @@
-#include "lib/client/why_joining.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
+
+#include "lib/client/status.h"
 
 namespace fanmill::client {
 namespace {

@@ -17,20 +17,20 @@ using testing::Not;
 class DoctorFleet : public testing::Test {
  protected:
   DoctorFleet() {
-    facts_.status.emplace().batches.emplace_back();
-    batch().batch = 1;
-    batch().phase = "forming";
-    batch().tasks = 3;
-    batch().age = Seconds(30);
-    batch().waiting = "waiting for workers with handler 'exec': 0 of 1 ready";
+    facts_.status.emplace().add_batches();
+    batch().set_batch(1);
+    status().add_states()->set_batch(1);  // forming
+    batch().set_tasks(3);
+    batch().set_age_us(Seconds(30).count());
+    batch().set_waiting("waiting for workers with handler 'exec': 0 of 1 ready");
   }
 
-  client::ClusterStatus& status() { return facts_.status.value(); }
-  client::BatchStatus& batch() { return status().batches.front(); }
+  pb::CommandReply& status() { return facts_.status.value(); }
+  pb::BatchProgress& batch() { return *status().mutable_batches(0); }
   void AddReadyWorker() {
-    client::MemberStatus& worker = status().members.emplace_back();
-    worker.role = "worker";
-    worker.ready = true;
+    pb::Member& worker = *status().add_members();
+    worker.set_role(pb::WORKER);
+    worker.set_ready(true);
   }
   void UseSlurm(const std::string& state, const std::string& reason) {
     fleet::SlurmPlan& plan = facts_.slurm.emplace();
@@ -62,25 +62,25 @@ TEST_F(DoctorFleet, ReportsABatchWithoutWorkersUnlessItIsHeld) {
   EXPECT_THAT(Causes(), ElementsAre("no_worker"));
   AddReadyWorker();
   EXPECT_THAT(Judge().ToText(), HasSubstr("start workers that offer"));
-  batch().held = true;
+  batch().set_hold(true);
   EXPECT_EQ(Judge().ExitCode(), 0);
   EXPECT_THAT(Judge().ToText(), HasSubstr("note     batches     batch 1 is held"));
 }
 
 TEST_F(DoctorFleet, ReportsTooFewWorkersUnlessTheBatchStartsWithoutThem) {
   AddReadyWorker();
-  batch().min_workers = 2;
-  batch().waiting = "waiting for workers with handler 'exec': 1 of 2 ready";
+  batch().set_min_workers(2);
+  batch().set_waiting("waiting for workers with handler 'exec': 1 of 2 ready");
   EXPECT_THAT(Causes(), ElementsAre("too_few_workers"));
-  facts_.with_start_timeout = {1};
+  batch().set_start_timeout_us(Seconds(60).count());
   EXPECT_THAT(Causes(), IsEmpty());
 }
 
 TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
-  batch().waiting.clear();
-  batch().set_aside = {"n1: no such directory; its tasks go to other hosts"};
+  batch().clear_waiting();
+  batch().add_set_aside("n1: no such directory; its tasks go to other hosts");
   EXPECT_THAT(Causes(), IsEmpty());
-  batch().set_aside = {"n1: no such directory; its tasks wait for other hosts"};
+  batch().set_set_aside(0, "n1: no such directory; its tasks wait for other hosts");
   EXPECT_THAT(Causes(), ElementsAre("hosts_set_aside"));
 }
 
@@ -89,7 +89,7 @@ TEST_F(DoctorFleet, AcceptsANormalWaitInSlurmsQueue) {
   EXPECT_FALSE(IsSlurmReportBehind(facts_));
   EXPECT_EQ(Judge().ExitCode(), 0);
   EXPECT_THAT(Judge().ToText(), HasSubstr("job 7: waiting (Priority)"));
-  batch().min_workers = 3;
+  batch().set_min_workers(3);
   EXPECT_THAT(Causes(), ElementsAre("too_few_workers"));
 }
 
@@ -102,8 +102,8 @@ TEST_F(DoctorFleet, DoesNotPassABatchThatSlurmsReportDoesNotCoverYet) {
   EXPECT_TRUE(IsSlurmReportBehind(facts_));
   EXPECT_THAT(Causes(), ElementsAre("no_worker"));
   UseSlurm("waiting", "Priority");
-  batch().age = Seconds(5);
-  batch().cost = Seconds(301);
+  batch().set_age_us(Seconds(5).count());
+  batch().set_cost_us(Seconds(301).count());
   EXPECT_TRUE(IsSlurmReportBehind(facts_));
   facts_.report.Add({"slurm_job_too_short", "too long", "a longer --time"}, true);
   EXPECT_FALSE(IsSlurmReportBehind(facts_));
@@ -113,7 +113,7 @@ TEST_F(DoctorFleet, DoesNotPassABatchThatSlurmsReportDoesNotCoverYet) {
 TEST_F(DoctorFleet, ExplainsTheSilenceOfASuspendedJob) {
   UseSlurm("suspended", "");
   facts_.report.summary.emplace_back("Slurm has suspended job 7");
-  batch().waiting.clear();
+  batch().clear_waiting();
   earlier_.Add("workers", {"worker_silent", "silent", "kill -CONT", "slurm-7"});
   EXPECT_THAT(Causes(), ElementsAre("slurm_suspended"));
 }

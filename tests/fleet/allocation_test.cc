@@ -62,22 +62,22 @@ class AllocationTest : public ::testing::Test {
     }
   }
   void AddWorker(const std::string& name) {
-    client::MemberStatus worker;
-    worker.role = "worker";
-    worker.name = name;
-    worker.slots = 4;
-    worker.ready = true;
-    status_.members.push_back(worker);
+    pb::Member& worker = *status_.add_members();
+    worker.set_role(pb::WORKER);
+    worker.set_name(name);
+    worker.set_slots(4);
+    worker.set_ready(true);
   }
-  client::BatchStatus& AddBatch(uint64_t tasks, Duration cost) {
-    client::BatchStatus batch;
-    batch.batch = static_cast<uint32_t>(status_.batches.size()) + 1;
-    batch.phase = "running";
-    batch.tasks = tasks;
-    batch.cost = cost;
-    batch.age = 10 * kMinute;
-    status_.batches.push_back(batch);
-    return status_.batches.back();
+  pb::BatchProgress& AddBatch(uint64_t tasks, Duration cost) {
+    pb::BatchProgress& batch = *status_.add_batches();
+    batch.set_batch(status_.batches_size());
+    pb::BatchState& state = *status_.add_states();
+    state.set_batch(batch.batch());
+    state.set_phase(pb::RUNNING);
+    batch.set_tasks(tasks);
+    batch.set_cost_us(cost.count());
+    batch.set_age_us((10 * kMinute).count());
+    return batch;
   }
 
   std::string Summary() const { return absl::StrJoin(allocation_.Report(now_).summary, "\n"); }
@@ -96,7 +96,7 @@ class AllocationTest : public ::testing::Test {
   Allocation allocation_{{100, 240 * kMinute, "10.0.0.1:21000",
                           [this](const std::string& job) { return logs_[job]; }}};
   uint32_t queue_reads_ = 0;
-  client::ClusterStatus status_;
+  pb::CommandReply status_;
   std::vector<Job> queue_;
   Instant now_ = Instant(Seconds(1000));
   uint32_t arrays_ = 0;
@@ -105,12 +105,12 @@ class AllocationTest : public ::testing::Test {
 TEST_F(AllocationTest, RequestsNothingWhileNoTaskWaits) {
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Summary(), HasSubstr("no tasks are waiting"));
-  client::BatchStatus& batch = AddBatch(10, kMinute);
-  batch.held = true;
+  pb::BatchProgress& batch = AddBatch(10, kMinute);
+  batch.set_hold(true);
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  batch.held = false;
-  batch.outstanding = 4;
-  batch.ok = 6;
+  batch.set_hold(false);
+  batch.set_outstanding(4);
+  batch.set_ok(6);
   EXPECT_EQ(LookAtQueue().submit, 0u);
 }
 
@@ -129,53 +129,53 @@ TEST_F(AllocationTest, DoublesTheJobsWithTheWorkersThatJoin) {
 
 TEST_F(AllocationTest, RequestsAMinuteOfWorkForEachSlot) {
   AddWorker("here");  // 4 slots
-  client::BatchStatus& batch = AddBatch(239, Seconds(1));
+  pb::BatchProgress& batch = AddBatch(239, Seconds(1));
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Summary(), HasSubstr("less than a minute"));
-  batch.tasks = 600;
+  batch.set_tasks(600);
   EXPECT_EQ(Look().submit, 1u);
-  batch.outstanding = 4;  // long tasks fill the slots, and few wait
-  batch.tasks = 5;
-  batch.cost = 60 * kMinute;
+  batch.set_outstanding(4);  // long tasks fill the slots, and few wait
+  batch.set_tasks(5);
+  batch.set_cost_us((60 * kMinute).count());
   EXPECT_THAT(Look().cancel, IsEmpty());
 }
 
 TEST_F(AllocationTest, ReplacesAWorkerThatDrains) {
   AddWorker("here");
-  client::BatchStatus& batch = AddBatch(104, Seconds(1));
-  batch.outstanding = 4;
+  pb::BatchProgress& batch = AddBatch(104, Seconds(1));
+  batch.set_outstanding(4);
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  status_.members.back().draining = true;
+  status_.mutable_members()->rbegin()->set_draining(true);
   EXPECT_EQ(Look().submit, 1u);
 }
 
 TEST_F(AllocationTest, WaitsAMinuteForTheRunTimesOfANewBatch) {
   AddWorker("here");
-  client::BatchStatus& batch = AddBatch(1000, Duration{0});
-  batch.age = Seconds(1);
+  pb::BatchProgress& batch = AddBatch(1000, Duration{0});
+  batch.set_age_us(Seconds(1).count());
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  batch.age = kMinute;
+  batch.set_age_us(kMinute.count());
   EXPECT_EQ(Look().submit, 1u);
 }
 
 TEST_F(AllocationTest, RequestsNothingForABatchThatWaitsForMoreThanWorkers) {
   AddWorker("here");
-  client::BatchStatus& batch = AddBatch(1000, kMinute);
-  batch.waiting = "the sink is full";
+  pb::BatchProgress& batch = AddBatch(1000, kMinute);
+  batch.set_waiting("the sink is full");
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  batch.waiting.clear();
+  batch.clear_waiting();
   EXPECT_EQ(Look().submit, 1u);
 }
 
 TEST_F(AllocationTest, RequestsOneWorkerAtOnceWhereThereIsNone) {
-  AddBatch(1, Duration{0}).age = Duration{0};
+  AddBatch(1, Duration{0}).set_age_us(0);
   EXPECT_EQ(Look().submit, 1u);
 }
 
 TEST_F(AllocationTest, RequestsTheWorkersWithoutWhichABatchDoesNotStart) {
-  client::BatchStatus& batch = AddBatch(1, Seconds(1));
-  batch.phase = "forming";
-  batch.min_workers = 3;
+  pb::BatchProgress& batch = AddBatch(1, Seconds(1));
+  status_.mutable_states(0)->set_phase(pb::FORMING);
+  batch.set_min_workers(3);
   uint32_t submitted = 0;
   for (int round = 0; round < 5; ++round) {
     submitted += Look().submit;
@@ -185,13 +185,13 @@ TEST_F(AllocationTest, RequestsTheWorkersWithoutWhichABatchDoesNotStart) {
 }
 
 TEST_F(AllocationTest, CancelsJobsThatAreNotNeededAndLeavesThoseThatRun) {
-  client::BatchStatus& batch = AddBatch(1000, kMinute);
+  pb::BatchProgress& batch = AddBatch(1000, kMinute);
   for (int round = 0; round < 3; ++round) {
     Look();
     StartJobs();
   }
   EXPECT_EQ(Look().submit, 4u);
-  batch.ok = 1000;
+  batch.set_ok(1000);
   EXPECT_THAT(Look().cancel, SizeIs(4));
   EXPECT_THAT(queue_, SizeIs(4));
   EXPECT_THAT(LookAtQueue().cancel, IsEmpty());
@@ -238,7 +238,7 @@ TEST_F(AllocationTest, AWorkerThatLeftBetweenTwoLooksHadJoined) {
   EXPECT_EQ(Look().submit, 1u);
   StartJobs();
   queue_.clear();
-  status_.members.back().gone = true;
+  status_.mutable_members()->rbegin()->set_gone(true);
   EXPECT_THAT(LookAtQueue().failed, IsEmpty());
 }
 
@@ -247,8 +247,8 @@ TEST_F(AllocationTest, AJobThatSlurmPutBackIntoTheQueueIsNoFailure) {
   Look();
   StartJobs();
   Look();
-  status_.members.back().gone = true;
-  status_.members.back().ready = false;
+  status_.mutable_members()->rbegin()->set_gone(true);
+  status_.mutable_members()->rbegin()->set_ready(false);
   for (Job& job : queue_) job.state = "PENDING";
   EXPECT_THAT(LookAtQueue().failed, IsEmpty());
   EXPECT_THAT(Summary(), HasSubstr("0 workers"));
@@ -263,13 +263,13 @@ TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
 }
 
 TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
-  client::BatchStatus& batch = AddBatch(10, Duration{0});
-  batch.outstanding = 4;
+  pb::BatchProgress& batch = AddBatch(10, Duration{0});
+  batch.set_outstanding(4);
   EXPECT_EQ(Look().submit, 1u);
   for (int look = 0; look <= 8 * 60 * 12; ++look) Look();
   EXPECT_THAT(Summary(), HasSubstr("batch 1 gets no jobs: no task has ended for"));
   EXPECT_THAT(queue_, IsEmpty());
-  batch.ok = 1;
+  batch.set_ok(1);
   EXPECT_EQ(LookAtQueue().submit, 1u);
 }
 
@@ -337,13 +337,13 @@ TEST_F(AllocationTest, DoesNotBlameAWorkerForAnOutageOfTheController) {
 }
 
 TEST_F(AllocationTest, ReportsASuspendedJobSoonAfterItsWorkerFallsSilent) {
-  AddBatch(1, Seconds(1)).outstanding = 1;
+  AddBatch(1, Seconds(1)).set_outstanding(1);
   queue_ = {{"7_1"}};
   StartJobs();
   Look();
   EXPECT_THAT(JobLines(), ElementsAre("job 7_1 on n1: running"));
   queue_[0].state = "SUSPENDED";
-  status_.members.back().gone = true;
+  status_.mutable_members()->rbegin()->set_gone(true);
   Look();
   EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job silent"));
   Look();

@@ -15,33 +15,35 @@ using Result = HostRestarts::Probe::Result;
 
 constexpr Instant kBegin = Instant(Seconds(1000));
 
-client::MemberStatus ReadyMember(const std::string& role, const std::string& name, uint64_t pid) {
-  client::MemberStatus member;
-  member.role = role;
-  member.name = name;
-  member.pid = pid;
-  member.ready = true;
+pb::Member ReadyMember(pb::Role role, const std::string& name, uint64_t pid) {
+  pb::Member member;
+  member.set_role(role);
+  member.set_name(name);
+  member.set_pid(pid);
+  member.set_ready(true);
   return member;
 }
 
-client::MemberStatus SilentWorker(const std::string& name, uint64_t pid) {
-  client::MemberStatus worker = ReadyMember("worker", name, pid);
-  worker.ready = false;
-  worker.gone = true;
+pb::Member SilentWorker(const std::string& name, uint64_t pid) {
+  pb::Member worker = ReadyMember(pb::WORKER, name, pid);
+  worker.set_ready(false);
+  worker.set_gone(true);
   return worker;
 }
 
-client::MemberStatus LeftWorker(const std::string& name, uint64_t pid) {
-  client::MemberStatus worker = SilentWorker(name, pid);
-  worker.confirmed = true;
+pb::Member LeftWorker(const std::string& name, uint64_t pid) {
+  pb::Member worker = SilentWorker(name, pid);
+  worker.set_confirmed(true);
   return worker;
 }
 
-client::MemberStatus DeadWorker(const std::string& name, uint64_t pid) {
-  client::MemberStatus worker = LeftWorker(name, pid);
-  worker.death = "signal 9";
+pb::Member DeadWorker(const std::string& name, uint64_t pid) {
+  pb::Member worker = LeftWorker(name, pid);
+  worker.set_death("signal 9");
   return worker;
 }
+
+Members MembersOf(const std::vector<pb::Member>& all) { return {all.begin(), all.end()}; }
 
 TEST(PartRestarts, NeedNoControllerWhileAllPartsRun) {
   PartRestarts restarts;
@@ -79,7 +81,7 @@ TEST(PartRestarts, NeverPauseForAPartThatWasReady) {
     restarts.OnAttempt(kBegin, "sink");
     const std::vector<PartRestarts::Process> running = {{"sink", pid + 1, true}};
     EXPECT_TRUE(restarts.NeedsMembers(running));
-    const Members members = {ReadyMember("sink", "", pid + 1)};
+    const Members members = MembersOf({ReadyMember(pb::SINK, "", pid + 1)});
     restarts.Next(kBegin, running, &members);
     EXPECT_FALSE(restarts.NeedsMembers(running));
   }
@@ -89,8 +91,8 @@ TEST(PartRestarts, StartADeadWorkerAndNotOneThatHasLeft) {
   PartRestarts restarts;
   const std::vector<PartRestarts::Process> parts = {{"worker-1", 1, false, true},
                                                     {"worker-2", 2, false, true}};
-  const Members members = {LeftWorker("worker-1", 1), LeftWorker("worker-2", 7),
-                           DeadWorker("worker-2", 2)};
+  const Members members =
+      MembersOf({LeftWorker("worker-1", 1), LeftWorker("worker-2", 7), DeadWorker("worker-2", 2)});
   EXPECT_THAT(restarts.Next(kBegin, parts, &members), ElementsAre("worker-2"));
   const Members forgotten;
   EXPECT_THAT(restarts.Next(kBegin, parts, &forgotten), ElementsAre("worker-2"));
@@ -120,15 +122,15 @@ struct OneHost {
 
 TEST(HostRestarts, LeaveAHostWithAWorkerAlone) {
   OneHost host;
-  host.members = {DeadWorker("n1", 1), ReadyMember("worker", "n1", 2)};
+  host.members = MembersOf({DeadWorker("n1", 1), ReadyMember(pb::WORKER, "n1", 2)});
   EXPECT_EQ(host.AwaitProbe(), std::nullopt);
-  host.members[1].ready = false;
+  host.members[1].set_ready(false);
   EXPECT_EQ(host.AwaitProbe(), std::nullopt) << "it joins";
 }
 
 TEST(HostRestarts, ProbeAnUnreachableHostAtLeastEveryTenSeconds) {
   OneHost host;
-  host.members = {SilentWorker("n1", 1)};
+  host.members = MembersOf({SilentWorker("n1", 1)});
   for (const int pause : {0, 1, 2, 4, 8, 10, 10}) {
     EXPECT_EQ(host.Probe(Result::kUnreached), Seconds(pause));
     EXPECT_FALSE(host.restarts.HasReached());
@@ -160,21 +162,21 @@ TEST(HostRestarts, ForgetAHostThatIsNoLongerOnRecord) {
 
 TEST(HostRestarts, NeverStartAWorkerThatHasLeftOnAHostThatStaysUp) {
   OneHost host;
-  host.members = {LeftWorker("n1", 1)};
+  host.members = MembersOf({LeftWorker("n1", 1)});
   while (host.Probe(Result::kReplied).has_value()) ASSERT_FALSE(host.restarts.HasReached());
-  host.members.clear();  // the controller forgets it
+  host.members.Clear();  // the controller forgets it
   EXPECT_EQ(host.AwaitProbe(), std::nullopt);
   host.restarts = HostRestarts(host.restarts.left());
   EXPECT_EQ(host.AwaitProbe(), std::nullopt);
-  host.members = {ReadyMember("worker", "n1", 2)};  // the user adds the host
+  host.members = MembersOf({ReadyMember(pb::WORKER, "n1", 2)});  // the user adds the host
   host.AwaitProbe();
-  host.members = {DeadWorker("n1", 2)};
+  host.members = MembersOf({DeadWorker("n1", 2)});
   EXPECT_EQ(host.AwaitProbe(), Seconds(0));
 }
 
 TEST(HostRestarts, StartAWorkerThatHasLeftBecauseItsHostRestarted) {
   OneHost slow;
-  slow.members = {LeftWorker("n1", 1)};
+  slow.members = MembersOf({LeftWorker("n1", 1)});
   slow.Probe(Result::kUnreached);
   slow.Probe(Result::kReplied);
   EXPECT_TRUE(slow.restarts.HasReached());

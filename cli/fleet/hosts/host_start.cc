@@ -34,11 +34,11 @@ std::string TextOfFile(const std::string& path) {
 // Returns the name of each ready worker's machine, by the worker's name.
 std::map<std::string, std::string> MachinesOfWorkers(client::Cluster& cluster) {
   std::map<std::string, std::string> machines;
-  const absl::StatusOr<client::ClusterStatus> status = cluster.Status();
+  const absl::StatusOr<pb::CommandReply> status = cluster.Status();
   if (!status.ok()) return machines;
-  for (const client::MemberStatus& member : status->members) {
-    if (member.role == "worker" && member.ready && !member.gone)
-      machines[member.name] = member.host;
+  for (const pb::Member& member : status->members()) {
+    if (member.role() == pb::WORKER && member.ready() && !member.gone())
+      machines[member.name()] = member.host();
   }
   return machines;
 }

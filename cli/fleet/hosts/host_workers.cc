@@ -205,16 +205,16 @@ void HostStart::LookForWorkers() {
   const bool has_workers =
       std::ranges::any_of(pending_, [](const auto& each) { return each.second.pid != 0; });
   if (!has_workers) return;
-  const absl::StatusOr<client::ClusterStatus> status = cluster_.Status();
+  const absl::StatusOr<pb::CommandReply> status = cluster_.Status();
   if (!status.ok()) return;
-  for (const client::MemberStatus& member : status->members) {
-    const auto found = pending_.find(member.name);
+  for (const pb::Member& member : status->members()) {
+    const auto found = pending_.find(member.name());
     if (found == pending_.end() || found->second.pid == 0) continue;
-    if (member.gone || member.pid != found->second.pid) continue;
-    found->second.doubt = member.waiting;
-    if (!member.ready) continue;
-    hooks_.say(absl::StrCat(member.name, ": ready (", CountText(member.slots, "slot"), ")"));
-    outcomes_[member.name] = "";
+    if (member.gone() || member.pid() != found->second.pid) continue;
+    found->second.doubt = client::WhyJoining(*status, member);
+    if (!member.ready()) continue;
+    hooks_.say(absl::StrCat(member.name(), ": ready (", CountText(member.slots(), "slot"), ")"));
+    outcomes_[member.name()] = "";
     pending_.erase(found);
   }
 }

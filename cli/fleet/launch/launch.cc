@@ -188,10 +188,9 @@ absl::Status Launch::EndLastShutdown() {
   if (absl::Status heard = cluster_->Listen(); !heard.ok()) return heard;
   if (!cluster_->ShutdownHeard()) return absl::OkStatus();
   hooks_.say("finishing the last shutdown first, because it was interrupted");
-  std::vector<client::MemberStatus> members;
   while (true) {
-    const absl::StatusOr<bool> done = cluster_->Shutdown(true, &members);
-    if (!done.ok() || *done) break;
+    const absl::StatusOr<pb::CommandReply> reply = cluster_->Shutdown(true);
+    if (!reply.ok() || reply->done()) break;
     if (absl::Status waits = StillWaiting("the last shutdown does not end"); !waits.ok()) {
       return waits;
     }
@@ -210,21 +209,22 @@ absl::Status Launch::AwaitParts() {
     pids[process.name] = static_cast<uint64_t>(process.pid);
   }
   while (true) {
-    const absl::StatusOr<client::ClusterStatus> status = cluster_->Status();
+    const absl::StatusOr<pb::CommandReply> status = cluster_->Status();
     if (!status.ok()) return status.status();
-    std::map<std::string, uint64_t> ready;  // how many of each role
-    for (const client::MemberStatus& member : status->members) {
-      const auto own = pids.find(member.role == "worker" ? member.name : member.role);
-      const bool is_own = own != pids.end() && own->second == member.pid;
-      if (is_own && member.ready && !member.gone) ++ready[member.role];
+    std::map<pb::Role, uint64_t> ready;  // how many of each role
+    for (const pb::Member& member : status->members()) {
+      const auto own = pids.find(
+          member.role() == pb::WORKER ? member.name() : std::string(RoleName(member.role())));
+      const bool is_own = own != pids.end() && own->second == member.pid();
+      if (is_own && member.ready() && !member.gone()) ++ready[member.role()];
     }
     std::string missing;
-    if (ready["ventilator"] == 0) {
+    if (ready[pb::VENTILATOR] == 0) {
       missing = "the ventilator is not ready";
-    } else if (ready["sink"] == 0) {
+    } else if (ready[pb::SINK] == 0) {
       missing = "the sink is not ready";
-    } else if (ready["worker"] < plan_.workers) {
-      missing = absl::StrCat("only ", ready["worker"], " of ", CountText(plan_.workers, "worker"),
+    } else if (ready[pb::WORKER] < plan_.workers) {
+      missing = absl::StrCat("only ", ready[pb::WORKER], " of ", CountText(plan_.workers, "worker"),
                              " are ready");
     } else {
       return absl::OkStatus();

@@ -55,7 +55,7 @@ class Allocator {
   // Returns the time until the next look.
   Duration Look(client::Cluster& cluster) {
     // Without a controller there is nothing to decide, so Slurm gets no request.
-    absl::StatusOr<client::ClusterStatus> status = cluster.Status();
+    absl::StatusOr<pb::CommandReply> status = cluster.Status();
     if (!status.ok()) return kLookEvery;
     std::optional<std::vector<fleet::Job>> queue;
     if (allocation_.NeedsQueue(Now())) {

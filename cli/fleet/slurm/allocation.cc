@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -18,22 +18,10 @@ constexpr Duration kLookGapMax = Seconds(10);       // after a longer one, worke
 constexpr Duration kPauseMax = 60 * kMinute;
 constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001
 
-// "90 min", "4.5 h"
-std::string AboutText(Duration duration) {
-  const int64_t minutes = std::max<int64_t>((duration + kMinute - Micros(1)) / kMinute, 1);
-  if (minutes < 120) return absl::StrCat(minutes, " min");
-  const std::string hours = absl::StrFormat("%.1f", static_cast<double>(minutes) / 60);
-  return absl::StrCat(hours.ends_with(".0") ? hours.substr(0, hours.size() - 2) : hours, " h");
-}
-
-uint64_t EndedOf(const client::BatchStatus& batch) {
-  return batch.ok + batch.failed + batch.cancelled;
-}
-
 // The tasks that no worker has.
-uint64_t WaitingOf(const client::BatchStatus& batch) {
-  const uint64_t others = EndedOf(batch) + batch.outstanding;
-  return batch.tasks > others ? batch.tasks - others : 0;
+uint64_t WaitingOf(const pb::BatchProgress& batch) {
+  const uint64_t others = client::EndedOf(batch) + batch.outstanding();
+  return batch.tasks() > others ? batch.tasks() - others : 0;
 }
 
 const char* ReportedStateOf(const Job& job, bool joined, bool is_alive) {
@@ -75,7 +63,7 @@ uint64_t Allocation::Joined() const {
 }
 
 Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
-                                  const client::ClusterStatus& status) {
+                                  const pb::CommandReply& status) {
   // A long time between two calls was a silent controller, or a machine that slept.
   const Duration passed = last_ == Instant{} ? Duration{0} : std::min(now - last_, kMinute);
   last_ = now;
@@ -130,26 +118,28 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
   if (now >= record_.retry_due) before_doubt_.reset();
 }
 
-void Allocation::SeeWorkers(const client::ClusterStatus& status) {
+void Allocation::SeeWorkers(const pb::CommandReply& status) {
   std::set<std::string> alive;  // jobs
   std::map<std::string, KnownJob*> by_worker;
   for (auto& [id, job] : jobs_) by_worker[WorkerNameOf(id)] = &job;
   ready_slots_ = 0;
   ready_workers_ = 0;
-  for (const client::MemberStatus& member : status.members) {
-    if (member.role != "worker") continue;
-    if (member.ready && !member.gone && !member.draining) {
-      ready_slots_ += member.slots;
+  for (const pb::Member& member : status.members()) {
+    if (member.role() != pb::WORKER) continue;
+    if (client::IsReadyWorker(member)) {
+      ready_slots_ += member.slots();
       ++ready_workers_;
     }
-    const auto found = by_worker.find(member.name);
+    const auto found = by_worker.find(member.name());
     if (found == by_worker.end()) continue;
     KnownJob& known = *found->second;
-    if (!member.gone) alive.insert(known.job.id);
-    if (known.joined || (member.gone && known.requeued)) continue;  // it was there the last time
+    if (!member.gone()) alive.insert(known.job.id);
+    if (known.joined || (member.gone() && known.requeued)) continue;  // it was there the last time
     known.joined = true;
-    if (known.job.phase() == JobPhase::kWaiting) known.job = {known.job.id, "RUNNING", member.host};
-    slots_ = std::max(member.slots, 1u);
+    if (known.job.phase() == JobPhase::kWaiting) {
+      known.job = {known.job.id, "RUNNING", member.host()};
+    }
+    slots_ = std::max(member.slots(), 1u);
     record_ = {.proven = record_.proven + 1};
   }
   for (auto& [id, known] : jobs_) {
@@ -197,49 +187,50 @@ void Allocation::DropEnded(Instant now, Step& step) {
 }
 
 // Without a known run time, two whole jobs without the end of a task show it.
-bool Allocation::IsTooLong(const client::BatchStatus& batch, Duration passed) {
-  Pace& pace = paces_[batch.batch];
-  if (std::exchange(pace.ended, EndedOf(batch)) != EndedOf(batch)) pace.without_end = Duration{0};
-  if (batch.outstanding > 0) pace.without_end += passed;
+bool Allocation::IsTooLong(const pb::BatchProgress& batch, Duration passed) {
+  Pace& pace = paces_[batch.batch()];
+  const uint64_t ended = client::EndedOf(batch);
+  if (std::exchange(pace.ended, ended) != ended) pace.without_end = Duration{0};
+  if (batch.outstanding() > 0) pace.without_end += passed;
   std::string why;
-  if (batch.cost > options_.job_time) {
-    why = absl::StrCat("a task takes about ", AboutText(batch.cost));
+  if (client::CostOf(batch) > options_.job_time) {
+    why = absl::StrCat("a task takes about ", AboutText(client::CostOf(batch)));
   } else if (pace.without_end > 2 * options_.job_time) {
     why = absl::StrCat("no task has ended for ", AboutText(pace.without_end));
   } else {
     return false;
   }
   too_long_.push_back({"slurm_job_too_short",
-                       absl::StrCat("batch ", batch.batch, " gets no jobs: ", why,
+                       absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why,
                                     ", and a job ends after ", AboutText(options_.job_time)),
                        "run fanmill up --slurm again with a longer --time"});
   return true;
 }
 
 // Enough workers for a minute of work in each slot, or a slot for each waiting task.
-uint64_t Allocation::WantedWorkers(const client::ClusterStatus& status, Duration passed) {
+uint64_t Allocation::WantedWorkers(const pb::CommandReply& status, Duration passed) {
   too_long_.clear();
   why_enough_.clear();
   std::erase_if(paces_, [&status](const auto& entry) {
-    return std::ranges::none_of(status.batches, [&entry](const client::BatchStatus& batch) {
-      return batch.batch == entry.first;
+    return std::ranges::none_of(status.batches(), [&entry](const pb::BatchProgress& batch) {
+      return batch.batch() == entry.first;
     });
   });
   uint64_t waiting = 0;
   double minutes = 0;
   uint32_t barrier = 0;  // workers without which a batch does not start
-  for (const client::BatchStatus& batch : status.batches) {
-    if (batch.ended || batch.held || batch.phase == "draining") continue;
+  for (const auto& [batch, phase] : client::BatchesOf(status)) {
+    if (IsEnd(phase) || client::IsHeld(batch) || phase == pb::DRAINING) continue;
     // Not for workers, but for the sink's disk or the submitter, for example.
-    if (batch.phase == "running" && ready_slots_ > 0 && !batch.waiting.empty()) continue;
+    if (phase == pb::RUNNING && ready_slots_ > 0 && !batch.waiting().empty()) continue;
     if (IsTooLong(batch, passed)) continue;
     const uint64_t tasks = WaitingOf(batch);
-    if (tasks > 0 && batch.phase == "forming") barrier = std::max(barrier, batch.min_workers);
+    if (tasks > 0 && phase == pb::FORMING) barrier = std::max(barrier, batch.min_workers());
     waiting += tasks;
     // The first minute of a batch shows whether its tasks are short.
-    const Duration unknown = batch.age < kMinute ? Duration{0} : kMinute;
-    const Duration cost = batch.cost > Duration{0} ? batch.cost : unknown;
-    minutes += static_cast<double>(tasks + batch.outstanding) *
+    const Duration unknown = client::AgeOf(batch) < kMinute ? Duration{0} : kMinute;
+    const Duration cost = client::CostOf(batch) > Duration{0} ? client::CostOf(batch) : unknown;
+    minutes += static_cast<double>(tasks + batch.outstanding()) *
                (static_cast<double>(cost.count()) / static_cast<double>(kMinute.count()));
   }
   is_awaited_ = waiting > 0 && ready_workers_ < std::max(barrier, 1u);

@@ -17,7 +17,7 @@
 
 #include "cli/fleet/slurm/slurm_job.h"
 #include "cli/fleet/slurm/slurm_report.h"
-#include "lib/client/cluster.h"
+#include "lib/client/status.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::fleet {
@@ -44,7 +44,7 @@ class Allocation {
     uint32_t submit = 0;               // the number of jobs to submit
   };
   // `queue`: all jobs of the cluster, seen before `status`; null: as before.
-  Step Next(Instant now, const std::vector<Job>* queue, const client::ClusterStatus& status);
+  Step Next(Instant now, const std::vector<Job>* queue, const pb::CommandReply& status);
   // Whether the next call needs the queue. Slurm's controller serves many users.
   bool NeedsQueue(Instant now) const;
 
@@ -78,13 +78,13 @@ class Allocation {
   };
 
   void SeeQueue(Instant now, const std::vector<Job>& queue);
-  void SeeWorkers(const client::ClusterStatus& status);
+  void SeeWorkers(const pb::CommandReply& status);
   void SeeCallingWorkers(Duration passed, bool reads_logs);
   void DropEnded(Instant now, Step& step);
   void OnFailure(Instant now, SlurmProblem problem);
   // Whether tasks of the batch do not fit into a job.
-  bool IsTooLong(const client::BatchStatus& batch, Duration passed);
-  uint64_t WantedWorkers(const client::ClusterStatus& status, Duration passed);
+  bool IsTooLong(const pb::BatchProgress& batch, Duration passed);
+  uint64_t WantedWorkers(const pb::CommandReply& status, Duration passed);
   std::vector<std::string> TakeWaiting(uint64_t count);
   uint64_t Joined() const;
 

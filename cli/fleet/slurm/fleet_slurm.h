@@ -15,7 +15,7 @@
 #include "cli/fleet/record/worker_settings.h"
 #include "cli/fleet/slurm/slurm_plan.h"
 #include "cli/fleet/slurm/slurm_report.h"
-#include "lib/client/waiting_reasons.h"
+#include "lib/client/status.h"
 #include "lib/core/instant.h"
 #include "lib/flags/command_spec.h"
 

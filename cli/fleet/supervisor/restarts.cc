@@ -18,45 +18,44 @@ Duration Doubled(Duration first, uint32_t count, Duration max) {
   return std::min(max, first * (int64_t{1} << (std::clamp(count, 1u, kCountMax) - 1)));
 }
 
-const client::MemberStatus* MemberOf(const PartRestarts::Process& process, const Members& members) {
-  const auto found = std::ranges::find_if(members, [&process](const client::MemberStatus& member) {
-    return member.pid == process.pid &&
-           (process.is_worker ? member.name : member.role) == process.name;
+const pb::Member* MemberOf(const PartRestarts::Process& process, const Members& members) {
+  const auto found = std::ranges::find_if(members, [&process](const pb::Member& member) {
+    return member.pid() == process.pid &&
+           (process.is_worker ? member.name() : RoleName(member.role())) == process.name;
   });
   return found == members.end() ? nullptr : &*found;
 }
 
 bool IsReady(const PartRestarts::Process& process, const Members* members) {
   if (members == nullptr) return false;
-  const client::MemberStatus* const member = MemberOf(process, *members);
-  return process.name == "controller" || (member != nullptr && member->ready && !member->gone);
+  const pb::Member* const member = MemberOf(process, *members);
+  return process.name == "controller" || (member != nullptr && member->ready() && !member->gone());
 }
 
 bool HasLeft(const PartRestarts::Process& worker, const Members* members) {
-  const client::MemberStatus* const member =
-      members == nullptr ? nullptr : MemberOf(worker, *members);
+  const pb::Member* const member = members == nullptr ? nullptr : MemberOf(worker, *members);
   return member != nullptr && HasLeftInOrder(*member);
 }
 
 }  // namespace
 
-bool HasLeftInOrder(const client::MemberStatus& worker) {
-  return worker.gone && worker.confirmed && worker.death.empty();
+bool HasLeftInOrder(const pb::Member& worker) {
+  return worker.gone() && worker.confirmed() && worker.death().empty();
 }
 
 WorkersByName::WorkersByName(const Members* members) {
   if (members == nullptr) return;
-  for (const client::MemberStatus& member : *members) {
-    if (member.role != "worker") continue;
-    const client::MemberStatus*& best = workers_[member.name];
+  for (const pb::Member& member : *members) {
+    if (member.role() != pb::WORKER) continue;
+    const pb::Member*& best = workers_[member.name()];
     if (best == nullptr ||
-        std::pair(member.gone, member.silent) < std::pair(best->gone, best->silent)) {
+        std::pair(member.gone(), member.silent_us()) < std::pair(best->gone(), best->silent_us())) {
       best = &member;
     }
   }
 }
 
-const client::MemberStatus* WorkersByName::Find(const std::string& name) const {
+const pb::Member* WorkersByName::Find(const std::string& name) const {
   const auto found = workers_.find(name);
   return found == workers_.end() ? nullptr : found->second;
 }
@@ -112,9 +111,9 @@ std::vector<std::string> HostRestarts::Next(Instant now, const std::vector<std::
   std::map<std::string, Absent> before = std::exchange(absent_, {});
   const WorkersByName workers(&members);
   for (const std::string& name : hosts) {
-    const client::MemberStatus* const worker = workers.Find(name);
-    const bool is_live = worker != nullptr && !worker->gone;
-    if (is_live && worker->ready) continue;
+    const pb::Member* const worker = workers.Find(name);
+    const bool is_live = worker != nullptr && !worker->gone();
+    if (is_live && worker->ready()) continue;
     Absent& host = absent_[name] = before[name];
     if (is_live) {  // it joins, and a failure of it still counts for the pause
       host.left_at.reset();
@@ -122,8 +121,8 @@ std::vector<std::string> HostRestarts::Next(Instant now, const std::vector<std::
       continue;
     }
     if (worker != nullptr && HasLeftInOrder(*worker) &&
-        std::exchange(host.last_pid, worker->pid) != worker->pid) {
-      host = {.due = now, .last_pid = worker->pid, .left_at = now};
+        std::exchange(host.last_pid, worker->pid()) != worker->pid()) {
+      host = {.due = now, .last_pid = worker->pid(), .left_at = now};
     }
     const bool stays_away = host.left_at.has_value() && now >= *host.left_at + kRebootWatch;
     if (stays_away || host.phase != Phase::kWaiting || now < host.due) continue;

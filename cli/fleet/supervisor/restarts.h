@@ -13,25 +13,25 @@
 #include <string>
 #include <vector>
 
-#include "lib/client/cluster.h"
+#include "lib/client/status.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::fleet {
 
-using Members = std::vector<client::MemberStatus>;
+using client::Members;
 
 // Returns true if the worker has finished or returned its tasks, and reported its own end.
-bool HasLeftInOrder(const client::MemberStatus& worker);
+bool HasLeftInOrder(const pb::Member& worker);
 
 class WorkersByName {
  public:
   explicit WorkersByName(const Members* members);  // null, or they outlive this object
 
   // Returns the live worker with this name, or else the one that was there last, or null.
-  const client::MemberStatus* Find(const std::string& name) const;
+  const pb::Member* Find(const std::string& name) const;
 
  private:
-  std::map<std::string, const client::MemberStatus*> workers_;
+  std::map<std::string, const pb::Member*> workers_;
 };
 
 // The processes on the cluster's own machine.

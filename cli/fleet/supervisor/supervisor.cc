@@ -54,9 +54,9 @@ fleet::HostRestarts::Probe ProbeOf(const fleet::RemoteAnswer& answer) {
   return {Result::kReplied, Seconds(uptime)};
 }
 
-std::string WhyRestarted(const client::MemberStatus* worker, const char* otherwise) {
-  if (worker == nullptr || worker->death.empty()) return otherwise;
-  return absl::StrCat("the worker died (", worker->death, ")");
+std::string WhyRestarted(const pb::Member* worker, const char* otherwise) {
+  if (worker == nullptr || worker->death().empty()) return otherwise;
+  return absl::StrCat("the worker died (", worker->death(), ")");
 }
 
 }  // namespace
@@ -93,13 +93,13 @@ bool Supervisor::Look() {
     parts.push_back({part.name, static_cast<uint64_t>(part.pid), part.Runs(), part.IsWorker()});
   }
   if (parts.front().runs) Listen();
-  absl::StatusOr<client::ClusterStatus> status;
+  absl::StatusOr<pb::CommandReply> status;
   if (parts.front().runs && cluster_ != nullptr &&
       (part_restarts_.NeedsMembers(parts) || (is_due && !hosts_.empty()))) {
     status = cluster_->Status();
   }
   if (cluster_ != nullptr && cluster_->ShutdownHeard()) return false;
-  const fleet::Members* const members = status.ok() ? &status->members : nullptr;
+  const fleet::Members* const members = status.ok() ? &status->members() : nullptr;
   const std::vector<std::string> ended = part_restarts_.Next(Now(), parts, members);
   if (!ended.empty() && fleet::HasShutDown(state_)) return false;
   if (!ended.empty()) RestartParts(ended, members);
@@ -205,8 +205,8 @@ void Supervisor::LookAtHosts(const fleet::Members& members) {
   // A worker that was cut off returns by itself.
   const fleet::WorkersByName workers(&members);
   for (const auto& [name, reason] : fleet::ReadHostFailures(state_)) {
-    const client::MemberStatus* const worker = workers.Find(name);
-    if (worker != nullptr && worker->ready && !worker->gone) failures_[name] = "";
+    const pb::Member* const worker = workers.Find(name);
+    if (worker != nullptr && worker->ready() && !worker->gone()) failures_[name] = "";
   }
   std::vector<std::string> names;
   names.reserve(hosts_.size());
@@ -295,13 +295,13 @@ int RestartHosts(const std::string& state, const std::vector<std::string>& names
   const auto cluster = Connect({own.controller, own.key_file});
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  const absl::StatusOr<client::ClusterStatus> before = (*cluster)->Status();
+  const absl::StatusOr<pb::CommandReply> before = (*cluster)->Status();
   if (!before.ok()) return Complain(before.status());
-  const fleet::WorkersByName earlier(&before->members);
+  const fleet::WorkersByName earlier(&before->members());
   std::vector<fleet::Host> hosts = record->hosts();
   std::erase_if(hosts, [&](const fleet::Host& host) {
-    const client::MemberStatus* const worker = earlier.Find(host.name);
-    return std::ranges::count(names, host.name) == 0 || (worker != nullptr && !worker->gone);
+    const pb::Member* const worker = earlier.Find(host.name);
+    return std::ranges::count(names, host.name) == 0 || (worker != nullptr && !worker->gone());
   });
   if (hosts.empty() || (*cluster)->ShutdownHeard()) return kExitOk;
   const fleet::HostFailures failures = fleet::ReadHostFailures(state);
@@ -312,13 +312,14 @@ int RestartHosts(const std::string& state, const std::vector<std::string>& names
   const auto last = client::Cluster::Connect(quick);
   const auto after = last.ok() ? (*last)->Status() : last.status();
   if (!after.ok()) return Complain(after.status());
-  const fleet::WorkersByName later(&after->members);
+  const fleet::WorkersByName later(&after->members());
   std::vector<fleet::Restart> restarts;
   for (const fleet::Host& host : hosts) {
-    const client::MemberStatus* const old = earlier.Find(host.name);
-    const client::MemberStatus* const now = later.Find(host.name);
+    const pb::Member* const old = earlier.Find(host.name);
+    const pb::Member* const now = later.Find(host.name);
     // A worker that was only cut off has stayed the same process.
-    if (now == nullptr || now->gone || (old != nullptr && old->number == now->number)) continue;
+    if (now == nullptr || now->gone()) continue;
+    if (old != nullptr && old->number() == now->number()) continue;
     const auto failure = failures.find(host.name);
     restarts.push_back(
         {std::time(nullptr), host.name,

@@ -18,7 +18,7 @@ std::vector<std::string> Texts(const Failures& failures) {
 }
 
 client::Result Failed(uint64_t task, int32_t code, std::string err = "",
-                      std::string_view status = "failed") {
+                      pb::Status status = pb::FAILED) {
   client::Result result;
   result.task = task;
   result.status = status;
@@ -42,7 +42,7 @@ TEST(Failures, NameTheHostsThatTheTextDoesNotName) {
   Failures failures;
   failures.Add(Failed(0, 1, "no GPU"), "", 0, "h3");
   failures.Add(Failed(1, 1, "no GPU"), "", 0, "h1");
-  failures.Add(Failed(2, 0, "h3: tool: command not found", "not_started"), "", 0, "h3");
+  failures.Add(Failed(2, 0, "h3: tool: command not found", pb::NOT_STARTED), "", 0, "h3");
   EXPECT_THAT(Texts(failures), ElementsAre("tasks 1, 2: exit code 1: no GPU (on h1, h3)",
                                            "task 3: could not start: h3: tool: command not found"));
 }
@@ -97,10 +97,10 @@ TEST(Failures, OfExportedBashFunctionsSayHowToUseBash) {
 
 TEST(Failures, HaveWordsForEveryWayToFail) {
   Failures failures;
-  failures.Add(Failed(0, 9, "", "signalled"));
-  failures.Add(Failed(1, 0, "", "timed_out"));
-  failures.Add(Failed(2, 0, "no program 'x'", "not_started"));
-  failures.Add(Failed(3, 0, "its worker died 3 times while it ran: signal 9", "lost"));
+  failures.Add(Failed(0, 9, "", pb::SIGNALLED));
+  failures.Add(Failed(1, 0, "", pb::TIMED_OUT));
+  failures.Add(Failed(2, 0, "no program 'x'", pb::NOT_STARTED));
+  failures.Add(Failed(3, 0, "its worker died 3 times while it ran: signal 9", pb::LOST));
   client::Result retried = Failed(4, 1);
   retried.attempt = 3;
   failures.Add(retried);
@@ -141,8 +141,8 @@ TEST(Failures, SayWhenAShellIsNoBash) {
 
 TEST(Failures, CountTasksWhoseBackgroundProcessesWereKilled) {
   const std::string note = "fanmill: this task left processes in the background, which ...\n";
-  EXPECT_TRUE(LeftProcesses(Failed(0, 0, "words\n" + note, "ok")));
-  EXPECT_FALSE(LeftProcesses(Failed(0, 0, note + "words\n", "ok")));
+  EXPECT_TRUE(LeftProcesses(Failed(0, 0, "words\n" + note, pb::OK)));
+  EXPECT_FALSE(LeftProcesses(Failed(0, 0, note + "words\n", pb::OK)));
   Failures failures;
   EXPECT_EQ(failures.LeftText(), "");
   for (uint64_t number = 1; number <= 12; ++number) failures.AddLeft(number);

@@ -75,7 +75,7 @@ TEST(InOrder, GivesBackWhatWaitedAsItCame) {
   for (const uint64_t memory : {uint64_t{1} << 20, uint64_t{0}}) {
     InOrder order(seen, directory / "", {.memory_bytes = memory});
     client::Result result = Ended(1, std::string("o\0t", 3), "err");
-    result.status = "signalled";
+    result.status = pb::SIGNALLED;
     result.code = -9;
     result.epoch = 7;
     result.attempt = 2;
@@ -93,7 +93,7 @@ TEST(InOrder, GivesBackWhatWaitedAsItCame) {
     EXPECT_TRUE(part.part && part.is_stderr);
     EXPECT_EQ(part.text, "part");
     const client::Result& back = seen.results[2];
-    EXPECT_EQ(back.status, "signalled");
+    EXPECT_EQ(back.status, pb::SIGNALLED);
     EXPECT_EQ(back.code, -9);
     EXPECT_EQ(back.epoch, 7u);
     EXPECT_EQ(back.attempt, 2u);

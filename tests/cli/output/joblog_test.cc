@@ -16,9 +16,9 @@ constexpr char kColumns[] =
 
 Duration At1000Seconds() { return Seconds(1000); }
 
-client::Result With(std::string status, int32_t code) {
+client::Result With(pb::Status status, int32_t code) {
   client::Result result = Ended(0);
-  result.status = std::move(status);
+  result.status = status;
   result.code = code;
   return result;
 }
@@ -61,12 +61,12 @@ TEST(Joblog, TellsEveryWayToFailByExitvalOrSignal) {
   const struct {
     client::Result result;
     const char* columns;
-  } all[] = {{With("ok", 0), "\t0\t0\t\n"},
-             {With("failed", 3), "\t3\t0\t\n"},
-             {With("signalled", 9), "\t0\t9\t\n"},
-             {With("timed_out", 0), "\t-1\t15\t\n"},
-             {With("not_started", 0), "\t127\t0\t\n"},
-             {With("lost", 0), "\t-1\t0\t\n"}};
+  } all[] = {{With(pb::OK, 0), "\t0\t0\t\n"},
+             {With(pb::FAILED, 3), "\t3\t0\t\n"},
+             {With(pb::SIGNALLED, 9), "\t0\t9\t\n"},
+             {With(pb::TIMED_OUT, 0), "\t-1\t15\t\n"},
+             {With(pb::NOT_STARTED, 0), "\t127\t0\t\n"},
+             {With(pb::LOST, 0), "\t-1\t0\t\n"}};
   for (const auto& each : all) {
     TempDir directory;
     const TaskWords words;

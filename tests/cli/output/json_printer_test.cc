@@ -22,7 +22,7 @@ std::string Lines(const TaskWords& words, const std::vector<client::Result>& res
 
 client::Result Failed() {
   client::Result result = Ended(41, "one\ntwo\n", "why\n");
-  result.status = "failed";
+  result.status = pb::FAILED;
   result.code = 3;
   result.attempt = 2;
   result.worker = 7;

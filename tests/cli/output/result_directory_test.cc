@@ -39,7 +39,7 @@ TEST(ResultDirectory, HasTheOutputsOfEachTaskAndAnIndexOfThem) {
   auto results = ResultDirectory::Open(path, words);
   ASSERT_TRUE(results.ok()) << results.status();
   client::Result failed = Ended(16, "out\n", "err\n");
-  failed.status = "failed";
+  failed.status = pb::FAILED;
   failed.code = 2;
   failed.attempt = 3;
   failed.run = Millis(1500);

@@ -16,7 +16,7 @@ namespace fanmill::cli {
 inline client::Result Ended(uint64_t task, std::string out = "", std::string err = "") {
   client::Result result;
   result.task = task;
-  result.status = "ok";
+  result.status = pb::OK;
   result.attempt = 1;
   result.worker = 1;
   result.out = std::move(out);

@@ -37,7 +37,7 @@ TEST(TextPrinter, PrintsStderrPartsToStderr) {
 
 TEST(TextPrinter, KeepsItsOwnWordsAboutATaskThatDidNotStartFromTheOutput) {
   client::Result result = Ended(0, "", "there is no program 'x'");
-  result.status = "not_started";
+  result.status = pb::NOT_STARTED;
   EXPECT_EQ(Print({}, false, {result}).err, "");
   EXPECT_EQ(Print({}, true, {result}).err, "");
 }

@@ -1,0 +1,67 @@
+#include "lib/client/status.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/net/address.h"
+
+namespace fanmill::client {
+namespace {
+
+// Why the worker cannot work with the ventilator or the sink; empty if no reason is known.
+std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, pb::Role role,
+                     const absl::StatusOr<Address>& address) {
+  const std::string name(RoleName(role));
+  const auto found =
+      std::find_if(status.members().begin(), status.members().end(),
+                   [role](const pb::Member& member) { return member.role() == role; });
+  if (found == status.members().end()) {
+    return absl::StrCat("there is no ", name, "; start one with fanmill-", name);
+  }
+  if (found->gone()) return absl::StrCat("no contact with the ", name);
+  if (!worker.via().empty()) return "";  // only the relay has to reach the address
+  if (!address.ok() || !IsLocal(*address) || found->host() == worker.host()) return "";
+  return absl::StrCat("the ", name, " listens on ", address->ForPeople(),
+                      ", which other machines cannot reach; restart it with --listen ADDRESS");
+}
+
+}  // namespace
+
+std::vector<BatchStatus> BatchesOf(const pb::CommandReply& reply) {
+  std::vector<BatchStatus> batches;
+  for (const pb::BatchProgress& progress : reply.batches()) {
+    batches.push_back({progress});
+    for (const pb::BatchState& state : reply.states()) {
+      if (state.batch() == progress.batch()) batches.back().phase = state.phase();
+    }
+  }
+  return batches;
+}
+
+// The run times of the newest tasks count most, and a declared time only until one has ended.
+Duration CostOf(const pb::BatchProgress& batch) {
+  const uint64_t declared = batch.tasks() == 0 ? 0 : batch.expected_us() / batch.tasks();
+  const uint64_t cost = batch.cost_us() > 0 ? batch.cost_us() : declared;
+  return Micros(static_cast<int64_t>(std::min<uint64_t>(cost, INT64_MAX)));
+}
+
+std::string WhyJoining(const pb::CommandReply& status, const pb::Member& member) {
+  if (member.role() != pb::WORKER || member.ready() || member.gone()) return "";
+  const auto ventilator = ParseEndpoint(status.state().ventilator().lease());
+  const auto sink = ParseEndpoint(status.state().sink().results());
+  std::string why = Obstacle(status, member, pb::VENTILATOR, ventilator);
+  if (why.empty()) why = Obstacle(status, member, pb::SINK, sink);
+  if (!why.empty() || !ventilator.ok() || !sink.ok()) return why;
+  return absl::StrCat("connecting to the ventilator (", ventilator->ForPeople(), ") and the sink (",
+                      sink->ForPeople(), ")");
+}
+
+bool WaitingReasons::IsNew(std::string reason) {
+  std::erase_if(reason, [](char c) { return c >= '0' && c <= '9'; });
+  if (reason.empty() || reason == previous_) return false;
+  previous_ = std::move(reason);
+  return true;
+}
+
+}  // namespace fanmill::client

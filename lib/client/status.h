@@ -1,0 +1,64 @@
+// Interprets the controller's reply to a command: the phase and the progress of each batch, and the
+// reasons why a batch or a worker waits. Pure.
+#ifndef FANMILL_LIB_CLIENT_STATUS_H_
+#define FANMILL_LIB_CLIENT_STATUS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "lib/core/instant.h"
+#include "lib/core/names.h"
+#include "proto/fanmill.pb.h"
+
+namespace fanmill {
+namespace pb = ::fanmill::v1;
+}
+
+namespace fanmill::client {
+
+using Members = google::protobuf::RepeatedPtrField<pb::Member>;
+
+struct BatchStatus {
+  pb::BatchProgress progress;
+  pb::BatchPhase phase = pb::FORMING;
+
+  bool ended() const { return IsEnd(phase); }
+  bool is_cancelled() const { return phase == pb::DRAINING || phase == pb::BATCH_CANCELLED; }
+};
+
+std::vector<BatchStatus> BatchesOf(const pb::CommandReply& reply);
+inline std::string FirstWaiting(const pb::CommandReply& reply) {
+  return reply.batches().empty() ? std::string() : reply.batches(0).waiting();
+}
+
+// Returns true if the batch waits for Cluster::Start.
+inline bool IsHeld(const pb::BatchProgress& batch) { return batch.hold() && !batch.started(); }
+inline uint64_t EndedOf(const pb::BatchProgress& batch) {
+  return batch.ok() + batch.failed() + batch.cancelled_tasks();
+}
+inline Duration AgeOf(const pb::BatchProgress& batch) {
+  return Micros(static_cast<int64_t>(batch.age_us()));
+}
+// Returns the mean run time of a task: the measured one, else the declared one, else 0.
+Duration CostOf(const pb::BatchProgress& batch);
+
+inline bool IsReadyWorker(const pb::Member& member) {
+  return member.role() == pb::WORKER && member.ready() && !member.gone() && !member.draining();
+}
+// Returns a sentence for the user, or nothing if `member` is no worker, is ready or is gone.
+std::string WhyJoining(const pb::CommandReply& status, const pb::Member& member);
+
+// Filters the reasons why a batch waits, so that the user sees no repetition.
+class WaitingReasons {
+ public:
+  // Returns true if the reason differs from the previous one in more than its counts and times.
+  bool IsNew(std::string reason);
+
+ private:
+  std::string previous_;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_CLIENT_STATUS_H_
