@@ -36,10 +36,11 @@ struct ProgressFacts {
   Duration longest_running{0};  // how long the oldest of these has run
   uint32_t slots = 1;
   Duration elapsed{0};
-  Moments run_seconds;    // of tasks that ended
-  std::string waiting;    // why nothing more is handed out; empty: it is
-  uint64_t held = 0;      // -k: outputs that wait for that of an earlier task,
-  uint64_t held_for = 0;  // by its number
+  Moments run_seconds;        // of tasks that ended
+  std::string waiting;        // why nothing more is handed out; empty: it is
+  bool is_sink_full = false;  // that is the reason
+  uint64_t held = 0;          // -k: outputs that wait for that of an earlier task,
+  uint64_t held_for = 0;      // by its number
 
   uint64_t done_now() const { return done - before; }
 };

@@ -35,7 +35,7 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::
     // Such as the sink, which knows the figures.
     const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
     const bool waits = status.ok() && !ended;
-    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->progress.waiting()));
+    if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->progress));
   }
   if (!html.empty()) return WritePage(**cluster, batch, html);
   const TimingReport timing = MakeTimingReport(*report);

@@ -33,7 +33,7 @@ size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
 
 std::string BatchTableFor(const ClusterOptions& options, std::vector<client::BatchStatus> batches) {
   for (client::BatchStatus& batch : batches) {
-    batch.progress.set_waiting(WaitingInFleet(options.controller, batch.progress.waiting()));
+    batch.progress.set_waiting(WaitingInFleet(options.controller, batch.progress));
   }
   return BatchTable(batches);
 }

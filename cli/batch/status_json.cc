@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "cli/batch/tables.h"
 #include "lib/core/names.h"
 #include "lib/report/timing_report.h"
@@ -10,6 +11,12 @@ namespace fanmill::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+// Returns "no_worker" for WAIT_NO_WORKER, and so on, but nothing for WAIT_NONE.
+std::string WaitKindName(pb::WaitKind kind) {
+  const std::string name = absl::AsciiStrToLower(pb::WaitKind_Name(kind));
+  return kind == pb::WAIT_NONE ? "" : name.substr(name.find('_') + 1);
+}
 
 Json OfBatch(const client::BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
@@ -29,7 +36,8 @@ Json OfBatch(const client::BatchStatus& status) {
           {"age_s", InSeconds(batch.age_us())},
           {"waiting", batch.waiting()},
           {"results_dropped", batch.results_dropped()},
-          {"set_aside", batch.set_aside()}};
+          {"set_aside", batch.set_aside()},
+          {"waiting_kind", WaitKindName(client::WaitKindOf(batch))}};
 }
 
 Json OfCauses(const std::vector<FailureCause>& causes) {

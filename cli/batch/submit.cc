@@ -141,10 +141,8 @@ void SayOutage(uint32_t batch, bool silent) {
 void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
   if (!client::AwaitKnown(cluster, batch).ok()) return;
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  if (!status.ok()) return;
-  const std::string& waiting = status->progress.waiting();
-  if (waiting.find("with handler") == waiting.npos) return;
-  Say(absl::StrCat("batch ", batch, ": ", waiting));
+  if (!status.ok() || !client::LacksWorkers(client::WaitKindOf(status->progress))) return;
+  Say(absl::StrCat("batch ", batch, ": ", status->progress.waiting()));
 }
 
 // The batch goes on where its id found no taker, so that it is said elsewhere.

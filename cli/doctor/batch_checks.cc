@@ -1,7 +1,6 @@
 // The check of the batches: whether each one that has not ended can run.
 #include <algorithm>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -99,7 +98,6 @@ bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
   return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
 }
 
-// The controller and the ventilator report why a batch waits only as a text.
 BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   const std::string name = absl::StrCat("batch ", batch.batch());
@@ -113,9 +111,10 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
     return {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};
   }
-  if (absl::StrContains(batch.waiting(), "waiting for workers with handler")) {
+  const pb::WaitKind kind = client::WaitKindOf(batch);
+  if (client::LacksWorkers(kind)) {
     const bool starts_later = batch.start_timeout_us() != 0 && status.phase == pb::FORMING &&
-                              !absl::StrContains(batch.waiting(), "': 0 of ");
+                              kind == pb::WAIT_FEW_WORKERS;
     if (starts_later) {
       return {BatchVerdict::kWaits,
               {"", WhyBatchWaits(batch) + "; it starts after its --start-timeout", ""}};
@@ -129,7 +128,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
              absl::StrCat(name, " has no host left: ", absl::StrJoin(batch.set_aside(), "; ")),
              "repair these hosts, or add one that can run the tasks"}};
   }
-  if (absl::StrContains(batch.waiting(), "the submitter, which cannot be reached")) {
+  if (kind == pb::WAIT_SUBMITTER_GONE) {
     return {BatchVerdict::kBlocked,
             {"submitter_gone", name + " waits for more tasks, and its submitter cannot be reached",
              absl::StrCat("if the submitter has exited: fanmill cancel ", batch.batch())}};

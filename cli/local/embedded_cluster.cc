@@ -203,8 +203,9 @@ std::unique_ptr<Ledger> EmbeddedCluster::MakeSink() const {
   options.endpoints.set_facts(Inside(Channel::kFacts));
   options.memory_bytes = kResultsInMemoryMax;
   options.journal_lasts = options_.state.has_value();
-  options.full_text = kResultsFull + (options_.state.has_value() ? options_.state->directory
-                                                                 : options_.executor.spill_dir);
+  options.full_text =
+      "no space left for unprinted output in " +
+      (options_.state.has_value() ? options_.state->directory : options_.executor.spill_dir);
   if (options_.state.has_value()) {
     options.directory = options_.state->id;
     options.epoch = options_.state->epoch;

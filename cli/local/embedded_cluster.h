@@ -39,9 +39,6 @@ inline constexpr char kManifest[] = "manifest";  // the ventilator's journal in 
 inline constexpr char kLedger[] = "ledger";      // the sink's
 std::string JournalIn(const std::string& directory, const char* what);
 
-// Begins the reason that a batch waits while its results have no room; the directory follows.
-inline constexpr char kResultsFull[] = "no space left for unprinted output in ";
-
 struct EmbeddedOptions {
   std::optional<EmbeddedState> state = {};  // none: nothing can be gone on with
   ExecutorOptions executor;                 // its spill_dir takes results too

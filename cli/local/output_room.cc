@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cli/local/embedded_cluster.h"
 
 namespace fanmill::cli {
 namespace {
@@ -51,9 +49,8 @@ absl::Status OutputRoom::Look(const ProgressFacts& facts, uint64_t taken, bool o
   const bool read = std::exchange(taken_, taken) != taken;
   const bool moves = facts.running > 0 || ended || read;
   const bool printed = now - std::exchange(asked_, now) >= kPrintedAfter;
-  const bool no_room = absl::StartsWith(facts.waiting, kResultsFull);
   const bool disk_full = kept_.FreeBytes() < kFreeBytesMin;
-  if (moves || printed || !no_room || (!disk_full && !outputs_wait)) moved_ = now;
+  if (moves || printed || !facts.is_sink_full || (!disk_full && !outputs_wait)) moved_ = now;
   if (now - moved_ < kStuckAfter) return absl::OkStatus();
   if (disk_full) {
     return absl::ResourceExhaustedError(absl::StrCat(

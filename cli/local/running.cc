@@ -398,7 +398,9 @@ Watch Running::Watching(Output& output, bool over) {
     if (failed_.has_value() && !result.part && !whole) KeepFailed(result, output);
     tally_->OnResult(result);
   };
-  watch.on_pause = [this](const std::string& why) { tally_->OnPause(why); };
+  watch.on_pause = [this](const std::string& why, pb::WaitKind kind) {
+    tally_->OnPause(why, kind);
+  };
   watch.no_more = [this, over, left = kNever]() mutable {
     if (over || (cut_ && tally_->Facts().done >= read_)) return true;
     if (!events_.Happened(Events::kWorkerLeft)) return false;

@@ -72,9 +72,10 @@ void Tally::SayHalt() {
   if (!text.empty() && (!halts_on_ok() || CanRedraw())) Say(text);
 }
 
-void Tally::OnPause(const std::string& why) {
+void Tally::OnPause(const std::string& why, pb::WaitKind kind) {
   const std::lock_guard lock(mutex_);
   facts_.waiting = why;
+  facts_.is_sink_full = kind == pb::WAIT_SINK_FULL;
 }
 
 void Tally::OnHeld(uint64_t outputs, uint64_t number) {

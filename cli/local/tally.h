@@ -42,7 +42,7 @@ class Tally {
   // That it has begun to halt, and why, once. Not by OnEnd: whoever starts tasks must not wait for
   // who reads stderr.
   void SayHalt();
-  void OnPause(const std::string& why);
+  void OnPause(const std::string& why, pb::WaitKind kind);
   // So many outputs wait for that of the task with this number (-k).
   void OnHeld(uint64_t outputs, uint64_t number);
   void OnSealed(uint64_t tasks);

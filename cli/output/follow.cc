@@ -30,14 +30,15 @@ class Pause {
   void OnTaken() { reading_.OnTaken(); }
   void OnRoom() {
     reading_.OnRoom();
-    if (std::exchange(said_, false) && watch_.on_pause) watch_.on_pause("");
+    if (std::exchange(said_, false) && watch_.on_pause) watch_.on_pause("", pb::WAIT_NONE);
   }
   // After a moment, whether one more may be read.
   bool Wait() {
     if (reading_.ReadsOn()) return true;
     if (!std::exchange(said_, true)) {
       const std::string why = output_.WhyFull();
-      watch_.on_pause ? watch_.on_pause(why) : Say(absl::StrCat("batch ", batch_, ": ", why));
+      watch_.on_pause ? watch_.on_pause(why, pb::WAIT_OTHER)
+                      : Say(absl::StrCat("batch ", batch_, ": ", why));
     }
     WaitFor(kWaitSlice);
     reading_.OnFull(Now(), Look());
@@ -111,16 +112,16 @@ class Follower {
   void OnReason(const pb::BatchProgress& batch) {
     if (watch_.on_pause) {
       is_still_ = !batch.waiting().empty();
-      watch_.on_pause(batch.waiting());
+      watch_.on_pause(batch.waiting(), client::WaitKindOf(batch));
     }
     const bool is_trouble = !output_.HoldsBack() && !batch.passing();
     if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch.waiting())) {
-      SayWaiting(batch_, watch_.reword(batch.waiting()));
+      SayWaiting(batch_, watch_.reword(batch));
     }
   }
 
   absl::Status OnResult(const client::Result& result, Followed& followed) {
-    if (std::exchange(is_still_, false)) watch_.on_pause("");
+    if (std::exchange(is_still_, false)) watch_.on_pause("", pb::WAIT_NONE);
     if (!result.part) pause_.OnTaken();
     if (watch_.on_result) watch_.on_result(result);
     const bool failed = !result.part && !result.ok();
@@ -188,7 +189,7 @@ absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t 
                                              const Reword& reword) {
   client::WaitingReasons reasons;
   const auto say_reason = [&](const pb::BatchProgress& status) {
-    if (reasons.IsNew(status.waiting())) SayWaiting(status.batch(), reword(status.waiting()));
+    if (reasons.IsNew(status.waiting())) SayWaiting(status.batch(), reword(status));
   };
   return client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
 }

@@ -17,7 +17,7 @@
 namespace fanmill::cli {
 
 // Returns the text to print for the reason why a batch waits.
-using Reword = std::function<std::string(std::string waiting)>;
+using Reword = std::function<std::string(const pb::BatchProgress&)>;
 
 // Whoever watches a batch being followed; each may be left out. All are called by the thread that
 // follows.
@@ -27,8 +27,8 @@ struct Watch {
   std::function<void(const client::Result&)> on_result = nullptr;
   // Why no more is read, since the output is full, or why nothing moves; empty: it goes on. Without
   // this it is said on stderr, and so is, in any case, what is the matter where nothing moves.
-  std::function<void(const std::string& why)> on_pause = nullptr;
-  Reword reword = std::identity();
+  std::function<void(const std::string& why, pb::WaitKind)> on_pause = nullptr;
+  Reword reword = &pb::BatchProgress::waiting;
   // The batch was just opened: its sink is waited for though it has never answered.
   bool is_new = false;
   // Only tasks that failed are read, and the sink goes on treating the results as unread.
@@ -65,7 +65,7 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
 // nothing moves, and waits out the controller's silence.
 absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
                                              const std::function<bool()>& stop,
-                                             const Reword& reword = std::identity());
+                                             const Reword& reword = &pb::BatchProgress::waiting);
 
 // Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
 // or does not reply.

@@ -42,6 +42,12 @@ inline Duration AgeOf(const pb::BatchProgress& batch) {
 }
 // Returns the mean run time of a task: the measured one, else the declared one, else 0.
 Duration CostOf(const pb::BatchProgress& batch);
+// Returns the kind of the reason why the batch waits, also if an older cluster has sent only the
+// sentence. Returns WAIT_OTHER for a kind that this version does not know. R152
+pb::WaitKind WaitKindOf(const pb::BatchProgress& batch);
+inline bool LacksWorkers(pb::WaitKind kind) {
+  return kind == pb::WAIT_NO_WORKER || kind == pb::WAIT_FEW_WORKERS;
+}
 
 inline bool IsReadyWorker(const pb::Member& member) {
   return member.role() == pb::WORKER && member.ready() && !member.gone() && !member.draining();

@@ -76,6 +76,17 @@ TEST_F(DoctorFleet, ReportsTooFewWorkersUnlessTheBatchStartsWithoutThem) {
   EXPECT_THAT(Causes(), IsEmpty());
 }
 
+// R152
+TEST_F(DoctorFleet, GoesByTheKindOfAReasonAndNotByItsWords) {
+  batch().set_wait_kind(pb::WAIT_OTHER);
+  EXPECT_THAT(Causes(), IsEmpty());
+  batch().set_waiting("in other words");
+  batch().set_wait_kind(pb::WAIT_NO_WORKER);
+  EXPECT_THAT(Causes(), ElementsAre("no_worker"));
+  batch().set_wait_kind(pb::WAIT_SUBMITTER_GONE);
+  EXPECT_THAT(Causes(), ElementsAre("submitter_gone"));
+}
+
 TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
   batch().clear_waiting();
   batch().add_set_aside("n1: no such directory; its tasks go to other hosts");

@@ -167,6 +167,19 @@ TEST_F(AllocationTest, RequestsNothingForABatchThatWaitsForMoreThanWorkers) {
   EXPECT_EQ(Look().submit, 1u);
 }
 
+// R152
+TEST_F(AllocationTest, GoesByTheKindOfAReasonAndRequestsJobsIfItIsUnknown) {
+  AddWorker("here");
+  pb::BatchProgress& batch = AddBatch(1000, kMinute);
+  batch.set_waiting("all slots are taken");
+  for (const pb::WaitKind kind : {pb::WAIT_NO_WORKER, pb::WAIT_SERVER, pb::WAIT_BACK_OFF}) {
+    batch.set_wait_kind(kind);
+    EXPECT_EQ(LookAtQueue().submit, 0u) << kind;
+  }
+  batch.set_wait_kind(static_cast<pb::WaitKind>(99));
+  EXPECT_EQ(Look().submit, 1u);
+}
+
 TEST_F(AllocationTest, RequestsOneWorkerAtOnceWhereThereIsNone) {
   AddBatch(1, Duration{0}).set_age_us(0);
   EXPECT_EQ(Look().submit, 1u);

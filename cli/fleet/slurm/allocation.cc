@@ -24,6 +24,16 @@ uint64_t WaitingOf(const pb::BatchProgress& batch) {
   return batch.tasks() > others ? batch.tasks() - others : 0;
 }
 
+// Returns true if further workers cannot cure the reason why a running batch waits. The workers of
+// Slurm jobs are all alike, so this includes a batch that no ready worker suits. R152
+bool IsBeyondWorkers(const pb::BatchProgress& batch) {
+  constexpr pb::WaitKind kKinds[] = {
+      pb::WAIT_NO_WORKER,     pb::WAIT_SERVER,   pb::WAIT_SINK_DISK, pb::WAIT_SINK_FULL,
+      pb::WAIT_SILENT_WORKER, pb::WAIT_BACK_OFF, pb::WAIT_SUBMITTER, pb::WAIT_SUBMITTER_GONE,
+      pb::WAIT_SHUTDOWN,      pb::WAIT_ENDING};
+  return std::ranges::count(kKinds, client::WaitKindOf(batch)) > 0;
+}
+
 const char* ReportedStateOf(const Job& job, bool joined, bool is_alive) {
   if (job.phase() == JobPhase::kWaiting) return "waiting";
   if (job.phase() == JobPhase::kSuspended) return "suspended";
@@ -221,8 +231,7 @@ uint64_t Allocation::WantedWorkers(const pb::CommandReply& status, Duration pass
   uint32_t barrier = 0;  // workers without which a batch does not start
   for (const auto& [batch, phase] : client::BatchesOf(status)) {
     if (IsEnd(phase) || client::IsHeld(batch) || phase == pb::DRAINING) continue;
-    // Not for workers, but for the sink's disk or the submitter, for example.
-    if (phase == pb::RUNNING && ready_slots_ > 0 && !batch.waiting().empty()) continue;
+    if (phase == pb::RUNNING && ready_slots_ > 0 && IsBeyondWorkers(batch)) continue;
     if (IsTooLong(batch, passed)) continue;
     const uint64_t tasks = WaitingOf(batch);
     if (tasks > 0 && phase == pb::FORMING) barrier = std::max(barrier, batch.min_workers());

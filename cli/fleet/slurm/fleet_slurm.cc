@@ -292,9 +292,10 @@ std::string SlurmStatus(const std::string& controller) {
   return text;
 }
 
-std::string WaitingInFleet(const std::string& controller, std::string waiting) {
+std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch) {
   constexpr char kAdvice[] = "none is ready; start one";
-  if (waiting.find(kAdvice) == std::string::npos) return waiting;
+  const std::string& waiting = batch.waiting();
+  if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
   if (SlurmPlanOf(controller).has_value()) {
     return absl::StrReplaceAll(waiting, {{kAdvice, "none is ready; they run as Slurm jobs"}});
   }

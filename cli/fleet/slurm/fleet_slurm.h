@@ -69,7 +69,7 @@ std::string SlurmStatus(const std::string& controller);
 
 // Returns the reason why a batch waits. If Fanmill itself starts the workers, as Slurm jobs or on
 // hosts, the result lacks the ventilator's advice to start one.
-std::string WaitingInFleet(const std::string& controller, std::string waiting);
+std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
 // Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
 class SlurmNotices {
