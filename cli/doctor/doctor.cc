@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -116,8 +115,7 @@ bool JudgeHost(const FleetFacts& facts, const DoctorOptions& options, Findings& 
   const std::vector<fleet::Host> hosts = fleet::RecordedHosts(state);
   const fleet::Host* const host = fleet::FindHost(hosts, options.worker);
   if (host == nullptr) return false;
-  std::string id;
-  std::ifstream(state + "/id") >> id;
+  const std::string id = fleet::RecordedId(state);
   WatchSignals();
   CheckLogin(facts, *host,
              fleet::LookAtHost(SshOf(state, ""), id, *host, options.timeout + kLookPatience,

@@ -34,17 +34,6 @@ struct LogsOptions {
   std::string ssh;
 };
 
-// Returns the hosts and relays that may have a log of the cluster.
-std::vector<fleet::Host> HostsWithLog(const std::string& state) {
-  std::vector<fleet::Host> hosts;
-  std::ifstream file(state + "/reached_hosts");
-  for (std::string line; std::getline(file, line);) {
-    const std::optional<fleet::Host> host = fleet::ParseHost(line).value_or(std::nullopt);
-    if (host.has_value()) hosts.push_back(*host);
-  }
-  return hosts;
-}
-
 // Returns the files that may hold the log with this name, the most recent one first.
 std::vector<std::string> LogFilesOf(const std::string& state, const std::string& name) {
   const std::string file = fleet::Host{name}.FileName();
@@ -76,7 +65,7 @@ int ListLogs(const std::string& state) {
   if (const std::optional<fleet::SlurmPlan> slurm = RecordedSlurm(state)) {
     AddLogNames(slurm->JobFolder(), names);
   }
-  for (const fleet::Host& host : HostsWithLog(state)) {
+  for (const fleet::Host& host : fleet::RecordedReachedHosts(state)) {
     names.erase(host.FileName());
     names.insert(host.name);
   }
@@ -101,8 +90,7 @@ int PrintHostLog(const LogsOptions& options, const fleet::Host& host) {
   WatchSignals();
   const fleet::SshOptions ssh = SshOf(options.state, options.ssh);
   if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return Complain(usable);
-  std::string cluster;
-  std::ifstream(options.state + "/id") >> cluster;
+  const std::string cluster = fleet::RecordedId(options.state);
   const absl::StatusOr<std::string> log = fleet::ReadHostLog(ssh, cluster, host, HooksOfCommand());
   if (!log.ok()) return Complain(log.status());
   if (log->empty()) Say(absl::StrCat("the log on ", host.name, " is empty"));
@@ -111,7 +99,7 @@ int PrintHostLog(const LogsOptions& options, const fleet::Host& host) {
 
 int Logs(const LogsOptions& options) {
   if (options.name.empty()) return ListLogs(options.state);
-  const std::vector<fleet::Host> hosts = HostsWithLog(options.state);
+  const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(options.state);
   if (const fleet::Host* const host = fleet::FindHost(hosts, options.name)) {
     return PrintHostLog(options, *host);
   }

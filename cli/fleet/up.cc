@@ -13,7 +13,6 @@
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/plan_text.h"
-#include "cli/fleet/record/record_file.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
@@ -190,7 +189,7 @@ int ShowPlan(const UpOptions& options, const fleet::Request& typed) {
   if (!requests.ok()) return Complain(requests.status());
   fleet::Plan plan = PlanOf(options, requests->all);
   if (!options.no_key) plan.key_file = options.state + "/cluster.key";
-  const std::string id = fleet::FirstRecordLine(options.state + "/id");
+  const std::string id = fleet::RecordedId(options.state);
   plan.journals = LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
   plan.listen = PlannedListen(options.state, requests->all, typed);
   const std::vector<PlannedPart> parts = PartsOf(plan, requests->all.hosts);

@@ -76,12 +76,6 @@ absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, pb::Spec& sp
   return input;
 }
 
-RunInput RunInput::Again(std::vector<FailedTask> tasks) {
-  RunInput input;
-  input.again_ = std::move(tasks);
-  return input;
-}
-
 absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress& shown,
                                         pb::Spec& spec, TaskValues& values) {
   RunInput input;

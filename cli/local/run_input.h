@@ -32,8 +32,6 @@ class RunInput {
   // has changed. `values` gets the values of the tasks that exist already.
   static absl::StatusOr<RunInput> GoOn(const RunOrder& order, const RunProgress& shown,
                                        pb::Spec& spec, TaskValues& values);
-  // Of the tasks that failed, once more.
-  static RunInput Again(std::vector<FailedTask> tasks);
 
   // The batch has ended, and its ventilator knows it no more: there is nothing to be added.
   bool over() const { return over_; }

@@ -97,7 +97,7 @@ TEST(ClusterRecord, KeepsItsHosts) {
   EXPECT_EQ(ReadFile(dir / "s/hosts"), "n1 slots=8\n");
   EXPECT_EQ(ReadFile(dir / "s/reached_hosts"), "n1 slots=8\nn2\n");
   ClusterRecord record = OpenRecord(dir / "s");
-  EXPECT_EQ(record.ssh(), "ssh -F x");
+  EXPECT_EQ(RecordedSsh(record.state()), "ssh -F x");
   EXPECT_EQ(record.Id().value(), id);
   ASSERT_THAT(record.hosts(), SizeIs(1));
   EXPECT_THAT(record.reached_hosts(), SizeIs(2));

@@ -5,13 +5,13 @@
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/host_list.h"
+#include "cli/fleet/record/record_file.h"
 #include "cli/input/line_reader.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
@@ -167,14 +167,12 @@ fleet::SshOptions SshOf(const std::string& state, const std::string& typed) {
   fleet::SshOptions options;
   std::error_code error;
   options.state = std::filesystem::absolute(state, error).string();
-  std::ifstream recorded(state + "/ssh");
   if (!typed.empty()) {
     options.command = typed;
     options.directory = std::filesystem::current_path(error).string();
-  } else if (std::string line; std::getline(recorded, line) && !line.empty()) {
+  } else if (const std::string line = fleet::RecordedSsh(state); !line.empty()) {
     options.command = line;
-    std::ifstream directory(state + kSshDirectoryFile);
-    std::getline(directory, options.directory, '\0');
+    options.directory = fleet::RecordText(state + kSshDirectoryFile);
   }
   return options;
 }
@@ -183,6 +181,14 @@ absl::Status RecordSsh(fleet::ClusterRecord& record, const fleet::SshOptions& ss
   absl::Status recorded = ReplaceFile(record.state() + kSshDirectoryFile, ssh.directory, false);
   recorded.Update(record.SetSsh(ssh.command));
   return recorded;
+}
+
+absl::Status CheckSeenAsLocal(const Address& controller, const absl::StatusOr<std::string>& seen,
+                              const char* advice) {
+  if (!seen.ok() || (controller.tcp() && IsLocal(Address{*seen, 0, ""}))) return seen.status();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the cluster at ", controller.ForPeople(),
+                   " accepts only workers on this machine. To use ", advice));
 }
 
 void AddStateOption(CommandSpec& app, std::string& state) {

@@ -16,6 +16,7 @@
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
 #include "lib/flags/command_spec.h"
+#include "lib/net/address.h"
 
 namespace fanmill::cli {
 
@@ -54,6 +55,11 @@ std::string StateWords(const std::string& state);
 // waits up to `patience`.
 absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Duration patience,
                                                 const std::function<void()>& on_wait = {});
+
+// A controller on a loopback address serves only hosts that see this machine at such an address.
+// `advice` continues the error's "To use ".
+absl::Status CheckSeenAsLocal(const Address& controller, const absl::StatusOr<std::string>& seen,
+                              const char* advice);
 
 // The signals of this command, and its messages.
 fleet::LaunchHooks HooksOfCommand();

@@ -1,9 +1,8 @@
 #include "cli/fleet/hosts/host_failures.h"
 
-#include <fstream>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/fleet/record/record_file.h"
 #include "lib/os/file.h"
 
 namespace fanmill::fleet {
@@ -15,9 +14,9 @@ constexpr char kHostFailureFile[] = "/host_failures";
 
 HostFailures ReadHostFailures(const std::string& state) {
   HostFailures failures;
-  std::ifstream file(state + kHostFailureFile);
-  for (std::string host, reason; file >> host >> std::ws && std::getline(file, reason);) {
-    failures[host] = reason;
+  for (const std::string& line : RecordLines(state + kHostFailureFile)) {
+    const size_t space = line.find(' ');
+    if (space != line.npos) failures[line.substr(0, space)] = line.substr(space + 1);
   }
   return failures;
 }

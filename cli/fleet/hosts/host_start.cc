@@ -1,7 +1,5 @@
 // StartHosts, which fleet_hosts.h declares.
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_failures.h"
 #include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/record/record_file.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
@@ -25,11 +24,6 @@ using fleet::Host;
 
 constexpr size_t kSettingsBytesShown = 200;
 constexpr size_t kDoublesNamed = 4;
-
-std::string TextOfFile(const std::string& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
 
 // Returns the name of each ready worker's machine, by the worker's name.
 std::map<std::string, std::string> MachinesOfWorkers(client::Cluster& cluster) {
@@ -112,13 +106,9 @@ absl::Status CheckReach(const Address& controller, const std::vector<Host>& host
         "' is another program; pass --ssh a command that contains ssh"));
   }
   if (!IsLocal(controller) || std::ranges::all_of(hosts, has_tunnel)) return absl::OkStatus();
-  const absl::StatusOr<std::string> seen = fleet::AddressSeenBy(hosts, ssh, HooksOfCommand());
-  if (!seen.ok()) return seen.status();
-  if (controller.tcp() && IsLocal(Address{*seen, 0, ""})) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the cluster at ", controller.ForPeople(),
-      " accepts only workers on this machine. To use other hosts: fanmill down, then fanmill up "
-      "HOST...; its batches continue. Or pass --tunnel"));
+  return CheckSeenAsLocal(
+      controller, fleet::AddressSeenBy(hosts, ssh, HooksOfCommand()),
+      "other hosts: fanmill down, then fanmill up HOST...; its batches continue. Or pass --tunnel");
 }
 
 // Whatever happens after this, `fanmill down` looks for the workers and relays.
@@ -174,7 +164,8 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
   absl::StatusOr<fleet::ProgramFolder> program =
       fleet::PackWorker(fleet::OwnFolder() + "/fanmill-worker");
   if (!program.ok()) return missing(program.status());
-  fleet::HostPlan plan{ssh, *id, *controller, TextOfFile(record.KeyFile()), *std::move(program)};
+  fleet::HostPlan plan{ssh, *id, *controller, fleet::RecordText(record.KeyFile()),
+                       *std::move(program)};
   std::vector<Host> wanted = WithRecordedSettings(hosts, record.hosts());
   PlanChanges(record, cluster, wanted, plan);
   if (absl::Status reach = CheckReach(*controller, wanted, ssh); !reach.ok()) return missing(reach);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
-#include <fstream>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/launch/start_free.h"
+#include "cli/fleet/record/record_file.h"
 #include "lib/journal/crc32c.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/file.h"
@@ -41,8 +41,7 @@ std::string RelayLog(const std::string& state, const std::string& name) {
 
 std::vector<RecordedProcess> RunningRelays(const std::string& state) {
   std::vector<RecordedProcess> running;
-  std::ifstream file(state + kRelayFile);
-  for (std::string line; std::getline(file, line);) {
+  for (const std::string& line : RecordLines(state + kRelayFile)) {
     std::optional<RecordedProcess> process = RecordedProcess::Parse(line);
     if (process.has_value() && process->Runs()) running.push_back(*std::move(process));
   }
@@ -53,9 +52,8 @@ std::vector<RecordedProcess> RunningRelays(const std::string& state) {
 absl::Status StartMissing(const HostPlan& plan, std::vector<Part> parts) {
   const std::string& state = plan.ssh.state;
   std::string text = absl::StrCat("cluster ", plan.controller.ForPeople(), " ", Crc32c(plan.key));
-  std::string recorded;
-  std::ifstream file(state + kRelayFile);
-  if (std::getline(file, recorded) && recorded != text) StopOwnRelays(state);
+  const std::string recorded = FirstRecordLine(state + kRelayFile);
+  if (!recorded.empty() && recorded != text) StopOwnRelays(state);
   text += "\n";
   for (const RecordedProcess& process : RunningRelays(state)) {
     std::erase_if(parts, [&process](const Part& part) { return part.name == process.name; });

@@ -108,7 +108,7 @@ absl::StatusOr<ClusterRecord> ClusterRecord::Open(const std::string& state,
   ClusterRecord record(state, *std::move(lock));
   record.processes_ = RecordedProcesses(state);
   record.hosts_ = RecordedHosts(state);
-  record.reached_hosts_ = ReadHosts(record.ReachedHostFile());
+  record.reached_hosts_ = RecordedReachedHosts(record.state());
   return record;
 }
 
@@ -193,15 +193,13 @@ absl::Status ClusterRecord::SetEndedWorkers(const std::vector<std::string>& name
   return WriteRecordLines(EndedWorkerFile(), names);
 }
 
-std::string ClusterRecord::ssh() const { return FirstRecordLine(state_ + "/ssh"); }
-
 absl::Status ClusterRecord::SetSsh(const std::string& command) {
   return ReplaceFile(state_ + "/ssh", command + "\n", false);
 }
 
 absl::StatusOr<std::string> ClusterRecord::Id() const {
   const std::string name = state_ + "/id";
-  std::string id = FirstRecordLine(name);
+  std::string id = RecordedId(state_);
   if (!id.empty()) return id;
   id = absl::StrCat(absl::Hex(RandomId(), absl::kZeroPad16));
   if (absl::Status written = ReplaceFile(name, id + "\n"); !written.ok()) return written;
@@ -218,6 +216,13 @@ std::vector<RecordedProcess> RecordedProcesses(const std::string& state) {
 }
 
 std::vector<Host> RecordedHosts(const std::string& state) { return ReadHosts(state + kHostFile); }
+
+std::vector<Host> RecordedReachedHosts(const std::string& state) {
+  return ReadHosts(state + "/reached_hosts");
+}
+
+std::string RecordedId(const std::string& state) { return FirstRecordLine(state + "/id"); }
+std::string RecordedSsh(const std::string& state) { return FirstRecordLine(state + "/ssh"); }
 
 client::Options RecordedClient(const std::string& state) {
   client::Options options;

@@ -64,8 +64,6 @@ class ClusterRecord {
   // in its book, and they never confirm anything to it.
   std::vector<std::string> EndedWorkers() const;
   absl::Status SetEndedWorkers(const std::vector<std::string>& names);
-  // The ssh command of the last `up`; empty: none is recorded.
-  std::string ssh() const;
   absl::Status SetSsh(const std::string& command);
   // Stays the same as long as the directory exists.
   absl::StatusOr<std::string> Id() const;
@@ -97,6 +95,9 @@ class ClusterRecord {
 std::vector<RecordedProcess> RecordedProcesses(const std::string& state);
 // Likewise, the hosts on which `fanmill up` starts workers.
 std::vector<Host> RecordedHosts(const std::string& state);
+std::vector<Host> RecordedReachedHosts(const std::string& state);
+std::string RecordedId(const std::string& state);   // empty: none is recorded
+std::string RecordedSsh(const std::string& state);  // the command of the last `up`, or nothing
 // Returns the address of the controller and the key file. Each is empty if there is none.
 client::Options RecordedClient(const std::string& state);
 // Returns true if a command with this --controller, which may be empty, reaches that controller.

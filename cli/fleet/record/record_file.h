@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,11 @@
 #include "lib/os/file.h"
 
 namespace fanmill::fleet {
+
+inline std::string RecordText(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
 
 inline std::string FirstRecordLine(const std::string& path) {
   std::string line;

@@ -6,8 +6,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
@@ -15,7 +13,9 @@
 #include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
+#include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/launch/launch.h"
+#include "cli/fleet/record/record_file.h"
 #include "cli/fleet/slurm/slurm_options.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -33,11 +33,6 @@ constexpr uint32_t kSlurmWorkersMax = 5000;
 constexpr Duration kJobTimeMin = Seconds(300);
 constexpr Duration kAllocateEndPatience = Seconds(5);
 constexpr Duration kSlurmNoticeEvery = Seconds(1);
-
-std::string ReadText(const std::string& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
 
 absl::Status Refused(const std::string& why) { return absl::InvalidArgumentError(why); }
 
@@ -84,13 +79,9 @@ absl::StatusOr<std::string> SharedFolderOf(const std::string& typed) {
 absl::Status CheckNodesReach(const fleet::SlurmPlan& plan, const std::string& controller) {
   const absl::StatusOr<Address> address = ParseAddress(controller, kControlPort);
   if (!address.ok() || !IsLocal(*address)) return address.status();
-  const absl::StatusOr<std::string> seen = AddressSeenBySlurm(plan);
-  if (!seen.ok()) return seen.status();
-  if (address->tcp() && IsLocal(Address{*seen, 0, ""})) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the cluster at ", address->ForPeople(),
-      " accepts only workers on this machine. To use Slurm's nodes: fanmill down, then fanmill up "
-      "--slurm without a loopback address in --address or --listen; its batches continue"));
+  return CheckSeenAsLocal(*address, AddressSeenBySlurm(plan),
+                          "Slurm's nodes: fanmill down, then fanmill up --slurm without a loopback "
+                          "address in --address or --listen; its batches continue");
 }
 
 // A plain `fanmill up` may run in a shell with other variables than the recorded ones.
@@ -188,7 +179,7 @@ absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(
 }
 
 std::optional<fleet::SlurmPlan> RecordedSlurm(const std::string& state) {
-  const std::string text = ReadText(PlanFileIn(state));
+  const std::string text = fleet::RecordText(PlanFileIn(state));
   if (text.empty()) return std::nullopt;
   return fleet::SlurmPlan::Parse(text);
 }
@@ -219,7 +210,7 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
   if (std::optional<fleet::SlurmPlan> old = RecordedSlurm(record.state())) {
     const bool has_moved = std::exchange(old->directory, plan.directory) != plan.directory;
     // After a failure, a new process retries at once.
-    const auto report = fleet::SlurmReport::Parse(ReadText(ReportFileIn(record.state())));
+    const auto report = fleet::SlurmReport::Parse(fleet::RecordText(ReportFileIn(record.state())));
     const bool has_failed =
         !report.problems.empty() ||
         std::ranges::count(report.jobs, "failed", &fleet::ReportedJob::state) > 0;
@@ -279,7 +270,7 @@ fleet::SlurmReport SlurmReportOf(const std::string& controller) {
                true);
     return report;
   }
-  report = fleet::SlurmReport::Parse(ReadText(ReportFileIn(state)));
+  report = fleet::SlurmReport::Parse(fleet::RecordText(ReportFileIn(state)));
   if (report.summary.empty()) report.summary = {"starting"};
   return report;
 }

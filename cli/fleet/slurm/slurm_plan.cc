@@ -5,8 +5,6 @@
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <system_error>
 #include <utility>
 
@@ -15,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/program_folder.h"
+#include "cli/fleet/record/record_file.h"
 #include "cli/fleet/slurm/allocation.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
@@ -146,8 +145,7 @@ absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::strin
                                          const std::string& worker_executable) {
   if (absl::Status own = MakeOwnDirectory(plan.shared); !own.ok()) return own;
   if (absl::Status own = MakeOwnDirectory(plan.JobFolder()); !own.ok()) return own;
-  std::ifstream file(key_file, std::ios::binary);
-  const std::string key{std::istreambuf_iterator<char>(file), {}};
+  const std::string key = RecordText(key_file);
   if (key.empty()) {
     return absl::UnavailableError(absl::StrCat("cannot read the cluster's key file ", key_file));
   }
