@@ -73,9 +73,9 @@ Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
   }
   const std::string silent = SilentText(state.members.SilentRoles(), now);
   const auto server_or = [&](pb::WaitKind kind) { return silent.empty() ? kind : pb::WAIT_SERVER; };
-  if (!batch.lost.empty()) return {server_or(pb::WAIT_OTHER), {silent, batch.lost, lacking}};
+  if (!batch.lost.empty()) return {server_or(pb::WAIT_ENDING), {silent, batch.lost, lacking}};
   if (batch.unlisted != kNever) {
-    return {server_or(pb::WAIT_OTHER),
+    return {server_or(pb::WAIT_ENDING),
             {silent, "the ventilator no longer has this batch", lacking}};
   }
   if (batch.phase == pb::FORMING && state.wishes.wish() != pb::RUN) {

@@ -102,11 +102,11 @@ TEST_F(WaitKindTest, AnEndedBatchThatLacksAReceiptHasAnotherReason) {  // R152
   EXPECT_TRUE(Sentence().starts_with("no confirmation from worker 1"));
 }
 
-TEST_F(WaitKindTest, ABatchThatTheVentilatorLostHasAnotherReason) {  // R152
+TEST_F(WaitKindTest, ABatchThatTheVentilatorLostIsEnding) {  // R152
   RunBatch(1);
   told_.clear();
   VentilatorBeats();
-  EXPECT_EQ(KindOf(1), pb::WAIT_OTHER);
+  EXPECT_EQ(KindOf(1), pb::WAIT_ENDING);
 }
 
 TEST_F(WaitKindTest, TheReplyToAShutdownOmitsTheKindWithTheSentence) {  // R152

@@ -229,6 +229,10 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
     Reconnect(now, Channel::kFacts, facts_, outbox);
     return AskIntake(outbox);
   }
+  for (const pb::BatchProgress& batch : reply.batches()) {  // R152
+    if (batch.waiting().empty() == (batch.wait_kind() == pb::WAIT_NONE)) continue;
+    checker_.Fail("the kind does not fit the reason for waiting: " + batch.waiting());
+  }
   for (const pb::BatchState& state : reply.states()) {
     if (state.batch() != batch_ || batch_ == 0) continue;
     checker_.OnState(plan_.index, state);
