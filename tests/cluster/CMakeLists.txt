@@ -16,7 +16,7 @@ add_cluster_test(local_cluster_test)
 # What the whole does when its processes die, stop, leave and come.
 add_executable(cluster_test access_test.cc batches.cc deaths_test.cc false_success_test.cc
   full_sink_test.cc leaving_test.cc log_file_test.cc lost_time_test.cc orders_test.cc pauses_test.cc poison_test.cc roles_killed_test.cc
-  results_test.cc signal_test.cc stored_data_test.cc trace_test.cc)
+  results_test.cc sharing_test.cc signal_test.cc stored_data_test.cc trace_test.cc)
 target_compile_definitions(cluster_test PRIVATE
   FANMILL_FORMAT_1="${CMAKE_CURRENT_SOURCE_DIR}/format-1.tar.gz")
 target_link_libraries(cluster_test PRIVATE local_cluster GTest::gmock GTest::gtest_main
