@@ -31,10 +31,8 @@ class Turns : public testing::Test {
     rig_.worker_answers = true;
   }
 
-  const Played& Submit(uint64_t tasks, Duration cost, bool no_rerun = false) {
-    pb::Spec spec;
+  const Played& Submit(uint64_t tasks, Duration cost, pb::Spec spec = {}) {
     spec.set_handler("exec");
-    spec.set_no_rerun(no_rerun);
     const uint32_t batch = rig_.Open(spec);
     rig_.Append(batch, 0, tasks);
     rig_.Seal(batch, tasks);
@@ -106,10 +104,24 @@ TEST_F(Turns, FourLongTasksStartBesideAStreamOfShortOnes) {
   EXPECT_LE(four.starts.back(), Millis(60));
 }
 
+TEST_F(Turns, ADeclaredCostDelaysNoTask) {
+  Submit(kEndless, Millis(1));
+  Play(Millis(500));
+  pb::Spec spec;
+  spec.set_expected_us(60'000'000);
+  const Played& twelve = Submit(12, Millis(500), spec);
+  Play(Seconds(4));
+  ASSERT_EQ(twelve.starts.size(), 12U);
+  EXPECT_LE(twelve.starts[3], Millis(60));
+  EXPECT_LE(twelve.took, Millis(3500));  // Half of the slots would need 3 s.
+}
+
 TEST_F(Turns, TasksThatMayNotRunAgainStartBesideAStreamAndNeverWaitOnTheWorker) {
   Submit(kEndless, Millis(1));
   Play(Millis(500));
-  const Played& four = Submit(4, Millis(500), /*no_rerun=*/true);
+  pb::Spec spec;
+  spec.set_no_rerun(true);
+  const Played& four = Submit(4, Millis(500), spec);
   Play(Millis(200));
   EXPECT_EQ(four.starts.size(), 4U);
   EXPECT_EQ(waiting(), 0U);

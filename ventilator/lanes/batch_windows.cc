@@ -12,7 +12,7 @@ uint64_t BatchWindows::Unfinished(uint32_t batch) const {
 double BatchWindows::PlacesOfOthers(uint32_t batch) const {
   double places = 0;
   for (const auto& [id, other] : windows_) {
-    if (id != batch) places += static_cast<double>(other.unfinished) / other.shape.tasks_per_place;
+    if (id != batch) places += static_cast<double>(other.unfinished) / other.tasks_per_place;
   }
   return places;
 }
@@ -23,9 +23,9 @@ double BatchWindows::LeadNs(uint32_t batch) const {
   return std::max(0.0, found->second.used_ns + found->second.ExpectedNs() - share_ns_);
 }
 
-void BatchWindows::OnTurn(uint32_t batch, const Shape& shape) {
+void BatchWindows::OnTurn(uint32_t batch, double tasks_per_place) {
   Window& window = windows_[batch];
-  window.shape = shape;
+  window.tasks_per_place = tasks_per_place;
   window.used_ns = std::max(window.used_ns, share_ns_ - window.ExpectedNs());
 }
 
@@ -33,11 +33,14 @@ void BatchWindows::OnUnfinished(uint32_t batch, uint64_t before, uint64_t after)
   if (before != after) windows_[batch].unfinished += after - before;
 }
 
-void BatchWindows::OnRan(uint32_t batch, uint64_t run_us) {
+void BatchWindows::OnRan(uint32_t batch, uint64_t tasks, uint64_t run_us) {
   const auto found = windows_.find(batch);
-  if (found == windows_.end()) return;
+  if (found == windows_.end() || tasks == 0) return;
+  Window& window = found->second;
   const double run_ns = 1000 * static_cast<double>(run_us);
-  found->second.used_ns += run_ns;
+  window.ended += static_cast<double>(tasks);
+  window.mean_ns += (run_ns - static_cast<double>(tasks) * window.mean_ns) / window.ended;
+  window.used_ns += run_ns;
   share_ns_ += run_ns / static_cast<double>(rivals_);
 }
 

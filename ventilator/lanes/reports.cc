@@ -255,7 +255,7 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     if (found != lane->chunks.end()) lane->Finish(found->second, now);
   }
   lane->counts_failed = lane->counts_failed || finished.failed() > 0;
-  lane->windows.OnRan(finished.batch(), finished.run_us());
+  lane->windows.OnRan(finished.batch(), finished.tasks(), finished.run_us());
   if (Batch* batch = mill_.Find(finished.batch())) batch->OnFinished(now, lane->host, finished);
   lanes_.MarkHungry(*lane);
 }

@@ -30,7 +30,7 @@ class ChunkFiller {
     const bool declared = batch_.blocks.CostUs(first) != 0;
     const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.costs.chunk_max();
     const uint64_t window =
-        OwnPart(std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max), cost);
+        OwnPart(std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max));
     const uint64_t room = window - std::min(window, unfinished_);
     const uint64_t aim = ChunkTasksAim(cost, chunk_max, window);
     // Rather wait for more room than dribble: unless a slot is idle.
@@ -43,7 +43,7 @@ class ChunkFiller {
     const uint64_t cost = batch_.costs.CostNs(task);
     const uint64_t held = unfinished_ + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
-    lacks_room_ = held >= OwnPart(Window(cost), cost);
+    lacks_room_ = held >= OwnPart(Window(cost));
     if (lacks_room_) return false;
     if (chunk_.tasks.size() == 0) return FitBytes(task, 1) == 1;
     // At least two chunks fill the window, so that one runs while the next is on its way.
@@ -72,7 +72,7 @@ class ChunkFiller {
   }
 
   MadeChunk Finish(pb::TaskChunk& out) {
-    if (chunk_.tasks.size() == 0) return {std::nullopt, {}, lacks_room_};
+    if (chunk_.tasks.size() == 0) return {std::nullopt, 1, lacks_room_};
     out.set_batch(batch_.id);
     *out.mutable_tasks() = chunk_.tasks.Pack();
     out.mutable_attempt()->Assign(chunk_.attempts.begin(), chunk_.attempts.end());
@@ -80,15 +80,15 @@ class ChunkFiller {
     chunk_.batch = batch_.id;
     chunk_.unfinished = chunk_.tasks.size();
     chunk_.bytes = out.payloads().size() + kResultBytesReckoned * chunk_.tasks.size();
-    return {std::move(chunk_), shape_};
+    return {std::move(chunk_), tasks_per_place_};
   }
 
  private:
   // Returns the part of a whole lane's window that the other batches leave. The chunk's first task
   // also determines how much of the lane the batch's own tasks fill.
-  uint64_t OwnPart(uint64_t whole, uint64_t cost) {
+  uint64_t OwnPart(uint64_t whole) {
     const auto tasks = static_cast<double>(whole);
-    if (chunk_.tasks.size() == 0) shape_ = {tasks / lane_.slots, cost};
+    if (chunk_.tasks.size() == 0) tasks_per_place_ = tasks / lane_.slots;
     constexpr double kRoundingError = 1e-6;
     const double left = std::max(0.0, 1 - taken_places_ / lane_.slots);
     return static_cast<uint64_t>(tasks * left + kRoundingError);
@@ -122,7 +122,7 @@ class ChunkFiller {
   const uint64_t tasks_max_;  // R116
   const uint64_t unfinished_;
   const double taken_places_;
-  BatchWindows::Shape shape_;
+  double tasks_per_place_ = 1;
   bool lacks_room_ = false;
   Chunk chunk_;
   uint64_t payload_bytes_ = 0;
@@ -164,7 +164,7 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
 
 MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
                     pb::TaskChunk& tasks) {
-  if (!SpoolHasRoom(lane)) return {std::nullopt, {}, true};
+  if (!SpoolHasRoom(lane)) return {std::nullopt, 1, true};
   ChunkFiller filler(now, batch, lane, slots_of_all);
   const auto lonely = batch.waiting.PeekLonely(now, lane.host);
   auto [begin, end] = batch.waiting.PeekAgain(now, lane.host);

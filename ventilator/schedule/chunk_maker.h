@@ -36,7 +36,7 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window);
 
 struct MadeChunk {
   std::optional<Chunk> chunk;  // It has no id yet.
-  BatchWindows::Shape shape;
+  double tasks_per_place = 1;
   bool lacks_room = false;  // The batch has a task for this lane, but its window is full.
 };
 

@@ -104,14 +104,14 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     lane.windows.SetRivals(rivals_.size() - turn);
     if (!batch.HasWork()) return false;  // R151: the frontier moves when a slot is idle.
     pb::Envelope envelope = mill_.NewEnvelope();
-    auto [chunk, shape, lacks_room] =
+    auto [chunk, tasks_per_place, lacks_room] =
         MakeChunk(now, batch, lane, lanes_.ready_slots(), *envelope.mutable_tasks());
     if (lacks_room) {
       mill_.Count("R24");
       return false;
     }
     if (!chunk.has_value()) continue;
-    lane.windows.OnTurn(batch.id, shape);
+    lane.windows.OnTurn(batch.id, tasks_per_place);
     batch.hosts.OnSent(now, lane.host);
     chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
     batch.last_turn = {now, chunk->id};
