@@ -107,9 +107,9 @@ absl::Status AddDurations(const BatchOptions& options, pb::Spec& spec) {
              {"--expect", options.ExpectColumn() ? "" : options.expect, &pb::Spec::set_expected_us},
              {"--grace", options.grace, &pb::Spec::set_grace_us}};
   for (const auto& each : all) {
-    absl::StatusOr<std::optional<Duration>> duration = DurationOption(each.option, each.text);
+    const absl::StatusOr<Duration> duration = DurationOption(each.option, each.text);
     if (!duration.ok()) return duration.status();
-    if (duration->has_value()) (spec.*each.set)((*duration)->count());
+    if (!each.text.empty()) (spec.*each.set)(duration->count());
   }
   for (const auto& limit : {all[0], all[1]}) {
     if (ParseDuration(limit.text) != Duration{0}) continue;
@@ -187,11 +187,9 @@ std::string BatchNameOf(const BatchOptions& options, const Words& command) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<Duration>> DurationOption(const char* option,
-                                                       const std::string& text) {
-  if (text.empty()) return std::optional<Duration>();
-  const std::optional<Duration> duration = ParseDuration(text);
-  if (duration.has_value()) return duration;
+absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
+  if (text.empty()) return Duration::max();
+  if (const std::optional<Duration> duration = ParseDuration(text)) return *duration;
   return Wrong(absl::StrCat(option, " ", Quoted(text),
                             " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h)"));
 }

@@ -68,8 +68,8 @@ struct BatchOptions {
   void AddTimesTo(CommandSpec& app);
 };
 
-// Nothing when the text is empty; an error that names the option when it is no duration.
-absl::StatusOr<std::optional<Duration>> DurationOption(const char* option, const std::string& text);
+// Duration::max() when the text is empty; an error that names the option when it is no duration.
+absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text);
 
 }  // namespace fanmill::cli
 

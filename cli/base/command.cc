@@ -64,8 +64,8 @@ Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches) {
       ->ValueName("");
 }
 
-void AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what) {
-  command.AddOption("--timeout", timeout, what)
+Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what) {
+  return command.AddOption("--timeout", timeout, what)
       ->Check(NotEmpty)
       ->ValueName("DURATION")
       ->Group(kTimeOptions);

@@ -68,7 +68,7 @@ void AddDemo(CommandSpec& app, CommandLine& line);
 Option* AddBatchNumber(CommandSpec& command, uint32_t& batch);
 Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches);
 // --timeout, a duration.
-void AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what);
+Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what);
 
 // What a stop signal does to calls that wait for the cluster.
 enum class OnSignal { kStopWaiting, kGoOn };

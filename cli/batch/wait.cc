@@ -1,6 +1,5 @@
 // fanmill wait: waits until batches end.
 #include <functional>
-#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
@@ -54,13 +53,13 @@ int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
 // The exit code is the first that is not 0.
 int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
          const std::string& timeout_text) {
-  absl::StatusOr<std::optional<Duration>> timeout = DurationOption("--timeout", timeout_text);
+  const absl::StatusOr<Duration> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
+  const Instant deadline = After(Now(), *timeout);
   SlurmNotices slurm(options.controller);
   const Reword reword = std::bind_front(WaitingInFleet, options.controller);
   int code = kExitOk;

@@ -1,7 +1,6 @@
 // fanmill add: further hosts for a running cluster.
 #include <filesystem>
 #include <memory>
-#include <optional>
 #include <string>
 #include <system_error>
 
@@ -23,17 +22,15 @@ struct AddOptions {
 };
 
 int Add(const AddOptions& options) {
-  const absl::StatusOr<std::optional<Duration>> timeout =
-      DurationOption("--timeout", options.timeout);
-  if (!timeout.ok()) return Complain(timeout.status());
-  const Duration patience = timeout->value_or(kNever - Now());
+  const absl::StatusOr<Duration> patience = DurationOption("--timeout", options.timeout);
+  if (!patience.ok()) return Complain(patience.status());
   WatchSignals();
   const absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
   if (!hosts.ok()) return Complain(hosts.status());
   if (hosts->empty()) {
     return Complain(absl::InvalidArgumentError("HOST is missing; see fanmill add --help"));
   }
-  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, *patience);
   if (!record.ok()) return Complain(record.status());
   if (record->Running().empty() || record->address().empty()) {
     return Complain(absl::UnavailableError(absl::StrCat(
@@ -45,12 +42,9 @@ int Add(const AddOptions& options) {
         "the running cluster has no key, and takes no workers on other hosts. To start one that "
         "does: fanmill down, then fanmill up HOST..."));
   }
-  ClusterOptions own;
-  own.controller = record->address();
-  own.key = record->KeyFile();
-  const auto cluster = Connect(own);
+  const auto cluster = Connect({record->address(), record->KeyFile()});
   if (!cluster.ok()) return Complain(cluster.status());
-  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster, patience);
+  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster, *patience);
 }
 
 }  // namespace
@@ -68,12 +62,9 @@ void AddAdd(CommandSpec& app, CommandLine& line) {
       ->Range(1, kSlotsPerWorkerMax)
       ->Default("one per CPU")
       ->ValueName("N");
-  add->option_group = kTimeOptions;
-  add->AddOption("--timeout", options->timeout,
-                 "give up on a login or a worker that takes longer to get ready")
-      ->Check(NotEmpty)
-      ->ShowDefault()
-      ->ValueName("DURATION");
+  AddTimeout(*add, options->timeout,
+             "give up on a login or a worker that takes longer to get ready")
+      ->ShowDefault();
   add->option_group = kGeneralOptions;
   AddStateOption(*add, options->state);
   add->footer =

@@ -171,9 +171,8 @@ int Down(const DownOptions& options) {
   }
   int code = StopHere(*record, options.now, ends);
   if (code > kExitSignalBase) return code;  // the shutdown goes on
-  HostOptions hosts;
-  hosts.ssh = options.ssh;
-  absl::Status stopped = StopThere(*record, hosts.Ssh(*record), options.now, ends.known);
+  absl::Status stopped =
+      StopThere(*record, SshOf(options.state, options.ssh), options.now, ends.known);
   code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins
   record->Clear();
   fleet::ForgetRestarts(*record);

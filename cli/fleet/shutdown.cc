@@ -50,14 +50,14 @@ void AwaitItsEnd(const ClusterOptions& options) {
 
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
              client::Members* silent, const std::string& command) {
-  absl::StatusOr<std::optional<Duration>> timeout = DurationOption("--timeout", timeout_text);
+  const absl::StatusOr<Duration> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
   const absl::Status found = FindCluster(options.controller, options.key);
   if (!found.ok()) return Complain(found);
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const Instant deadline = timeout->has_value() ? After(Now(), **timeout) : kNever;
+  const Instant deadline = After(Now(), *timeout);
   Receipts receipts(now ? "" : command + " --now");
   client::Members members;
   bool asked = false;

@@ -224,21 +224,19 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
 }
 
 int Up(const UpOptions& options) {
-  const absl::StatusOr<std::optional<Duration>> timeout =
-      DurationOption("--timeout", options.timeout);
-  if (!timeout.ok()) return Complain(timeout.status());
-  const Duration patience = timeout->value_or(kNever - Now());
+  const absl::StatusOr<Duration> patience = DurationOption("--timeout", options.timeout);
+  if (!patience.ok()) return Complain(patience.status());
   WatchSignals();
   const absl::StatusOr<fleet::Request> typed = TypedRequest(options);
   if (!typed.ok()) return Complain(typed.status());
   if (options.dry_run) return ShowPlan(options, *typed);
 
-  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, patience);
+  absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, *patience);
   if (!record.ok()) return Complain(record.status());
   if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(options.state)) {
     return Complain(absl::FailedPreconditionError(absl::StrCat(gone->text, ". ", gone->fix)));
   }
-  const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), patience);
+  const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), *patience);
   if (!ended.ok()) return Complain(ended);
   absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
   if (!requests.ok()) return Complain(requests.status());
@@ -246,7 +244,7 @@ int Up(const UpOptions& options) {
   if (requests->state != fleet::ClusterState::kRunning) {
     SayRemembered(options.state, requests->kept, requests->all);
   }
-  const int code = StartCluster(options, *record, *requests, patience);
+  const int code = StartCluster(options, *record, *requests, *patience);
   if (requests->state == fleet::ClusterState::kNone && record->Running().empty()) record->Clear();
   return code;
 }
@@ -307,12 +305,9 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       up->AddFlag("--no-restart", options->no_restart,
                   "do not restart parts that die, or bring back hosts that fail");
   up->AddFlag("--restart", options->restart, "undo an earlier --no-restart")->Excludes(no_restart);
-  up->option_group = kTimeOptions;
-  up->AddOption("--timeout", options->timeout,
-                "give up on a login or a process that takes longer to get ready")
-      ->Check(NotEmpty)
-      ->ShowDefault()
-      ->ValueName("DURATION");
+  AddTimeout(*up, options->timeout,
+             "give up on a login or a process that takes longer to get ready")
+      ->ShowDefault();
   up->option_group = kClusterOptions;
   AddPlaceOptions(*up, *options);
   up->AddFlag("--no-key", options->no_key,
