@@ -83,6 +83,7 @@ Options EmbeddedCluster::Introduced() const {
 
 EmbeddedCluster::EmbeddedCluster(const EmbeddedOptions& options, SlotTable& table)
     : options_(options), table_(table) {
+  FANMILL_CHECK(stops_.get() >= 0);
   std::thread(&EmbeddedCluster::Run, this).detach();  // it opens files first, which takes longest
   executor_.emplace(options_.executor, table_);
 }
@@ -223,6 +224,11 @@ Duration EmbeddedCluster::longest_running() const {
   return oldest == kNever ? Duration{0} : std::max(Now() - oldest, Duration{0});
 }
 
+int EmbeddedCluster::TakeStops() const {
+  eventfd_t count = 0;
+  return eventfd_read(stops_.get(), &count) == 0 ? static_cast<int>(count) : 0;
+}
+
 void EmbeddedCluster::StartWorker() {
   hub_.Post([this] { AddWorker(); });
 }
@@ -242,7 +248,7 @@ void EmbeddedCluster::AddWorker() {
     if (options_.on_worker_left) options_.on_worker_left();
   };
   using enum Channel;
-  hub_.Add({*session, {}, {{kExecutor, &*executor_}, {kPerson, &stop_worker_}}, left});
+  hub_.Add({*session, {}, {{kExecutor, &*executor_}, {kPerson, &person_}}, left});
 }
 
 }  // namespace fanmill

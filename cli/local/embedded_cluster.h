@@ -5,6 +5,8 @@
 #ifndef FANMILL_CLI_LOCAL_EMBEDDED_CLUSTER_H_
 #define FANMILL_CLI_LOCAL_EMBEDDED_CLUSTER_H_
 
+#include <sys/eventfd.h>
+
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -13,12 +15,13 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/local/stop_button.h"
 #include "lib/client/options.h"
 #include "lib/core/node.h"
 #include "lib/journal/row_store.h"
 #include "lib/net/hub.h"
+#include "lib/os/file.h"
 #include "lib/os/local_peer.h"
+#include "lib/os/person.h"
 #include "worker/exec/executor.h"
 #include "worker/process/slot_table.h"
 
@@ -72,11 +75,11 @@ class EmbeddedCluster {
   // How a client in this process reaches it.
   client::Options ForClients();
   // The worker ends what runs, begins nothing more, and leaves.
-  void DrainWorker() { stop_worker_.Press(); }
+  void DrainWorker() { eventfd_write(stops_.get(), 1); }
   // It kills what runs, and does not wait for who reads lines that are not printed yet.
   void KillWorker() {
     executor_->AbandonLines();
-    stop_worker_.Press(2);
+    eventfd_write(stops_.get(), 2);
   }
   // Until what tasks wrote themselves (TaskOutput::kLines) is printed.
   void AwaitLines() { executor_->AwaitLines(); }
@@ -88,6 +91,7 @@ class EmbeddedCluster {
   EmbeddedCluster(const EmbeddedOptions& options, SlotTable& table);
   [[noreturn]] void Run();
   void AddWorker();
+  int TakeStops() const;
   // REQUIRES: there is a state.
   std::unique_ptr<LocalPeer> OpenJournal(const char* what, uint64_t bytes_max) const;
   std::unique_ptr<LocalPeer> OpenManifest() const;
@@ -105,7 +109,10 @@ class EmbeddedCluster {
   std::optional<Executor> executor_;  // before there is a worker
   std::atomic<uint32_t> running_{0};
   std::atomic<Instant> oldest_start_{kNever};  // of a task that runs
-  StopButton stop_worker_;
+  // Other threads ask the worker to stop as a person would: it drains at the first request, and
+  // kills at the second.
+  const FileDescriptor stops_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  Person person_{stops_.get(), [this] { return TakeStops(); }};
 };
 
 }  // namespace fanmill
