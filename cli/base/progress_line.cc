@@ -25,7 +25,7 @@ Duration FromSeconds(double seconds) {
 }
 
 std::string RateText(const ProgressFacts& facts) {
-  const double seconds = static_cast<double>(facts.elapsed.count()) / 1e6;
+  const double seconds = InSeconds(facts.elapsed);
   if (facts.done_now() == 0 || seconds <= 0) return "";
   const double rate = static_cast<double>(facts.done_now()) / seconds;
   return rate >= 10 ? absl::StrFormat("%.0f/s", rate) : absl::StrFormat("%.2g/s", rate);
@@ -34,7 +34,7 @@ std::string RateText(const ProgressFacts& facts) {
 // Whether a task has run for longer than those on which an estimate would rest.
 bool IsOverdue(const ProgressFacts& facts) {
   return facts.longest_running >= kLongTaskMin &&
-         static_cast<double>(facts.longest_running.count()) / 1e6 > facts.run_seconds.max();
+         InSeconds(facts.longest_running) > facts.run_seconds.max();
 }
 
 std::string RunningText(const ProgressFacts& facts) {
@@ -82,7 +82,7 @@ std::optional<Eta> EtaOf(const ProgressFacts& facts) {
   const auto left = static_cast<double>(*facts.total - facts.done);
   const auto slots = static_cast<double>(std::max(facts.slots, 1u));
   // What the slots really get done in a second, overheads and all, where that is known better.
-  const double by_clock = static_cast<double>(facts.elapsed.count()) / 1e6 /
+  const double by_clock = InSeconds(facts.elapsed) /
                           static_cast<double>(std::max<uint64_t>(facts.done_now(), 1)) * slots;
   const double each = std::max(facts.run_seconds.mean(), by_clock);
   const double likely = left * each / slots;

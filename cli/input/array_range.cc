@@ -1,9 +1,10 @@
 #include "cli/input/array_range.h"
 
-#include <charconv>
-#include <system_error>
+#include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
@@ -11,18 +12,11 @@ namespace fanmill::cli {
 namespace {
 
 // Digits only: no sign, so that "1--5" is none.
-bool TakeNumber(const char*& at, const char* end, int64_t& number) {
-  if (at == end || *at < '0' || *at > '9') return false;
-  const auto [next, error] = std::from_chars(at, end, number);
-  if (error != std::errc()) return false;
-  at = next;
-  return true;
-}
-
-bool TakeSign(const char*& at, const char* end, char sign) {
-  if (at == end || *at != sign) return false;
-  ++at;
-  return true;
+bool TakeNumber(absl::string_view& text, int64_t& number) {
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  const bool is_number = absl::SimpleAtoi(text.substr(0, digits), &number);
+  text.remove_prefix(digits);
+  return is_number;
 }
 
 }  // namespace
@@ -31,12 +25,11 @@ absl::StatusOr<ArrayRange> ParseArray(const std::string& text) {
   const std::string shown = absl::StrCat("--array '", Printable(text, kTypedBytesShown), "'");
   ArrayRange range;
   int64_t last = 0;
-  const char* at = text.data();
-  const char* const end = at + text.size();
+  absl::string_view rest = text;
   bool fits =
-      TakeNumber(at, end, range.first) && TakeSign(at, end, '-') && TakeNumber(at, end, last);
-  if (fits && at != end) fits = TakeSign(at, end, ':') && TakeNumber(at, end, range.step);
-  if (!fits || at != end) {
+      TakeNumber(rest, range.first) && absl::ConsumePrefix(&rest, "-") && TakeNumber(rest, last);
+  if (fits && absl::ConsumePrefix(&rest, ":")) fits = TakeNumber(rest, range.step);
+  if (!fits || !rest.empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("invalid ", shown,
                      " (expected FIRST-LAST or FIRST-LAST:STEP, such as 1-1000 or 0-100:10)"));

@@ -75,8 +75,7 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
 }  // namespace
 
 absl::StatusOr<std::string> SleepValue(std::string_view text) {
-  const bool digits = !text.empty() && std::all_of(text.begin(), text.end(),
-                                                   [](char c) { return c >= '0' && c <= '9'; });
+  const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
   if (digits && text.size() <= kMicrosDigitsMax) return std::string(text);
   if (!digits && !text.empty() && std::string_view("smh").find(text.back()) != text.npos) {
     if (const std::optional<Duration> duration = ParseDuration(text)) {

@@ -4,18 +4,15 @@
 
 #include <algorithm>
 #include <csignal>
-#include <filesystem>
 #include <map>
-#include <system_error>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/child_process.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
+#include "lib/os/kin.h"
 #include "lib/os/process.h"
-#include "lib/os/process_stat.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -37,15 +34,10 @@ std::vector<RecordedProcess> RunningAfter(std::vector<RecordedProcess> processes
 
 std::vector<RecordedProcess> ChildrenOfProcesses(const std::vector<RecordedProcess>& parents) {
   std::vector<RecordedProcess> children;
-  if (parents.empty()) return children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
-    pid_t pid = 0;
-    if (absl::SimpleAtoi(entry->path().filename().string(), &pid) &&
-        std::ranges::count(parents, StatOf(pid).parent, &RecordedProcess::pid) > 0) {
-      children.push_back(RecordedProcess::Of(pid, "child"));
-    }
+  for (const RecordedProcess& parent : parents) {
+    WalkKin(parent.pid, [&](const Kin& kin) {
+      if (kin.parent == parent.pid) children.push_back(RecordedProcess::Of(kin.pid, "child"));
+    });
   }
   return children;
 }

@@ -13,6 +13,7 @@
 #include "cli/fleet/launch/start_program.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/os/stop_signals.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -31,11 +32,6 @@ struct Report {
   uint32_t part;
   Started started;
 };
-
-bool IsAskedToStop() {
-  sigset_t pending;
-  return sigpending(&pending) == 0 && sigismember(&pending, SIGTERM) == 1;
-}
 
 // Runs in a child, so that the processes have no parent once it has ended. Holds back SIGTERM until
 // each process that it starts is reported. Ends the last process if the reports have no reader.
@@ -56,7 +52,7 @@ void StartAll(const std::vector<Prepared>& parts, int reports) {
   const std::function<void()> begin = [own_sessions] {
     if (own_sessions) setsid();
   };
-  for (uint32_t number = 0; number < parts.size() && !IsAskedToStop(); ++number) {
+  for (uint32_t number = 0; number < parts.size() && !SignalWaits(SIGTERM); ++number) {
     const Prepared& part = parts[number];
     const Report report{number, StartProgram(part.argv.data(), part.log.c_str(), begin)};
     const bool is_told = write(reports, &report, sizeof report) == sizeof report;
