@@ -55,12 +55,6 @@ void StopRunningTasks(const std::string& state) {
   if (cluster.ok()) (void)(*cluster)->Shutdown(true);
 }
 
-bool HasController(const fleet::ClusterRecord& record) {
-  const std::vector<fleet::RecordedProcess> running = record.Running();
-  return std::ranges::count(running, "controller", &fleet::RecordedProcess::name) > 0 &&
-         !record.address().empty();
-}
-
 // Prints the reason if it returns false.
 bool CanReachController(const fleet::ClusterRecord& record) {
   std::string why;
@@ -70,7 +64,7 @@ bool CanReachController(const fleet::ClusterRecord& record) {
   }
   if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(record.state())) {
     why = gone->text;
-  } else if (!HasController(record)) {
+  } else if (!fleet::IsRunning(record.processes(), "controller") || record.address().empty()) {
     why = "no controller is running";
   }
   if (!why.empty()) Say(why + "; stopping the remaining processes directly");

@@ -108,7 +108,10 @@ Launch::~Launch() {
 absl::Status Launch::Run(Duration patience) {
   deadline_ = After(Now(), patience);
   if (absl::Status dropped = record_.DropEnded(); !dropped.ok()) return dropped;
-  absl::Status status = Runs("controller") ? Connect() : StartController();
+  const auto runs = [this](const std::string& name) {
+    return IsRunning(record_.processes(), name);
+  };
+  absl::Status status = runs("controller") ? Connect() : StartController();
   if (status.ok()) status = EndLastShutdown();
   std::vector<Part> missing;
   if (status.ok()) {
@@ -117,22 +120,16 @@ absl::Status Launch::Run(Duration patience) {
     auto workers = std::ranges::count_if(record_.Running(), &RecordedProcess::IsWorker);
     for (uint32_t number = 1; workers < plan_.workers; ++number) {
       wanted.push_back(WorkerOf(plan_, controller_, number));
-      if (!Runs(wanted.back().name)) ++workers;
+      if (!runs(wanted.back().name)) ++workers;
     }
     if (plan_.allocates) wanted.push_back(AllocateOf(plan_, controller_));
     std::ranges::copy_if(wanted, std::back_inserter(missing),
-                         [this](const Part& part) { return !Runs(part.name); });
+                         [&](const Part& part) { return !runs(part.name); });
     status = Start(missing);
   }
   if (status.ok()) status = AwaitParts();
   is_ready_ = status.ok();
   return status;
-}
-
-bool Launch::Runs(const std::string& name) const {
-  return std::ranges::any_of(record_.processes(), [&name](const RecordedProcess& process) {
-    return process.name == name && process.Runs();
-  });
 }
 
 absl::Status Launch::Start(const std::vector<Part>& parts) {

@@ -44,7 +44,6 @@ class Launch {
   client::Cluster& cluster() { return *cluster_; }               // REQUIRES: all is ready
 
  private:
-  bool Runs(const std::string& name) const;
   absl::Status Start(const std::vector<Part>& parts);
   absl::Status StartController();
   absl::Status EndLastShutdown();

@@ -52,4 +52,10 @@ std::optional<RecordedProcess> RecordedProcess::Parse(const std::string& line) {
   return process;
 }
 
+bool IsRunning(const std::vector<RecordedProcess>& processes, const std::string& name) {
+  return std::ranges::any_of(processes, [&name](const RecordedProcess& process) {
+    return process.name == name && process.Runs();
+  });
+}
+
 }  // namespace fanmill::fleet

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace fanmill::fleet {
 
@@ -31,6 +32,9 @@ struct RecordedProcess {
   std::string Line() const;
   static std::optional<RecordedProcess> Parse(const std::string& line);
 };
+
+// Returns true if one of the processes has this name, and runs.
+bool IsRunning(const std::vector<RecordedProcess>& processes, const std::string& name);
 
 }  // namespace fanmill::fleet
 

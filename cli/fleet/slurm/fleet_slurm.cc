@@ -98,12 +98,6 @@ void SayUnusedVariables(const fleet::SlurmPlan& plan) {
   }
 }
 
-bool IsRunning(const std::vector<fleet::RecordedProcess>& processes, const std::string& name) {
-  return std::ranges::any_of(processes, [&name](const fleet::RecordedProcess& process) {
-    return process.name == name && process.Runs();
-  });
-}
-
 // `fanmill allocate` may be stopped at any time.
 void StopAllocate(const fleet::ClusterRecord& record) {
   std::vector<fleet::RecordedProcess> running = record.Running();
@@ -215,7 +209,7 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
         !report.problems.empty() ||
         std::ranges::count(report.jobs, "failed", &fleet::ReportedJob::state) > 0;
     if (old->Text() != plan.Text()) {
-      if (IsRunning(record.processes(), fleet::kAllocate)) {
+      if (fleet::IsRunning(record.processes(), fleet::kAllocate)) {
         Say("the new Slurm options apply to new jobs; running jobs keep the earlier ones");
       }
       StopSlurmRequests(record);
@@ -264,7 +258,7 @@ fleet::SlurmReport SlurmReportOf(const std::string& controller) {
   fleet::SlurmReport report;
   // Another login node sees the report, but none of the processes.
   const std::vector<fleet::RecordedProcess> processes = fleet::RecordedProcesses(state);
-  if (IsRunning(processes, "controller") && !IsRunning(processes, fleet::kAllocate)) {
+  if (fleet::IsRunning(processes, "controller") && !fleet::IsRunning(processes, fleet::kAllocate)) {
     report.Add({"slurm_allocate_ended", "no jobs are requested, because fanmill allocate has ended",
                 "start it again: fanmill up"},
                true);
