@@ -87,7 +87,7 @@ Progress::Progress(Style style, std::function<ProgressFacts()> facts)
         std::unique_lock lock(mutex_);
         std::chrono::milliseconds wait = redrawn ? kFirstAfter : kPrintEvery;
         while (!changed_.wait_for(lock, wait, [this] { return over_; })) {
-          redrawn ? Draw() : Print();
+          redrawn ? Draw() : Say(ProgressLine(facts_(), kColumnsMax));
           if (redrawn) wait = kDrawEvery;
         }
       }) {}
@@ -111,7 +111,5 @@ void Progress::Draw() const {
   line_shown = std::move(line);
   std::fprintf(stderr, "\r%s\033[K", line_shown.c_str());
 }
-
-void Progress::Print() const { Say(ProgressLine(facts_(), kColumnsMax)); }
 
 }  // namespace fanmill::cli

@@ -26,7 +26,6 @@ class Progress {
 
  private:
   void Draw() const;
-  void Print() const;
 
   std::function<ProgressFacts()> facts_;
   std::mutex mutex_;

@@ -130,7 +130,7 @@ void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why
                    "its tasks until then: ", status->progress.waiting()));
 }
 
-void SayOutage(uint32_t batch, bool silent) {
+void SayIntakeOutage(uint32_t batch, bool silent) {
   Say(absl::StrCat("batch ", batch, ": the ventilator ",
                    silent ? "does not answer; the remaining tasks are sent when it answers again "
                             "(Ctrl-C cancels the batch). To find the cause: fanmill doctor"
@@ -170,7 +170,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (submit.batch.dry_run) return DryRun(*source, *spec);
   TaskValues values;
   WorkerHosts hosts;
-  TaskWords words = WordsOf(client::RecipeOf(*spec), values);
+  TaskWords words = WordsOf(client::RecipeOf(*spec), &values);
   words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   auto output =
       submit.wait ? Output::Open(submit.output, std::move(words)) : std::make_unique<Output>();
@@ -185,7 +185,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();
   (*writer)->OnFull([&](const std::string& why) { SayWhyFull(**cluster, batch, why); });
-  (*writer)->OnOutage([batch](bool silent) { SayOutage(batch, silent); });
+  (*writer)->OnOutage([batch](bool silent) { SayIntakeOutage(batch, silent); });
   if (submit.wait) {
     auto second = Connect(options);
     if (!second.ok()) return Abandon(options, **cluster, batch, second.status());

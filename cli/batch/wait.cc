@@ -7,6 +7,8 @@
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
+#include "lib/client/await.h"
+#include "lib/client/status.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -33,13 +35,20 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   return followed.ok() && followed->ended ? *followed : outcome;
 }
 
+// Waits by the controller's word alone, and waits out its silence. Says why nothing moves.
 int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
-               const std::string& timeout_text, SlurmNotices& slurm, const Reword& reword) {
+               const std::string& timeout_text, SlurmNotices& slurm,
+               const std::string& controller) {
   const auto stop = [deadline, &slurm] {
     slurm.Update();
     return SignalSeen() != 0 || Now() >= deadline;
   };
-  absl::StatusOr<client::BatchStatus> status = AwaitEnd(cluster, batch, stop, reword);
+  client::WaitingReasons reasons;
+  const auto say_reason = [&](const pb::BatchProgress& now) {
+    if (reasons.IsNew(now.waiting())) SayWaiting(now.batch(), WaitingInFleet(controller, now));
+  };
+  const absl::StatusOr<client::BatchStatus> status =
+      client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
   if (!status.ok()) return Complain(status.status());
   if (status->ended()) {
     SaySetAside(status->progress);
@@ -61,10 +70,10 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
   const Instant deadline = After(Now(), *timeout);
   SlurmNotices slurm(options.controller);
-  const Reword reword = std::bind_front(WaitingInFleet, options.controller);
   int code = kExitOk;
   for (const uint32_t batch : batches) {
-    const int of_batch = AwaitBatch(**cluster, batch, deadline, timeout_text, slurm, reword);
+    const int of_batch =
+        AwaitBatch(**cluster, batch, deadline, timeout_text, slurm, options.controller);
     if (of_batch > kExitSignalBase) return of_batch;  // else others would seem to have ended
     if (code == kExitOk) code = of_batch;
   }

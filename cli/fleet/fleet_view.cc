@@ -79,10 +79,6 @@ std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Membe
   if (RecordedProcesses(state).empty() || !IsRecordedController(state, controller)) {
     return std::nullopt;
   }
-  return ViewFleet(state, members);
-}
-
-FleetView ViewFleet(const std::string& state, const Members* members) {
   FleetView view;
   view.restarts = RecordedRestarts(state);
   // The processes of another machine are not visible here. They count as running.

@@ -41,9 +41,6 @@ struct FleetView {
 // if the controller has not replied.
 std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Members* members);
 
-// The same for the cluster in this directory.
-FleetView ViewFleet(const std::string& state, const Members* members);
-
 // Returns the problem if the cluster listens at an address that this machine no longer has.
 std::optional<FleetProblem> AddressProblem(const std::string& state);
 

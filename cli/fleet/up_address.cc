@@ -5,7 +5,7 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/launch/ports.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -74,7 +74,7 @@ fleet::Place UsablePlace(const fleet::Request& request, const fleet::Request& ty
 absl::StatusOr<std::string> AddressSeenByWorkers(const fleet::Request& request,
                                                  const fleet::SshOptions& ssh) {
   if (!request.hosts.empty()) return fleet::AddressSeenBy(request.hosts, ssh, HooksOfCommand());
-  if (request.slurm.has_value()) return AddressSeenBySlurm(*request.slurm);
+  if (request.slurm.has_value()) return fleet::SlurmOf(*request.slurm).AddressSeenByNodes();
   return kLoopback;
 }
 

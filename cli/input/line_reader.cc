@@ -89,10 +89,6 @@ bool LineReader::HasReturnsOnly() const {
 absl::StatusOr<Got> LineReader::Take(size_t end, size_t next, std::string_view& line) {
   line = std::string_view(buffer_.get() + begin_, end - begin_);
   begin_ = looked_ = next;
-  return Check(line);
-}
-
-absl::StatusOr<Got> LineReader::Check(std::string_view& line) {
   ++lines_;
   const bool is_text = end_mark_ != '\0';
   const bool is_first = lines_ == 1 && rules_ != InputRules::kFirst;

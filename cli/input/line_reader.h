@@ -62,7 +62,6 @@ class LineReader {
 
  private:
   absl::StatusOr<Got> Take(size_t end, size_t next, std::string_view& line);
-  absl::StatusOr<Got> Check(std::string_view& line);
   bool IsEmptyText() const;
   bool HasReturnsOnly() const;
   absl::Status Read(Duration timeout);

@@ -275,12 +275,6 @@ absl::Status TaskSource::AddTo(client::BatchWriter& writer,
     return writer.AddRange(range_->first + static_cast<int64_t>(there) * range_->step, range_->step,
                            range_->count - there);
   }
-  return AddOneByOne(writer, interrupted, on_task);
-}
-
-absl::Status TaskSource::AddOneByOne(client::BatchWriter& writer,
-                                     const std::function<bool()>& interrupted,
-                                     const OnTask& on_task) {
   Task task;
   Duration patience = kInterruptedWithin;
   while (!interrupted()) {

@@ -73,8 +73,6 @@ class TaskSource {
   absl::Status MakeTask(Task& task);
   void NoteQuotes();
   absl::StatusOr<std::optional<Duration>> TakeCostOfTask();
-  absl::Status AddOneByOne(client::BatchWriter& writer, const std::function<bool()>& interrupted,
-                           const OnTask& on_task);
 
   FileDescriptor file_;  // what source_ reads; none: stdin, or nothing
   std::unique_ptr<ValueSource> source_;

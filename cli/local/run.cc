@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -51,7 +52,8 @@ absl::Status CheckStdin(const RunOptions& options) {
 RunFacts FactsOf(const CommandLine& line, const RunOptions& options) {
   RunFacts facts;
   facts.words = line.words;
-  facts.directory = WorkingDirectory();
+  std::error_code error;  // the directory may be gone
+  facts.directory = std::filesystem::current_path(error);
   facts.began_s = std::time(nullptr);
   facts.durability = line.Names("--state") ? Durability::kFull : Durability::kOs;
   facts.token = client::BatchToken::New();

@@ -116,8 +116,7 @@ absl::StatusOr<RunOptions> RunOptions::FromWords(std::vector<std::string> words)
   AddClusterOptions(app, cluster);
   RunOptions options;
   options.AddTo(*app.AddSubcommand("run"));
-  options.batch.command = TakeCommandWords(app, words);
-  const std::vector<std::string> command = options.batch.command;
+  const std::vector<std::string> command = TakeCommandWords(app, words);
   if (const Parsed parsed = Parse(app, std::move(words)); !parsed.error.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "this version of Fanmill does not accept the command line of the run: ", parsed.error));

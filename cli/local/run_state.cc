@@ -134,11 +134,6 @@ absl::Status KeepOrder(RunOrder& order) {
   return absl::OkStatus();
 }
 
-std::string WorkingDirectory() {
-  std::error_code error;
-  return fs::current_path(error).string();
-}
-
 std::string AbsolutePath(const std::string& path) {
   std::error_code error;
   return path.empty() ? path : fs::absolute(path, error).lexically_normal().string();

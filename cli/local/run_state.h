@@ -17,9 +17,7 @@ std::vector<std::string> StatesWithRuns(const std::string& state);
 // goes on in memory, which is said once; unless a place was named: then that is an error.
 absl::Status KeepOrder(RunOrder& order);
 
-// Of this process; empty: it has none any more.
-std::string WorkingDirectory();
-// Seen from there; empty stays empty.
+// Seen from the working directory; empty stays empty.
 std::string AbsolutePath(const std::string& path);
 
 // What the exit code of a run says about it, for a list: "interrupted by SIGINT".

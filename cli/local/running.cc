@@ -149,7 +149,7 @@ int Running::ShowOnly() {
 
 int Running::BeginIn(EmbeddedCluster& cluster) {
   if (absl::Status found = FindProgram(spec_); !found.ok()) return Complain(found);
-  words_ = WordsOf(client::RecipeOf(spec_), values_);
+  words_ = WordsOf(client::RecipeOf(spec_), &values_);
   absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
   if (!output.ok()) return Complain(output.status());
   if (absl::Status opened = OpenReportFile(); !opened.ok()) return Complain(opened);

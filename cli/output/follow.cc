@@ -9,9 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/output/reading_pause.h"
-#include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/details_reader.h"
+#include "lib/client/outage.h"
+#include "lib/client/status.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -182,16 +183,6 @@ std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, ui
   const absl::StatusOr<pb::BatchDetails> details =
       client::ReadDetails(cluster, batch, pb::DetailsRequest::FAILURES);
   return details.ok() ? std::optional(CausesOf(*details)) : std::nullopt;
-}
-
-absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
-                                             const std::function<bool()>& stop,
-                                             const Reword& reword) {
-  client::WaitingReasons reasons;
-  const auto say_reason = [&](const pb::BatchProgress& status) {
-    if (reasons.IsNew(status.waiting())) SayWaiting(status.batch(), reword(status));
-  };
-  return client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
 }
 
 void SayOutage(uint32_t batch, const char* server, bool silent) {

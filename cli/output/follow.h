@@ -16,9 +16,6 @@
 
 namespace fanmill::cli {
 
-// Returns the text to print for the reason why a batch waits.
-using Reword = std::function<std::string(const pb::BatchProgress&)>;
-
 // Whoever watches a batch being followed; each may be left out. All are called by the thread that
 // follows.
 struct Watch {
@@ -28,7 +25,8 @@ struct Watch {
   // Why no more is read, since the output is full, or why nothing moves; empty: it goes on. Without
   // this it is said on stderr, and so is, in any case, what is the matter where nothing moves.
   std::function<void(const std::string& why, pb::WaitKind)> on_pause = nullptr;
-  Reword reword = &pb::BatchProgress::waiting;
+  // Returns the text to print for the reason why a batch waits.
+  std::function<std::string(const pb::BatchProgress&)> reword = &pb::BatchProgress::waiting;
   // The batch was just opened: its sink is waited for though it has never answered.
   bool is_new = false;
   // Only tasks that failed are read, and the sink goes on treating the results as unread.
@@ -60,12 +58,6 @@ struct Followed {
 // kFailedPrecondition, with what became of the batch, when the cluster was shut down meanwhile.
 absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output& output,
                                 const Watch& watch);
-
-// Until the end or `stop`, by the controller's word alone: no result is read. Says likewise why
-// nothing moves, and waits out the controller's silence.
-absl::StatusOr<client::BatchStatus> AwaitEnd(client::Cluster& cluster, uint32_t batch,
-                                             const std::function<bool()>& stop,
-                                             const Reword& reword = &pb::BatchProgress::waiting);
 
 // Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
 // or does not reply.

@@ -19,14 +19,14 @@ class Following {
   // `on_over` is called by the thread, last.
   Following(std::unique_ptr<client::Cluster> cluster, uint32_t batch, Output& output, Watch watch,
             std::function<void()> on_over = nullptr)
-      : cluster_(std::move(cluster)), watch_(std::move(watch)), on_over_(std::move(on_over)) {
-    Watch watched = watch_;
-    watched.stop = [this] { return stop_ || (watch_.stop && watch_.stop()); };
-    thread_ = std::thread([this, batch, &output, watched = std::move(watched)] {
-      followed_ = Follow(*cluster_, batch, output, watched);
-      over_ = true;
-      if (on_over_) on_over_();
-    });
+      : cluster_(std::move(cluster)) {
+    watch.stop = [this, stop = watch.stop] { return stop_ || (stop && stop()); };
+    thread_ =
+        std::thread([this, batch, &output, watch = std::move(watch), on_over = std::move(on_over)] {
+          followed_ = Follow(*cluster_, batch, output, watch);
+          over_ = true;
+          if (on_over) on_over();
+        });
   }
   ~Following() {
     stop_ = true;
@@ -44,8 +44,6 @@ class Following {
 
  private:
   std::unique_ptr<client::Cluster> cluster_;
-  const Watch watch_;
-  const std::function<void()> on_over_;
   std::atomic<bool> stop_{false};
   std::atomic<bool> over_{false};
   absl::StatusOr<Followed> followed_ = absl::UnknownError("not followed yet");

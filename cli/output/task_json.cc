@@ -19,11 +19,6 @@ std::string Dump(const Json& json) {
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-std::string DumpInner(std::string_view text) {
-  const std::string quoted = Dump(Json(std::string(text)));
-  return quoted.substr(1, quoted.size() - 2);
-}
-
 // How many of the last bytes begin a UTF-8 character that goes on after them.
 size_t CutCharacterBytes(std::string_view text) {
   for (size_t back = 1; back < kUtf8CharacterBytesMax && back <= text.size(); ++back) {
@@ -76,7 +71,8 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
 
 std::string JsonString::Take(std::string_view text) {
   is_exact_ = is_exact_ && IsUtf8(text);
-  return DumpInner(text);
+  const std::string quoted = Dump(Json(std::string(text)));
+  return quoted.substr(1, quoted.size() - 2);  // without its quotes
 }
 
 std::string JsonString::Next(std::string_view piece) {

@@ -18,8 +18,9 @@ std::vector<std::string> Unpacked(std::string_view payload) {
 
 }  // namespace
 
-TaskWords WordsOf(const Recipe& recipe) {
+TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads) {
   TaskWords words;
+  words.payloads = payloads;
   words.names = recipe.names;
   if (recipe.packed) words.split = Unpacked;
   words.is_tool = recipe.is_tool;
@@ -31,12 +32,6 @@ TaskWords WordsOf(const Recipe& recipe) {
   words.command = [command](uint64_t task, uint32_t slot, std::string_view payload) {
     return command->CommandLine(payload, task + 1, slot);
   };
-  return words;
-}
-
-TaskWords WordsOf(const Recipe& recipe, TaskValues& payloads) {
-  TaskWords words = WordsOf(recipe);
-  words.payloads = &payloads;
   return words;
 }
 

@@ -48,8 +48,7 @@ struct TaskWords {
 };
 
 // Of a batch whose commands, if it has any, are made from that.
-TaskWords WordsOf(const Recipe& recipe);
-TaskWords WordsOf(const Recipe& recipe, TaskValues& payloads);
+TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads = nullptr);
 
 }  // namespace fanmill::cli
 

@@ -55,19 +55,17 @@ absl::Status ReadHostFile(const std::string& file, std::vector<fleet::Host>& hos
   return absl::InvalidArgumentError(absl::StrCat(name, " lists no hosts"));
 }
 
-std::string CheckSetting(std::string& value) { return fleet::CheckHostSetting(value); }
-
 void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
   app.AddOption("--setup", worker.setup,
                 "run these commands in a login shell before each worker starts, for example "
                 "'module load x; . env/bin/activate'")
       ->Check(NotEmpty)
-      ->Check(CheckSetting)
+      ->Check(fleet::CheckHostSetting)
       ->ValueName("COMMANDS");
   for (const fleet::WorkerOption& each : fleet::kWorkerOptions) {
     const auto takes = each.is_repeatable ? Option::Takes::kManyValues : Option::Takes::kOneValue;
     Option* const option = app.Add(each.name, takes, each.help);
-    option->Check(NotEmpty)->Check(CheckSetting)->ValueName(each.value_name);
+    option->Check(NotEmpty)->Check(fleet::CheckHostSetting)->ValueName(each.value_name);
     if (option->value_name == "SIZE") option->Check(Bytes(1, uint64_t{1} << 40));
     option->store = [&worker, name = each.name](const Option::Values& values) {
       for (const std::string& value : values) {
@@ -130,7 +128,7 @@ void HostOptions::AddTo(CommandSpec& app) {
   app.AddOption("--host-dir", dir,
                 "keep the worker program, the key and the log below this directory of each host")
       ->Check(NotEmpty)
-      ->Check(CheckSetting)
+      ->Check(fleet::CheckHostSetting)
       ->Default("~/.cache")
       ->ValueName("DIR");
   AddRouteOptions(app, *this);
@@ -222,7 +220,7 @@ absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Durati
 }
 
 fleet::LaunchHooks HooksOfCommand() {
-  return {[] { return SignalSeen() != 0; }, [](const std::string& line) { Say(line); }};
+  return {[] { return SignalSeen() != 0; }, Say};
 }
 
 }  // namespace fanmill::cli

@@ -116,10 +116,6 @@ void ClusterRecord::AllowInterruption() const {
   (void)WriteAllAt(lock_.get(), RecordedProcess::Of(getpid(), "holder").Line() + "\n", 0);
 }
 
-std::string ClusterRecord::HostFile() const { return state_ + kHostFile; }
-
-std::string ClusterRecord::ProcessFile() const { return state_ + kProcessFile; }
-
 std::vector<RecordedProcess> ClusterRecord::Running() const {
   std::vector<RecordedProcess> running;
   for (const RecordedProcess& process : processes_) {
@@ -135,7 +131,7 @@ absl::Status ClusterRecord::Add(RecordedProcess process) {
     *earlier = std::move(process);
     return Write();
   }
-  const std::string name = ProcessFile();
+  const std::string name = state_ + kProcessFile;
   const FileDescriptor file(
       open(name.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600));
   const std::string line = process.Line() + "\n";
@@ -154,23 +150,25 @@ absl::Status ClusterRecord::Write() const {
   std::vector<std::string> lines;
   lines.reserve(processes_.size());
   for (const RecordedProcess& process : processes_) lines.push_back(process.Line());
-  return WriteRecordLines(ProcessFile(), lines);
+  return WriteRecordLines(state_ + kProcessFile, lines);
 }
 
 void ClusterRecord::Clear() {
   processes_.clear();
   for (const std::string& file :
-       {ProcessFile(), AddressFile(), KeyFile(), absl::StrCat(state_, "/", kMachineFile)}) {
+       {state_ + kProcessFile, AddressFile(), KeyFile(), absl::StrCat(state_, "/", kMachineFile)}) {
     unlink(file.c_str());
   }
 }
 
 std::string ClusterRecord::address() const { return FirstRecordLine(AddressFile()); }
 
-absl::Status ClusterRecord::PutHost(const Host& host) { return PutInto(hosts_, host, HostFile()); }
+absl::Status ClusterRecord::PutHost(const Host& host) {
+  return PutInto(hosts_, host, state_ + kHostFile);
+}
 
 absl::Status ClusterRecord::DropHost(const std::string& name) {
-  return DropFrom(hosts_, name, HostFile());
+  return DropFrom(hosts_, name, state_ + kHostFile);
 }
 
 absl::Status ClusterRecord::PutReachedHost(const Host& host) {

@@ -79,9 +79,7 @@ class ClusterRecord {
  private:
   ClusterRecord(std::string state, FileDescriptor lock)
       : state_(std::move(state)), lock_(std::move(lock)) {}
-  std::string HostFile() const;
   std::string EndedWorkerFile() const { return state_ + "/ended_workers"; }
-  std::string ProcessFile() const;
   absl::Status Write() const;
 
   std::string state_;

@@ -79,7 +79,7 @@ absl::StatusOr<std::string> SharedFolderOf(const std::string& typed) {
 absl::Status CheckNodesReach(const fleet::SlurmPlan& plan, const std::string& controller) {
   const absl::StatusOr<Address> address = ParseAddress(controller, kControlPort);
   if (!address.ok() || !IsLocal(*address)) return address.status();
-  return CheckSeenAsLocal(*address, AddressSeenBySlurm(plan),
+  return CheckSeenAsLocal(*address, fleet::SlurmOf(plan).AddressSeenByNodes(),
                           "Slurm's nodes: fanmill down, then fanmill up --slurm without a loopback "
                           "address in --address or --listen; its batches continue");
 }
@@ -176,10 +176,6 @@ std::optional<fleet::SlurmPlan> RecordedSlurm(const std::string& state) {
   const std::string text = fleet::RecordText(PlanFileIn(state));
   if (text.empty()) return std::nullopt;
   return fleet::SlurmPlan::Parse(text);
-}
-
-absl::StatusOr<std::string> AddressSeenBySlurm(const fleet::SlurmPlan& plan) {
-  return fleet::SlurmOf(plan).AddressSeenByNodes();
 }
 
 absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan plan,

@@ -41,9 +41,6 @@ struct SlurmOptions {
 // if there is none.
 std::optional<fleet::SlurmPlan> RecordedSlurm(const std::string& state);
 
-// The address of this machine that Slurm's compute nodes see.
-absl::StatusOr<std::string> AddressSeenBySlurm(const fleet::SlurmPlan& plan = {});
-
 // Checks the request, which may be the recorded one, and puts it on record for `fanmill allocate`.
 // Jobs of an earlier, different request are cancelled if they still wait. Stops `fanmill allocate`
 // if it has to start again. `controller`: where it listens.

@@ -15,7 +15,7 @@ TEST(TaskWords, OfOneValueAreThatAndTheCommandOfIt) {
   TaskValues payloads;
   Recipe recipe;
   recipe.words = {"echo", "{}", "{#}", "{%}"};
-  const TaskWords words = WordsOf(recipe, payloads);
+  const TaskWords words = WordsOf(recipe, &payloads);
   EXPECT_EQ(words.payloads, &payloads);
   EXPECT_THAT(words.ValuesOf("a b"), ElementsAre("a b"));
   const std::string payload = "a b";
@@ -29,7 +29,7 @@ TEST(TaskWords, OfSeveralValuesAreAllOfThem) {
   recipe.words = {"echo", "{size}-{name}"};
   recipe.packed = true;
   recipe.names = {"name", "size"};
-  const TaskWords words = WordsOf(recipe, payloads);
+  const TaskWords words = WordsOf(recipe, &payloads);
   std::string payload;
   PackValue("a b", payload);
   PackValue("7", payload);
@@ -41,7 +41,7 @@ TEST(TaskWords, OfSeveralValuesAreAllOfThem) {
 TEST(TaskWords, OfAHandlerWithoutACommandAreTheValuesAlone) {
   TaskValues payloads;
   const std::string payload = "50";
-  EXPECT_EQ(WordsOf(Recipe(), payloads).CommandOf(Ended(0), &payload), "");
+  EXPECT_EQ(WordsOf(Recipe(), &payloads).CommandOf(Ended(0), &payload), "");
 }
 
 }  // namespace
