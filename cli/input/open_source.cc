@@ -11,13 +11,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
-#include "cli/input/filled_source.h"
 #include "cli/input/grouped_source.h"
 #include "cli/input/jsonl_source.h"
-#include "cli/input/line_source.h"
+#include "cli/input/line_reader.h"
 #include "cli/input/list_source.h"
 #include "cli/input/names.h"
-#include "cli/input/number_source.h"
 #include "cli/input/table_header.h"
 #include "cli/input/table_source.h"
 #include "lib/client/value_reader.h"
@@ -30,6 +28,69 @@ namespace fanmill::cli {
 namespace {
 
 constexpr size_t kSpareCommandBytes = 4096;  // for the variables that each task is given, and more
+
+// LineSource: each line is one value. Refuses a first line that seems to be several.
+class LineSource : public ValueSource {
+ public:
+  explicit LineSource(LineReader lines) : lines_(std::move(lines)) {}
+
+  absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override {
+    values.resize(1);
+    const absl::StatusOr<Got> got = lines_.Next(timeout, values[0]);
+    const bool is_first = got.ok() && *got == Got::kOne && lines_.lines() == 1;
+    if (!is_first || !lines_.HasStrayReturn(values[0])) return got;
+    return absl::InvalidArgumentError(
+        absl::StrCat(Where(), " ", kConvertReturns,
+                     ". If it belongs to the value, end the values in NUL and add -0"));
+  }
+  std::string Where() const override { return lines_.Where(); }
+
+ private:
+  LineReader lines_;
+};
+
+// NumberSource: the numbers of a range, one by one, where they cannot go as a range.
+class NumberSource : public ValueSource {
+ public:
+  explicit NumberSource(const ArrayRange& range) : range_(range) {}
+
+  absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override {
+    if (given_ == range_.count) return Got::kEnd;
+    text_ = std::to_string(range_.first + static_cast<int64_t>(given_) * range_.step);
+    ++given_;
+    values.assign(1, text_);
+    return Got::kOne;
+  }
+  std::string Where() const override { return "number " + text_ + " of --array"; }
+
+ private:
+  ArrayRange range_;
+  uint64_t given_ = 0;
+  std::string text_;
+};
+
+// FilledSource: the values of another source, without those of blank lines (-r).
+class FilledSource : public ValueSource {
+ public:
+  // A value of nothing but `blanks` counts as none.
+  FilledSource(std::unique_ptr<ValueSource> source, std::string_view blanks)
+      : source_(std::move(source)), blanks_(blanks) {}
+
+  absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override {
+    const auto is_blank = [this](std::string_view value) {
+      return value.find_first_not_of(blanks_) == std::string_view::npos;
+    };
+    while (true) {
+      absl::StatusOr<Got> got = source_->Next(timeout, values);
+      if (!got.ok() || *got != Got::kOne || !std::ranges::all_of(values, is_blank)) return got;
+    }
+  }
+  std::string Where() const override { return source_->Where(); }
+
+ private:
+  std::unique_ptr<ValueSource> source_;
+  std::string_view blanks_;
+};
 
 absl::StatusOr<FileDescriptor> OpenFile(const std::string& path) {
   const auto failed = [&path](const std::string& why) {
