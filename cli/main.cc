@@ -13,6 +13,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "lib/core/printable.h"
+#include "lib/flags/checks.h"
 #include "lib/flags/help.h"
 #include "lib/flags/man_page.h"
 #include "lib/flags/parse.h"
@@ -67,6 +68,17 @@ void LetOutputWait() {
     const int flags = fcntl(fd, F_GETFL);
     if (flags >= 0 && (flags & O_NONBLOCK) != 0) fcntl(fd, F_SETFL, flags & ~O_NONBLOCK);
   }
+}
+
+// --completion bash|zsh prints the script and ends like --help.
+void AddCompletionFlag(CommandSpec& app) {
+  Option* option = app.Add("--completion", Option::Takes::kOneValue,
+                           "print the completion script for this shell. To load it: source "
+                           "<(fanmill --completion bash)");
+  option->reply = [&app](const CommandSpec& chosen, const std::string& shell) {
+    return shell == "bash" ? BashCompletion(app) : ZshCompletion(app);
+  };
+  OneOf(option, {"bash", "zsh"});
 }
 
 // In the order of --help, where the newcomer begins at the top.

@@ -5,7 +5,6 @@
 #define FANMILL_CLI_BASE_COMPLETION_H_
 
 #include <string>
-#include <vector>
 
 #include "lib/flags/command_spec.h"
 
@@ -14,9 +13,6 @@ namespace fanmill::cli {
 // Scripts that can be sourced, or installed where the shell looks for completions.
 std::string BashCompletion(const CommandSpec& app);
 std::string ZshCompletion(const CommandSpec& app);
-
-// --completion bash|zsh prints the script and ends like --help.
-void AddCompletionFlag(CommandSpec& app);
 
 }  // namespace fanmill::cli
 

@@ -7,12 +7,12 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/base/foreign_options.h"
 #include "cli/local/halt.h"
-#include "cli/local/slot_count.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -53,6 +53,23 @@ absl::Status CheckOwnHandler(const BatchOptions& batch) {
 }
 
 }  // namespace
+
+std::optional<uint32_t> ParseSlotCount(std::string text, uint32_t cpus) {
+  const bool percent = text.ends_with('%');
+  const char sign = !percent && (text.starts_with('+') || text.starts_with('-')) ? text[0] : '\0';
+  if (percent) text.pop_back();
+  if (sign != '\0') text.erase(0, 1);
+  uint32_t number = 0;
+  const bool digits = text.find_first_not_of("0123456789") == text.npos;
+  if (!digits || !absl::SimpleAtoi(text, &number)) return std::nullopt;
+  int64_t count = number;
+  if (percent) count = count * cpus / 100;
+  if (sign == '+') count = cpus + count;
+  if (sign == '-') count = cpus - count;
+  if (percent || sign != '\0') count = std::max<int64_t>(count, 1);
+  if (count < 1 || count > int64_t{kSlotsPerWorkerMax}) return std::nullopt;
+  return static_cast<uint32_t>(count);
+}
 
 Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default) {
   return app

@@ -3,6 +3,7 @@
 #define FANMILL_CLI_LOCAL_RUN_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -12,6 +13,11 @@
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
+
+// How many tasks at a time, as a person says it: "8", "+1" and "-1" (more or fewer than there are
+// CPUs), "50%" (of the CPUs). What is said by the CPUs gives at least 1. None: it is no such text,
+// or too many.
+std::optional<uint32_t> ParseSlotCount(std::string text, uint32_t cpus);
 
 // -j. `by_default`: how many tasks run at once without it, for the help.
 Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default);

@@ -1,6 +1,6 @@
-#include "cli/local/slot_count.h"
-
 #include <gtest/gtest.h>
+
+#include "cli/local/run_options.h"
 
 namespace fanmill::cli {
 namespace {
