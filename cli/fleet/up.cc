@@ -12,7 +12,6 @@
 #include "cli/base/stdout.h"
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/plan_text.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
@@ -192,8 +191,7 @@ int ShowPlan(const UpOptions& options, const fleet::Request& typed) {
   const std::string id = fleet::RecordedId(options.state);
   plan.journals = LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
   plan.listen = PlannedListen(options.state, requests->all, typed);
-  const std::vector<PlannedPart> parts = PartsOf(plan, requests->all.hosts);
-  return PrintOut(options.json ? ToJson(parts) : ToText(parts));
+  return PrintOut(PlanText(plan, requests->all.hosts, options.json));
 }
 
 int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Requests& requests,

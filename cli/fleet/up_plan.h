@@ -4,6 +4,7 @@
 #define FANMILL_CLI_FLEET_UP_PLAN_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "cli/fleet/launch/parts.h"
@@ -27,6 +28,11 @@ std::string LocalJournals(const std::string& state, const std::string& cluster);
 // directory lead there, so that `fanmill verify` finds the journals.
 absl::Status PlaceJournals(const fleet::ClusterRecord& record, const std::string& last_machine,
                            fleet::ClusterSettings& settings, fleet::Plan& plan);
+
+// Returns the command lines that `fanmill up` would run, for --dry-run: a line for each, as a shell
+// reads it, or a JSON list of objects with the fields name, argv and, on another machine, host.
+// REQUIRES: plan.listen is an address.
+std::string PlanText(const fleet::Plan& plan, const std::vector<fleet::Host>& hosts, bool json);
 
 }  // namespace fanmill::cli
 
