@@ -1,5 +1,5 @@
 # Starts and ends the processes of a cluster. Uses the client library; knows no role from inside.
-add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc hosts/host_failures.cc
+add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   hosts/host_list.cc hosts/host_workers.cc hosts/program_folder.cc hosts/relays.cc hosts/remote.cc
   hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
   launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/fleet/hosts/host_failures.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/cluster_record.h"

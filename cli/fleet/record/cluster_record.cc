@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cli/fleet/record/record_file.h"
 #include "cli/fleet/record/record_machine.h"
 #include "lib/net/address.h"
@@ -24,6 +25,7 @@ namespace {
 
 constexpr char kProcessFile[] = "/pids";
 constexpr char kHostFile[] = "/hosts";
+constexpr char kHostFailureFile[] = "/host_failures";
 constexpr Duration kInterruptionPatience = Seconds(5);
 constexpr Duration kLockRetry = Millis(10);
 
@@ -239,6 +241,26 @@ bool IsRecordedController(const std::string& state, const std::string& controlle
 
 bool HasShutDown(const std::string& state) {
   return access((state + "/controller/shut_down").c_str(), F_OK) == 0;
+}
+
+HostFailures ReadHostFailures(const std::string& state) {
+  HostFailures failures;
+  for (const std::string& line : RecordLines(state + kHostFailureFile)) {
+    const size_t space = line.find(' ');
+    if (space != line.npos) failures[line.substr(0, space)] = line.substr(space + 1);
+  }
+  return failures;
+}
+
+absl::Status UpdateHostFailures(const std::string& state, const HostFailures& news) {
+  HostFailures failures = ReadHostFailures(state);
+  for (const auto& [host, reason] : news) failures[host] = reason;
+  std::string text;
+  for (const auto& [host, reason] : failures) {
+    if (reason.empty()) continue;
+    absl::StrAppend(&text, host, " ", absl::StrReplaceAll(reason, {{"\n", " "}}), "\n");
+  }
+  return ReplaceFile(state + kHostFailureFile, text, /*synced=*/false);
 }
 
 }  // namespace fanmill::fleet

@@ -6,6 +6,7 @@
 //   log/NAME.log   what each process writes
 //   hosts          the other hosts of the cluster, a line for each: HOST [SETTING=VALUE...]
 //   reached_hosts  likewise, where a worker, a relay or the key may still be
+//   host_failures  a line for each host that got no worker: HOST REASON
 //   ssh            the command that reaches the hosts; ssh_directory names its working directory
 //   relays         the relays and tunnels on this machine (relays.h)
 //   ended_workers  a name on each line: they ended without a controller, which may still list them
@@ -15,6 +16,7 @@
 #define FANMILL_CLI_FLEET_RECORD_CLUSTER_RECORD_H_
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -102,6 +104,14 @@ client::Options RecordedClient(const std::string& state);
 bool IsRecordedController(const std::string& state, const std::string& controller);
 // Returns true if the last controller has ended because of a shutdown.
 bool HasShutDown(const std::string& state);
+
+// The last reason for which each host got no worker.
+using HostFailures = std::map<std::string, std::string>;  // the reason, by the host's name
+HostFailures ReadHostFailures(const std::string& state);
+
+// Replaces the entries of the hosts in `news`. An empty reason deletes the host's entry.
+// REQUIRES: the caller has the cluster's record open.
+absl::Status UpdateHostFailures(const std::string& state, const HostFailures& news);
 
 }  // namespace fanmill::fleet
 

@@ -15,7 +15,6 @@
 #include <string>
 #include <vector>
 
-#include "cli/fleet/hosts/host_failures.h"
 #include "cli/fleet/hosts/remote.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/record/cluster_record.h"
