@@ -22,6 +22,7 @@
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
+namespace {
 
 constexpr char kHttpLibrary[] = "libmicrohttpd.so.12";
 
@@ -50,8 +51,6 @@ struct HttpLibrary {
 #undef FANMILL_HTTP_FUNCTION
 };
 
-namespace {
-
 // The library takes half of it to read the request. The other half holds a copy of the cookies, a
 // record for each of them, and the headers of the reply.
 constexpr size_t kConnectionBytesMax = 8 * dashboard::kRequestBytesMax;
@@ -78,19 +77,18 @@ absl::StatusOr<FileDescriptor> ListenOnLoopback(uint16_t& port) {
   return listener;
 }
 
-}  // namespace
-
-class HttpServer::Service {
+class Service final : public HttpServer {
  public:
-  Service(FileDescriptor listener, std::string key)
-      : listener_(std::move(listener)), guard_(std::move(key)) {}
-  ~Service() {
+  Service(FileDescriptor listener, uint16_t port, std::string key)
+      : listener_(std::move(listener)), port_(port), guard_(std::move(key)) {}
+  ~Service() override {
     if (daemon_ != nullptr) library_.stop_daemon(daemon_);
   }
 
   bool has_library() const { return library_.is_complete; }
+  uint16_t port() const override { return port_; }
 
-  void Publish(std::string state, std::string metrics) {
+  void Publish(std::string state, std::string metrics) override {
     const std::lock_guard lock(mutex_);
     state_ = std::move(state);
     metrics_ = std::move(metrics);
@@ -184,6 +182,7 @@ class HttpServer::Service {
 
   const HttpLibrary library_;
   const FileDescriptor listener_;
+  const uint16_t port_;
   MHD_Daemon* daemon_ = nullptr;
   dashboard::RequestGuard guard_;  // of the library's thread
 
@@ -193,24 +192,17 @@ class HttpServer::Service {
   std::map<int, Instant> deadlines_;  // of the connections, by socket
 };
 
+}  // namespace
+
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(uint16_t port, std::string key) {
   absl::StatusOr<FileDescriptor> listener = ListenOnLoopback(port);
   if (!listener.ok()) return listener.status();
-  auto service = std::make_unique<Service>(*std::move(listener), std::move(key));
+  auto service = std::make_unique<Service>(*std::move(listener), port, std::move(key));
   if (!service->has_library()) {
     return absl::UnavailableError(
         absl::StrCat("cannot load ", kHttpLibrary, "; install it (on Debian: libmicrohttpd12)"));
   }
-  return std::unique_ptr<HttpServer>(new HttpServer(port, std::move(service)));
-}
-
-HttpServer::HttpServer(uint16_t port, std::unique_ptr<Service> service)
-    : port_(port), service_(std::move(service)) {}
-
-HttpServer::~HttpServer() = default;
-
-void HttpServer::Publish(std::string state, std::string metrics) {
-  service_->Publish(std::move(state), std::move(metrics));
+  return service;
 }
 
 }  // namespace fanmill::cli

@@ -21,18 +21,11 @@ class HttpServer {
  public:
   // Port 0 chooses a free one. Connections wait until the first call of Publish.
   static absl::StatusOr<std::unique_ptr<HttpServer>> Listen(uint16_t port, std::string key);
-  ~HttpServer();
+  virtual ~HttpServer() = default;
 
-  uint16_t port() const { return port_; }
+  virtual uint16_t port() const = 0;
   // Also ends the connections that have exceeded their time, so call it regularly.
-  void Publish(std::string state, std::string metrics);
-
- private:
-  class Service;
-  HttpServer(uint16_t port, std::unique_ptr<Service> service);
-
-  const uint16_t port_;
-  const std::unique_ptr<Service> service_;
+  virtual void Publish(std::string state, std::string metrics) = 0;
 };
 
 }  // namespace fanmill::cli
