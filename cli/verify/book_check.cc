@@ -1,20 +1,11 @@
 #include "cli/verify/book_check.h"
 
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 
 namespace fanmill::verify {
 namespace {
-
-void TellOfBook(Rule rule, const Row& row, std::string what, Findings& findings) {
-  findings.Add({.rule = rule,
-                .file = File::kBook,
-                .row = row.sequence,
-                .batch = row.batch,
-                .what = std::move(what)});
-}
 
 // Why it is no row of a book; null: it is one.
 const char* WhyUnreadable(const Row& row, pb::BookRecord& record) {
@@ -48,7 +39,7 @@ const BookBatch* BookCheck::Find(uint32_t batch) const {
 
 void BookCheck::Take(const Row& row, Findings& findings) {
   if (const char* why = WhyUnreadable(row, record_)) {
-    return TellOfBook(Rule::kUnreadable, row, why, findings);
+    return findings.Add(Rule::kUnreadable, File::kBook, row, why);
   }
   if (record_.has_batch()) batches_.try_emplace(row.batch);
   if (record_.has_report()) Report(row, findings);
@@ -75,8 +66,8 @@ void BookCheck::Report(const Row& row, Findings& findings) {
   }
   if (!wanted_.Has(row.batch)) return;
   if (IsTheSame(report.summary(), batch.summary) && report.phase() == batch.phase) return;
-  TellOfBook(Rule::kCounts, row,
-             absl::StrCat("the report differs from the one in row ", batch.report_row), findings);
+  findings.Add(Rule::kCounts, File::kBook, row,
+               absl::StrCat("the report differs from the one in row ", batch.report_row));
 }
 
 }  // namespace fanmill::verify

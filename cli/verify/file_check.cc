@@ -13,11 +13,7 @@ bool FileCheck::Take(const Row& row, Findings& findings) {
   Skip(next_, row.sequence);
   next_ = row.sequence + 1;
   if (!row.sound) {
-    findings.Add({.rule = Rule::kDamaged,
-                  .file = file_,
-                  .row = row.sequence,
-                  .batch = row.batch,
-                  .what = "the row is damaged: its checksum does not match"});
+    findings.Add(Rule::kDamaged, file_, row, "the row is damaged: its checksum does not match");
     return false;
   }
   batches_.insert(row.batch);

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "cli/verify/row.h"
+
 namespace fanmill::verify {
 
 enum class File { kBook, kManifest, kLedger };
@@ -52,6 +54,10 @@ class Findings {
   static constexpr uint64_t kShownMax = 5;  // of one rule in one batch
 
   void Add(Finding finding);
+  void Add(Rule rule, File file, const Row& row, std::string what,
+           std::optional<uint64_t> task = {}) {
+    Add({rule, file, row.sequence, row.batch, task, std::move(what)});
+  }
 
   const std::vector<Finding>& shown() const { return shown_; }
   bool empty() const { return shown_.empty(); }

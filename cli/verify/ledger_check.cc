@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
@@ -13,16 +12,6 @@
 
 namespace fanmill::verify {
 namespace {
-
-void Tell(Rule rule, const Row& row, std::optional<uint64_t> task, std::string what,
-          Findings& findings) {
-  findings.Add({.rule = rule,
-                .file = File::kLedger,
-                .row = row.sequence,
-                .batch = row.batch,
-                .task = task,
-                .what = std::move(what)});
-}
 
 const char* StreamName(uint32_t stream) { return stream == 1 ? "stdout" : "stderr"; }
 
@@ -108,29 +97,22 @@ void LedgerCheck::TakeReleased(const Row& row) {
 void LedgerCheck::Take(const Row& row, Findings& findings) {
   if (!wanted_.Has(row.batch) && row.batch != 0) return;
   const char* why = row.is_frame ? WhyUnreadable(row, envelope_) : WhyUnreadable(row, record_);
-  if (why != nullptr) return Tell(Rule::kUnreadable, row, {}, why, findings);
+  if (why != nullptr) return findings.Add(Rule::kUnreadable, File::kLedger, row, why);
   if (row.batch == 0) {  // a ventilator's epoch, or what stays of a batch
     forgot_ |= record_.has_forgotten() || record_.has_released();
     return;
   }
-  if (row.is_frame) {
-    TakeFrame(row, findings);
-  } else {
-    TakeRecord(row, findings);
-  }
-}
-
-void LedgerCheck::TakeFrame(const Row& row, Findings& findings) {
   Batch& batch = batches_[row.batch];
-  if (envelope_.has_results()) {
+  if (!row.is_frame) {
+    TakeRecord(row, batch, findings);
+  } else if (envelope_.has_results()) {
     Results(row, batch, findings);
   } else if (!IsStray(row, batch, envelope_.output().task(), findings)) {
     Part(batch);
   }
 }
 
-void LedgerCheck::TakeRecord(const Row& row, Findings& findings) {
-  Batch& batch = batches_[row.batch];
+void LedgerCheck::TakeRecord(const Row& row, Batch& batch, Findings& findings) {
   switch (record_.fact_case()) {
     case pb::LedgerRecord::kOpened:
       batch.told.opened = true;
@@ -176,10 +158,10 @@ bool LedgerCheck::IsStray(const Row& row, Batch& batch, uint64_t task, Findings&
   std::optional<uint64_t> tasks = batch.told.sealed;
   if (appended != nullptr && appended->seal_row != 0) tasks = appended->tasks;
   if (task >= tasks.value_or(kTasksPerBatchMax)) {
-    Tell(Rule::kStray, row, task,
-         absl::StrCat("there is no such task: the batch has at most ",
-                      tasks.value_or(kTasksPerBatchMax)),
-         findings);
+    findings.Add(Rule::kStray, File::kLedger, row,
+                 absl::StrCat("there is no such task: the batch has at most ",
+                              tasks.value_or(kTasksPerBatchMax)),
+                 task);
     return true;
   }
   if (task >= batch.highest) {
@@ -207,10 +189,10 @@ bool LedgerCheck::AllPartsAreThere(const Row& row, Batch& batch, Findings& findi
     if (batch.HasEnd(large.task()) || large.parts() == 0) continue;
     const uint64_t size = open.parts.Size(chunk.chunk(), large);
     if (size == large.size()) continue;
-    Tell(Rule::kParts, row, large.task(),
-         absl::StrCat("its ", StreamName(large.stream()), " has ", large.size(),
-                      " bytes, but the stored parts have ", size),
-         findings);
+    findings.Add(Rule::kParts, File::kLedger, row,
+                 absl::StrCat("its ", StreamName(large.stream()), " has ", large.size(),
+                              " bytes, but the stored parts have ", size),
+                 large.task());
   }
   return true;
 }
@@ -230,16 +212,16 @@ void LedgerCheck::FinalFailed(const Row& row, Batch& batch, Findings& findings) 
   const uint64_t task = record_.final_failed().task();
   if (IsStray(row, batch, task, findings)) return;
   if (batch.told.closed_row != 0) {
-    return Tell(Rule::kAfterClosed, row, task,
-                absl::StrCat("FINAL_FAILED after row ", batch.told.closed_row, " closed the batch"),
-                findings);
+    return findings.Add(
+        Rule::kAfterClosed, File::kLedger, row,
+        absl::StrCat("FINAL_FAILED after row ", batch.told.closed_row, " closed the batch"), task);
   }
   if (batch.open->released.Has(task)) return;
   if (batch.HasEnd(task)) {
-    return Tell(Rule::kFinalFailed, row, task,
-                batch.open->ok.Has(task) ? "FINAL_FAILED, but the task had already ended OK"
-                                         : "a second FINAL_FAILED for this task",
-                findings);
+    return findings.Add(Rule::kFinalFailed, File::kLedger, row,
+                        batch.open->ok.Has(task) ? "FINAL_FAILED, but the task had already ended OK"
+                                                 : "a second FINAL_FAILED for this task",
+                        task);
   }
   End(batch, task, false);
 }
@@ -248,18 +230,18 @@ void LedgerCheck::Seal(const Row& row, Batch& batch, Findings& findings) const {
   const uint64_t tasks = record_.sealed().tasks();
   if (batch.told.sealed.has_value()) {
     if (tasks == *batch.told.sealed) return;
-    return Tell(Rule::kSealed, row, {},
-                absl::StrCat("this row seals the batch at ", CountText(tasks, "task"), ", but row ",
-                             batch.told.seal_row, " sealed it at ", *batch.told.sealed),
-                findings);
+    return findings.Add(
+        Rule::kSealed, File::kLedger, row,
+        absl::StrCat("this row seals the batch at ", CountText(tasks, "task"), ", but row ",
+                     batch.told.seal_row, " sealed it at ", *batch.told.sealed));
   }
   batch.told.sealed = tasks;
   batch.told.seal_row = row.sequence;
   if (batch.highest <= tasks) return;
-  Tell(Rule::kStray, row, batch.highest - 1,
-       absl::StrCat("this row seals the batch at ", CountText(tasks, "task"), ", but row ",
-                    batch.highest_row, " has a result of this task"),
-       findings);
+  findings.Add(Rule::kStray, File::kLedger, row,
+               absl::StrCat("this row seals the batch at ", CountText(tasks, "task"), ", but row ",
+                            batch.highest_row, " has a result of this task"),
+               batch.highest - 1);
 }
 
 // R77
@@ -267,8 +249,8 @@ void LedgerCheck::Close(const Row& row, Batch& batch, Findings& findings) const 
   const pb::BatchClosed& closed = record_.closed();
   LedgerBatch& told = batch.told;
   if (told.closed_row != 0) {
-    return Tell(Rule::kAfterClosed, row, {},
-                absl::StrCat("a second CLOSED, after row ", told.closed_row), findings);
+    return findings.Add(Rule::kAfterClosed, File::kLedger, row,
+                        absl::StrCat("a second CLOSED, after row ", told.closed_row));
   }
   told.closed_row = row.sequence;
   told.cancelled = closed.cancelled();
@@ -290,17 +272,17 @@ void LedgerCheck::CloseAsDone(const Row& row, const Batch& batch, Findings& find
   const pb::BatchClosed& closed = record_.closed();
   const LedgerBatch& told = batch.told;
   if (!told.sealed.has_value()) {
-    Tell(Rule::kClosed, row, {}, "CLOSED as done, but no row before it seals the batch", findings);
+    findings.Add(Rule::kClosed, File::kLedger, row,
+                 "CLOSED as done, but no row before it seals the batch");
   }
   if (told.ok + told.failed < told.tasks) return TellWithoutEnd(row, batch, findings);
   if (closed.ok() == told.ok && closed.failed() == told.failed && closed.cancelled_tasks() == 0) {
     return;
   }
-  Tell(Rule::kClosed, row, {},
-       absl::StrCat("CLOSED says ", closed.ok(), " ok, ", closed.failed(), " failed and ",
-                    closed.cancelled_tasks(), " cancelled, but the rows before it have ",
-                    Counts(told.ok, told.failed)),
-       findings);
+  findings.Add(Rule::kClosed, File::kLedger, row,
+               absl::StrCat("CLOSED says ", closed.ok(), " ok, ", closed.failed(), " failed and ",
+                            closed.cancelled_tasks(), " cancelled, but the rows before it have ",
+                            Counts(told.ok, told.failed)));
 }
 
 // Its numbers are of what was durable when the cancel came; rows that came in between count too.
@@ -310,39 +292,38 @@ void LedgerCheck::CloseAsCancelled(const Row& row, const Batch& batch, Findings&
   const uint64_t sum = closed.ok() + closed.failed() + closed.cancelled_tasks();
   const bool of_another_sum = told.sealed.has_value() && sum != told.tasks;
   if (of_another_sum || told.ok + told.failed > told.tasks) {
-    Tell(Rule::kClosed, row, {},
-         absl::StrCat("CLOSED adds up to ", CountText(sum, "task"),
-                      ", but the rows before it have a seal at ", CountText(told.tasks, "task"),
-                      " and ", CountText(told.ok + told.failed, "outcome")),
-         findings);
+    findings.Add(
+        Rule::kClosed, File::kLedger, row,
+        absl::StrCat("CLOSED adds up to ", CountText(sum, "task"),
+                     ", but the rows before it have a seal at ", CountText(told.tasks, "task"),
+                     " and ", CountText(told.ok + told.failed, "outcome")));
   } else if (closed.ok() > told.ok || closed.failed() > told.failed) {
-    Tell(Rule::kClosed, row, {},
-         absl::StrCat("CLOSED says ", Counts(closed.ok(), closed.failed()),
-                      ", but the rows before it have only ", Counts(told.ok, told.failed)),
-         findings);
+    findings.Add(Rule::kClosed, File::kLedger, row,
+                 absl::StrCat("CLOSED says ", Counts(closed.ok(), closed.failed()),
+                              ", but the rows before it have only ", Counts(told.ok, told.failed)));
   }
 }
 
 void LedgerCheck::TellWithoutEnd(const Row& row, const Batch& batch, Findings& findings) const {
   const std::map<uint64_t, Incomplete>& incomplete = batch.open->incomplete;
   for (const auto& [task, result] : incomplete) {
-    Tell(Rule::kParts, row, task,
-         absl::StrCat("CLOSED as done, but the only result of this task, in row ", result.row,
-                      ", lacks part ", result.part + 1, " of ", result.parts, " of its ",
-                      StreamName(result.stream)),
-         findings);
+    findings.Add(Rule::kParts, File::kLedger, row,
+                 absl::StrCat("CLOSED as done, but the only result of this task, in row ",
+                              result.row, ", lacks part ", result.part + 1, " of ", result.parts,
+                              " of its ", StreamName(result.stream)),
+                 task);
   }
   const uint64_t without = batch.told.tasks - batch.told.ok - batch.told.failed;
   if (without <= incomplete.size()) return;
   uint64_t first = 0;
   while (batch.HasEnd(first) || incomplete.contains(first)) ++first;
   const uint64_t others = without - incomplete.size() - 1;
-  Tell(Rule::kNoEnd, row, first,
-       absl::StrCat(
-           "CLOSED as done, but ",
-           others == 0 ? "this task has" : absl::StrCat("this task and ", others, " more have"),
-           " no outcome in the rows before it"),
-       findings);
+  findings.Add(Rule::kNoEnd, File::kLedger, row,
+               absl::StrCat("CLOSED as done, but ",
+                            others == 0 ? "this task has"
+                                        : absl::StrCat("this task and ", others, " more have"),
+                            " no outcome in the rows before it"),
+               first);
 }
 
 }  // namespace fanmill::verify

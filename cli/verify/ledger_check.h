@@ -73,8 +73,7 @@ class LedgerCheck {
     bool HasEnd(uint64_t task) const { return open->ok.Has(task) || open->failed.Has(task); }
   };
 
-  void TakeFrame(const Row& row, Findings& findings);
-  void TakeRecord(const Row& row, Findings& findings);
+  void TakeRecord(const Row& row, Batch& batch, Findings& findings);
   void Results(const Row& row, Batch& batch, Findings& findings) const;
   void Part(Batch& batch) const;
   bool IsStray(const Row& row, Batch& batch, uint64_t task, Findings& findings) const;

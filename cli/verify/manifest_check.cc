@@ -8,14 +8,6 @@
 namespace fanmill::verify {
 namespace {
 
-void TellOfManifest(Rule rule, const Row& row, std::string what, Findings& findings) {
-  findings.Add({.rule = rule,
-                .file = File::kManifest,
-                .row = row.sequence,
-                .batch = row.batch,
-                .what = std::move(what)});
-}
-
 // Why it is no row of a manifest; null: it is one.
 const char* WhyUnreadable(const Row& row, pb::ManifestRecord& record) {
   if (row.is_frame) return "the row has a message instead of a ventilator record";
@@ -51,7 +43,7 @@ const ManifestBatch* ManifestCheck::Find(uint32_t batch) const {
 void ManifestCheck::Take(const Row& row, Findings& findings) {
   if (!wanted_.Has(row.batch) && row.batch != 0) return;
   if (const char* why = WhyUnreadable(row, record_)) {
-    return TellOfManifest(Rule::kUnreadable, row, why, findings);
+    return findings.Add(Rule::kUnreadable, File::kManifest, row, why);
   }
   if (row.batch != 0) return Apply(row, findings);
   ++tokens_;
@@ -61,10 +53,9 @@ void ManifestCheck::Apply(const Row& row, Findings& findings) {
   const auto [at, fresh] = batches_.try_emplace(row.batch);
   ManifestBatch& batch = at->second;
   if (fresh != record_.has_opened()) {
-    TellOfManifest(Rule::kOpened, row,
-                   fresh ? "the batch was not opened before this row"
-                         : "this row opens the batch a second time",
-                   findings);
+    findings.Add(Rule::kOpened, File::kManifest, row,
+                 fresh ? "the batch was not opened before this row"
+                       : "this row opens the batch a second time");
   }
   switch (record_.fact_case()) {
     case pb::ManifestRecord::kAppended:
@@ -73,10 +64,9 @@ void ManifestCheck::Apply(const Row& row, Findings& findings) {
       return Seal(row, batch, findings);
     case pb::ManifestRecord::kClosed:
       if (batch.closed_row != 0) {
-        return TellOfManifest(
-            Rule::kAfterClosed, row,
-            absl::StrCat("this row closes the batch again, after row ", batch.closed_row),
-            findings);
+        return findings.Add(
+            Rule::kAfterClosed, File::kManifest, row,
+            absl::StrCat("this row closes the batch again, after row ", batch.closed_row));
       }
       batch.closed_row = row.sequence;
       batch.closed = record_.closed();
@@ -90,17 +80,15 @@ void ManifestCheck::Apply(const Row& row, Findings& findings) {
 void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findings) const {
   const pb::AppendTasks& append = record_.appended();
   if (batch.seal_row != 0 || batch.closed_row != 0) {
-    return TellOfManifest(Rule::kAppended, row,
-                          absl::StrCat("this row appends tasks after row ",
-                                       batch.seal_row != 0 ? batch.seal_row : batch.closed_row,
-                                       batch.seal_row != 0 ? " sealed" : " closed", " the batch"),
-                          findings);
+    return findings.Add(Rule::kAppended, File::kManifest, row,
+                        absl::StrCat("this row appends tasks after row ",
+                                     batch.seal_row != 0 ? batch.seal_row : batch.closed_row,
+                                     batch.seal_row != 0 ? " sealed" : " closed", " the batch"));
   }
   if (append.first() != batch.tasks) {
-    TellOfManifest(Rule::kAppended, row,
-                   absl::StrCat("this row appends tasks from task ", append.first() + 1,
-                                " on, but the rows before it end with task ", batch.tasks),
-                   findings);
+    findings.Add(Rule::kAppended, File::kManifest, row,
+                 absl::StrCat("this row appends tasks from task ", append.first() + 1,
+                              " on, but the rows before it end with task ", batch.tasks));
   }
   batch.tasks = append.first() + append.count();
 }
@@ -109,16 +97,14 @@ void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findi
 void ManifestCheck::Seal(const Row& row, ManifestBatch& batch, Findings& findings) const {
   const uint64_t tasks = record_.sealed().tasks();
   if (batch.seal_row != 0) {
-    return TellOfManifest(
-        Rule::kSealed, row,
-        absl::StrCat("this row seals the batch again, after row ", batch.seal_row), findings);
+    return findings.Add(Rule::kSealed, File::kManifest, row,
+                        absl::StrCat("this row seals the batch again, after row ", batch.seal_row));
   }
   batch.seal_row = row.sequence;
   if (tasks == batch.tasks) return;
-  TellOfManifest(Rule::kSealed, row,
-                 absl::StrCat("this row seals the batch at ", CountText(tasks, "task"),
-                              ", but the rows before it have ", batch.tasks),
-                 findings);
+  findings.Add(Rule::kSealed, File::kManifest, row,
+               absl::StrCat("this row seals the batch at ", CountText(tasks, "task"),
+                            ", but the rows before it have ", batch.tasks));
 }
 
 }  // namespace fanmill::verify

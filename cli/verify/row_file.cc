@@ -215,15 +215,9 @@ absl::StatusOr<std::string> RowFile::LargeBytes(uint64_t segment, uint64_t offse
   const auto size = static_cast<uint64_t>(status.st_size);
   if (offset > size || length > size - offset) return bytes;
   bytes.resize(length);
-  for (uint64_t done = 0; done < length;) {
-    const ssize_t got = pread(segment_file_.get(), bytes.data() + done, length - done,
-                              static_cast<off_t>(offset + done));
-    if (got < 0) {
-      return absl::UnavailableError(
-          absl::StrCat("cannot read ", file_, "-large: ", ErrorText(errno)));
-    }
-    if (got == 0) break;
-    done += static_cast<uint64_t>(got);
+  if (!ReadAllAt(segment_file_.get(), bytes, offset) && errno != 0) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot read ", file_, "-large: ", ErrorText(errno)));
   }
   return bytes;
 }
