@@ -71,6 +71,14 @@ Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string
       ->Group(kTimeOptions);
 }
 
+Option* AddStateDirectory(CommandSpec& command, std::string& state, const char* what) {
+  return command.AddOption("--state", state, what)
+      ->Variable("FANMILL_STATE")
+      ->ShowDefault()
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
+}
+
 absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& options,
                                                          OnSignal on_signal,
                                                          std::function<bool()> over) {

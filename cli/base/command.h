@@ -69,6 +69,8 @@ Option* AddBatchNumber(CommandSpec& command, uint32_t& batch);
 Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches);
 // --timeout, a duration.
 Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what);
+// --state, with its variable. The default is the present value of `state`.
+Option* AddStateDirectory(CommandSpec& command, std::string& state, const char* what);
 
 // What a stop signal does to calls that wait for the cluster.
 enum class OnSignal { kStopWaiting, kGoOn };

@@ -186,11 +186,7 @@ void AddContinue(CommandSpec& app, CommandLine& line) {
       ->Check(NotEmpty)
       ->ValueName("FILE")
       ->Default("as before");
-  command->AddOption("--state", options->state, "the --state directory of the run")
-      ->Variable("FANMILL_STATE")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->ValueName("DIR");
+  AddStateDirectory(*command, options->state, "the --state directory of the run");
   command->run = [&line, options] { return Continue(line, *options); };
 }
 

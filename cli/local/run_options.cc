@@ -113,14 +113,11 @@ void RunOptions::AddTo(CommandSpec& app) {
       ->ValueName("DURATION");
   app.option_group = kFailureOptions;
   state = DefaultState();
-  app.AddOption("--state", state,
-                "where to keep the run until it succeeds, for fanmill continue. If given on the "
-                "command line, the run also survives a crash of the machine, at the cost of "
-                "syncing to disk")
-      ->Variable("FANMILL_STATE")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->ValueName("DIR");
+  AddStateDirectory(
+      app, state,
+      "where to keep the run until it succeeds, for fanmill continue. If given on the "
+      "command line, the run also survives a crash of the machine, at the cost of "
+      "syncing to disk");
   for (const char* name : {"--hold", "--min-workers", "--start-timeout"}) {
     app.FindOption(name)->Group(kUnlisted);  // they work only with --controller
   }

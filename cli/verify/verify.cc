@@ -79,11 +79,7 @@ void AddVerify(CommandSpec& app, CommandLine& line) {
       ->Check(WhyNoBatch)
       ->ValueName("");
   verify->option_group = kInputOptions;
-  verify->AddOption("--state", options->state, "the --state directory of the cluster's processes")
-      ->Variable("FANMILL_STATE")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->ValueName("DIR");
+  AddStateDirectory(*verify, options->state, "the --state directory of the cluster's processes");
   AddState(*verify, "--controller-state", options->states.controller,
            "the --state directory of the controller, if it differs");
   AddState(*verify, "--ventilator-state", options->states.ventilator,

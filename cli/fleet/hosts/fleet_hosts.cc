@@ -191,11 +191,7 @@ absl::Status CheckSeenAsLocal(const Address& controller, const absl::StatusOr<st
 
 void AddStateOption(CommandSpec& app, std::string& state) {
   state = UsualState();
-  auto* option = app.AddOption("--state", state, "directory of the cluster")
-                     ->Variable("FANMILL_STATE")
-                     ->ShowDefault()
-                     ->Check(NotEmpty)
-                     ->ValueName("DIR");
+  auto* option = AddStateDirectory(app, state, "directory of the cluster");
   if (state.empty()) option->Required();
 }
 
