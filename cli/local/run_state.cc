@@ -1,7 +1,9 @@
 #include "cli/local/run_state.h"
 
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
@@ -10,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
 #include "cli/local/earlier_outputs.h"
@@ -18,7 +21,6 @@
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_progress.h"
 #include "cli/local/running.h"
-#include "cli/local/sudden_death.h"
 #include "lib/core/printable.h"
 #include "lib/core/signal_name.h"
 #include "lib/journal/disk.h"
@@ -26,6 +28,7 @@
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
+#include "worker/process/slot_table.h"
 
 namespace fanmill::cli {
 namespace {
@@ -35,6 +38,7 @@ namespace fs = std::filesystem;
 constexpr char kLeftFile[] = "left";
 constexpr size_t kPathShownBytesMax = 300;
 constexpr size_t kReasonShownBytesMax = 1000;
+constexpr size_t kTasksNamedMax = 10;
 
 absl::StatusOr<KeptRun> Keep(const RunOrder& order) {
   const std::string& wanted = order.options.state;
@@ -108,6 +112,51 @@ void SayLeftovers(std::vector<Leftover> leftovers, const SlotTable& table) {
     });
   }
   if (!leftovers.empty()) Say(KilledText(leftovers));
+}
+
+std::string CauseOf(int status) {
+  if (!WIFSIGNALED(status)) return "a Fanmill process was killed";
+  const char* name = SignalName(WTERMSIG(status));
+  return absl::StrCat("killed by signal ", WTERMSIG(status),
+                      name == nullptr ? "" : absl::StrCat(" (SIG", name, ")"));
+}
+
+// Whether the process crashed, or aborted itself.
+bool IsCrash(int status) {
+  constexpr int kCrashSignals[] = {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+  return WIFSIGNALED(status) && std::ranges::count(kCrashSignals, WTERMSIG(status)) > 0;
+}
+
+// "tasks 2, 7 and 9 more were", from 1.
+std::string Ran(const SlotTable& table) {
+  std::vector<uint64_t> tasks;
+  for (const SlotEntry& entry : table.Started()) tasks.push_back(entry.task + 1);
+  if (tasks.empty()) return "no task was";
+  std::sort(tasks.begin(), tasks.end());
+  const size_t named = std::min(tasks.size(), kTasksNamedMax);
+  return absl::StrCat(
+      tasks.size() == 1 ? "task " : "tasks ",
+      absl::StrJoin(tasks.begin(), tasks.begin() + static_cast<ptrdiff_t>(named), ", "),
+      named < tasks.size() ? absl::StrCat(" and ", tasks.size() - named, " more") : "",
+      tasks.size() == 1 ? " was" : " were");
+}
+
+// What is said when the process of `fanmill run` that does the work was killed: by a task, by
+// somebody else, or by the kernel where memory ran out. Who it was nobody can tell.
+// One sentence for a person, with the numbers of the tasks that ran. Empty: it ended by itself, and
+// has said why.
+std::string WordsOfDeath(const Death& death, const SlotTable& table) {
+  const bool guardian_died =
+      WIFEXITED(death.status) && WEXITSTATUS(death.status) == kGuardianDiedCode;
+  if (!WIFSIGNALED(death.status) && !guardian_died) return "";
+  return absl::StrCat(
+      CauseOf(death.status), " while ", Ran(table), " running",
+      IsCrash(death.status) ? ""
+                            : " (by a task, by another program, or by the out-of-memory killer)",
+      "; ",
+      death.left_over == 0
+          ? "all processes of the tasks were cleaned up"
+          : absl::StrCat(death.left_over, " of the tasks' processes could not be killed"));
 }
 
 }  // namespace
