@@ -190,8 +190,9 @@ std::string BatchNameOf(const BatchOptions& options, const Words& command) {
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
   if (text.empty()) return Duration::max();
   if (const std::optional<Duration> duration = ParseDuration(text)) return *duration;
-  return Wrong(absl::StrCat(option, " ", Quoted(text),
-                            " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h)"));
+  return Wrong(absl::StrCat(
+      option, " ", Quoted(text),
+      " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h, up to 10 years)"));
 }
 
 void BatchOptions::AddTo(CommandSpec& app) {
