@@ -2,8 +2,8 @@
 
 #include <string_view>
 
-#include "lib/core/names.h"
 #include "lib/core/printable.h"
+#include "lib/core/routes.h"
 #include "lib/core/task_set.h"
 
 namespace fanmill {

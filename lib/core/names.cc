@@ -1,66 +1,6 @@
 #include "lib/core/names.h"
 
-#include <algorithm>
-#include <iterator>
-
 namespace fanmill {
-namespace {
-
-struct Body {
-  v1::Envelope::BodyCase body;
-  std::string_view name;
-};
-constexpr Body kBodies[] = {
-    {v1::Envelope::kHello, "Hello"},
-    {v1::Envelope::kWelcome, "Welcome"},
-    {v1::Envelope::kHeartbeat, "Heartbeat"},
-    {v1::Envelope::kHeartbeatReply, "HeartbeatReply"},
-    {v1::Envelope::kRefused, "Refused"},
-    {v1::Envelope::kCommand, "Command"},
-    {v1::Envelope::kCommandReply, "CommandReply"},
-    {v1::Envelope::kTasks, "TaskChunk"},
-    {v1::Envelope::kProbe, "Probe"},
-    {v1::Envelope::kResults, "ResultChunk"},
-    {v1::Envelope::kOutput, "OutputPart"},
-    {v1::Envelope::kProbeEcho, "ProbeEcho"},
-    {v1::Envelope::kBatchOpen, "BatchOpen"},
-    {v1::Envelope::kAck, "Ack"},
-    {v1::Envelope::kLeaseHello, "LeaseHello"},
-    {v1::Envelope::kLeaseGrant, "LeaseGrant"},
-    {v1::Envelope::kLeaseReport, "LeaseReport"},
-    {v1::Envelope::kLeaseReply, "LeaseReply"},
-    {v1::Envelope::kFinished, "Finished"},
-    {v1::Envelope::kRecall, "Recall"},
-    {v1::Envelope::kSpecRequest, "SpecRequest"},
-    {v1::Envelope::kSpecReply, "SpecReply"},
-    {v1::Envelope::kDeathReport, "DeathReport"},
-    {v1::Envelope::kProbeRequest, "ProbeRequest"},
-    {v1::Envelope::kProbeReply, "ProbeReply"},
-    {v1::Envelope::kOpenBatch, "OpenBatch"},
-    {v1::Envelope::kBatchOpened, "BatchOpened"},
-    {v1::Envelope::kAppend, "AppendTasks"},
-    {v1::Envelope::kAppended, "Appended"},
-    {v1::Envelope::kSeal, "Seal"},
-    {v1::Envelope::kValuesRequest, "ValuesRequest"},
-    {v1::Envelope::kValuesReply, "ValuesReply"},
-    {v1::Envelope::kActivityRequest, "ActivityRequest"},
-    {v1::Envelope::kActivityReply, "ActivityReply"},
-    {v1::Envelope::kFactsRequest, "FactsRequest"},
-    {v1::Envelope::kFactsReply, "FactsReply"},
-    {v1::Envelope::kSummaryRequest, "SummaryRequest"},
-    {v1::Envelope::kSummaryReply, "SummaryReply"},
-    {v1::Envelope::kReadRequest, "ReadRequest"},
-    {v1::Envelope::kReadReply, "ReadReply"},
-    {v1::Envelope::kPruneRequest, "PruneRequest"},
-    {v1::Envelope::kPruneReply, "PruneReply"},
-};
-
-}  // namespace
-
-std::string_view BodyName(v1::Envelope::BodyCase body) {
-  const auto* const found = std::ranges::find(kBodies, body, &Body::body);
-  return found == std::end(kBodies) ? std::string_view() : found->name;
-}
 
 std::string_view RoleName(v1::Role role) {
   switch (role) {

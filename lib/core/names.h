@@ -9,8 +9,6 @@
 
 namespace fanmill {
 
-// Of the message inside an envelope, as in fanmill.proto: "Hello". Empty: there is none.
-std::string_view BodyName(v1::Envelope::BodyCase body);
 std::string_view RoleName(v1::Role role);
 std::string_view StatusName(v1::Status status);
 std::string_view PhaseName(v1::BatchPhase phase);

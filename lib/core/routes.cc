@@ -1,5 +1,8 @@
 #include "lib/core/routes.h"
 
+#include <algorithm>
+#include <array>
+
 namespace fanmill {
 namespace {
 
@@ -8,87 +11,75 @@ constexpr unsigned kMembers =
     From(v1::CLIENT) | From(v1::VENTILATOR) | From(v1::SINK) | From(v1::WORKER);
 
 struct Route {
-  Channel channel;
-  unsigned senders;
+  v1::Envelope::BodyCase body = v1::Envelope::BODY_NOT_SET;
+  std::string_view name;
+  Channel channel = Channel::kNet;  // no channel of the network
+  unsigned senders = 0;
+};
+constexpr Route kRoutes[] = {
+    {v1::Envelope::kHello, "Hello", Channel::kControl, kMembers},
+    {v1::Envelope::kWelcome, "Welcome", Channel::kControl, From(v1::CONTROLLER)},
+    {v1::Envelope::kHeartbeat, "Heartbeat", Channel::kControl, kMembers | From(v1::GUARDIAN)},
+    {v1::Envelope::kHeartbeatReply, "HeartbeatReply", Channel::kControl, From(v1::CONTROLLER)},
+    {v1::Envelope::kRefused, "Refused", Channel::kControl, From(v1::CONTROLLER)},
+    {v1::Envelope::kCommand, "Command", Channel::kControl, kMembers},
+    {v1::Envelope::kCommandReply, "CommandReply", Channel::kControl, From(v1::CONTROLLER)},
+    {v1::Envelope::kTasks, "TaskChunk", Channel::kLane, From(v1::VENTILATOR)},
+    {v1::Envelope::kProbe, "Probe", Channel::kLane, From(v1::VENTILATOR)},
+    {v1::Envelope::kResults, "ResultChunk", Channel::kResults, From(v1::WORKER)},
+    {v1::Envelope::kOutput, "OutputPart", Channel::kResults, From(v1::WORKER)},
+    {v1::Envelope::kProbeEcho, "ProbeEcho", Channel::kResults, From(v1::WORKER)},
+    {v1::Envelope::kBatchOpen, "BatchOpen", Channel::kResults, From(v1::VENTILATOR)},
+    {v1::Envelope::kAck, "Ack", Channel::kAcks, From(v1::SINK)},
+    {v1::Envelope::kLeaseHello, "LeaseHello", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kLeaseGrant, "LeaseGrant", Channel::kLease, From(v1::VENTILATOR)},
+    {v1::Envelope::kLeaseReport, "LeaseReport", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kLeaseReply, "LeaseReply", Channel::kLease, From(v1::VENTILATOR)},
+    {v1::Envelope::kFinished, "Finished", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kRecall, "Recall", Channel::kLease, From(v1::VENTILATOR)},
+    {v1::Envelope::kSpecRequest, "SpecRequest", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kSpecReply, "SpecReply", Channel::kLease, From(v1::VENTILATOR)},
+    {v1::Envelope::kDeathReport, "DeathReport", Channel::kLease, From(v1::GUARDIAN)},
+    {v1::Envelope::kProbeRequest, "ProbeRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kProbeReply, "ProbeReply", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kOpenBatch, "OpenBatch", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kBatchOpened, "BatchOpened", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kAppend, "AppendTasks", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kAppended, "Appended", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kSeal, "Seal", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kValuesRequest, "ValuesRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kValuesReply, "ValuesReply", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kActivityRequest, "ActivityRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kActivityReply, "ActivityReply", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kFactsRequest, "FactsRequest", Channel::kFacts, From(v1::VENTILATOR)},
+    {v1::Envelope::kFactsReply, "FactsReply", Channel::kFacts, From(v1::SINK)},
+    {v1::Envelope::kSummaryRequest, "SummaryRequest", Channel::kFacts, From(v1::CONTROLLER)},
+    {v1::Envelope::kSummaryReply, "SummaryReply", Channel::kFacts, From(v1::SINK)},
+    {v1::Envelope::kReadRequest, "ReadRequest", Channel::kFacts, From(v1::CLIENT)},
+    {v1::Envelope::kReadReply, "ReadReply", Channel::kFacts, From(v1::SINK)},
+    {v1::Envelope::kPruneRequest, "PruneRequest", Channel::kFacts, From(v1::CLIENT)},
+    {v1::Envelope::kPruneReply, "PruneReply", Channel::kFacts, From(v1::SINK)},
 };
 
-Route RouteOf(const v1::Envelope& envelope) {
-  switch (envelope.body_case()) {
-    case v1::Envelope::kHello:
-    case v1::Envelope::kCommand:
-      return {Channel::kControl, kMembers};
-    case v1::Envelope::kHeartbeat:
-      return {Channel::kControl, kMembers | From(v1::GUARDIAN)};
-    case v1::Envelope::kWelcome:
-    case v1::Envelope::kHeartbeatReply:
-    case v1::Envelope::kRefused:
-    case v1::Envelope::kCommandReply:
-      return {Channel::kControl, From(v1::CONTROLLER)};
-    case v1::Envelope::kTasks:
-    case v1::Envelope::kProbe:
-      return {Channel::kLane, From(v1::VENTILATOR)};
-    case v1::Envelope::kResults:
-    case v1::Envelope::kOutput:
-      return {Channel::kResults, From(v1::WORKER)};
-    case v1::Envelope::kProbeEcho:  // R138
-      return {Channel::kResults,
-              From(v1::WORKER) | (envelope.probe_echo().timed() ? From(v1::VENTILATOR) : 0)};
-    case v1::Envelope::kProbeRequest:
-      return {Channel::kIntake, From(v1::CLIENT)};
-    case v1::Envelope::kProbeReply:
-      return {Channel::kIntake, From(v1::VENTILATOR)};
-    case v1::Envelope::kBatchOpen:
-      return {Channel::kResults, From(v1::VENTILATOR)};
-    case v1::Envelope::kAck:
-      return {Channel::kAcks, From(v1::SINK)};
-    case v1::Envelope::kLeaseHello:
-    case v1::Envelope::kLeaseReport:
-    case v1::Envelope::kFinished:
-    case v1::Envelope::kSpecRequest:
-      return {Channel::kLease, From(v1::WORKER)};
-    case v1::Envelope::kDeathReport:
-      return {Channel::kLease, From(v1::GUARDIAN)};
-    case v1::Envelope::kLeaseGrant:
-    case v1::Envelope::kLeaseReply:
-    case v1::Envelope::kRecall:
-    case v1::Envelope::kSpecReply:
-      return {Channel::kLease, From(v1::VENTILATOR)};
-    case v1::Envelope::kOpenBatch:
-    case v1::Envelope::kAppend:
-    case v1::Envelope::kSeal:
-    case v1::Envelope::kValuesRequest:
-    case v1::Envelope::kActivityRequest:
-      return {Channel::kIntake, From(v1::CLIENT)};
-    case v1::Envelope::kBatchOpened:
-    case v1::Envelope::kAppended:
-    case v1::Envelope::kValuesReply:
-    case v1::Envelope::kActivityReply:
-      return {Channel::kIntake, From(v1::VENTILATOR)};
-    case v1::Envelope::kFactsRequest:
-      return {Channel::kFacts, From(v1::VENTILATOR)};
-    case v1::Envelope::kSummaryRequest:
-      return {Channel::kFacts, From(v1::CONTROLLER)};
-    case v1::Envelope::kReadRequest:
-    case v1::Envelope::kPruneRequest:
-      return {Channel::kFacts, From(v1::CLIENT)};
-    case v1::Envelope::kFactsReply:
-    case v1::Envelope::kSummaryReply:
-    case v1::Envelope::kReadReply:
-    case v1::Envelope::kPruneReply:
-      return {Channel::kFacts, From(v1::SINK)};
-    case v1::Envelope::BODY_NOT_SET:
-      break;
-  }
-  return {Channel::kNet, 0};  // no channel of the network
-}
+// Every message that arrives is looked up, so the table is indexed by the number of the body.
+constexpr auto kRouteByBody = [] {
+  std::array<Route, std::ranges::max(kRoutes, {}, &Route::body).body + 1> routes{};
+  for (const Route& route : kRoutes) routes[route.body] = route;
+  return routes;
+}();
+
+const Route& RouteOf(size_t body) { return kRouteByBody[body < kRouteByBody.size() ? body : 0]; }
 
 }  // namespace
+
+std::string_view BodyName(v1::Envelope::BodyCase body) { return RouteOf(body).name; }
 
 const char* WhyAstray(Channel channel, const v1::Envelope& envelope) {
   if (envelope.body_case() == v1::Envelope::BODY_NOT_SET) return "unknown message type";
   if (!v1::Role_IsValid(envelope.role())) return "unknown sender role";
-  const Route route = RouteOf(envelope);
+  const Route& route = RouteOf(envelope.body_case());
   if (route.channel != channel) return "wrong channel for this message type";
+  if (envelope.role() == v1::VENTILATOR && envelope.probe_echo().timed()) return nullptr;  // R138
   if ((route.senders & From(envelope.role())) == 0) return "wrong sender for this message type";
   return nullptr;
 }

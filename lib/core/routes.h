@@ -1,13 +1,17 @@
-// Routes: which body travels on which channel, and who may send it. The table of PROTOCOL.md,
-// section 1. R1
+// Routes: what each body is called, on which channel it travels, and who may send it. The table of
+// PROTOCOL.md, section 1. R1
 #ifndef FANMILL_LIB_CORE_ROUTES_H_
 #define FANMILL_LIB_CORE_ROUTES_H_
+
+#include <string_view>
 
 #include "lib/core/peer.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
 
+// Of the message inside an envelope, as in fanmill.proto: "Hello". Empty: there is none.
+std::string_view BodyName(v1::Envelope::BodyCase body);
 // Why an envelope with this body and of this sender does not belong on the channel, or null when it
 // does.
 const char* WhyAstray(Channel channel, const v1::Envelope& envelope);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/core/names.h"
+#include "lib/core/routes.h"
 
 namespace fanmill {
 namespace {

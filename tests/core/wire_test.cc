@@ -6,7 +6,7 @@
 
 #include "lib/core/describe.h"
 #include "lib/core/limits.h"
-#include "lib/core/names.h"
+#include "lib/core/routes.h"
 #include "lib/core/task_set.h"
 #include "tests/core/sample_messages.h"
 #include "tests/core/schema.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "lib/core/names.h"
+#include "lib/core/routes.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/doctor.h"
