@@ -27,7 +27,7 @@ pb::FoldHead HeadOf(const Batch& batch, Instant now) {
 
 void Ledger::SaveWhenDue(Instant now, Outbox& outbox) {
   if (!pace_.IsDue()) return;
-  counts_.Add("checkpoints");
+  Count("checkpoints");
   std::vector<std::string> pieces = Save(now);
   uint64_t bytes = 0;
   uint32_t number = 0;
@@ -71,7 +71,7 @@ pb::FoldCheckpoint Ledger::SavedEnd(const Batch& batch, Instant now) const {
 // ---- Loading ------------------------------------------------------------------------------------
 
 void Ledger::OnCheckpoint(Instant now, const JournalCheckpoint& piece) {
-  if (phase_ != Phase::kRecovering) return counts_.Add("unexpected");
+  if (phase_ != Phase::kRecovering) return Count("unexpected");
   pb::LedgerCheckpoint saved;
   const std::string_view bytes = piece.bytes.bytes;
   if (!saved.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) || !Load(now, saved)) {
@@ -79,7 +79,7 @@ void Ledger::OnCheckpoint(Instant now, const JournalCheckpoint& piece) {
   }
   loaded_bytes_ += bytes.size();
   if (piece.piece + 1 < piece.pieces) return;
-  counts_.Add("R106");
+  Count("R106");
   commit_.Recovered(piece.through);
   pace_.Made(loaded_bytes_);
 }
@@ -125,7 +125,7 @@ void Ledger::LoadForgotten(const LedgerRow& row, Instant now, Outbox& outbox) {
   std::erase(forgotten_, end.batch());
   touched_.erase(end.batch());
   Batch* batch = LoadFold(now, end);
-  if (batch == nullptr) return counts_.Add("stray_batch");
+  if (batch == nullptr) return Count("stray_batch");
   batch->forgotten_row = row.sequence;
   forgotten_.push_back(end.batch());
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{end.batch()});
@@ -138,7 +138,7 @@ bool Ledger::BeginsAgainFor(const JournalRows& rows, Outbox& outbox) {
     if (!row.bytes.bytes.empty() || !damaged_.insert(row.sequence).second) continue;
     const Batch* batch = batches_.Find(row.batch);
     if (batch == nullptr || batch->forgotten() || batch->fold.closed()) continue;
-    counts_.Add("R111");
+    Count("R111");
     begins_again_ = done_ = true;
     notices_.push_back("row " + std::to_string(row.sequence) + " of the ledger (batch " +
                        std::to_string(row.batch) +

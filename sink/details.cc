@@ -8,7 +8,7 @@ namespace fanmill {
 
 // R143. The reply needs no row, so a read of the same connection goes on.
 void Ledger::OnDetails(Instant now, PeerId from, const pb::ReadRequest& request, Outbox& outbox) {
-  counts_.Add("R143");
+  Count("R143");
   const uint32_t number = request.details().batch();
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::ReadReply& reply = *envelope.mutable_read_reply();

@@ -16,7 +16,7 @@ Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
     told_of_no_place_ = false;
     return made;
   }
-  counts_.Add("stray_batch");
+  Count("stray_batch");
   if (batches_.full() && !std::exchange(told_of_no_place_, true)) {
     notices_.push_back("the sink already has " + std::to_string(batches_.all().size()) +
                        " batches, the maximum, and cannot forget any of them yet; it accepts no "
@@ -38,7 +38,7 @@ void Ledger::MakePlace(Instant now, Outbox& outbox) {
     Drop(*oldest, "the ledger has reached its maximum number of batches", now, outbox);
     gone = forgotten_.end() - 1;
   }
-  counts_.Add("ends_let_go");
+  Count("ends_let_go");
   const uint64_t row = batches_.Find(*gone)->forgotten_row;
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
   batches_.Erase(*gone);
@@ -64,7 +64,7 @@ bool Ledger::IsGone(const Batch& batch) const {
 // R69. One that was not begun may be forming: a controller that restarted hears of it later.
 void Ledger::CloseIfGone(Batch& batch, Instant now, Outbox& outbox) {
   if (batch.fold.closed() || batch.closing || !batch.begun || !IsGone(batch)) return;
-  counts_.Add("R69");
+  Count("R69");
   notices_.push_back("batch " + std::to_string(batch.fold.batch()) +
                      " has ended according to the controller, but the ventilator has not closed "
                      "it; the sink closes it");

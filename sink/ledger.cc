@@ -35,7 +35,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
       Overloaded{
           [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
           [&](const Signal&) { member_.OnSignal(now); },  // R13
-          [&](const BadFrame&) { counts_.Add("bad_frame"), counts_.Add("R1"); },
+          [&](const BadFrame&) { Count("bad_frame"), Count("R1"); },
           [&](const Undeliverable& lost) { OnUndeliverable(now, lost, outbox); },
           [&](const JournalCheckpoint& piece) { OnCheckpoint(now, piece); },
           [&](const JournalRecovered& page) { OnRecovered(now, page, outbox); },
@@ -50,7 +50,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
                 "the sink is stopping. Batches wait until it is restarted with the same --state; "
                 "workers keep the results that it has not acknowledged");
           },
-          [&](const auto&) { counts_.Add("unexpected"); },
+          [&](const auto&) { Count("unexpected"); },
       },
       message);
 }
@@ -58,8 +58,8 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
 void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
   if (from.channel == Channel::kControl) return OnControl(now, envelope, outbox);
-  if (phase_ == Phase::kRecovering) return counts_.Add("too_early");
-  if (!member_.IsOurs(envelope.cluster())) return counts_.Add("R3");
+  if (phase_ == Phase::kRecovering) return Count("too_early");
+  if (!member_.IsOurs(envelope.cluster())) return Count("R3");
   switch (envelope.body_case()) {
     case pb::Envelope::kResults:
       return OnResults(now, wire, outbox);
@@ -83,7 +83,7 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     case pb::Envelope::kPruneRequest:
       return OnPrune(now, from, envelope.prune_request(), outbox);
     default:
-      counts_.Add("unexpected");
+      Count("unexpected");
   }
 }
 
@@ -116,7 +116,7 @@ void Ledger::OnState(Instant now, Outbox& outbox) {
     batch->fold.ClockIs(ago(known.start_age_us()), known.ended() ? ago(known.end_age_us()) : now);
   }
   if (state.wish() == pb::RUN || state.leave_stage() < 3 || phase_ == Phase::kLeaving) return;
-  counts_.Add("R102");
+  Count("R102");
   phase_ = Phase::kLeaving;
   leave_by_ = now + options_.leave_wait;
   member_.News(now);
@@ -124,7 +124,7 @@ void Ledger::OnState(Instant now, Outbox& outbox) {
 
 void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
   if (!echo.timed()) ack_link_.OnProbe(echo.lane(), now, outbox);  // R138
-  if (!ack_link_.connected()) return counts_.Add("probe_without_ventilator");
+  if (!ack_link_.connected()) return Count("probe_without_ventilator");
   acks_.Probe(echo);
   acks_.Flush(member_.identity(), commit_.durable(), RoomBytes(), outbox);
 }
@@ -142,7 +142,7 @@ void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Out
   }
   // Told when it is durable; whoever finds no place here asks again.
   if (askers_.size() >= options_.askers_max && !askers_.contains(from.id)) {
-    return counts_.Add("asker_refused");
+    return Count("asker_refused");
   }
   askers_[from.id] = Asker{commit_.written(), envelope.facts_request()};
 }
@@ -182,7 +182,7 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {
-  counts_.Add("undeliverable");
+  Count("undeliverable");
   if (undeliverable.to.channel == Channel::kAcks) ack_link_.OnUndeliverable(now, outbox);
   if (undeliverable.to.channel != Channel::kFacts) return;
   reads_.OnUndeliverable(undeliverable);
@@ -190,7 +190,7 @@ void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Ou
 }
 
 Reads::Scene Ledger::SceneNow(Instant now, Outbox& outbox) {
-  return {now, batches_, commit_.durable(), member_.identity(), counts_, outbox};
+  return {now, batches_, commit_.durable(), member_.identity(), counters_, outbox};
 }
 
 void Ledger::Tick(Instant now, Outbox& outbox) {

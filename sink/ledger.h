@@ -26,7 +26,6 @@
 #include "sink/batches.h"
 #include "sink/checkpoint_pace.h"
 #include "sink/commit.h"
-#include "sink/counts.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
 
@@ -87,7 +86,7 @@ class Ledger final : public Node {
     return member_.refused().empty() && !refused_checkpoint_ ? 0 : 5;
   }
   void CheckInvariants() const override;
-  const std::map<std::string, uint64_t>& Counters() const override { return counts_.all(); }
+  const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
   std::vector<std::string> TakeNotices() override { return std::exchange(notices_, {}); }
 
  private:
@@ -96,6 +95,9 @@ class Ledger final : public Node {
     uint64_t sequence;  // its answer waits until this is durable
     pb::FactsRequest request;
   };
+
+  // What happened, by name; a rule of PROTOCOL.md that fired goes by its number.
+  void Count(const char* what, uint64_t times = 1) { counters_[what] += times; }
 
   // ledger.cc: who speaks, and what that is about
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
@@ -176,7 +178,7 @@ class Ledger final : public Node {
   bool BeginsAgainFor(const JournalRows& rows, Outbox& outbox);
 
   LedgerOptions options_;
-  Counts counts_;
+  std::map<std::string, uint64_t> counters_;
   Member member_;
   AckLink ack_link_;
   Phase phase_ = Phase::kRecovering;

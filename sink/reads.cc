@@ -43,7 +43,7 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
   Remember(from, request, scene.now);
   if (const auto found = readers_.find(from.id);
       found != readers_.end() && found->second.Asks(request)) {
-    scene.counts.Add("R79");
+    scene.Count("R79");
     found->second.asked = scene.now;
     return;
   }
@@ -67,7 +67,7 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
   reader.reply.set_batch(request.batch());
   reader.reply.set_request(request.request());
   if (readers_.size() >= limits_.readers && !readers_.contains(from.id)) {
-    scene.counts.Add("reader_refused");
+    scene.Count("reader_refused");
     return Answer(reader, scene);
   }
   Reader& kept = readers_[from.id] = std::move(reader);
@@ -118,8 +118,8 @@ bool Reads::Release(PeerId from, const pb::ReadRequest& request, const Scene& sc
   if (!request.release()) return true;
   const std::vector<uint64_t> rows = releases.TakeSpent();
   if (rows.empty()) return true;
-  scene.counts.Add("R105");
-  scene.counts.Add("released_rows", rows.size());
+  scene.Count("R105");
+  scene.Count("released_rows", rows.size());
   std::vector<uint64_t>& spent = spent_[request.batch()];
   spent.insert(spent.end(), rows.begin(), rows.end());
   return true;
@@ -156,7 +156,7 @@ void Reads::ForgetSilent(const Scene& scene) {
   const size_t gone = absl::erase_if(readers_, [&](const auto& entry) {
     return scene.now - entry.second.asked >= limits_.silence;
   });
-  if (gone > 0) scene.counts.Add("reader_gone", gone);
+  if (gone > 0) scene.Count("reader_gone", gone);
 }
 
 // True when the reader got its answer.
@@ -278,13 +278,13 @@ void Reads::TakePage(Reader& reader, const JournalRows& rows, const Scene& scene
     if (parsed.has_value()) {
       reader.page.emplace_back(*std::move(parsed));
     } else {
-      scene.counts.Add("bad_row");
+      scene.Count("bad_row");
     }
   }
   reader.page_end = std::min(rows.next, scene.durable + 1);
   if (!rows.rows.empty() || reader.page_end > reader.at.sequence) return;
   // The journal has nothing where the fold knows of rows: better to go on than to ask for ever.
-  scene.counts.Add("journal_gap");
+  scene.Count("journal_gap");
   reader.page_end = scene.durable + 1;
 }
 
@@ -296,7 +296,7 @@ void Reads::TakeSource(Reader& reader, const JournalRows& rows, const Scene& sce
     reader.source_row.emplace(*std::move(parsed));
     return;
   }
-  scene.counts.Add("journal_gap");
+  scene.Count("journal_gap");
   reader.source_missing = reader.source;
 }
 

@@ -10,7 +10,9 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -19,7 +21,6 @@
 #include "lib/core/message.h"
 #include "lib/core/wire.h"
 #include "sink/batches.h"
-#include "sink/counts.h"
 #include "sink/releases.h"
 #include "sink/row_items.h"
 
@@ -59,8 +60,10 @@ class Reads {
     Batches& batches;
     uint64_t durable;  // rows above it are not folded yet
     const Identity& self;
-    Counts& counts;
+    std::map<std::string, uint64_t>& counters;
     Outbox& outbox;
+
+    void Count(const char* what, uint64_t times = 1) const { counters[what] += times; }
   };
 
   explicit Reads(ReadLimits limits) : limits_(limits) {}

@@ -46,7 +46,7 @@ bool Ledger::HasRoomFor(uint64_t bytes, Instant now, Outbox& outbox) {
     return true;
   }
   lacked_ = bytes;
-  counts_.Add("R65");
+  Count("R65");
   if (!std::exchange(told_of_full_, true)) {
     notices_.push_back(WhyFull() + ". Until then, workers keep their new results");
   }
@@ -124,7 +124,7 @@ void Ledger::MakeRoom(uint64_t wanted, Instant now, Outbox& outbox) {
       room -= batch->bytes;
       continue;
     }
-    counts_.Add("R68");
+    Count("R68");
     Drop(batch->fold.batch(), "the sink needs space", now, outbox);
   }
 }
@@ -178,8 +178,8 @@ void Ledger::Drop(uint32_t number, const std::string& why, Instant now, Outbox& 
 void Ledger::Forget(uint32_t number, Instant now, Outbox& outbox) {
   std::erase(ended_, number);
   Batch& batch = *batches_.Find(number);
-  counts_.Add("forgotten_batches");
-  counts_.Add("forgotten_bytes", batch.bytes);
+  Count("forgotten_batches");
+  Count("forgotten_bytes", batch.bytes);
   batch.forgotten_row = commit_.written() + 1;
   forgotten_.push_back(number);
   batch.fold.Shed();
@@ -212,13 +212,13 @@ void Ledger::KeepNewest(Instant now, Outbox& outbox) {
   const absl::btree_set<uint32_t> being_read = reads_.BeingRead(SceneNow(now, outbox));
   for (const uint32_t number : old) {
     if (being_read.contains(number)) continue;
-    counts_.Add("R109");
+    Count("R109");
     Drop(number, "fanmill-sink --keep is " + std::to_string(options_.keep_batches), now, outbox);
   }
 }
 
 void Ledger::OnPrune(Instant now, PeerId from, const pb::PruneRequest& request, Outbox& outbox) {
-  counts_.Add("R109");
+  Count("R109");
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::PruneReply& reply = *envelope.mutable_prune_reply();
   reply.set_batch(request.batch());

@@ -23,9 +23,9 @@ void Ledger::OnResults(Instant now, const Wire& wire, Outbox& outbox) {
   const pb::ResultChunk& chunk = wire.envelope->results();
   Batch* batch = BatchFor(chunk.batch(), now, outbox);
   if (batch == nullptr) return;
-  if (batch->forgotten()) return counts_.Add("R68");
+  if (batch->forgotten()) return Count("R68");
   if (batch->fold.sealed() && EndOf(chunk.tasks()) > batch->fold.tasks()) {
-    return counts_.Add("stray_task");
+    return Count("stray_task");
   }
   if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
   commit_.WriteFrame(chunk.batch(), wire, now, outbox);
@@ -35,11 +35,11 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
   const pb::OutputPart& part = wire.envelope->output();
   Batch* batch = BatchFor(part.batch(), now, outbox);
   if (batch == nullptr) return;
-  if (batch->forgotten()) return counts_.Add("R68");
-  if (part.part() >= kPartsPerStreamMax) return counts_.Add("stray_part");
+  if (batch->forgotten()) return Count("R68");
+  if (part.part() >= kPartsPerStreamMax) return Count("stray_part");
   // R64: whoever sends its parts again must not fill the ledger with them.
   if (!batch->fold.NeedsPart(part) || batch->arriving.contains(PartKey(part))) {
-    return counts_.Add("needless_part");
+    return Count("needless_part");
   }
   if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
   batch->arriving.insert(PartKey(part));
@@ -50,7 +50,7 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
 bool Ledger::Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox) {
   const uint64_t ventilator_epoch = envelope.epoch();
   if (envelope.cluster() == 0 || ventilator_epoch < ventilator_epoch_) {
-    counts_.Add("R76");
+    Count("R76");
     return false;
   }
   if (ventilator_epoch > ventilator_epoch_) {
@@ -66,7 +66,7 @@ void Ledger::Open(uint32_t number, Instant now, Outbox& outbox) {
   Batch* batch = BatchFor(number, now, outbox);
   if (batch == nullptr) return;
   if (batch->fold.opened() || std::exchange(batch->opening, true)) return;
-  counts_.Add("R78");
+  Count("R78");
   pb::LedgerRecord record;
   record.mutable_opened()->set_batch(number);
   commit_.WriteRecord(number, std::move(record), now, outbox);
@@ -98,7 +98,7 @@ void Ledger::Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant n
                       Outbox& outbox) {
   if (batch.closing || batch.fold.IsTerminal(failure.task())) return;
   if (!batch.finalising.insert(failure.task()).second) return;
-  counts_.Add("R63");
+  Count("R63");
   pb::LedgerRecord record;
   *record.mutable_final_failed() = failure;
   record.mutable_final_failed()->set_batch(batch.fold.batch());
@@ -108,7 +108,7 @@ void Ledger::Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant n
 // R77. `tasks`: how many the batch has, as far as anybody knows.
 void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Outbox& outbox) {
   if (batch.fold.closed() || std::exchange(batch.closing, true)) return;
-  counts_.Add("R77");
+  Count("R77");
   pb::LedgerRecord record;
   pb::BatchClosed& closed = *record.mutable_closed();
   closed = batch.fold.Closed();
@@ -120,7 +120,7 @@ void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Ou
 // ---- Durable ------------------------------------------------------------------------------------
 
 void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
-  if (phase_ != Phase::kRecovering) return counts_.Add("unexpected");
+  if (phase_ != Phase::kRecovering) return Count("unexpected");
   for (const JournalRow& row : page.rows) {
     commit_.Recovered(row.sequence);
     const std::optional<LedgerRow> parsed = ParseRow(row, now);
@@ -129,7 +129,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
       forgotten ? LoadForgotten(*parsed, now, outbox) : Apply(*parsed, now);
       continue;
     }
-    counts_.Add("bad_row");
+    Count("bad_row");
     damaged_.insert(row.sequence);
   }
   if (!page.last || done_) return;
@@ -180,7 +180,7 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
   }
   if (row.record != nullptr && row.record->has_released()) return ApplyReleased(row);
   Batch* batch = batches_.Make(row.batch);
-  if (batch == nullptr) return counts_.Add("stray_batch");
+  if (batch == nullptr) return Count("stray_batch");
   if (batch->forgotten()) return;  // it came before that was decided
   batch->bytes += row.bytes;
   touched_.insert(row.batch);
@@ -205,7 +205,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   const pb::ReleasedFact& released = row.record->released();
   if (phase_ != Phase::kRecovering) return;
   Batch* batch = batches_.Make(released.batch());
-  if (batch == nullptr) return counts_.Add("stray_batch");
+  if (batch == nullptr) return Count("stray_batch");
   if (batch->forgotten()) return;
   batch->released_row = row.sequence;
   batch->fold.ApplyReleased(released, row.arrived);
@@ -216,18 +216,18 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
 void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
   const pb::OutputPart& part = row.envelope->output();
   batch.arriving.erase(PartKey(part));
-  if (!batch.fold.ApplyPart(row.sequence, part)) counts_.Add("stray_part");
+  if (!batch.fold.ApplyPart(row.sequence, part)) Count("stray_part");
 }
 
 void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
   const pb::ResultChunk& chunk = row.envelope->results();
   BatchFold::Applied applied = batch.fold.ApplyResults(row.sequence, chunk, now);
   if (phase_ == Phase::kRecovering) return;
-  if (!applied.counts) return counts_.Add("R64");
-  if (applied.late > 0) counts_.Add("R61"), counts_.Add("late", applied.late);
-  if (applied.late == chunk.tasks().count()) counts_.Add("R60");
-  if (!applied.failed.empty()) counts_.Add("R62");
-  if (!chunk.whole()) counts_.Add("R67");
+  if (!applied.counts) return Count("R64");
+  if (applied.late > 0) Count("R61"), Count("late", applied.late);
+  if (applied.late == chunk.tasks().count()) Count("R60");
+  if (!applied.failed.empty()) Count("R62");
+  if (!chunk.whole()) Count("R67");
   if (ack_link_.connected()) acks_.Chunk(chunk, std::move(applied.failed));
 }
 
