@@ -17,11 +17,6 @@
 namespace fanmill {
 namespace {
 
-void CloseEnd(int& fd) {
-  if (fd >= 0) close(fd);
-  fd = -1;
-}
-
 // A file without a name: gone with its last descriptor, whatever happens to us.
 int OpenUnlinked(const std::string& folder) {
   const int fd = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -34,33 +29,12 @@ int OpenUnlinked(const std::string& folder) {
 
 }  // namespace
 
-CapturedStream::~CapturedStream() { CloseEnd(file_); }
-
-CapturedStream::CapturedStream(CapturedStream&& from) noexcept { *this = std::move(from); }
-
-CapturedStream& CapturedStream::operator=(CapturedStream&& from) noexcept {
-  if (this == &from) return *this;
-  CloseEnd(file_);
-  head_ = std::exchange(from.head_, {});
-  file_ = std::exchange(from.file_, -1);
-  size_ = std::exchange(from.size_, 0);
-  dropped_ = std::exchange(from.dropped_, 0);
-  trouble_ = std::exchange(from.trouble_, {});
-  return *this;
-}
-
 std::optional<std::string> CapturedStream::Read(uint64_t offset, size_t bytes) const {
   FANMILL_CHECK(spilled());
   std::string part(offset < size_ ? std::min<uint64_t>(bytes, size_ - offset) : 0, '\0');
-  size_t got = 0;
-  while (got < part.size()) {
-    const ssize_t n = pread(file_, part.data() + got, part.size() - got, offset + got);
-    if (n < 0 && errno == EINTR) continue;
-    if (n == 0) errno = EIO;  // somebody cut the file
-    if (n <= 0) return std::nullopt;
-    got += static_cast<size_t>(n);
-  }
-  return part;
+  if (ReadAllAt(file_.get(), part, offset)) return part;
+  if (errno == 0) errno = EIO;  // somebody cut the file
+  return std::nullopt;
 }
 
 void CapturedStream::Append(const char* bytes, size_t size, uint64_t cap,
@@ -94,7 +68,7 @@ void CapturedStream::AddNote(const std::string& note, uint64_t cap) {
 void CapturedStream::KeepEnd(size_t bytes) {
   const uint64_t from = size_ - std::min<uint64_t>(size_, bytes);
   head_ = spilled() ? Read(from, bytes).value_or("") : head_.substr(from);
-  CloseEnd(file_);
+  file_ = FileDescriptor();
   dropped_ += size_ - head_.size();
   if (!head_.empty() && !head_.ends_with('\n')) head_ += '\n';
   size_ = head_.size();
@@ -104,8 +78,8 @@ void CapturedStream::KeepEnd(size_t bytes) {
 // not take the head, the head stays in memory, and there is no file.
 bool CapturedStream::SpillHead(const std::string& spill_dir) {
   FANMILL_CHECK(!head_.empty(), "one read is more than what is kept in memory");
-  file_ = OpenUnlinked(spill_dir);
-  if (file_ < 0) {
+  file_ = FileDescriptor(OpenUnlinked(spill_dir));
+  if (file_.get() < 0) {
     trouble_ = std::strerror(errno);
     return false;
   }
@@ -114,14 +88,14 @@ bool CapturedStream::SpillHead(const std::string& spill_dir) {
     std::string().swap(head_);  // gives its memory back
     return true;
   }
-  CloseEnd(file_);
+  file_ = FileDescriptor();
   size_ = head_.size();
   return false;
 }
 
 bool CapturedStream::WriteOut(const char* bytes, size_t size) {
   while (size > 0) {
-    const ssize_t n = pwrite(file_, bytes, size, static_cast<off_t>(size_));
+    const ssize_t n = pwrite(file_.get(), bytes, size, static_cast<off_t>(size_));
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) {
       trouble_ = std::strerror(errno);
@@ -137,32 +111,27 @@ bool CapturedStream::WriteOut(const char* bytes, size_t size) {
 Capture::Capture(std::string spill_dir, uint64_t cap, LinePrinter* lines)
     : spill_dir_(std::move(spill_dir)), cap_(cap), lines_(lines) {}
 
-Capture::~Capture() {
-  CloseChildEnds();
-  for (Stream& stream : streams_) CloseEnd(stream.read_end);
-}
-
 std::string Capture::Open(std::string tag) {
   tag_ = std::move(tag);
   for (Stream& stream : streams_) {
-    FANMILL_CHECK(stream.read_end < 0 && stream.write_end < 0);
+    FANMILL_CHECK(stream.read_end.get() < 0 && stream.write_end.get() < 0);
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0) {
       const std::string reason = std::strerror(errno);
       CloseChildEnds();
-      for (Stream& opened : streams_) CloseEnd(opened.read_end);
+      for (Stream& opened : streams_) opened.read_end = FileDescriptor();
       return "cannot open a pipe for a task's output: " + reason +
              "; raise ulimit -n or use fewer slots";
     }
-    stream.read_end = ends[0];
-    stream.write_end = ends[1];
-    fcntl(stream.read_end, F_SETFL, O_NONBLOCK);  // ours alone: the task's end blocks as usual
+    stream.read_end = FileDescriptor(ends[0]);
+    stream.write_end = FileDescriptor(ends[1]);
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);  // ours alone: the task's end blocks as usual
   }
   return "";
 }
 
 void Capture::CloseChildEnds() {
-  for (Stream& stream : streams_) CloseEnd(stream.write_end);
+  for (Stream& stream : streams_) stream.write_end = FileDescriptor();
 }
 
 void Capture::Drain() {
@@ -174,16 +143,16 @@ void Capture::Finish() {
   CloseChildEnds();
   for (Stream& stream : streams_) {
     int waiting = 0;
-    if (stream.read_end >= 0 && ioctl(stream.read_end, FIONREAD, &waiting) == 0) {
+    if (stream.read_end.get() >= 0 && ioctl(stream.read_end.get(), FIONREAD, &waiting) == 0) {
       ReadSome(stream, static_cast<uint64_t>(waiting));
     }
-    CloseEnd(stream.read_end);
+    stream.read_end = FileDescriptor();
     if (lines_ != nullptr) HandOver(stream);
   }
 }
 
 Capture::Output Capture::Take() {
-  FANMILL_CHECK(streams_[0].read_end < 0 && streams_[1].read_end < 0);
+  FANMILL_CHECK(streams_[0].read_end.get() < 0 && streams_[1].read_end.get() < 0);
   if (lines_ != nullptr) {
     return {std::exchange(streams_[0].lost, {}), std::exchange(streams_[1].lost, {})};
   }
@@ -194,12 +163,15 @@ Capture::Output Capture::Take() {
 void Capture::ReadSome(Stream& stream, uint64_t limit) {
   constexpr size_t kPieceBytes = kCaptureInMemoryBytesMax;
   static thread_local const std::unique_ptr<char[]> piece(new char[kPieceBytes]);
-  while (stream.read_end >= 0 && limit > 0) {
+  while (stream.read_end.get() >= 0 && limit > 0) {
     const size_t wanted = std::min<uint64_t>(limit, kPieceBytes);
-    const ssize_t n = read(stream.read_end, piece.get(), wanted);
+    const ssize_t n = read(stream.read_end.get(), piece.get(), wanted);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) return;
-    if (n <= 0) return CloseEnd(stream.read_end);
+    if (n <= 0) {
+      stream.read_end = FileDescriptor();
+      return;
+    }
     TakeIn(stream, {piece.get(), static_cast<size_t>(n)});
     limit -= static_cast<uint64_t>(n);
     if (static_cast<size_t>(n) < wanted) return;  // that was all; poll tells of more, or of the end

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "lib/core/limits.h"
+#include "lib/os/file.h"
 
 namespace fanmill {
 
@@ -23,14 +24,9 @@ inline constexpr uint64_t kCaptureDrainBytesMax = 1 << 20;  // per stream and Dr
 // All of one stream. Owns its spill file.
 class CapturedStream {
  public:
-  CapturedStream() = default;
-  ~CapturedStream();
-  CapturedStream(CapturedStream&& from) noexcept;
-  CapturedStream& operator=(CapturedStream&& from) noexcept;
-
   uint64_t size() const { return size_; }        // bytes kept
   uint64_t dropped() const { return dropped_; }  // bytes that were too many: then it is truncated
-  bool spilled() const { return file_ >= 0; }    // then at least one byte is kept
+  bool spilled() const { return file_.get() >= 0; }  // then at least one byte is kept
 
   // All bytes, unless spilled.
   std::string& in_memory() { return head_; }
@@ -50,7 +46,7 @@ class CapturedStream {
   bool WriteOut(const char* bytes, size_t size);
 
   std::string head_;
-  int file_ = -1;
+  FileDescriptor file_;
   uint64_t size_ = 0;
   uint64_t dropped_ = 0;
   std::string trouble_;
@@ -64,20 +60,19 @@ class Capture {
   // which outlives this, per line.
   explicit Capture(std::string spill_dir, uint64_t cap = kOutputStreamBytesMax,
                    LinePrinter* lines = nullptr);
-  ~Capture();
-  Capture(const Capture&) = delete;
-  Capture& operator=(const Capture&) = delete;
 
   // Opens the pipes. Empty, or why not (too many open files). `tag` is what each line given to
   // the LinePrinter begins with.
   std::string Open(std::string tag = "");
   // For Spawn, and to be closed right after it.
-  int stdout_for_child() const { return streams_[0].write_end; }
-  int stderr_for_child() const { return streams_[1].write_end; }
+  int stdout_for_child() const { return streams_[0].write_end.get(); }
+  int stderr_for_child() const { return streams_[1].write_end.get(); }
   void CloseChildEnds();
 
   // To be polled for POLLIN; -1 (which poll ignores) once a stream has ended.
-  std::array<int, 2> fds() const { return {streams_[0].read_end, streams_[1].read_end}; }
+  std::array<int, 2> fds() const {
+    return {streams_[0].read_end.get(), streams_[1].read_end.get()};
+  }
   // Takes in what is there, kCaptureDrainBytesMax at most.
   void Drain();
   // After Reap: takes in what is in the pipes at this moment, and closes them.
@@ -93,8 +88,8 @@ class Capture {
 
  private:
   struct Stream {
-    int read_end = -1;
-    int write_end = -1;
+    FileDescriptor read_end;
+    FileDescriptor write_end;
     CapturedStream captured;
     CapturedStream lost;   // of lines: no bytes, but how many were dropped, and why
     bool in_line = false;  // its tag was given
