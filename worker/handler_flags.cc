@@ -71,7 +71,7 @@ absl::Status HandlerFlags::Fill(ExecutorOptions& options) const {
   for (const std::string& name : handlers_) {
     if (!names.insert(name).second || !IsWorkersTool(name)) continue;
     return WrongFlag("--handler", name,
-                     absl::StrCat("is not one of ", absl::StrJoin(HandlerNames(), ", "),
+                     absl::StrCat("is not one of ", absl::StrJoin(ExecutorOptions().handlers, ", "),
                                   ", or the NAME of a --tool"));
   }
   options.handlers.assign(names.begin(), names.end());

@@ -18,7 +18,7 @@ class HandlerFlags {
   absl::Status Fill(ExecutorOptions& options) const;
 
  private:
-  std::vector<std::string> handlers_ = HandlerNames();
+  std::vector<std::string> handlers_ = ExecutorOptions().handlers;
   std::vector<std::string> tools_;  // NAME=COMMAND
   ToolTimes times_;
 };

@@ -40,12 +40,6 @@ std::unique_ptr<LinePrinter> MakeLinePrinter(const TaskOutput& output) {
 
 }  // namespace
 
-const std::vector<std::string>& HandlerNames() {
-  static const std::vector<std::string>& names =
-      *new std::vector<std::string>(kOwnHandlers.begin(), kOwnHandlers.end());
-  return names;
-}
-
 std::vector<std::string> OwnEnvironment() {
   std::vector<std::string> entries;
   for (char** entry = environ; *entry != nullptr; ++entry) entries.push_back(*entry);
@@ -60,18 +54,7 @@ uint32_t FilesOfOneTask(const ExecutorOptions& options) {
 Executor::Executor(const ExecutorOptions& options, SlotTable& table)
     : spills_(answers_),
       lines_(MakeLinePrinter(options.output)),
-      tools_{answers_,
-             spills_,
-             table,
-             options.spill_dir,
-             options.output_bytes_max,
-             options.environment,
-             options.output,
-             lines_.get(),
-             options.is_last,
-             options.host,
-             options.on_leftovers,
-             options.tool},
+      tools_{options, answers_, spills_, table, lines_.get()},
       offered_(options.handlers.begin(), options.handlers.end()) {
   FANMILL_CHECK(!options.handlers.empty(), "an executor without a handler");
   for (const std::string& name : options.handlers) {
@@ -81,8 +64,6 @@ Executor::Executor(const ExecutorOptions& options, SlotTable& table)
     if (handler == nullptr) handler = MakeHandler(RunnerOf(name), tools_);
   }
 }
-
-Executor::~Executor() = default;
 
 void Executor::AwaitLines() {
   if (lines_ != nullptr) lines_->AwaitPrinted();

@@ -4,46 +4,23 @@
 #ifndef FANMILL_WORKER_EXEC_EXECUTOR_H_
 #define FANMILL_WORKER_EXEC_EXECUTOR_H_
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "lib/core/limits.h"
 #include "lib/core/message.h"
 #include "lib/os/local_peer.h"
 #include "lib/os/mailbox.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/spills.h"
-#include "worker/exec/task_output.h"
 #include "worker/process/slot_table.h"
 
 namespace fanmill {
 
-// The names of the handlers that Fanmill itself has.
-const std::vector<std::string>& HandlerNames();
-
 // "NAME=value" of this process.
 std::vector<std::string> OwnEnvironment();
-
-struct ExecutorOptions {
-  std::vector<std::string> handlers = HandlerNames();  // what to offer
-  std::string spill_dir = "/tmp";  // for outputs above kInlineOutputBytesMax, in unnamed files
-  uint64_t output_bytes_max = kOutputStreamBytesMax;  // per task and stream; more is dropped
-  std::vector<std::string> environment = {};          // "NAME=value", inherited by tasks
-  TaskOutput output = {};                             // of exec's tasks
-  // Asked when one of exec's tasks has ended, by the executor's thread, before the next one starts.
-  // True: none starts any more; all that is handed here is given back.
-  std::function<bool(bool ok)> is_last = {};
-  // Named in messages about what this host lacks. Empty: their reader is on this host.
-  std::string host = {};
-  // Called by the executor's thread when everything is stopped: it kills these processes, which
-  // tasks that ended had left running.
-  std::function<void(const std::vector<Leftover>&)> on_leftovers = {};
-  ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
-};
 
 // That one task may need open at a time: its process, two pipes and what spills from them.
 uint32_t FilesOfOneTask(const ExecutorOptions& options);
@@ -55,7 +32,6 @@ class Executor final : public LocalPeer {
  public:
   // As many slots as the table has; the table outlives it. REQUIRES: all handlers exist.
   Executor(const ExecutorOptions& options, SlotTable& table);
-  ~Executor() override;
 
   bool Deliver(Message message) override;
   int event_fd() const override { return answers_.event_fd(); }

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/handlers.h"
+#include "lib/core/limits.h"
 #include "lib/core/local.h"
 #include "lib/core/message.h"
 #include "lib/os/mailbox.h"
@@ -21,20 +23,29 @@
 
 namespace fanmill {
 
+struct ExecutorOptions {
+  std::vector<std::string> handlers{kOwnHandlers.begin(), kOwnHandlers.end()};  // what to offer
+  std::string spill_dir = "/tmp";  // for outputs above kInlineOutputBytesMax, in unnamed files
+  uint64_t output_bytes_max = kOutputStreamBytesMax;  // per task and stream; more is dropped
+  std::vector<std::string> environment = {};          // "NAME=value", inherited by tasks
+  TaskOutput output = {};                             // of exec's tasks
+  // Asked when one of exec's tasks has ended, by the executor's thread, before the next one starts.
+  // True: none starts any more; all that is handed here is given back.
+  std::function<bool(bool ok)> is_last = {};
+  // Named in messages about what this host lacks. Empty: their reader is on this host.
+  std::string host = {};
+  // Called by the executor's thread when everything is stopped: it kills these processes, which
+  // tasks that ended had left running.
+  std::function<void(const std::vector<Leftover>&)> on_leftovers = {};
+  ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
+};
+
 // What a handler works with. All of it outlives the handler.
-struct HandlerTools {
+struct HandlerTools : ExecutorOptions {
   Mailbox<Message>& answers;
   Spills& spills;
-  SlotTable& table;                      // a started attempt is entered; idle before it is told
-  std::string spill_dir;                 // where large outputs wait
-  uint64_t output_bytes_max;             // per stream; what a task writes above it is dropped
-  std::vector<std::string> environment;  // of the worker, "NAME=value"
-  TaskOutput output;                     // of handlers whose tasks write
-  LinePrinter* lines;                    // null but where whole lines are printed
-  std::function<bool(bool ok)> is_last;  // ExecutorOptions
-  std::string host;                      // likewise
-  std::function<void(const std::vector<Leftover>&)> on_leftovers;  // likewise
-  ToolOptions tool;                                                // likewise
+  SlotTable& table;    // a started attempt is entered; idle before it is told
+  LinePrinter* lines;  // null but where whole lines are printed
 };
 
 class Handler {
