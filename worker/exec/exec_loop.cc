@@ -328,11 +328,7 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
 
 TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended) {
   const TaskToRun& task = slot.work.tasks[slot.next];
-  TaskOutcome outcome{};
-  outcome.chunk = task.chunk;
-  outcome.index = task.index;
-  outcome.code = ending.code;
-  outcome.run = ended - slot.began;
+  TaskOutcome outcome = EndedAs(task, pb::OK, ending.code, ended - slot.began);
   if (slot.phase == Phase::kStopping || slot.was_stopped) {
     outcome.status = pb::CANCELLED;
   } else if (slot.phase == Phase::kTimedOut) {

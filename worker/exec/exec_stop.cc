@@ -36,14 +36,10 @@ void ExecLoop::OnStop(const StopTasks& stop) {
       case Phase::kIdle:
       case Phase::kStopped:
         break;
-      case Phase::kWaiting: {
+      case Phase::kWaiting:
         timers_.Set(i, kNever);
-        TaskOutcome outcome = NotStarted(slot.work.tasks[slot.next], "");
-        outcome.status = pb::CANCELLED;
-        outcome.begun = false;
-        Hold(i, std::move(outcome));
+        Hold(i, NeverBegun(slot.work.tasks[slot.next]));
         break;
-      }
       case Phase::kRunning:
         slot.phase = Phase::kStopping;
         StopChild(i, stop.now);

@@ -33,15 +33,6 @@ std::string BadPayloadText(std::string_view payload) {
          "\" (expected a whole number of microseconds, such as 50000, up to ten years)";
 }
 
-TaskOutcome CutShort(const TaskToRun& task, pb::Status status, Duration run) {
-  TaskOutcome outcome{};
-  outcome.chunk = task.chunk;
-  outcome.index = task.index;
-  outcome.status = status;
-  outcome.run = run;
-  return outcome;
-}
-
 void WaitReadable(int fd, Instant until) {
   pollfd wanted{fd, POLLIN, 0};
   if (until == kNever) {
@@ -104,7 +95,7 @@ void SleepHandler::OnWake(uint32_t slot_number, Instant now) {
   const TaskToRun& task = slot.work.tasks[slot.next];
   Tally tally(tools_.answers, slot_number, slot.began);
   if (slot.times_out) {
-    tally.Add(CutShort(task, pb::TIMED_OUT, now - slot.began), now);
+    tally.Add(EndedAs(task, pb::TIMED_OUT, 0, now - slot.began), now);
   } else {
     tally.AddOk(task, now - slot.began, now);
   }
@@ -160,7 +151,7 @@ void SleepHandler::OnStop(const StopTasks& stop, Instant now) {
     Slot& slot = slots_[i];
     if (!slot.busy || !Concerns(stop, slot.work.batch)) continue;
     Tally tally(tools_.answers, i, slot.began);
-    tally.Add(CutShort(slot.work.tasks[slot.next], pb::CANCELLED, now - slot.began), now);
+    tally.Add(EndedAs(slot.work.tasks[slot.next], pb::CANCELLED, 0, now - slot.began), now);
     tally.AddCancelled(slot.work, slot.next + 1, now);
     timers_.Set(i, kNever);
     slot.work = {};

@@ -37,18 +37,7 @@ void Tally::Add(TaskOutcome outcome, Instant ended) {
 }
 
 void Tally::AddCancelled(const RunTasks& work, size_t next, Instant ended) {
-  for (size_t i = next; i < work.tasks.size(); ++i) {
-    Add({.chunk = work.tasks[i].chunk,
-         .index = work.tasks[i].index,
-         .status = pb::CANCELLED,
-         .begun = false,
-         .value = {},
-         .out = {},
-         .err = {},
-         .out_spill = {},
-         .err_spill = {}},
-        ended);
-  }
+  for (size_t i = next; i < work.tasks.size(); ++i) Add(NeverBegun(work.tasks[i]), ended);
 }
 
 void Tally::GiveBackAfter(size_t running, RunTasks& work, Instant began) {
@@ -69,12 +58,24 @@ TasksRan Tally::Take(bool idle) {
 
 void Tally::Tell(bool idle) { answers_.Put(Take(idle)); }
 
-TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error) {
+TaskOutcome EndedAs(const TaskToRun& task, pb::Status status, int code, Duration run) {
   TaskOutcome outcome{};
   outcome.chunk = task.chunk;
   outcome.index = task.index;
-  outcome.status = pb::NOT_STARTED;
-  outcome.code = WithHostError(0, host_error);
+  outcome.status = status;
+  outcome.code = code;
+  outcome.run = run;
+  return outcome;
+}
+
+TaskOutcome NeverBegun(const TaskToRun& task) {
+  TaskOutcome outcome = EndedAs(task, pb::CANCELLED, 0, Duration(0));
+  outcome.begun = false;
+  return outcome;
+}
+
+TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error) {
+  TaskOutcome outcome = EndedAs(task, pb::NOT_STARTED, WithHostError(0, host_error), Duration(0));
   outcome.err = std::move(reason);
   return outcome;
 }

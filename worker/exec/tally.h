@@ -36,6 +36,10 @@ class Tally {
   TasksRan ran_;
 };
 
+// An outcome without output.
+TaskOutcome EndedAs(const TaskToRun& task, pb::Status status, int code, Duration run);
+// Of a task that was cancelled while it waited for its turn.
+TaskOutcome NeverBegun(const TaskToRun& task);
 // How a task ended that never began, for this reason. `host_error`: the errno if the host lacks
 // something that others may have, else 0. R114
 TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error = 0);

@@ -108,11 +108,7 @@ Instant ToolTasks::Report(Instant now) {
 }
 
 TaskOutcome ToolTasks::TakeNext(pb::Status status, int code, Duration run) {
-  TaskOutcome outcome = NotStarted(work_.tasks[next_++], "");
-  outcome.status = status;
-  outcome.code = code;
-  outcome.run = run;
-  return outcome;
+  return EndedAs(work_.tasks[next_++], status, code, run);
 }
 
 // For the guardian, which names the running attempts if the worker dies.
