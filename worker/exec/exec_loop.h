@@ -43,7 +43,6 @@
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
-#include "worker/exec/spec_times.h"
 #include "worker/exec/tally.h"
 #include "worker/exec/tool_slots.h"
 #include "worker/exec/usual_times.h"

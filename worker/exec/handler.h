@@ -5,11 +5,14 @@
 #ifndef FANMILL_WORKER_EXEC_HANDLER_H_
 #define FANMILL_WORKER_EXEC_HANDLER_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
 
 #include "lib/core/handlers.h"
+#include "lib/core/instant.h"
 #include "lib/core/limits.h"
 #include "lib/core/local.h"
 #include "lib/core/message.h"
@@ -65,6 +68,18 @@ class Handler {
 
 inline bool Concerns(const StopTasks& stop, uint32_t batch) {
   return stop.batch == 0 || stop.batch == batch;
+}
+
+// The times of a spec, in a range that is safe to calculate with. Duration::max(): no timeout.
+inline Duration TimeoutOf(const pb::Spec& spec) {
+  if (spec.timeout_us() == 0) return Duration::max();
+  return Micros(
+      static_cast<int64_t>(std::min<uint64_t>(spec.timeout_us(), Duration::max().count())));
+}
+
+inline Duration GraceOf(const pb::Spec& spec) {
+  constexpr uint64_t kGraceMicrosMax = uint64_t{24} * 3600 * 1000 * 1000;
+  return Micros(static_cast<int64_t>(std::min(spec.grace_us(), kGraceMicrosMax)));
 }
 
 }  // namespace fanmill

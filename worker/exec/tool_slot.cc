@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "worker/exec/spec_times.h"
+#include "worker/exec/handler.h"
 
 namespace fanmill {
 namespace {
