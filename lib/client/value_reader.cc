@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/client/connection.h"
-#include "lib/core/handlers.h"
 #include "lib/os/process.h"
 
 namespace fanmill::client {
@@ -15,13 +14,6 @@ namespace {
 constexpr Duration kAskForValuesEvery = Millis(10);
 
 }  // namespace
-
-Recipe RecipeOf(const v1::Spec& spec) {
-  const std::vector<std::string> names(spec.names().begin(), spec.names().end());
-  if (IsTool(spec.handler())) return {{}, false, "", spec.packed(), names, true};
-  return {
-      {spec.argv().begin(), spec.argv().end()}, spec.shell(), spec.replace(), spec.packed(), names};
-}
 
 struct ValueReader::Block {
   explicit Block(v1::AppendTasks append) : tasks(std::move(append)), left(tasks.count()) {

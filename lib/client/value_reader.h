@@ -16,8 +16,7 @@
 
 namespace fanmill::client {
 
-// Returns how the batch makes a command from a payload: Template(RecipeOf(spec)) makes it.
-Recipe RecipeOf(const pb::Spec& spec);
+using fanmill::RecipeOf;
 
 // Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged;
 // kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 
 namespace fanmill {
@@ -97,6 +98,13 @@ bool IsNameLike(std::string_view text) {
 }
 
 }  // namespace
+
+Recipe RecipeOf(const v1::Spec& spec) {
+  const std::vector<std::string> names(spec.names().begin(), spec.names().end());
+  if (IsTool(spec.handler())) return {{}, false, "", spec.packed(), names, true};
+  return {
+      {spec.argv().begin(), spec.argv().end()}, spec.shell(), spec.replace(), spec.packed(), names};
+}
 
 std::vector<Piece> ParseWord(std::string_view word, const Recipe& recipe) {
   std::vector<Piece> pieces;

@@ -15,6 +15,8 @@
 #include <variant>
 #include <vector>
 
+#include "proto/fanmill.pb.h"
+
 namespace fanmill {
 
 // What a command is made from.
@@ -26,6 +28,9 @@ struct Recipe {
   std::vector<std::string> names;  // of them
   bool is_tool = false;            // the values go to a tool, so there are no words
 };
+
+// Returns how the batch makes a command from a payload: Template(RecipeOf(spec)) makes it.
+Recipe RecipeOf(const v1::Spec& spec);
 
 struct Placeholder {
   enum class Of { kAllValues, kOneValue, kTaskNumber, kSlotNumber };

@@ -29,14 +29,6 @@ bool IsEntry(std::string_view entry) {
          entry.find('\0') == std::string_view::npos;
 }
 
-Recipe RecipeOf(const pb::Spec& spec) {
-  return {{spec.argv().begin(), spec.argv().end()},
-          spec.shell(),
-          spec.replace(),
-          spec.packed(),
-          {spec.names().begin(), spec.names().end()}};
-}
-
 // The first folders of a long PATH.
 std::string Shortened(const std::string& search_path) {
   if (search_path.size() <= kPathBytesShown) return search_path;
