@@ -56,11 +56,6 @@ bool RangeSet::Contains(uint64_t number) const {
   return next != ranges_.begin() && std::prev(next)->second > number;
 }
 
-std::optional<uint64_t> RangeSet::First() const {
-  if (ranges_.empty()) return std::nullopt;
-  return ranges_.begin()->first;
-}
-
 std::pair<uint64_t, uint64_t> RangeSet::TakeRun(uint64_t count) {
   if (ranges_.empty() || count == 0) return {0, 0};
   const auto [begin, end] = *ranges_.begin();

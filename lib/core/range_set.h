@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "proto/fanmill.pb.h"
@@ -24,7 +23,6 @@ class RangeSet {
   bool empty() const { return ranges_.empty(); }
   uint64_t size() const { return size_; }  // how many numbers
   uint64_t range_count() const { return ranges_.size(); }
-  std::optional<uint64_t> First() const;  // the least, if any
   // Removes and returns up to `count` of the least numbers that form one run: [begin, end).
   std::pair<uint64_t, uint64_t> TakeRun(uint64_t count);
 

@@ -42,10 +42,7 @@ absl::Status Segments::Recover(const std::vector<SegmentSpan>& spans) {
   for (const auto& [segment, end] : ends) {
     if (absl::Status adopted = Adopt(segment, end); !adopted.ok()) return adopted;
   }
-  for (const SegmentSpan& span : spans) {
-    segments_[span.segment].live += span.size;
-    live_bytes_ += span.size;
-  }
+  for (const SegmentSpan& span : spans) segments_[span.segment].live += span.size;
   return RemoveUnknown();
 }
 
@@ -124,7 +121,6 @@ absl::StatusOr<SegmentSpan> Segments::Append(std::string_view bytes) {
   segment.end += bytes.size();
   segment.live += bytes.size();
   segment.unsynced = true;
-  live_bytes_ += bytes.size();
   appended_.push_back(span);
   return span;
 }
@@ -150,7 +146,6 @@ absl::Status Segments::Sync() {
 void Segments::Settle() {
   appended_.clear();
   for (const SegmentSpan& span : std::exchange(dropped_, {})) {
-    live_bytes_ -= span.size;
     Segment& segment = segments_[span.segment];
     segment.live -= span.size;
     if (segment.live > 0) {
@@ -170,7 +165,6 @@ void Segments::Rollback() {
     Segment& segment = segments_[span.segment];
     segment.end = span.offset;
     segment.live -= span.size;
-    live_bytes_ -= span.size;
     (void)!ftruncate(segment.file.get(), static_cast<off_t>(segment.end));
   }
 }

@@ -51,8 +51,6 @@ class Segments {
   void Settle();
   void Rollback();
 
-  uint64_t live_bytes() const { return live_bytes_; }  // what was dropped counts until Settle
-
  private:
   struct Segment {
     FileDescriptor file;
@@ -74,7 +72,6 @@ class Segments {
   std::vector<SegmentSpan> appended_;  // since the last Settle or Rollback
   std::vector<SegmentSpan> dropped_;
   bool directory_unsynced_ = false;
-  uint64_t live_bytes_ = 0;
 };
 
 }  // namespace fanmill

@@ -42,13 +42,11 @@ TEST(RangeSet, TakesItsLeastNumbersInRuns) {
   RangeSet set;
   set.Add(3, 6);
   set.Add(9);
-  EXPECT_EQ(set.First(), 3u);
   EXPECT_EQ(set.TakeRun(2), (std::pair<uint64_t, uint64_t>(3, 5)));
   EXPECT_EQ(set.TakeRun(100), (std::pair<uint64_t, uint64_t>(5, 6)));
   EXPECT_EQ(set.TakeRun(0), (std::pair<uint64_t, uint64_t>(0, 0)));
   EXPECT_EQ(set.TakeRun(1), (std::pair<uint64_t, uint64_t>(9, 10)));
   EXPECT_TRUE(set.empty());
-  EXPECT_EQ(set.First(), std::nullopt);
   EXPECT_EQ(set.TakeRun(1), (std::pair<uint64_t, uint64_t>(0, 0)));
 }
 

@@ -52,7 +52,6 @@ TEST(Segments, GiveBackAfterARestartWhatTheirOwnerKnowsOf) {
   }
   Segments again(dir / "s");
   ASSERT_TRUE(again.Recover(known).ok());
-  EXPECT_EQ(again.live_bytes(), 8u);
   EXPECT_EQ(std::filesystem::file_size(dir / "s/000001"), 8u);
   EXPECT_EQ(Got(again, known[1]), "three");
   EXPECT_EQ(Got(again, Put(again, "four")), "four");
@@ -70,7 +69,6 @@ TEST(Segments, AreMadeAtTheFirstByteAndGoWithTheLast) {
   EXPECT_EQ(FilesIn(dir / "s"), Names{"000001"}) << "its owner may take that back";
   segments.Settle();
   EXPECT_EQ(FilesIn(dir / "s"), Names());
-  EXPECT_EQ(segments.live_bytes(), 0u);
   EXPECT_EQ(Put(segments, "two").segment, 2u);
 }
 
@@ -148,7 +146,6 @@ TEST(Segments, TakeBackWhatWasNotCommitted) {
   segments.Drop(one);
   segments.Rollback();
   EXPECT_EQ(std::filesystem::file_size(dir / "s/000001"), 3u);
-  EXPECT_EQ(segments.live_bytes(), 3u);
   segments.Settle();
   EXPECT_EQ(Got(segments, one), "one");
   EXPECT_EQ(Put(segments, "four").offset, 3u);
