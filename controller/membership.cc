@@ -112,15 +112,6 @@ Member& Membership::Add(Instant now, pb::Role role, uint64_t incarnation, const 
   return (role == pb::VENTILATOR ? ventilator_ : sink_).emplace(std::move(member));
 }
 
-void Membership::Remove(pb::Role role, uint64_t incarnation) {
-  if (Find(role, incarnation) == nullptr) return;
-  if (role == pb::WORKER) {
-    workers_.erase(incarnation);
-  } else {
-    (role == pb::VENTILATOR ? ventilator_ : sink_).reset();
-  }
-}
-
 bool Membership::NumberTaken(uint32_t number) const {
   for (const auto& [incarnation, worker] : workers_) {
     if (worker.live() && worker.hello.number() == number) return true;
@@ -203,7 +194,6 @@ uint32_t Membership::Offering(const Needs& needs) const {
 Membership::Swept Membership::Sweep(Instant now) {
   Swept swept;
   if (now < next_sweep_) return swept;
-  size_t away = 0;
   for (Member* member : EverybodyMutable()) {
     if (member->live() && now >= After(member->due, limits_.lease)) {
       member->gone = true;
@@ -211,13 +201,13 @@ Membership::Swept Membership::Sweep(Instant now) {
       member->away = now;
       swept.gone.push_back(*member);
     }
-    if (member->role == pb::WORKER && !member->live()) ++away;
   }
   std::vector<std::pair<Instant, uint64_t>> oldest;
   for (const auto& [incarnation, worker] : workers_) {
     if (!worker.live()) oldest.emplace_back(worker.away, incarnation);
   }
   std::sort(oldest.begin(), oldest.end());
+  size_t away = oldest.size();
   for (const auto& [since, incarnation] : oldest) {
     if (away <= limits_.gone_max && now < After(since, limits_.gone_shown)) break;
     swept.forgotten.push_back(workers_.at(incarnation));

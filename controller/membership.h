@@ -81,7 +81,6 @@ class Membership {
   const Member* Find(pb::Role role, uint64_t incarnation) const;
   // A ventilator or sink replaces the one before it. REQUIRES: not found.
   Member& Add(Instant now, pb::Role role, uint64_t incarnation, const pb::Hello& hello);
-  void Remove(pb::Role role, uint64_t incarnation);
   // The number asked for when no other live worker has it, else a fresh one. R15
   uint32_t NumberFor(uint32_t asked);
   uint32_t last_number() const { return last_number_; }  // given

@@ -117,7 +117,7 @@ void BookRecovery::RecoverMember(Instant now, uint64_t row, const pb::MemberFact
     RecordAway(*member, at, state_.batches);
     // Before a shutdown nobody asks after those who left: they need not come back from the book.
     if (state_.wishes.wish() == pb::RUN && fact.role() == pb::WORKER) {
-      state_.members.Remove(fact.role(), fact.incarnation());
+      state_.members.workers().erase(fact.incarnation());
     } else if (fact.role() != pb::WORKER) {
       member->confirmed = true;
     }

@@ -17,7 +17,6 @@ void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat
   for (const pb::Receipt& receipt : heartbeat.receipts()) {
     OnReceipt(now, worker, receipt, heartbeat.leaving(), outbox);
   }
-  if (heartbeat.accounts_size() == 0) return;
   for (const pb::SlotAccount& account : heartbeat.accounts()) {
     const auto batch = state_.batches.find(account.batch());
     if (batch != state_.batches.end()) ends_.TryReport(now, batch->second, outbox);

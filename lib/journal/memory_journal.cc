@@ -92,9 +92,7 @@ void MemoryJournal::OnRead(const JournalRead& read) {
   JournalRows answer{read.token, {}, std::max<uint64_t>(read.from, written_ + 1)};
   if (const auto found = batches_.find(read.batch); found != batches_.end()) {
     const Rows& rows = found->second;
-    auto row = std::lower_bound(
-        rows.begin(), rows.end(), read.from,
-        [](const Row& each, uint64_t sequence) { return each.sequence < sequence; });
+    auto row = std::ranges::lower_bound(rows, read.from, {}, &Row::sequence);
     for (uint64_t bytes = 0; row != rows.end(); ++row) {
       if (row->released) continue;
       bytes += row->size();
@@ -119,9 +117,7 @@ void MemoryJournal::OnForget(const JournalForget& forget) {
     return;
   }
   for (const uint64_t sequence : forget.rows) {
-    const auto row =
-        std::lower_bound(rows.begin(), rows.end(), sequence,
-                         [](const Row& each, uint64_t wanted) { return each.sequence < wanted; });
+    const auto row = std::ranges::lower_bound(rows, sequence, {}, &Row::sequence);
     if (row != rows.end() && row->sequence == sequence) Release(*row);
   }
   while (!rows.empty() && rows.front().released) rows.pop_front();

@@ -43,15 +43,13 @@ std::vector<pid_t> NumbersIn(const std::string& folder) {
   return numbers;
 }
 
-// The kernel lists children per thread; absent (nullopt) where it was built without that list.
-std::optional<std::vector<pid_t>> ListedChildren(pid_t pid) {
+// The kernel lists children per thread; nothing where it was built without that list.
+std::vector<pid_t> ListedChildren(pid_t pid) {
   std::vector<pid_t> children;
-  bool listed = false;
   const std::string folder = "/proc/" + std::to_string(pid) + "/task";
   for (pid_t thread : NumbersIn(folder)) {
     const auto text = ReadFile(folder + "/" + std::to_string(thread) + "/children");
     if (!text) continue;
-    listed = true;
     const char* at = text->data();
     const char* const end = at + text->size();
     pid_t child = 0;
@@ -61,7 +59,6 @@ std::optional<std::vector<pid_t>> ListedChildren(pid_t pid) {
       at = std::min(next.ptr + 1, end);
     }
   }
-  if (!listed) return std::nullopt;
   return children;
 }
 
@@ -105,7 +102,7 @@ void WalkKin(pid_t root, const std::function<void(const Kin&)>& visit) {
   const auto push_children = [&](pid_t parent) {
     std::vector<pid_t> children;
     if (lists) {
-      children = ListedChildren(parent).value_or(std::vector<pid_t>());
+      children = ListedChildren(parent);
     } else if (const auto found = scanned.find(parent); found != scanned.end()) {
       children = found->second;
     }

@@ -220,11 +220,8 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
   const uint64_t named_through = report.named_through() == 0 ? UINT64_MAX : report.named_through();
   for (auto it = lane.chunks.begin(); it != lane.chunks.end() && it->first <= named_through;) {
     Chunk& chunk = it->second;
-    if (std::ranges::binary_search(held, chunk.id)) {
-      ++it;
-      continue;
-    }
-    const Row row = JudgeMissing(now, mill_, chunk, report.lane_through());
+    const bool is_held = std::ranges::binary_search(held, chunk.id);
+    const Row row = is_held ? Row::kKeep : JudgeMissing(now, mill_, chunk, report.lane_through());
     if (row == Row::kKeep) {
       ++it;
       continue;
