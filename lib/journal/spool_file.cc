@@ -36,7 +36,8 @@ FileDescriptor OpenUnnamed(const std::string& directory) {
 
 absl::StatusOr<SpoolSpan> SpoolFile::Append(std::string_view bytes) {
   if (file_.get() < 0 && !bytes.empty()) {
-    if (absl::Status created = Create(); !created.ok()) return created;
+    file_ = OpenUnnamed(directory_);
+    if (file_.get() < 0) return Failed("create", errno);
   }
   if (!WriteAllAt(file_.get(), bytes, end_)) {
     const int error = errno;
@@ -92,13 +93,6 @@ void SpoolFile::PunchHoles() {
     punched_bytes_ += hole.size;
     released_.Remove(hole.offset, hole.offset + hole.size);
   }
-}
-
-absl::Status SpoolFile::Create() {
-  FileDescriptor file = OpenUnnamed(directory_);
-  if (file.get() < 0) return Failed("create", errno);
-  file_ = std::move(file);
-  return absl::OkStatus();
 }
 
 absl::Status SpoolFile::Failed(const char* what, int error) const {

@@ -42,7 +42,6 @@ class SpoolFile {
   uint64_t disk_bytes() const { return end_ - punched_bytes_; }  // what the file takes, about
 
  private:
-  absl::Status Create();
   void PunchHoles();
   absl::Status Failed(const char* what, int error) const;
 

@@ -2,4 +2,4 @@
 add_library(worker_process STATIC capture.cc descendants.cc guardian.cc leftovers.cc
             line_printer.cc pause_relay.cc prompt_thread.cc slot_table.cc spawn.cc standstill.cc
             usable_cpus.cc)
-target_link_libraries(worker_process PUBLIC fanmill_os Threads::Threads)
+target_link_libraries(worker_process PUBLIC fanmill_os absl::strings Threads::Threads)

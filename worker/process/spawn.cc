@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "absl/strings/str_split.h"
 #include "lib/core/check.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
@@ -307,14 +308,10 @@ SpawnFailure NotExecutable(const std::string& path) {
 Resolved SearchPath(std::string_view program, std::string_view search_path,
                     const std::string& cwd) {
   std::string refused;
-  std::string_view rest = search_path;
-  for (bool more = true; more;) {
-    const size_t colon = rest.find(':');
-    const std::string_view folder = rest.substr(0, colon);
-    more = colon != std::string_view::npos;
-    rest.remove_prefix(more ? colon + 1 : rest.size());
+  const std::vector<std::string> folders = absl::StrSplit(std::string(search_path), ':');
+  for (const std::string& folder : folders) {
     const std::string path =
-        Below(cwd, std::string(folder.empty() ? "." : folder) + "/" + std::string(program));
+        Below(cwd, (folder.empty() ? "." : folder) + "/" + std::string(program));
     const Found found = LookAt(path);
     if (found == Found::kProgram) return {path, {}};
     if (found == Found::kNotExecutable && refused.empty()) refused = path;
