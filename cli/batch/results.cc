@@ -58,7 +58,7 @@ class StoredPayloads {
     }
     if (!spec.ok() && !IsMissing(spec.status())) return spec.status();
     all_missing_ = spec.status();
-    TaskWords words = WordsOf(spec.ok() ? client::RecipeOf(*spec) : Recipe());
+    TaskWords words = WordsOf(spec.ok() ? RecipeOf(*spec) : Recipe());
     words.read_payload = [this](uint64_t task) { return Read(task); };
     return words;
   }

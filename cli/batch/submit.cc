@@ -170,7 +170,7 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   if (submit.batch.dry_run) return DryRun(*source, *spec);
   TaskValues values;
   WorkerHosts hosts;
-  TaskWords words = WordsOf(client::RecipeOf(*spec), &values);
+  TaskWords words = WordsOf(RecipeOf(*spec), &values);
   words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   auto output =
       submit.wait ? Output::Open(submit.output, std::move(words)) : std::make_unique<Output>();

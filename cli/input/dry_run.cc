@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kFlushAfter = Millis(20);
 
 absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
-  const Template command(client::RecipeOf(spec));
+  const Template command(RecipeOf(spec));
   const auto line_of = [&](std::string_view payload, uint64_t number) {
     return IsTool(spec.handler()) ? std::string(payload) : command.CommandLine(payload, number);
   };

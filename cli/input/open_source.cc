@@ -153,7 +153,7 @@ absl::Status TakeListNames(std::vector<ValueList>& lists, std::vector<std::strin
 
 // Returns the recipe that the batch would have if its values had these names.
 Recipe WithNames(const pb::Spec& spec, std::vector<std::string> names) {
-  Recipe recipe = client::RecipeOf(spec);
+  Recipe recipe = RecipeOf(spec);
   recipe.names = std::move(names);
   return recipe;
 }
@@ -317,7 +317,7 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
 // How many bytes of values fit into a command that takes as many as there are: Linux gives a
 // program 128 KiB in one argument, and a quarter of the stack in all, its environment included.
 size_t RoomForValues(const pb::Spec& spec) {
-  const Template command(client::RecipeOf(spec));
+  const Template command(RecipeOf(spec));
   const size_t copies = command.copies_of_values();
   if (spec.handler() != "exec" || copies == 0 || command.values_needed() > 0) return SIZE_MAX;
   size_t taken = kSpareCommandBytes;

@@ -94,7 +94,7 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
     const absl::Status script =
         CheckScriptIn({spec.argv().begin(), spec.argv().end()}, spec.shell());
     if (!script.ok()) return script;
-    if (absl::Status own = CheckForeignPlaceholders(client::RecipeOf(spec)); !own.ok()) return own;
+    if (absl::Status own = CheckForeignPlaceholders(RecipeOf(spec)); !own.ok()) return own;
   }
   TaskSource source;
   source.sleep_ = options.handler == "sleep";
@@ -104,7 +104,7 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
   source.source_ = std::move(opened->source);
   source.if_empty_ = std::move(opened->if_empty);
   source.packed_ = spec.packed();
-  Recipe recipe = client::RecipeOf(spec);
+  Recipe recipe = RecipeOf(spec);
   if (options.header) {
     recipe.names = opened->names;
     absl::Status named = source.TakeNames(recipe.names);

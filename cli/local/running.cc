@@ -48,7 +48,7 @@ constexpr size_t kPathShownBytes = 300;
 // Better now than once for each task.
 absl::Status FindProgram(const pb::Spec& spec) {
   std::optional<std::string> program;
-  if (spec.handler() == "exec") program = Template(client::RecipeOf(spec)).program();
+  if (spec.handler() == "exec") program = Template(RecipeOf(spec)).program();
   if (spec.handler() == kToolHandler && !spec.shell()) program = spec.argv(0);
   if (!program.has_value()) return absl::OkStatus();
   std::string search = std::getenv("PATH") == nullptr ? kDefaultSearchPath : std::getenv("PATH");
@@ -149,7 +149,7 @@ int Running::ShowOnly() {
 
 int Running::BeginIn(EmbeddedCluster& cluster) {
   if (absl::Status found = FindProgram(spec_); !found.ok()) return Complain(found);
-  words_ = WordsOf(client::RecipeOf(spec_), &values_);
+  words_ = WordsOf(RecipeOf(spec_), &values_);
   absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
   if (!output.ok()) return Complain(output.status());
   if (absl::Status opened = OpenReportFile(); !opened.ok()) return Complain(opened);

@@ -36,7 +36,7 @@ absl::Status Running::PrintRound(uint32_t round, client::Cluster& cluster) {
   output_options.round = round;
   output_options.turn = progress->last().turn;
   TaskValues failed_before;
-  TaskWords words = WordsOf(client::RecipeOf(spec_), round == 1 ? &first_values_ : &failed_before);
+  TaskWords words = WordsOf(RecipeOf(spec_), round == 1 ? &first_values_ : &failed_before);
   if (round > 1) {
     auto tasks = FailedTasksFile::Read(order_.kept_run().FailedOf(round - 1));
     if (!tasks.ok()) return tasks.status();

@@ -47,7 +47,7 @@ void AddValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts)
   client::ValueReader reader(cluster, batch);
   const absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
   if (!spec.ok()) return;
-  const Recipe recipe = client::RecipeOf(*spec);
+  const Recipe recipe = RecipeOf(*spec);
   facts.command = absl::StrJoin(recipe.words, " ");
   const TaskWords words = WordsOf(recipe);
   const std::set<size_t> used = UsedValues(recipe);

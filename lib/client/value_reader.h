@@ -16,8 +16,6 @@
 
 namespace fanmill::client {
 
-using fanmill::RecipeOf;
-
 // Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged;
 // kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.
 class ValueReader {

@@ -36,7 +36,7 @@ inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
   if (!source.ok()) return;
   made.spec = *spec;
   made.range = source->range();
-  const Template command(client::RecipeOf(*spec));
+  const Template command(RecipeOf(*spec));
   TaskSource::Task task;
   while (true) {
     const absl::StatusOr<Got> got = source->Next(Seconds(60), task);
