@@ -103,9 +103,9 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     Batch& batch = *rivals_[turn];
     lane.windows.SetRivals(rivals_.size() - turn);
     if (!batch.HasWork()) return false;  // R151: the frontier moves when a slot is idle.
-    pb::Envelope envelope = mill_.NewEnvelope();
+    pb::TaskChunk tasks;
     auto [chunk, tasks_per_place, lacks_room] =
-        MakeChunk(now, batch, lane, lanes_.ready_slots(), *envelope.mutable_tasks());
+        MakeChunk(now, batch, lane, lanes_.ready_slots(), tasks);
     if (lacks_room) {
       mill_.Count("R24");
       return false;
@@ -115,7 +115,9 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     batch.hosts.OnSent(now, lane.host);
     chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
     batch.last_turn = {now, chunk->id};
-    envelope.mutable_tasks()->set_chunk(chunk->id);
+    tasks.set_chunk(chunk->id);
+    pb::Envelope envelope = mill_.NewEnvelope();
+    envelope.mutable_tasks()->Swap(&tasks);
     lanes_.Send(now, lane, *std::move(chunk), std::move(envelope), outbox);
     if (lane.token == reserved_) reserved_ = 0;
     return true;
