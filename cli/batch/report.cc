@@ -7,6 +7,7 @@
 #include "cli/output/text_file.h"
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"
+#include "lib/flags/checks.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::cli {

@@ -24,7 +24,7 @@ bool BatchStarts::StartBatch(Instant now, PeerId from, const Wire& wire, pb::Com
     reply.set_error(absl::StrCat(the_batch, " is being cancelled; to run it, submit it again"));
   } else if (IsEnd(batch.phase)) {
     reply.set_error(HasEndedText(batch.id, batch.phase));
-  } else if (!batch.released && batch.started) {
+  } else if (batch.started && (!batch.released || command.request() != batch.start_request)) {
     reply.set_error(absl::StrCat(the_batch, " has started already: there is nothing to do"));
   } else if (!batch.progress.hold() && !batch.released) {
     reply.set_error(absl::StrCat(the_batch,
@@ -42,8 +42,6 @@ bool BatchStarts::StartBatch(Instant now, PeerId from, const Wire& wire, pb::Com
     }
     state_.WaitForBook(from, wire);
     return false;
-  } else if (batch.started && command.request() != batch.start_request) {
-    reply.set_error(absl::StrCat(the_batch, " has started already: there is nothing to do"));
   }
   reply.set_done(reply.error().empty());
   *reply.add_states() = StateOf(batch, now);

@@ -18,6 +18,7 @@ namespace {
 std::string SilentText(const std::vector<const Member*>& silent, Instant now) {
   if (silent.empty()) return {};
   std::vector<std::string> parts;
+  parts.reserve(silent.size());
   for (const Member* role : silent) {
     parts.push_back(
         absl::StrCat(MemberName(*role), " for ", (now - role->heard) / Seconds(1), " s"));
