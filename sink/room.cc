@@ -2,17 +2,61 @@
 #include <algorithm>
 #include <ranges>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/core/range_set.h"
 #include "lib/core/size_text.h"
 #include "sink/ledger.h"
-#include "sink/space_text.h"
 
 namespace fanmill {
 namespace {
 
 constexpr size_t kFolderShownMax = 90;  // leaves space for the rest where `status` shows it
+constexpr size_t kBatchesNamedMax = 3;
+// Results below this size are not worth a mention: without them, the disk is as full as before.
+constexpr uint64_t kMentionedBytesMin = 1 << 20;
+
+// Returns the largest batches that have results, the largest first.
+std::vector<const Batch*> Largest(const Batches& batches) {
+  std::vector<const Batch*> largest;
+  for (const auto& [number, batch] : batches.all()) {
+    if (!batch.forgotten() && batch.bytes >= kMentionedBytesMin) largest.push_back(&batch);
+  }
+  std::ranges::stable_sort(largest, std::ranges::greater(), &Batch::bytes);
+  largest.resize(std::min(largest.size(), kBatchesNamedMax));
+  return largest;
+}
+
+uint64_t EndedBytes(const Batches& batches) {
+  uint64_t bytes = 0;
+  for (const auto& [number, batch] : batches.all()) {
+    if (!batch.forgotten() && batch.fold.closed()) bytes += batch.bytes;
+  }
+  return bytes;
+}
+
+// Returns "Batch 2 uses 228 MiB, batch 1 30 MiB. To free space: fanmill prune 1".
+// `has_limit`: of --disk. The sink then deletes results of a cancelled batch by itself, and
+// deleting other files does not help.
+std::string SpaceText(const Batches& batches, bool has_limit) {
+  const std::vector<const Batch*> largest = Largest(batches);
+  std::string uses;
+  std::string ended;
+  for (const Batch* batch : largest) {
+    const uint32_t number = batch->fold.batch();
+    absl::StrAppend(&uses, uses.empty() ? "Batch " : ", batch ", number,
+                    uses.empty() ? " uses " : " ", SizeText(batch->bytes));
+    if (batch->fold.closed()) absl::StrAppend(&ended, " ", number);
+  }
+  if (!uses.empty()) uses += ". ";
+  uses += has_limit ? "To free space: " : "To free space: delete other files, or ";
+  if (!ended.empty()) return uses + "fanmill prune" + ended;
+  if (EndedBytes(batches) >= kMentionedBytesMin) return uses + "fanmill prune --keep N";
+  if (largest.empty()) return "Other files use the space: delete some of them";
+  return uses + "fanmill cancel " + std::to_string(largest.front()->fold.batch());
+}
 
 }  // namespace
 

@@ -1,4 +1,3 @@
-# targets of this folder
 # Pure: what the ventilator decides. Links no socket, thread or file.
 add_library(ventilator_core STATIC dispatcher.cc facts.cc mill.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/host_record.cc
