@@ -1,4 +1,4 @@
-// Suits decides whether a worker may run the tasks of a batch. All roles ask this one function. It
+// Suits decides whether a worker may run the tasks of a batch. No other function decides that. It
 // does not consider how busy the worker is, or how its earlier tasks ended. R94
 #ifndef FANMILL_LIB_CORE_SUITS_H_
 #define FANMILL_LIB_CORE_SUITS_H_
