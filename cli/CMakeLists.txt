@@ -17,7 +17,7 @@ if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
-fanmill_man_pages(fanmill demo run continue up add drain down submit start cancel shutdown list status wait results
+fanmill_man_pages(fanmill demo run continue up add drain down submit exec start cancel pause resume retry shutdown ps list status wait results
   report dashboard doctor logs prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash

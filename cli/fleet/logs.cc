@@ -120,7 +120,7 @@ int Logs(const LogsOptions& options) {
 
 }  // namespace
 
-void AddLogs(CommandSpec& app) {
+void AddLogs(CommandSpec& app, CommandLine&) {
   auto options = std::make_shared<LogsOptions>();
   CommandSpec* logs = app.AddSubcommand(
       "logs",

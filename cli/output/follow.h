@@ -31,6 +31,8 @@ struct Watch {
   bool is_new = false;
   // Only tasks that failed are read, and the sink goes on treating the results as unread.
   bool only_failed = false;
+  // Only the tasks at these positions are read, with the same effect on the sink.
+  std::optional<RangeSet> only_tasks = std::nullopt;
   // Reading goes on from here.
   client::ReadPlace from = {};
   // What was taken can be seen. With a place: all that stands before it, and it is let go of when

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -35,6 +36,10 @@ class Cluster {
   bool ShutdownHeard();
   // Of calls from now on: Options::patience.
   void SetPatience(Duration patience);
+
+  // Returns kFailedPrecondition if one of the three servers is older than `revision`. `what` names
+  // the request for the user, such as "fanmill pause". R153
+  absl::Status Require(uint32_t revision, const std::string& what);
 
   // batch 0: everything.
   absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0);

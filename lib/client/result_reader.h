@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill::client {
 
@@ -29,6 +30,8 @@ struct ResultHead {
   Duration began{0};  // the same, since the batch's START
   Duration run{0};
   Duration expected{0};  // declared cost; 0: none
+  Duration cpu{0};  // 0: not known
+  uint64_t peak_bytes = 0;  // of memory; 0: not known
   uint64_t dropped = 0;  // bytes of output beyond the limit, not kept
 
   bool ok() const { return status == pb::OK; }
@@ -77,6 +80,9 @@ class ResultReader {
   // Next returns only tasks that failed. Such a reader does not count as one, so the sink goes on
   // treating the results as unread. R68
   void OnlyFailed() { only_failed_ = true; }
+  // Next returns only the tasks at these positions. Such a reader does not count either.
+  // REQUIRES: the cluster has kRevisionSteering. R161
+  void OnlyTasks(const RangeSet& tasks) { tasks_ = tasks.Pack(); }
   // Whether Next would return one without asking the sink.
   bool buffered() const { return !fetched_.empty(); }
   // How the batch ended, once every result was returned.
@@ -102,9 +108,21 @@ class ResultReader {
   uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
   bool may_go_ = true;
   bool only_failed_ = false;
+  std::optional<pb::Ranges> tasks_;
   std::deque<Fetched> fetched_;
   std::optional<BatchEnd> end_;
 };
+
+// The positions of the tasks that have ended.
+struct TaskEnds {
+  RangeSet ok;
+  RangeSet failed;
+  std::optional<BatchEnd> end;  // of the batch
+};
+
+// Reads the ends of all tasks, or of `only` these. It does not count as reading the results.
+// REQUIRES: the cluster has kRevisionSteering. R161
+absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeSet* only = nullptr);
 
 }  // namespace fanmill::client
 

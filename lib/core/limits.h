@@ -10,6 +10,10 @@ namespace fanmill {
 
 inline constexpr uint32_t kProtocolVersion = 1;
 
+// A revision names additions to the protocol that an older process would ignore. R153
+inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
+inline constexpr uint32_t kRevision = kRevisionSteering;
+
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
 inline constexpr size_t kLeaseFrameBytesMax = 4 << 20;
@@ -29,6 +33,7 @@ inline constexpr size_t kTaskPayloadBytesMax = 1 << 20;
 inline constexpr size_t kChunkPayloadBytesMax = 1 << 20;  // one task larger than this goes alone
 inline constexpr size_t kAppendPayloadBytesMax = 4 << 20;
 inline constexpr size_t kValuesPerTaskMax = 65536;  // of a packed payload
+inline constexpr uint64_t kDurationMax = uint64_t{10} * 365 * 86400 * 1'000'000;  // 10 years
 
 // Results.
 inline constexpr size_t kInlineOutputBytesMax = 64 << 10;  // larger ones travel as parts
@@ -36,6 +41,7 @@ inline constexpr size_t kOutputPartBytesMax = 1 << 20;
 inline constexpr size_t kResultChunkBytesMax = 2 << 20;  // target; a chunk is cut there
 inline constexpr uint64_t kOutputStreamBytesMax = uint64_t{1} << 30;  // per task and stream
 inline constexpr size_t kErrorLineBytesMax = 1024;                    // with its marks
+inline constexpr size_t kLiveOutputBytesMax = 256 << 10;  // of each stream in an OutputReply
 
 // Fleet.
 inline constexpr uint32_t kSlotsPerWorkerMax = 4096;

@@ -15,6 +15,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "lib/core/instant.h"
+#include "lib/core/limits.h"
 #include "lib/core/message.h"
 #include "lib/core/signal.h"
 #include "lib/core/signal_watch.h"
@@ -34,6 +35,7 @@ struct MemberOptions {
         hello_every(node.hello_every),
         lease(node.lease) {
     hello.set_version(node.version);
+    hello.set_revision(kRevision);
     hello.set_host(node.host);
     hello.set_pid(node.pid);
     hello.set_name(node.name);

@@ -4,6 +4,7 @@
 #define FANMILL_LIB_CORE_SUITS_H_
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@ namespace fanmill {
 // The abilities of a worker. Most workers of a cluster have the same, so they can be counted by it.
 struct Offer {
   std::vector<std::string> handlers;
+  uint32_t revision = 0;  // R153
 
   auto operator<=>(const Offer&) const = default;
 };
@@ -19,13 +21,14 @@ struct Offer {
 // The demands of a batch on a worker.
 struct Needs {
   std::string handler;
+  uint32_t revision = 0;
 
   auto operator<=>(const Needs&) const = default;
 };
 
 // Converts to true if the worker suits the batch. Otherwise `lack` is the reason.
 struct Suitability {
-  enum class Lack { kNothing, kHandler } lack = Lack::kNothing;
+  enum class Lack { kNothing, kHandler, kRevision } lack = Lack::kNothing;
 
   explicit operator bool() const { return lack == Lack::kNothing; }
 };
@@ -34,6 +37,7 @@ inline Suitability Suits(const Offer& offer, const Needs& needs) {
   if (std::ranges::find(offer.handlers, needs.handler) == offer.handlers.end()) {
     return {Suitability::Lack::kHandler};
   }
+  if (offer.revision < needs.revision) return {Suitability::Lack::kRevision};
   return {};
 }
 

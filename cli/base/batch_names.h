@@ -1,0 +1,75 @@
+// The words that name batches and tasks on a command line: 12, last, 12-20, 12.17 and 12.5-9,17.
+#ifndef FANMILL_CLI_BASE_BATCH_NAMES_H_
+#define FANMILL_CLI_BASE_BATCH_NAMES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "lib/client/cluster.h"
+#include "lib/core/range_set.h"
+#include "lib/core/task_numbers.h"
+#include "lib/flags/command_spec.h"
+
+namespace fanmill::cli {
+
+// The forms that a command accepts besides a number and `last`.
+struct NameForms {
+  bool range = false;  // 12-20
+  bool tasks = false;  // 12.5-9,17
+};
+
+// One word, as it was typed.
+struct BatchName {
+  uint32_t first = 0;  // 0: last
+  uint32_t last = 0;
+  bool is_range = false;
+  std::optional<RangeSet> numbers;  // of the tasks, from 1
+};
+
+absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms forms);
+
+// These add the positional BATCH. The parser refuses a word of another form.
+Option* AddBatchName(CommandSpec& command, std::string& word, NameForms forms = {});
+Option* AddBatchNames(CommandSpec& command, std::vector<std::string>& words, NameForms forms);
+// Adds --others, with which a range includes the batches of other owners.
+void AddOthersFlag(CommandSpec& command, bool& others);
+
+// One batch, and the tasks of it that were named.
+struct NamedBatch {
+  uint32_t batch = 0;
+  std::optional<RangeSet> numbers;  // from 1; none: the whole batch
+  bool from_range = false;
+};
+
+// Asks the cluster only for `last`, which is the newest batch of this user.
+absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word);
+
+struct BatchChoice {
+  bool others = false;   // a range includes the batches of other owners
+  bool changes = false;  // prints a notice if a single number names the batch of another owner
+};
+
+// Returns the batches in the order of the words. A range stands for those of its batches for which
+// `applies` returns true, and may be empty; a notice then reports that. A batch without an owner
+// counts as the caller's.
+absl::StatusOr<std::vector<NamedBatch>> FindBatches(
+    client::Cluster& cluster, const std::vector<std::string>& words, BatchChoice choice,
+    absl::FunctionRef<bool(const client::BatchStatus&)> applies);
+
+// Returns the numbers of the batch's tasks. It asks the ventilator only for a batch of `retry`.
+absl::StatusOr<TaskNumbers> ReadTaskNumbers(client::Cluster& cluster,
+                                            const pb::BatchProgress& batch);
+// Returns the positions of the named tasks, or kNotFound if the batch lacks one of them.
+absl::StatusOr<RangeSet> PositionsOf(const RangeSet& named, const pb::BatchProgress& batch,
+                                     const TaskNumbers& numbers);
+
+// Returns "5-9,17", cut after a few ranges.
+std::string NumbersText(const RangeSet& numbers);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BASE_BATCH_NAMES_H_
