@@ -1,0 +1,33 @@
+// BatchProgressLine shows the progress line of `fanmill run` for a batch of a cluster. It asks the
+// servers once a second, on a thread and a connection of its own. It reports no errors: the line
+// keeps its last figures while a server does not reply.
+#ifndef FANMILL_CLI_BATCH_BATCH_PROGRESS_H_
+#define FANMILL_CLI_BATCH_BATCH_PROGRESS_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "cli/base/command.h"
+
+namespace fanmill::cli {
+
+// Adds --progress.
+Option* AddProgressFlag(CommandSpec& command, bool& progress);
+
+// Only one may exist at a time. Destroy it before the command prints its summary.
+class BatchProgressLine {
+ public:
+  // Redraws the line if stderr is a terminal that no pager shares. `always` is --progress: without
+  // a terminal, it prints a line every 10 s. An object that shows no line costs nothing.
+  BatchProgressLine(const ClusterOptions& options, uint32_t batch, bool always);
+  // Erases the line. It does not wait for a server.
+  ~BatchProgressLine();
+
+ private:
+  class Shown;
+  std::unique_ptr<Shown> shown_;
+};
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_BATCH_PROGRESS_H_
