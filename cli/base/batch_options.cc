@@ -9,6 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/base/handler_options.h"
@@ -80,13 +82,13 @@ absl::StatusOr<uint32_t> Percent(const std::string& text) {
 absl::Status AddTimeoutPercent(const BatchOptions& options, pb::Spec& spec) {
   absl::StatusOr<uint32_t> percent = Percent(options.timeout);
   if (!percent.ok()) return percent.status();
-  if (IsTool(options.handler)) {
+  if (IsTool(spec.handler())) {
     return Wrong(absl::StrCat("--timeout ", Quoted(options.timeout),
                               ": a tool needs a duration, such as 30s"));
   }
-  if (options.handler != "exec") {
+  if (spec.handler() != "exec") {
     return Wrong(absl::StrCat("--timeout ", Quoted(options.timeout),
-                              " works only with COMMAND: --handler ", options.handler,
+                              " works only with COMMAND: --handler ", spec.handler(),
                               " takes a duration"));
   }
   spec.set_timeout_percent(*percent);
@@ -104,7 +106,6 @@ absl::Status AddDurations(const BatchOptions& options, pb::Spec& spec) {
     void (pb::Spec::*set)(uint64_t);
   } all[] = {{"--timeout", is_percent ? "" : options.timeout, &pb::Spec::set_timeout_us},
              {"--start-timeout", options.start_timeout, &pb::Spec::set_start_timeout_us},
-             {"--expect", options.ExpectColumn() ? "" : options.expect, &pb::Spec::set_expected_us},
              {"--grace", options.grace, &pb::Spec::set_grace_us}};
   for (const auto& each : all) {
     const absl::StatusOr<Duration> duration = DurationOption(each.option, each.text);
@@ -117,6 +118,23 @@ absl::Status AddDurations(const BatchOptions& options, pb::Spec& spec) {
                               " is not possible; omit the option for no limit"));
   }
   return absl::OkStatus();
+}
+
+absl::Status AddExpected(const BatchOptions& options, pb::Spec& spec) {
+  if (options.expect.empty()) return absl::OkStatus();
+  const absl::StatusOr<Duration> expected = DurationOption("--expect", options.expect);
+  if (expected.ok()) spec.set_expected_us(expected->count());
+  return expected.status();
+}
+
+std::string WhyNoHalt(const std::string& text) {
+  return std::string(ParseHalt(text).status().message());
+}
+
+absl::Status AddHalt(const BatchOptions& options, pb::Spec& spec) {
+  const absl::StatusOr<std::optional<pb::Halt>> halt = ParseHalt(options.halt);
+  if (halt.ok() && halt->has_value()) *spec.mutable_halt() = **halt;
+  return halt.status();
 }
 
 absl::Status AddRetries(const BatchOptions& options, pb::Spec& spec) {
@@ -180,9 +198,24 @@ void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spe
   }
 }
 
-std::string BatchNameOf(const BatchOptions& options, const Words& command) {
-  if (!options.name.empty() || command.empty()) return options.name;
-  return Printable(command[0], kTypedBytesShown);
+// The spec has no directory if the current one is gone.
+void AddDirectory(const BatchOptions& options, pb::Spec& spec) {
+  std::error_code error;
+  const std::filesystem::path path =
+      std::filesystem::absolute(options.cwd.empty() ? "." : options.cwd, error);
+  if (!error) spec.set_cwd(path.lexically_normal().string());
+}
+
+// Writes all settings but --expect, which may depend on the input.
+absl::Status AddSettings(const BatchOptions& options, pb::Spec& spec) {
+  spec.set_min_workers(options.min_workers);
+  spec.set_hold(options.hold);
+  if (!options.name.empty()) spec.set_name(options.name);
+  if (HasCommand(spec.handler())) AddDirectory(options, spec);
+  for (const auto add : {AddDurations, AddRetries, AddHalt, AddEnvironment}) {
+    if (absl::Status added = add(options, spec); !added.ok()) return added;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -195,6 +228,30 @@ absl::StatusOr<Duration> DurationOption(const char* option, const std::string& t
       " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h, up to 10 years)"));
 }
 
+absl::StatusOr<std::optional<pb::Halt>> ParseHalt(const std::string& text) {
+  if (text == "never") return std::optional<pb::Halt>();
+  pb::Halt halt;
+  absl::string_view rest = text;
+  halt.set_now(absl::ConsumePrefix(&rest, "now,"));
+  const bool has_when = halt.now() || absl::ConsumePrefix(&rest, "soon,");
+  halt.set_on_ok(absl::ConsumePrefix(&rest, "success="));
+  const bool has_why = halt.on_ok() || absl::ConsumePrefix(&rest, "fail=");
+  const bool is_percent = absl::ConsumeSuffix(&rest, "%");
+  uint64_t number = 0;
+  const bool has_number = rest.find_first_not_of("0123456789") == absl::string_view::npos &&
+                          absl::SimpleAtoi(rest, &number) && number > 0 &&
+                          !(is_percent && number > 100);
+  if (!has_when || !has_why || !has_number) {
+    return Wrong(
+        absl::StrCat(Quoted(text),
+                     " is not WHEN,WHY=N: write soon,fail=1 to start no more tasks after the first "
+                     "failure, now,fail=10% to kill the running tasks when 10% have failed, "
+                     "now,success=1 to stop at the first success, or never"));
+  }
+  is_percent ? halt.set_percent(static_cast<uint32_t>(number)) : halt.set_count(number);
+  return std::optional(halt);
+}
+
 void BatchOptions::AddTo(CommandSpec& app) {
   app.AddOption(
          kCommandName, command,
@@ -202,9 +259,31 @@ void BatchOptions::AddTo(CommandSpec& app) {
          "itself a command for /bin/sh")
       ->Usage("[--] [COMMAND [ARGS...]] [::: VALUES...]");
   AddInputTo(app);
+  app.option_group = kExecutionOptions;
+  app.AddFlag("--shell", shell,
+              "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
+  AddSettingsTo(app);
+  app.FindOption("--expect")->text =
+      "expected run time of a task, such as 50ms, or the placeholder of the value that contains "
+      "it, such as {cost}. Long tasks start first, and the report shows the total";
+  app.option_group = kExecutionOptions;
+  AddHandlerOptions(app, *this);
+}
+
+void BatchOptions::AddSettingsTo(CommandSpec& app) {
   AddExecutionTo(app);
   AddFailuresTo(app);
   AddTimesTo(app);
+}
+
+void BatchOptions::AddHaltTo(CommandSpec& app) {
+  app.AddOption("--halt", halt,
+                "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
+                "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work "
+                "too")
+      ->Check(WhyNoHalt)
+      ->ValueName("WHEN,WHY=N")
+      ->Group(kFailureOptions);
 }
 
 void BatchOptions::AddInputTo(CommandSpec& app) {
@@ -249,8 +328,6 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
 
 void BatchOptions::AddExecutionTo(CommandSpec& app) {
   app.option_group = kExecutionOptions;
-  app.AddFlag("--shell", shell,
-              "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
   app.AddFlag("--dry-run", dry_run,
               "print the command of each task, or its value for a tool, and run nothing");
   app.AddOption("--cwd", cwd, "run the tasks in DIR")
@@ -268,7 +345,6 @@ void BatchOptions::AddExecutionTo(CommandSpec& app) {
       ->Check(FitsName)
       ->ValueName("NAME")
       ->Default("the name of the program");
-  AddHandlerOptions(app, *this);
 }
 
 void BatchOptions::AddFailuresTo(CommandSpec& app) {
@@ -310,10 +386,7 @@ void BatchOptions::AddTimesTo(CommandSpec& app) {
       ->ShowDefault()
       ->Check(NotEmpty)
       ->ValueName("DURATION");
-  app.AddOption(
-         "--expect", expect,
-         "expected run time of a task, such as 50ms, or the placeholder of the value that contains "
-         "it, such as {cost}. Long tasks start first, and the report shows the total")
+  app.AddOption("--expect", expect, "expected run time of a task, such as 50ms")
       ->Check(NotEmpty)
       ->ValueName("DURATION");
   app.AddOption("--start-timeout", start_timeout,
@@ -327,12 +400,9 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (!words.ok()) return words.status();
   if (absl::Status is = CheckHandlerWith(*this, words->command); !is.ok()) return is;
   pb::Spec spec = client::NewSpec(handler);
-  spec.set_min_workers(min_workers);
-  spec.set_hold(hold);
-  spec.set_name(BatchNameOf(*this, words->command));
-  if (absl::Status durations = AddDurations(*this, spec); !durations.ok()) return durations;
-  if (absl::Status again = AddRetries(*this, spec); !again.ok()) return again;
-  if (absl::Status environment = AddEnvironment(*this, spec); !environment.ok()) return environment;
+  if (!words->command.empty()) spec.set_name(Printable(words->command[0], kTypedBytesShown));
+  const absl::Status settings = ExpectColumn() ? AddSettings(*this, spec) : WriteSettings(spec);
+  if (!settings.ok()) return settings;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
   if (!HasCommand(handler)) return spec;
   if (tool_start_timeout > Duration{0}) {
@@ -341,11 +411,12 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (absl::Status is = CheckCommand(*this, words->command); !is.ok()) return is;
   AddCommand(*this, words->command, spec);
   if (const std::string note = NoteOnShellSigns(words->command); !note.empty()) Say(note);
-  std::error_code error;
-  spec.set_cwd(
-      std::filesystem::absolute(cwd.empty() ? "." : cwd, error).lexically_normal().string());
-  if (error) spec.clear_cwd();  // this directory is gone
   return spec;
+}
+
+absl::Status BatchOptions::WriteSettings(pb::Spec& spec) const {
+  const absl::Status added = AddSettings(*this, spec);
+  return added.ok() ? AddExpected(*this, spec) : added;
 }
 
 std::optional<std::string> BatchOptions::ExpectColumn() const {

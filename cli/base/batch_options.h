@@ -41,11 +41,13 @@ struct BatchOptions {
   uint32_t min_workers = 1;
   std::string start_timeout;
   bool hold = false;
-  std::string expect;  // a duration, or {COLUMN}
+  std::string expect;       // a duration, {COLUMN}, or "size"
+  std::string expect_from;  // a batch, or a joblog
   uint32_t retries = 0;
   std::string retry_on = "any";
   std::string retry_delay = "100ms,10s";  // the first, and the longest
   bool no_rerun = false;
+  std::string halt = "never";
   std::string timeout;
   std::string grace = "5s";
   std::string cwd;
@@ -55,9 +57,19 @@ struct BatchOptions {
   bool dry_run = false;
   std::vector<std::string> command;  // with ::: and all that follows it
 
+  // Adds COMMAND and all options.
   void AddTo(CommandSpec& app);
+  // Adds only the settings: the options for execution, failures and times that do not depend on
+  // COMMAND or on the input.
+  void AddSettingsTo(CommandSpec& app);
+  // Adds --halt, which is a setting for commands with several tasks.
+  void AddHaltTo(CommandSpec& app);
+
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<pb::Spec> ToSpec() const;
+  // Checks the settings and writes them to a spec that has its handler. It appends the variables of
+  // --env to those of the spec, and keeps the spec's name unless --name is given.
+  absl::Status WriteSettings(pb::Spec& spec) const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;
 
@@ -70,6 +82,10 @@ struct BatchOptions {
 
 // Duration::max() when the text is empty; an error that names the option when it is no duration.
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text);
+
+// Parses "soon,fail=1", "now,success=3", "soon,fail=10%" or "never", for which it returns nullopt.
+// An error continues after the name of the option.
+absl::StatusOr<std::optional<pb::Halt>> ParseHalt(const std::string& text);
 
 }  // namespace fanmill::cli
 

@@ -1,13 +1,20 @@
 #include "lib/client/batch_writer.h"
 
+#include <pwd.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
 #include <deque>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/client/append_queue.h"
 #include "lib/client/connection.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -21,6 +28,18 @@ constexpr Duration kPumpEvery = Millis(100);
 // which does not know yet that there is one.  R112
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);  // without room, until it is told
+constexpr size_t kUserEntryBytesMax = 16 << 10;
+constexpr size_t kOwnerBytesMax = 64;
+
+// It uses getpwuid_r, because programs call the library from several threads.
+std::string LoginName() {
+  std::vector<char> buffer(kUserEntryBytesMax);
+  passwd entry{};
+  passwd* found = nullptr;
+  getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
+  const char* const name = found != nullptr ? found->pw_name : std::getenv("USER");
+  return name != nullptr && name[0] != '\0' ? name : absl::StrCat(geteuid());
+}
 
 }  // namespace
 
@@ -191,6 +210,15 @@ v1::Spec NewSpec(const std::string& handler) {
 }
 
 BatchToken BatchToken::New() { return {RandomId(), RandomId()}; }
+
+std::string OwnName() { return Printable(LoginName(), kOwnerBytesMax); }
+
+absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  spec.set_owner(OwnName());
+  spec.set_submitted_unix_us(std::chrono::duration_cast<Duration>(now).count());
+  return Open(cluster, spec, BatchToken::New(), 0);
+}
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
                                                                const v1::Spec& spec,

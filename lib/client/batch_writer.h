@@ -25,13 +25,19 @@ struct BatchToken {
 // Returns a spec with the default grace, retry delays and number of workers.
 pb::Spec NewSpec(const std::string& handler);
 
+// Returns the name under which this user owns batches: the login name. A user without an entry in
+// the user database has the name in $USER, or else the user id.
+std::string OwnName();
+
 class BatchWriter {
  public:
-  // The cluster outlives the writer. A batch that was opened before goes on behind the `durable`
-  // tasks that it has; of its spec nothing changes.
+  // Opens a new batch, with OwnName() as its owner and the present time as that of its submit. The
+  // cluster outlives the writer.
+  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, pb::Spec spec);
+  // Opens the batch of this token with exactly this spec. A batch that was opened before continues
+  // after the `durable` tasks that it has, and keeps its spec.
   static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const pb::Spec& spec,
-                                                           BatchToken token = BatchToken::New(),
-                                                           uint64_t durable = 0);
+                                                           BatchToken token, uint64_t durable);
   ~BatchWriter();
 
   uint32_t batch() const;
