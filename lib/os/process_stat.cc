@@ -21,6 +21,8 @@ constexpr size_t kStatBytesMax = 2048;
 constexpr int kStateField = 3;
 constexpr int kParentField = 4;
 constexpr int kFlagsField = 9;
+constexpr int kFirstCpuField = 14;  // utime, stime, cutime and cstime
+constexpr int kLastCpuField = 17;
 constexpr int kThreadsField = 20;
 constexpr int kBeganField = 22;
 constexpr int kPendingSignalsField = 31;
@@ -46,6 +48,11 @@ ProcessStat ReadStat(int folder, const char* path) {
   for (int field = kStateField; at < end && field <= kPendingSignalsField; ++field) {
     if (field == kParentField) std::from_chars(at, end, stat.parent);
     if (field == kFlagsField) std::from_chars(at, end, flags);
+    if (field >= kFirstCpuField && field <= kLastCpuField) {
+      uint64_t ticks = 0;
+      std::from_chars(at, end, ticks);
+      stat.cpu_ticks += ticks;
+    }
     if (field == kThreadsField) std::from_chars(at, end, stat.threads);
     if (field == kBeganField) std::from_chars(at, end, stat.began);
     if (field == kPendingSignalsField) std::from_chars(at, end, signals);

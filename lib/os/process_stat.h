@@ -14,6 +14,7 @@ struct ProcessStat {
   int threads = 0;         // includes a main thread that has exited
   uint64_t began = 0;      // with the pid, this names a process for good
   bool is_ending = false;  // it exits, or has received a SIGKILL, and is still there for a moment
+  uint64_t cpu_ticks = 0;  // includes the children that it has waited for; see _SC_CLK_TCK
 
   bool IsDead() const { return state == 'Z' || state == 'X'; }
   bool IsStopped() const { return state == 'T' || state == 't'; }
