@@ -1,7 +1,7 @@
 # The controller's machine: pure, no shell.
 add_library(controller_core STATIC controller.cc membership.cc state_view.cc batch/attendance.cc
             batch/batch_ends.cc batch/batch_life.cc batch/batch_starts.cc batch/batch_updates.cc
-            batch/confirmation.cc batch/reports.cc batch/sink_queries.cc book/book.cc
+            batch/confirmation.cc batch/past_ends.cc batch/reports.cc batch/sink_queries.cc book/book.cc
             book/book_compaction.cc book/book_recovery.cc joining/admission.cc
             joining/worker_receipts.cc shutdown/shutdowns.cc shutdown/wishes.cc
             shutdown/worker_wishes.cc status/checkup.cc status/status_replies.cc)

@@ -134,6 +134,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
   if (!answered) return;
   reply.set_request(command.request());
   reply.set_wish(state_.wishes.wish());
+  reply.set_revision(state_.members.revision());
   pb::Envelope envelope = state_.NewReply();
   *envelope.mutable_command_reply() = std::move(reply);
   outbox.Send(from, std::move(envelope));

@@ -48,6 +48,7 @@ struct ControllerOptions {
   size_t report_waiters_max = 256;
   size_t reports_max = 1000;
   size_t report_bytes_max = 64 << 20;
+  size_t end_ranges_max = 1 << 17;  // of batches that ended alike. R159
 };
 
 namespace control {
@@ -69,7 +70,7 @@ struct ControllerState {
   Membership members{{options.lease, options.gone_shown, options.workers_max, options.gone_max}};
   Wishes wishes;
   WorkerWishes worker_wishes;
-  Reports reports{options.reports_max, options.report_bytes_max};
+  Reports reports{options.reports_max, options.report_bytes_max, options.end_ranges_max};
   StateView view{options.epoch};
   Checkup checkup{options.epoch};
   std::map<uint32_t, Batch> batches;  // not ended, or their report not durable yet
@@ -104,7 +105,7 @@ struct ControllerState {
     return view.State(now, members, wishes, worker_wishes, batches, reports);
   }
   uint32_t Offering(const Batch& batch) const {
-    return members.Offering({batch.progress.handler()});
+    return members.Offering({batch.progress.handler(), batch.progress.revision()});
   }
 };
 

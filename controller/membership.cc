@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
 
@@ -63,6 +64,7 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   kept.set_host(Printable(hello.host(), kTextBytesMax));
   kept.set_via(Printable(hello.via(), kTextBytesMax));
   kept.set_pid(hello.pid());
+  kept.set_revision(hello.revision());
   kept.set_reports_health(hello.reports_health());
   kept.set_name(Printable(hello.name(), kTextBytesMax));
   kept.set_directory(hello.directory());
@@ -76,6 +78,11 @@ pb::Hello Trimmed(const pb::Hello& hello) {
 pb::Durability Membership::durability() const {
   if (!ventilator_ || !sink_) return pb::DURABILITY_UNKNOWN;
   return std::min(ventilator_->hello.durability(), sink_->hello.durability());
+}
+
+uint32_t Membership::revision() const {
+  if (!ventilator_ || !sink_) return 0;
+  return std::min({kRevision, ventilator_->hello.revision(), sink_->hello.revision()});
 }
 
 std::optional<uint64_t> Membership::Pinned(pb::Role role) const {
@@ -175,7 +182,7 @@ void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWork
     if (worker != nullptr && worker->left) continue;  // the ventilator notices it a lease later
     if (worker != nullptr) worker->ready = worker->live();
     if (worker != nullptr && worker->draining) continue;
-    Offer offer{{ready.handlers().begin(), ready.handlers().end()}};
+    Offer offer{{ready.handlers().begin(), ready.handlers().end()}, ready.revision()};
     ++offering_[offer];
     if (worker != nullptr) worker->offer = std::move(offer);
   }

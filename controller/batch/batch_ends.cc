@@ -28,9 +28,10 @@ bool BatchEnds::CancelBatch(Instant now, PeerId from, const Wire& wire, pb::Comm
       return true;
     }
     const bool live = found != state_.batches.end();
-    const pb::BatchPhase phase = live               ? found->second.phase
-                                 : ended != nullptr ? ended->report.phase()
-                                                    : pb::DONE;
+    const pb::BatchPhase phase = live ? found->second.phase
+                                 : ended != nullptr
+                                     ? ended->report.phase()
+                                     : state_.reports.ends().PhaseOf(id).value_or(pb::DONE);
     reply.set_done(phase == pb::BATCH_CANCELLED);
     if (!reply.done()) {
       reply.set_error(HasEndedText(id, phase) + ": there is nothing to cancel");
@@ -65,6 +66,15 @@ void BatchEnds::GiveUpIfLost(Instant now, Batch& batch, Outbox& outbox) {
   state_.Count("R96");
   batch.lost = "the ventilator has lost its tasks";
   state_.Notice(absl::StrCat("batch ", batch.id, " is cancelled: ", batch.lost));
+  WriteKill(batch, outbox);
+}
+
+// R156
+void BatchEnds::CancelIfHalted(Batch& batch, Outbox& outbox) {
+  if (!batch.progress.wants_cancel() || IsEnd(batch.phase) || batch.end_asked) return;
+  if (batch.generation != 0 || batch.kill_asked) return;
+  state_.Count("R156");
+  state_.Notice(absl::StrCat("batch ", batch.id, " is halted: ", batch.progress.halted().why()));
   WriteKill(batch, outbox);
 }
 

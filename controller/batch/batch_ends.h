@@ -19,6 +19,7 @@ class BatchEnds {
   bool CancelBatch(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
                    Outbox& out);
   void GiveUpIfLost(Instant now, Batch& batch, Outbox& outbox);
+  void CancelIfHalted(Batch& batch, Outbox& outbox);
   void ApplyKill(uint64_t generation, Batch& batch, Outbox& outbox);
   void TryEnd(Instant now, Batch& batch, Outbox& outbox);
   void ApplyReport(Instant now, const pb::BookRecord& record, Outbox& outbox);

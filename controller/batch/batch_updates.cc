@@ -14,6 +14,10 @@ namespace {
 
 pb::BatchProgress Trimmed(pb::BatchProgress progress) {
   progress.set_name(Printable(progress.name(), kTextBytesMax));
+  progress.set_owner(Printable(progress.owner(), kNameBytesMax));
+  if (progress.has_halted()) {
+    progress.mutable_halted()->set_why(Printable(progress.halted().why(), kTextBytesMax));
+  }
   progress.set_waiting(Printable(progress.waiting(), kReasonBytesMax));
   for (std::string& text : *progress.mutable_set_aside()) {
     text = Printable(text, 2 * kTextBytesMax);
@@ -49,6 +53,7 @@ void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbo
       if (!batch.closed && batch.ask_due == kNever) sink_.AskSummary(now, batch, outbox);
     }
     ends_.GiveUpIfLost(now, batch, outbox);
+    ends_.CancelIfHalted(batch, outbox);
     sink_.CheckLedger(now, batch, outbox);
   }
   CheckBatches(now, outbox);

@@ -54,6 +54,12 @@ pb::BatchProgress FinalProgress(pb::BatchProgress progress, const pb::BatchRepor
   progress.set_batch(report.batch());
   progress.set_name(report.name());
   progress.set_handler(report.handler());
+  progress.set_owner(report.owner());
+  progress.set_submitted_unix_us(report.submitted_unix_us());
+  progress.set_retry_of(report.retry_of());
+  if (report.has_halted()) *progress.mutable_halted() = report.halted();
+  progress.set_paused(false);
+  progress.set_wants_cancel(false);
   progress.set_age_us(report.age_us());
   progress.set_expected_us(report.expected_us());
   progress.set_outstanding(0);
@@ -76,6 +82,7 @@ pb::BatchSummary Bounded(const pb::BatchSummary& summary) {
       kept.task_us().count_size() > kSketchBucketsMax) {
     kept.clear_task_us();
   }
+  if (kept.peak_kib().bucket_size() > kSketchBucketsMax) kept.clear_peak_kib();
   if (kept.workers_size() > kSummaryWorkersMax) {
     kept.mutable_workers()->DeleteSubrange(kSummaryWorkersMax,
                                            kept.workers_size() - kSummaryWorkersMax);
@@ -95,6 +102,10 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   report.set_phase(batch.phase);
   report.set_name(batch.progress.name());
   report.set_handler(batch.progress.handler());
+  report.set_owner(batch.progress.owner());
+  report.set_submitted_unix_us(batch.progress.submitted_unix_us());
+  report.set_retry_of(batch.progress.retry_of());
+  if (batch.progress.has_halted()) *report.mutable_halted() = batch.progress.halted();
   report.set_age_us(batch.closed ? AgeUs(batch, batch.end) : batch.progress.age_us());
   report.set_expected_us(batch.progress.expected_us());
   report.set_durability(members.durability());
@@ -136,7 +147,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
 void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progress,
                    uint64_t generation, std::vector<pb::Member> unconfirmed) {
   const uint32_t batch = report.batch();
-  ended_.Add(batch);
+  ends_.Add(batch, report.phase());
   Ended entry{report, FinalProgress(progress, report), generation, std::move(unconfirmed), 0};
   entry.bytes = entry.report.ByteSizeLong() + entry.progress.ByteSizeLong();
   for (const pb::Member& lacking : entry.unconfirmed) entry.bytes += lacking.ByteSizeLong();
@@ -156,8 +167,10 @@ void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progr
   }
 }
 
-void Reports::AddEnded(const RangeSet& batches) {
-  for (const auto& [begin, end] : batches.ranges()) ended_.Add(begin, end);
+std::vector<uint32_t> Reports::TakeLetGo() {
+  constexpr size_t kRangesPerReport = 256;
+  if (let_go_.size() * kRangesPerReport < ends_.range_count()) return {};
+  return std::exchange(let_go_, {});
 }
 
 const Reports::Ended* Reports::Find(uint32_t batch) const {

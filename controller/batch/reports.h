@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "controller/batch/batch_life.h"
+#include "controller/batch/past_ends.h"
 #include "controller/membership.h"
-#include "lib/core/range_set.h"
 
 namespace fanmill::control {
 
@@ -37,8 +37,8 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members);
 // Ended batches, the newest of them.
 class Reports {
  public:
-  explicit Reports(size_t kept_max, size_t bytes_max)
-      : kept_max_(kept_max), bytes_max_(bytes_max) {}
+  Reports(size_t kept_max, size_t bytes_max, size_t end_ranges_max)
+      : kept_max_(kept_max), bytes_max_(bytes_max), ends_(end_ranges_max) {}
 
   struct Ended {
     pb::BatchReport report;
@@ -57,7 +57,7 @@ class Reports {
   // Its receipt: it is named no longer. False when it was not.
   bool Confirm(uint64_t incarnation, uint32_t batch, uint64_t generation);
   // Whether the batch has ended, also when its report is no longer kept.
-  bool HasEnded(uint32_t batch) const { return ended_.Contains(batch); }
+  bool HasEnded(uint32_t batch) const { return ends_.Contains(batch); }
   // Returns true if the ventilator still holds a batch that was cancelled before any worker served
   // it, and has ended. The sink closes all others by itself (R69).
   bool HasMissedCancel(const pb::BatchProgress& progress) const {
@@ -65,10 +65,11 @@ class Reports {
     const Ended* ended = Find(progress.batch());
     return ended != nullptr && ended->generation != 0 && ended->report.workers().empty();
   }
-  const RangeSet& ended() const { return ended_; }
-  void AddEnded(const RangeSet& batches);
-  // The batches whose report was kept, and is not any more, since the last call.
-  std::vector<uint32_t> TakeLetGo() { return std::exchange(let_go_, {}); }
+  PastEnds& ends() { return ends_; }
+  const PastEnds& ends() const { return ends_; }
+  // Returns the batches whose reports were dropped since the last call, once they are so many
+  // that it pays to write the ends again.
+  std::vector<uint32_t> TakeLetGo();
   const std::map<uint32_t, Ended>& kept() const { return kept_; }
 
  private:
@@ -77,7 +78,7 @@ class Reports {
   std::map<uint32_t, Ended> kept_;
   std::deque<uint32_t> oldest_first_;
   size_t bytes_ = 0;
-  RangeSet ended_;
+  PastEnds ends_;
   std::vector<uint32_t> let_go_;
 };
 

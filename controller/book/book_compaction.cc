@@ -62,7 +62,7 @@ void BookCompaction::ForgetReports(Outbox& outbox) {
 void BookCompaction::WriteBygone(Outbox& outbox) {
   pb::BookRecord record;
   pb::BygoneFact& bygone = *record.mutable_bygone();
-  *bygone.mutable_ended() = state_.reports.ended().Pack();
+  state_.reports.ends().Save(bygone);
   bygone.set_generation(state_.wishes.last_generation());
   bygone.set_last_number(state_.members.last_number());
   state_.book.Write(std::move(record), 0, outbox);
@@ -72,12 +72,8 @@ void BookCompaction::WriteBygone(Outbox& outbox) {
 
 void BookCompaction::RecoverBygone(uint64_t row, const pb::BygoneFact& bygone) {
   bygone_row_ = row;
-  RangeSet ended;
-  if (!RangeSet::Unpack(bygone.ended(), UINT32_MAX, &ended)) return state_.Count("bad_row");
-  state_.reports.AddEnded(ended);
-  if (!ended.empty()) {
-    state_.view.HearOf(static_cast<uint32_t>(ended.ranges().rbegin()->second - 1));
-  }
+  if (!state_.reports.ends().Load(bygone)) return state_.Count("bad_row");
+  state_.view.HearOf(state_.reports.ends().highest());
   state_.wishes.SawGeneration(bygone.generation());
   state_.members.SawNumber(bygone.last_number());
 }

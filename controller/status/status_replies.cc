@@ -1,6 +1,7 @@
 #include "controller/status/status_replies.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -52,8 +53,11 @@ void SetWait(Wait wait, pb::BatchProgress& shown) {
   shown.set_wait_kind(wait.clauses.empty() ? pb::WAIT_NONE : wait.kind);
 }
 
-// Lists the handlers of the ready workers. Empty if there are none.
-std::string OffersText(const Membership& members) {
+// Explains why no ready worker suits the batch. Empty if there are none.
+std::string OffersText(const Membership& members, const pb::BatchProgress& batch) {
+  if (members.Offering({batch.handler()}) > 0) {
+    return "the workers are too old for this batch; update them";
+  }
   constexpr size_t kOffersBytesShown = 200;
   std::set<std::string> handlers;
   for (const auto& [offer, workers] : members.offering()) {
@@ -89,7 +93,7 @@ Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
     const pb::WaitKind for_workers = offering == 0 ? pb::WAIT_NO_WORKER : pb::WAIT_FEW_WORKERS;
     return {held ? pb::WAIT_HELD : for_workers,
             {silent, WaitingText(batch, offering),
-             held || offering > 0 ? "" : OffersText(state.members),
+             held || offering > 0 ? "" : OffersText(state.members, batch.progress),
              held ? "" : JoiningText(state.members), batch.progress.waiting()}};
   }
   if (batch.phase != pb::DRAINING) {
@@ -116,6 +120,22 @@ void ShowEnded(const ControllerState& state, Instant now, const Reports::Ended& 
   *reply.add_states() = StateOfEnded(ended.report);
 }
 
+// R159
+void ShowOnlyPhase(const ControllerState& state, uint32_t batch, pb::CommandReply& reply) {
+  const std::optional<pb::BatchPhase> phase = state.reports.ends().PhaseOf(batch);
+  if (!phase.has_value()) return;
+  pb::BatchProgress& shown = *reply.add_batches();
+  shown.set_batch(batch);
+  shown.set_only_phase(true);
+  shown.set_closed(true);
+  shown.set_cancelled(*phase == pb::BATCH_CANCELLED);
+  shown.set_results_dropped(state.dropped.Contains(batch));
+  pb::BatchState& end = *reply.add_states();
+  end.set_batch(batch);
+  end.set_phase(*phase);
+  end.set_ended(true);
+}
+
 }  // namespace
 
 pb::CommandReply Status(ControllerState& state, Instant now, uint32_t batch) {
@@ -124,6 +144,7 @@ pb::CommandReply Status(ControllerState& state, Instant now, uint32_t batch) {
   const Reports::Ended* ended = state.reports.Find(batch);
   if (batch != 0 && live == state.batches.end() && ended == nullptr) {
     SayNotLive(state, batch, reply);
+    ShowOnlyPhase(state, batch, reply);
     return reply;
   }
   reply.set_done(true);

@@ -139,6 +139,14 @@ absl::Status Connection::LookUp(Channel channel, Duration patience) {
                                              options_.controller));
 }
 
+absl::StatusOr<uint32_t> Connection::Revision() {
+  for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
+    if (revision_.has_value()) break;
+    if (absl::Status found = LookUp(channel, options_.patience); !found.ok()) return found;
+  }
+  return revision_.value_or(0);
+}
+
 absl::Status Connection::Interrupted() const {
   const bool now = options_.interrupted && options_.interrupted();
   return now ? absl::CancelledError("interrupted") : absl::OkStatus();
@@ -282,7 +290,9 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
   // The signal may have come before the ear was connected.
   if (ear_ != nullptr && reply.wish() != v1::RUN) shutdown_heard_ = true;
   if (reply.no_such_batch()) return absl::NotFoundError(reply.error());
-  if (!reply.error().empty()) return absl::FailedPreconditionError(reply.error());
+  const bool has_phase = !reply.batches().empty() && reply.batches(0).only_phase();  // R159
+  if (!reply.error().empty() && !has_phase) return absl::FailedPreconditionError(reply.error());
+  if (reply.state().has_ventilator() && reply.state().has_sink()) revision_ = reply.revision();
   return std::move(*answer->mutable_command_reply());
 }
 

@@ -46,6 +46,8 @@ class Connection {
   // batch to the inbox, so that no reply is lost while the caller waits for another one.
   std::deque<v1::Appended>& OpenInbox(uint32_t batch) { return inboxes_[batch]; }
   void CloseInbox(uint32_t batch) { inboxes_.erase(batch); }
+  // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
+  absl::StatusOr<uint32_t> Revision();
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -78,6 +80,7 @@ class Connection {
   std::map<uint32_t, std::deque<v1::Appended>> inboxes_;
   std::unique_ptr<Ear> ear_;  // null: does not listen
   bool shutdown_heard_ = false;
+  std::optional<uint32_t> revision_;
   uint64_t request_ = 0;
 };
 

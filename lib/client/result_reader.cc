@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/client/connection.h"
+#include "lib/core/limits.h"
 
 namespace fanmill::client {
 namespace {
@@ -26,12 +27,31 @@ Result ToResult(v1::TerminalRow& row) {
   result.run = Micros(static_cast<int64_t>(row.run_us()));
   result.began = Micros(static_cast<int64_t>(row.began_us()));
   result.expected = Micros(static_cast<int64_t>(row.cost_us()));
+  result.cpu = Micros(static_cast<int64_t>(row.cpu_us()));
+  result.peak_bytes = row.peak_kib() << 10;
   result.error_line = std::move(*row.mutable_error_line());
   result.value = std::move(*row.mutable_value());
   result.out = std::move(*row.mutable_stdout_bytes());
   result.err = std::move(*row.mutable_stderr_bytes());
   result.dropped = row.dropped();
   return result;
+}
+
+BatchEnd ToBatchEnd(const v1::BatchClosed& closed) {
+  return {closed.cancelled(), closed.ok(), closed.failed(), closed.cancelled_tasks()};
+}
+
+absl::StatusOr<v1::Envelope> AskSink(Connection& connection, v1::Envelope& read) {
+  const uint64_t request = read.read_request().request();
+  return connection.Ask(Channel::kFacts, read, [request](const v1::Envelope& reply) {
+    return reply.has_read_reply() && reply.read_reply().request() == request;
+  });
+}
+
+void AddRanges(const v1::Ranges& packed, RangeSet& to) {
+  RangeSet page;
+  RangeSet::Unpack(packed, kTasksPerBatchMax, &page);
+  for (const auto& [begin, end] : page.ranges()) to.Add(begin, end);
 }
 
 }  // namespace
@@ -78,19 +98,16 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   v1::ReadRequest& read = *envelope.mutable_read_request();
   // Not another one after a silence: a slow sink would begin again each time. R79
   if (asked_ == 0) asked_ = connection.NextRequest();
-  const uint64_t request = asked_;
   read.set_batch(batch_);
   read.set_cursor(next_cursor_);
   read.set_epoch(sink_epoch_);
   read.set_max_bytes(kPageBytes);
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
-  read.set_request(request);
+  read.set_request(asked_);
   read.set_release(connection.options().only_reader && may_go_);
   read.set_failed(only_failed_);
-  absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kFacts, envelope, [request](const v1::Envelope& reply) {
-        return reply.has_read_reply() && reply.read_reply().request() == request;
-      });
+  if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
+  absl::StatusOr<v1::Envelope> answer = AskSink(connection, envelope);
   if (!answer.ok()) return answer.status();
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();
@@ -107,11 +124,35 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   next_cursor_ = reply.next();
   sink_epoch_ = answer->epoch();
   if (fetched_.empty()) place_.cursor = next_cursor_;
-  if (reply.has_closed()) {
-    end_ = BatchEnd{reply.closed().cancelled(), reply.closed().ok(), reply.closed().failed(),
-                    reply.closed().cancelled_tasks()};
-  }
+  if (reply.has_closed()) end_ = ToBatchEnd(reply.closed());
   return reply.more();
+}
+
+absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeSet* only) {
+  TaskEnds ends;
+  v1::Envelope envelope;
+  v1::ReadRequest& read = *envelope.mutable_read_request();
+  read.set_batch(batch);
+  read.set_only_ends(true);
+  if (only != nullptr) *read.mutable_tasks() = only->Pack();
+  while (read.cursor() < kTasksPerBatchMax) {
+    read.set_request(cluster.connection().NextRequest());
+    const absl::StatusOr<v1::Envelope> answer = AskSink(cluster.connection(), envelope);
+    if (!answer.ok()) return answer.status();
+    const v1::ReadReply& reply = answer->read_reply();
+    if (!reply.error().empty()) return absl::NotFoundError(reply.error());
+    const v1::KnownFacts& page = reply.ends();
+    if (page.answered_through() <= read.cursor()) {
+      return absl::FailedPreconditionError(
+          "the sink is too old to report the ends of tasks; update it");
+    }
+    AddRanges(page.ok(), ends.ok);
+    AddRanges(page.failed(), ends.failed);
+    // All pages are final only if the batch was closed before the first one.
+    if (read.cursor() == 0 && page.has_closed()) ends.end = ToBatchEnd(page.closed());
+    read.set_cursor(page.answered_through());
+  }
+  return ends;
 }
 
 }  // namespace fanmill::client

@@ -1,6 +1,7 @@
 #include "lib/client/status.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 #include <utility>
 
@@ -31,11 +32,10 @@ std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, p
 
 std::vector<BatchStatus> BatchesOf(const pb::CommandReply& reply) {
   std::vector<BatchStatus> batches;
+  std::map<uint32_t, pb::BatchPhase> phases;
+  for (const pb::BatchState& state : reply.states()) phases[state.batch()] = state.phase();
   for (const pb::BatchProgress& progress : reply.batches()) {
-    batches.push_back({progress});
-    for (const pb::BatchState& state : reply.states()) {
-      if (state.batch() == progress.batch()) batches.back().phase = state.phase();
-    }
+    batches.push_back({progress, phases[progress.batch()]});
   }
   return batches;
 }

@@ -17,7 +17,6 @@ constexpr const char* kNoBatch = "missing batch id";
 constexpr const char* kTooMuch = "batch details too large";
 constexpr uint64_t kNumberLimit = uint64_t{1} << 32;                       // of batches
 constexpr int kWishesPerCommandMax = 4096;                                 // for single workers
-constexpr uint64_t kDurationMax = uint64_t{10} * 365 * 86400 * 1'000'000;  // 10 years
 
 bool IsName(const std::string& text) { return text.size() <= kNameBytesMax; }
 
@@ -70,6 +69,12 @@ const char* WhyInvalid(const v1::Spec& spec) {
   }
   if (!IsName(spec.replace())) return "placeholder too long";
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
+  if (!IsName(spec.owner())) return "owner too long";
+  if (!RangeSet::IsValid(spec.numbers(), kTasksPerBatchMax + 1) ||
+      (!spec.numbers().step().empty() && spec.numbers().step(0) == 0)) {
+    return "invalid task numbers";
+  }
+  if (spec.halt().percent() > 100) return "halt percentage too high";
   return spec.timeout_percent() <= kTimeoutPercentMax ? nullptr : "timeout percentage too high";
 }
 
@@ -113,7 +118,10 @@ const char* WhyInvalid(const v1::LatencySketch& sketch) {
   return sketch.bucket_size() == sketch.count_size() ? nullptr : "latency columns differ in length";
 }
 
-const char* WhyInvalid(const v1::BatchSummary& summary) { return WhyInvalid(summary.task_us()); }
+const char* WhyInvalid(const v1::BatchSummary& summary) {
+  if (const char* why = WhyInvalid(summary.peak_kib())) return why;
+  return WhyInvalid(summary.task_us());
+}
 
 const char* WhyInvalid(const v1::BatchReport& report) {
   if (!v1::BatchPhase_IsValid(report.phase())) return "unknown batch phase";
@@ -215,8 +223,14 @@ const char* WhyInvalid(const v1::LeaseReport& report) {
 
 const char* WhyInvalid(const v1::LeaseReply& reply) {
   if (!RangeSet::IsValid(reply.dry(), kNumberLimit) ||
-      !RangeSet::IsValid(reply.backing_off(), kNumberLimit)) {
+      !RangeSet::IsValid(reply.backing_off(), kNumberLimit) ||
+      !RangeSet::IsValid(reply.paused(), kNumberLimit)) {
     return "invalid batch ranges";
+  }
+  for (const v1::CancelledTasks& cancelled : reply.cancelled()) {
+    if (!RangeSet::IsValid(cancelled.indexes(), kTasksPerChunkMax)) {
+      return "task index out of range";
+    }
   }
   if (reply.next_us() > kDurationMax) return "duration above 10 years";
   if (reply.stop_size() > static_cast<int>(kSlotsPerWorkerMax)) return "too many running tasks";
@@ -292,7 +306,22 @@ const char* WhyInvalid(const v1::ReadReply& reply) {
     if (row.stream() > 2) return "unknown output stream";
     if (!v1::Status_IsValid(row.status())) return "unknown status";
   }
-  return nullptr;
+  return reply.has_ends() ? WhyInvalid(reply.ends()) : nullptr;
+}
+
+const char* WhyNoTasks(const v1::Ranges& tasks) {
+  return RangeSet::IsValid(tasks, kTasksPerBatchMax) ? nullptr : "invalid task ranges";
+}
+
+const char* WhyInvalid(const v1::SteerBatch& steer) {
+  if (!v1::SteerBatch_Action_IsValid(steer.action())) return "unknown action";
+  return WhyNoTasks(steer.tasks());
+}
+
+const char* WhyInvalid(const v1::OutputReply& reply) {
+  const bool fits = reply.stdout_bytes().size() <= kLiveOutputBytesMax &&
+                    reply.stderr_bytes().size() <= kLiveOutputBytesMax;
+  return fits && IsName(reply.host()) ? nullptr : "live output too large";
 }
 
 const char* WhyNoBatch(uint32_t batch) { return batch == 0 ? kNoBatch : nullptr; }
@@ -363,8 +392,19 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
     case v1::Envelope::kReadReply:
       return WhyInvalid(e.read_reply());
     case v1::Envelope::kReadRequest:  // a client that asks for batch 0 gets an error in reply
-    case v1::Envelope::kValuesRequest:
+      return WhyNoTasks(e.read_request().tasks());
     case v1::Envelope::kActivityRequest:
+      return WhyNoTasks(e.activity_request().tasks());
+    case v1::Envelope::kSteer:
+      return WhyInvalid(e.steer());
+    case v1::Envelope::kPeeked:
+      return WhyInvalid(e.peeked());
+    case v1::Envelope::kOutputReply:
+      return WhyInvalid(e.output_reply());
+    case v1::Envelope::kPeek:
+    case v1::Envelope::kOutputRequest:
+    case v1::Envelope::kSteered:
+    case v1::Envelope::kValuesRequest:
     case v1::Envelope::kActivityReply:  // its numbers are only shown
     case v1::Envelope::kPruneRequest:
     case v1::Envelope::kPruneReply:

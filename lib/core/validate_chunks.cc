@@ -95,7 +95,8 @@ const char* WhySpansInvalid(const v1::ResultChunk& chunk) {
   if (chunk.host().size() > kNameBytesMax) return "name too long";
   const auto spans = static_cast<uint64_t>(chunk.start_us_size());
   if (chunk.slot_size() != chunk.start_us_size() || !Fits(chunk.span_tasks(), spans) ||
-      !Fits(chunk.cost_us(), spans)) {
+      !Fits(chunk.cost_us(), spans) || !Fits(chunk.cpu_us(), spans) ||
+      !Fits(chunk.peak_kib(), spans)) {
     return "span columns differ in length";
   }
   if (spans == 0) return nullptr;
@@ -216,6 +217,9 @@ const char* WhyInvalid(const v1::AppendTasks& append) {
   if (append.payload_size_size() > static_cast<int>(kPayloadsPerAppendMax) ||
       append.cost_us_size() > static_cast<int>(kPayloadsPerAppendMax)) {
     return "too many tasks for one append";
+  }
+  if (std::ranges::any_of(append.cost_us(), [](uint64_t cost) { return cost > kDurationMax; })) {
+    return "cost above 10 years";
   }
   if (!AllAtMost(append.payload_size(), kTaskPayloadBytesMax)) return "payload too large";
   if (Sum(append.payload_size()) != append.payloads().size()) {

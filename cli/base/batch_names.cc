@@ -1,0 +1,253 @@
+#include "cli/base/batch_names.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/base/command.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/value_reader.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+
+namespace fanmill::cli {
+namespace {
+
+// The numbers from `first` through `last`.
+struct NumberRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
+
+// Reads "5" or "5-9". Returns nothing for 0, a number above `most`, or a range that descends.
+std::optional<NumberRange> ParseNumberRange(absl::string_view text, uint64_t most) {
+  const auto read = [most](absl::string_view digits, uint64_t& number) {
+    return digits.find_first_not_of("0123456789") == absl::string_view::npos &&
+           absl::SimpleAtoi(digits, &number) && number >= 1 && number <= most;
+  };
+  const size_t dash = text.find('-');
+  NumberRange range;
+  if (!read(text.substr(0, dash), range.first)) return std::nullopt;
+  range.last = range.first;
+  if (dash != absl::string_view::npos && !read(text.substr(dash + 1), range.last)) {
+    return std::nullopt;
+  }
+  return range.first <= range.last ? std::optional(range) : std::nullopt;
+}
+
+std::string FormsText(NameForms forms) {
+  return absl::StrCat(forms.range ? "; 12-20 is a range of batches" : "",
+                      forms.tasks ? "; 12.5-9,17 names tasks of batch 12" : "");
+}
+
+Option* DescribeBatchName(Option* option, NameForms forms) {
+  option->text = "number of a batch, or last for your newest one" + FormsText(forms);
+  return option->ValueName("")->Check([forms](std::string& word) {
+    return std::string(ParseBatchName(word, forms).status().message());
+  });
+}
+
+// The batches that the controller lists. It is asked once, and only if a word needs the list.
+class ListedBatches {
+ public:
+  explicit ListedBatches(client::Cluster& cluster) : cluster_(cluster) {}
+
+  absl::StatusOr<uint32_t> Last() {
+    if (absl::Status read = Read(); !read.ok()) return read;
+    for (auto batch = batches_.rbegin(); batch != batches_.rend(); ++batch) {
+      if (batch->second.progress.owner() == client::OwnName()) return batch->first;
+    }
+    if (absl::Status fits = cluster_.Require(kRevisionSteering, "the name last"); !fits.ok()) {
+      return fits;
+    }
+    return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ", client::OwnName(),
+                                            "; to see all batches: fanmill list"));
+  }
+
+  absl::Status AddRange(const BatchName& range, BatchChoice choice,
+                        absl::FunctionRef<bool(const client::BatchStatus&)> applies,
+                        std::vector<NamedBatch>& found) {
+    if (absl::Status read = Read(); !read.ok()) return read;
+    // A batch that is no longer listed has ended, and may have any owner.
+    client::BatchStatus unlisted{{}, pb::DONE};
+    unlisted.progress.set_only_phase(true);
+    const bool takes_unlisted = applies(unlisted) && (choice.others || !choice.changes);
+    const uint64_t last = std::min(range.last, batches_.empty() ? 0 : batches_.rbegin()->first);
+    const size_t before = found.size();
+    uint64_t of_others = 0;
+    for (uint64_t number = range.first; number <= last; ++number) {
+      const auto listed = batches_.find(static_cast<uint32_t>(number));
+      if (listed == batches_.end() ? !takes_unlisted : !applies(listed->second)) continue;
+      if (listed != batches_.end() && !choice.others && IsOfOthers(listed->second.progress)) {
+        ++of_others;
+      } else {
+        found.push_back({static_cast<uint32_t>(number), std::nullopt, true});
+      }
+    }
+    const std::string text = absl::StrCat(range.first, "-", range.last);
+    if (last < range.first) {
+      return absl::NotFoundError(
+          absl::StrCat("there is no batch in ", text, "; to see all batches: fanmill list"));
+    }
+    if (of_others > 0) {
+      Say(absl::StrCat("skipping ", of_others, of_others == 1 ? " batch" : " batches", " in ", text,
+                       " of other owners; --others includes them"));
+    } else if (found.size() == before) {
+      Say(absl::StrCat("the command applies to no batch in ", text));
+    }
+    return absl::OkStatus();
+  }
+
+  static bool IsOfOthers(const pb::BatchProgress& batch) {
+    return !batch.owner().empty() && batch.owner() != client::OwnName();
+  }
+
+ private:
+  absl::Status Read() {
+    if (is_read_) return absl::OkStatus();
+    const absl::StatusOr<pb::CommandReply> reply = cluster_.Status();
+    if (!reply.ok()) return reply.status();
+    for (client::BatchStatus& batch : client::BatchesOf(*reply)) {
+      const uint32_t number = batch.progress.batch();
+      batches_.emplace(number, std::move(batch));
+    }
+    is_read_ = true;
+    return absl::OkStatus();
+  }
+
+  client::Cluster& cluster_;
+  bool is_read_ = false;
+  std::map<uint32_t, client::BatchStatus> batches_;
+};
+
+// Returns an error only if the controller is silent. The command itself reports a wrong number.
+absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch) {
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (absl::IsUnavailable(status.status())) return status.status();
+  if (status.ok() && ListedBatches::IsOfOthers(status->progress)) {
+    Say(absl::StrCat("batch ", batch, " belongs to ",
+                     Printable(status->progress.owner(), kNameBytesMax)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms forms) {
+  const auto refuse = [&word](const std::string& why) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", Printable(word, kTypedBytesShown), "' ", why));
+  };
+  const size_t dot = forms.tasks ? word.find('.') : std::string::npos;
+  const std::string batches = word.substr(0, dot);
+  BatchName name;
+  if (batches != "last") {
+    const std::optional<NumberRange> range = ParseNumberRange(batches, UINT32_MAX);
+    name.is_range = batches.find('-') != std::string::npos;
+    if (!range.has_value() || (name.is_range && !forms.range)) {
+      return refuse("is not the number of a batch; fanmill list shows the numbers");
+    }
+    name.first = static_cast<uint32_t>(range->first);
+    name.last = static_cast<uint32_t>(range->last);
+  }
+  if (dot == std::string::npos) return name;
+  if (name.is_range) return refuse("names tasks of several batches; write a word for each batch");
+  RangeSet& numbers = name.numbers.emplace();
+  for (const absl::string_view part : absl::StrSplit(word.c_str() + dot + 1, ',')) {
+    const std::optional<NumberRange> range = ParseNumberRange(part, kTasksPerBatchMax);
+    if (!range.has_value()) {
+      return refuse("has no valid list of tasks; write it like 12.17 or 12.5-9,17, from task 1 on");
+    }
+    numbers.Add(range->first, range->last + 1);
+  }
+  return name;
+}
+
+Option* AddBatchName(CommandSpec& command, std::string& word, NameForms forms) {
+  return DescribeBatchName(command.AddOption("BATCH", word, ""), forms);
+}
+
+Option* AddBatchNames(CommandSpec& command, std::vector<std::string>& words, NameForms forms) {
+  return DescribeBatchName(command.AddOption("BATCH", words, ""), forms);
+}
+
+void AddOthersFlag(CommandSpec& command, bool& others) {
+  command.AddFlag("--others", others, "a range of batches includes those of other owners");
+}
+
+absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word) {
+  absl::StatusOr<BatchName> name = ParseBatchName(word, {.tasks = true});
+  if (!name.ok()) return name.status();
+  const absl::StatusOr<uint32_t> batch =
+      name->first == 0 ? ListedBatches(cluster).Last() : name->first;
+  if (!batch.ok()) return batch.status();
+  return NamedBatch{*batch, std::move(name->numbers)};
+}
+
+absl::StatusOr<std::vector<NamedBatch>> FindBatches(
+    client::Cluster& cluster, const std::vector<std::string>& words, BatchChoice choice,
+    absl::FunctionRef<bool(const client::BatchStatus&)> applies) {
+  ListedBatches listed(cluster);
+  std::vector<NamedBatch> found;
+  for (const std::string& word : words) {
+    absl::StatusOr<BatchName> name = ParseBatchName(word, {.range = true, .tasks = true});
+    if (!name.ok()) return name.status();
+    if (name->is_range) {
+      if (absl::Status added = listed.AddRange(*name, choice, applies, found); !added.ok()) {
+        return added;
+      }
+      continue;
+    }
+    const absl::StatusOr<uint32_t> batch = name->first == 0 ? listed.Last() : name->first;
+    if (!batch.ok()) return batch.status();
+    if (choice.changes && name->first != 0) {
+      if (absl::Status asked = NoticeOtherOwner(cluster, *batch); !asked.ok()) return asked;
+    }
+    found.push_back({*batch, std::move(name->numbers)});
+  }
+  return found;
+}
+
+absl::StatusOr<TaskNumbers> ReadTaskNumbers(client::Cluster& cluster,
+                                            const pb::BatchProgress& batch) {
+  // The status of a very old batch no longer shows whether it is a retry.
+  if (batch.retry_of() == 0 && !batch.only_phase()) return TaskNumbers();
+  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch.batch()).ReadSpec();
+  if (spec.ok()) return TaskNumbers(spec->numbers());
+  if (absl::IsCancelled(spec.status())) return spec.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "cannot read the task numbers of batch ", batch.batch(), ": ", spec.status().message()));
+}
+
+absl::StatusOr<RangeSet> PositionsOf(const RangeSet& named, const pb::BatchProgress& batch,
+                                     const TaskNumbers& numbers) {
+  RangeSet positions = numbers.PositionsOf(named);
+  if (!batch.only_phase()) positions.Remove(batch.tasks(), UINT64_MAX);
+  if (positions.size() == named.size()) return positions;
+  RangeSet missing = named;
+  const RangeSet present = numbers.NumbersOf(positions);
+  for (const auto& [begin, end] : present.ranges()) missing.Remove(begin, end);
+  RangeSet all;
+  all.Add(0, batch.tasks());
+  return absl::NotFoundError(absl::StrCat(
+      "batch ", batch.batch(), " has no ", missing.size() == 1 ? "task " : "tasks ",
+      NumbersText(missing),
+      all.empty() ? "" : absl::StrCat("; its tasks are ", NumbersText(numbers.NumbersOf(all)))));
+}
+
+std::string NumbersText(const RangeSet& numbers) {
+  constexpr size_t kRangesShownMax = 8;
+  std::string text;
+  size_t shown = 0;
+  for (const auto& [begin, end] : numbers.ranges()) {
+    if (shown++ == kRangesShownMax) return text + ",...";
+    absl::StrAppend(&text, text.empty() ? "" : ",", begin);
+    if (end - begin > 1) absl::StrAppend(&text, "-", end - 1);
+  }
+  return text;
+}
+
+}  // namespace fanmill::cli
