@@ -137,6 +137,8 @@ void DescribeLease(const pb::Envelope& e, Line& line) {
       line.Number("sequence", e.lease_reply().sequence()).Flag("ask", e.lease_reply().ask());
       line.Flag("ready", e.lease_reply().ready()).Flag("unknown", e.lease_reply().unknown());
       line.Flag("stop", !e.lease_reply().stop().empty());
+      line.Flag("cancelled", !e.lease_reply().cancelled().empty());
+      line.Flag("paused", e.lease_reply().paused().ByteSizeLong() > 0);
       DescribeVerdicts(e.lease_reply().verdicts(), line);
       break;
     case pb::Envelope::kFinished:
@@ -195,6 +197,34 @@ void DescribeIntake(const pb::Envelope& e, Line& line) {
   }
 }
 
+void DescribeSteering(const pb::Envelope& e, Line& line) {
+  switch (e.body_case()) {
+    case pb::Envelope::kSteer:
+      line.Number("batch", e.steer().batch());
+      line.Word("action", pb::SteerBatch_Action_Name(e.steer().action()));
+      break;
+    case pb::Envelope::kSteered:
+      line.Number("batch", e.steered().batch()).Number("tasks", e.steered().tasks());
+      line.Flag("complete", e.steered().complete()).Text("error", e.steered().error());
+      break;
+    case pb::Envelope::kOutputRequest:
+    case pb::Envelope::kPeek: {
+      const pb::OutputRequest& request = e.has_peek() ? e.peek() : e.output_request();
+      line.Number("batch", request.batch()).Number("task", request.task());
+      break;
+    }
+    case pb::Envelope::kOutputReply:
+    case pb::Envelope::kPeeked: {
+      const pb::OutputReply& reply = e.has_peeked() ? e.peeked() : e.output_reply();
+      line.Word("state", pb::OutputReply_State_Name(reply.state()));
+      line.Number("bytes", reply.stdout_bytes().size() + reply.stderr_bytes().size());
+      break;
+    }
+    default:
+      break;
+  }
+}
+
 void DescribeFacts(const pb::Envelope& e, Line& line) {
   switch (e.body_case()) {
     case pb::Envelope::kFactsRequest:
@@ -243,6 +273,7 @@ std::string Describe(const Wire& wire) {
   DescribeTasks(envelope, line);
   DescribeLease(envelope, line);
   DescribeIntake(envelope, line);
+  DescribeSteering(envelope, line);
   DescribeFacts(envelope, line);
   return line.Take();
 }
@@ -314,6 +345,11 @@ std::string Describe(const Message& message) {
             return line.Number("outcomes", m.outcomes.size()).Flag("idle", m.idle).Take();
           },
           [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
+          [](const ClearSlot& m) {
+            return Line("ClearSlot").Number("slot", m.slot).Number("stop", m.stop.size()).Take();
+          },
+          [](const PeekOutput& m) { return Line("PeekOutput").Number("slot", m.slot).Take(); },
+          [](const OutputPeeked&) { return std::string("OutputPeeked"); },
           [](const StopTasks& m) { return Line("StopTasks").Number("batch", m.batch).Take(); },
           [](const DrainSlots&) { return std::string("DrainSlots"); },
           [](const TasksStopped& m) {

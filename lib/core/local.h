@@ -12,6 +12,7 @@
 
 #include "lib/core/instant.h"
 #include "lib/core/peer.h"
+#include "lib/core/range_set.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -160,6 +161,7 @@ struct TaskToRun {
   uint64_t task;
   uint32_t attempt;
   std::string_view payload;
+  uint64_t number = task + 1;  // as users see it. R158
 };
 // Session -> executor: run these in this slot, one after the other. `owner` keeps payloads alive.
 struct RunTasks {
@@ -189,6 +191,8 @@ struct TaskOutcome {
   SpilledOutput err_spill;
   Instant began{};
   std::string err_tail{};  // of a failed task whose stderr is spilled: its last bytes
+  Duration cpu{0};         // 0: not known. R160
+  uint64_t peak_kib = 0;   // of its memory; 0: not known
 };
 // Executor -> session: the slot's tasks ended, or some of them (`idle` false: the rest goes on).
 // Plain successes without a byte of output are told as a run: `ok_first`, `ok_count` indexes of
@@ -201,10 +205,12 @@ struct TasksRan {
   uint32_t ok_count = 0;
   Duration ok_run{0};
   std::vector<TaskOutcome> outcomes;
-  Instant began;            // when the first of these began to run
-  Instant ended;            // when the last of these ended
-  Instant ok_began{};       // when the first of the plain successes began
-  Duration unix_offset{0};  // the time since 1970 minus the Instant, as the clocks stand now
+  Instant began;             // when the first of these began to run
+  Instant ended;             // when the last of these ended
+  Instant ok_began{};        // when the first of the plain successes began
+  Duration unix_offset{0};   // the time since 1970 minus the Instant, as the clocks stand now
+  Duration ok_cpu{0};        // the CPU time of the plain successes, in sum; 0: not known. R160
+  uint64_t ok_peak_kib = 0;  // the largest peak memory among them; 0: not known
 };
 // Session -> executor: stop whatever of this batch runs or waits in slots (0: of all). Each such
 // task is answered with status CANCELLED. The grace between TERM and KILL is the spec's; `now`
@@ -219,6 +225,22 @@ struct StopAttempt {
   uint32_t slot;
   uint64_t chunk;
   uint32_t index;
+};
+// Session -> executor: the slot starts no further task of its RunTasks, and answers each of them at
+// once with the status CANCELLED. If `stop` has the index of the task that runs, that task is
+// stopped, and is answered in the same way when none of its processes is left. R154, R155
+struct ClearSlot {
+  uint32_t slot;
+  RangeSet stop = {};
+};
+// Session -> executor: copy output of the task, if it runs in the slot. R157
+struct PeekOutput {
+  uint32_t slot;
+  pb::OutputRequest request;
+};
+// Executor -> session: the answer to each PeekOutput. It lacks only the host.
+struct OutputPeeked {
+  pb::OutputReply reply;
 };
 // Session -> executor, once: no task begins any more. What was handed and has not begun is answered
 // at once, with status CANCELLED.
