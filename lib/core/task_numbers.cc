@@ -23,7 +23,8 @@ uint64_t TaskNumbers::NumberOf(uint64_t position) const {
 
 RangeSet TaskNumbers::NumbersOf(const RangeSet& positions) const {
   RangeSet numbers;
-  for (auto [begin, end] : positions.ranges()) {
+  for (const auto& [first, end] : positions.ranges()) {
+    uint64_t begin = first;
     auto next = std::ranges::upper_bound(runs_, begin, {}, &Run::position);
     for (; next != runs_.end() && next->position < end; begin = next++->position) {
       numbers.Add(NumberOf(begin), NumberOf(next->position - 1) + 1);
