@@ -71,17 +71,20 @@ UnpackedResult UnpackResult(std::string_view packed) {
 
 }  // namespace
 
-InOrder::InOrder(Stage& next, std::string directory, OrderLimits limits, uint64_t turn)
+InOrder::InOrder(Stage& next, std::string directory, OrderLimits limits, uint64_t turn,
+                 RangeSet only)
     : next_(next),
       directory_(directory),
       limits_(limits),
       store_(std::move(directory), limits.memory_bytes),
-      turn_(turn) {}
+      only_(std::move(only)) {
+  GiveTurn(turn);
+}
 
 absl::Status InOrder::Take(const client::Result& result, const std::string* payload) {
   if (result.task < turn_) return absl::OkStatus();
   if (result.task == turn_ && (waiting_.empty() || waiting_.begin()->first != turn_)) {
-    if (!result.part) ++turn_;
+    if (!result.part) GiveTurn(turn_ + 1);
     return next_.Take(result, payload);
   }
   absl::StatusOr<TextStore::Text> text = store_.Put(PackResult(result, payload));
@@ -103,7 +106,7 @@ absl::Status InOrder::Advance() {
   Waiting& waiting = first->second;
   TextStore::Text piece = std::move(waiting.pieces[waiting.passed]);
   if (++waiting.passed == waiting.pieces.size()) {
-    turn_ = first->first + (waiting.ended ? 1 : 0);
+    GiveTurn(first->first + (waiting.ended ? 1 : 0));
     waiting_.erase(first);
   }
   absl::StatusOr<std::string> packed = store_.Take(std::move(piece));
@@ -116,11 +119,19 @@ bool InOrder::Full() const {
   return waiting_.size() >= limits_.tasks || store_.disk_bytes() >= limits_.disk_bytes;
 }
 
-std::string InOrder::WhyFull() const {
+std::string InOrder::WhyFull(const TaskWords& words) const {
   const double gib = static_cast<double>(store_.memory_bytes() + store_.disk_bytes()) /
                      static_cast<double>(uint64_t{1} << 30);
   return absl::StrCat("-k: outputs of ", CountText(waiting_.size(), "task"), " (",
-                      absl::StrFormat("%.1f", gib), " GiB) wait for task ", turn_ + 1);
+                      absl::StrFormat("%.1f", gib), " GiB) wait for task ", words.NumberOf(turn_));
+}
+
+// The turn goes to the first task from this one on that will arrive.
+void InOrder::GiveTurn(uint64_t task) {
+  turn_ = task;
+  if (only_.empty() || only_.Contains(task)) return;
+  const auto next = only_.ranges().upper_bound(task);
+  if (next != only_.ranges().end()) turn_ = next->first;
 }
 
 void InOrder::LimitDisk() {

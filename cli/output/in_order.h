@@ -13,7 +13,9 @@
 
 #include "absl/status/status.h"
 #include "cli/output/stage.h"
+#include "cli/output/task_words.h"
 #include "cli/output/text_store.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill::cli {
 
@@ -27,8 +29,10 @@ struct OrderLimits {
 class InOrder final : public Stage {
  public:
   // `next` outlives it. `directory`: of the file, if it comes to one. Tasks below `turn` passed
-  // before, and do not again.
-  InOrder(Stage& next, std::string directory, OrderLimits limits = {}, uint64_t turn = 0);
+  // before, and do not again. Unless `only` is empty, no other tasks arrive, so none waits for
+  // them.
+  InOrder(Stage& next, std::string directory, OrderLimits limits = {}, uint64_t turn = 0,
+          RangeSet only = {});
 
   absl::Status Take(const client::Result& result, const std::string* payload) override;
   absl::Status Flush(bool synced) override { return next_.Flush(synced); }
@@ -45,7 +49,8 @@ class InOrder final : public Stage {
   void TakeNoMore() { over_ = true; }
 
   bool Full() const;
-  std::string WhyFull() const;  // for a person, in few words
+  // For a person, in few words. `words` gives the number of the task.
+  std::string WhyFull(const TaskWords& words = {}) const;
 
  private:
   struct Waiting {
@@ -54,6 +59,7 @@ class InOrder final : public Stage {
     bool ended = false;                   // the last of them is its end
   };
 
+  void GiveTurn(uint64_t task);
   void LimitDisk();
 
   Stage& next_;
@@ -62,7 +68,8 @@ class InOrder final : public Stage {
   bool disk_limited_ = false;
   TextStore store_;
   std::map<uint64_t, Waiting> waiting_;  // by task
-  uint64_t turn_;                        // the task that may pass
+  RangeSet only_;
+  uint64_t turn_ = 0;  // the task that may pass
   bool over_ = false;
 };
 

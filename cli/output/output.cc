@@ -23,7 +23,8 @@ absl::StatusOr<std::unique_ptr<Output>> Output::Open(const OutputOptions& option
   }
   if (!options.joblog.empty()) {
     auto joblog = Joblog::Open(options.joblog, output->words_,
-                               options.is_live ? Joblog::SystemCalendar : nullptr, options.round);
+                               options.is_live ? Joblog::SystemCalendar : nullptr, options.round,
+                               options.joblog_usage);
     if (!joblog.ok()) return joblog.status();
     output->beside_.push_back(*std::move(joblog));
   }
@@ -34,7 +35,8 @@ absl::StatusOr<std::unique_ptr<Output>> Output::Open(const OutputOptions& option
   }
   if (options.keep_order) {
     output->order_ =
-        std::make_unique<InOrder>(*output->printer_, options.spool_directory, limits, options.turn);
+        std::make_unique<InOrder>(*output->printer_, options.spool_directory, limits, options.turn,
+                                  options.only_tasks.value_or(RangeSet()));
   }
   output->needs_payloads_ = options.shows_values();
   output->synced_ = options.synced;

@@ -47,7 +47,7 @@ class Output {
   // What waits for its turn has reached its limit, so that no more should be taken until a result
   // for which all waits is at hand; it is taken nevertheless.
   bool Full() const { return order_ != nullptr && !Due() && order_->Full(); }
-  std::string WhyFull() const { return order_ == nullptr ? "" : order_->WhyFull(); }
+  std::string WhyFull() const { return order_ == nullptr ? "" : order_->WhyFull(words_); }
 
   // What was printed is seen now, and with OutputOptions::synced survives a crash of the machine as
   // far as it is in files.

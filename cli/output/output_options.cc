@@ -17,9 +17,13 @@ void OutputOptions::AddTo(CommandSpec& app) {
          "index.jsonl. They are then printed only with -k, --tag or --output")
       ->Check(NotEmpty)
       ->ValueName("DIR");
-  app.AddOption("--joblog", joblog, "log each finished task to FILE, as GNU parallel does")
-      ->Check(NamesFile)
-      ->ValueName("FILE");
+  const Option* log =
+      app.AddOption("--joblog", joblog, "log each finished task to FILE, as GNU parallel does")
+          ->Check(NamesFile)
+          ->ValueName("FILE");
+  app.AddFlag("--joblog-usage", joblog_usage,
+              "add the columns CpuTime (seconds) and PeakMemory (bytes) to the joblog")
+      ->Needs(log);
 }
 
 absl::Status OutputOptions::Check() const {

@@ -3,9 +3,11 @@
 #define FANMILL_CLI_OUTPUT_OUTPUT_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
+#include "lib/core/range_set.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
@@ -16,6 +18,7 @@ struct OutputOptions {
   std::string format;   // "text", "jsonl"; empty: text, unless there is a results directory
   std::string results;  // a directory
   std::string joblog;   // a file
+  bool joblog_usage = false;
 
   // Where outputs that must wait go when they are too many for memory. No option of the command
   // line; /var/tmp, since /tmp is memory in many places.
@@ -25,6 +28,8 @@ struct OutputOptions {
   uint64_t turn = 0;    // with keep_order: all that tasks below it wrote was printed before
   bool is_live = true;  // results arrive soon after their tasks end
   bool synced = false;  // what is flushed survives a crash of the machine too
+  // With keep_order: only the tasks at these positions arrive. None: all of them do.
+  std::optional<RangeSet> only_tasks = std::nullopt;
 
   void AddTo(CommandSpec& app);
   // kInvalidArgument: they do not go together.

@@ -58,6 +58,8 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
     if (result.began > Duration{0}) line["began_s"] = InSeconds(result.began);
   }
   if (result.expected > Duration{0}) line["expected_s"] = InSeconds(result.expected);
+  if (result.cpu > Duration{0}) line["cpu_s"] = InSeconds(result.cpu);
+  if (result.peak_bytes > 0) line["peak_memory_bytes"] = result.peak_bytes;
   if (!result.error_line.empty()) {
     const LinePattern pattern(result.error_line);
     line["error_line"] = pattern.Text();

@@ -6,6 +6,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
+#include "lib/core/task_numbers.h"
 
 namespace fanmill::cli {
 namespace {
@@ -31,6 +32,19 @@ TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads) {
   const auto command = std::make_shared<const Template>(recipe);
   words.command = [command](uint64_t task, uint32_t slot, std::string_view payload) {
     return command->CommandLine(payload, task + 1, slot);
+  };
+  return words;
+}
+
+TaskWords WordsOf(const pb::Spec& spec, TaskValues* payloads) {
+  TaskWords words = WordsOf(RecipeOf(spec), payloads);
+  if (!spec.has_numbers()) return words;
+  const auto numbers = std::make_shared<const TaskNumbers>(spec.numbers());
+  words.number = [numbers](uint64_t task) { return numbers->NumberOf(task); };
+  if (!words.command) return words;
+  words.command = [numbers, command = words.command](uint64_t task, uint32_t slot,
+                                                     std::string_view payload) {
+    return command(numbers->NumberOf(task) - 1, slot, payload);
   };
   return words;
 }

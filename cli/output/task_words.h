@@ -49,6 +49,8 @@ struct TaskWords {
 
 // Of a batch whose commands, if it has any, are made from that.
 TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads = nullptr);
+// Also uses the task numbers of the spec, as names and for {#}. R158
+TaskWords WordsOf(const pb::Spec& spec, TaskValues* payloads = nullptr);
 
 }  // namespace fanmill::cli
 

@@ -26,7 +26,10 @@ std::string AsLine(const std::string& text) { return text.ends_with('\n') ? text
 
 absl::Status TextPrinter::Take(const client::Result& result, const std::string* payload) {
   // That is Fanmill's word and no output; it stands among the failures, once for each cause.
-  if (result.status == pb::NOT_STARTED || result.status == pb::LOST) return absl::OkStatus();
+  if (result.status == pb::NOT_STARTED || result.status == pb::LOST ||
+      result.status == pb::CANCELLED) {
+    return absl::OkStatus();
+  }
   if ((!words_.is_tool && result.value.empty()) || result.part) return Print(result, payload);
   client::Result lines;
   lines.task = result.task;

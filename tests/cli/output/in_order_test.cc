@@ -158,5 +158,22 @@ TEST(InOrder, LeavesOutWhatNeverEndedOnceNoMoreComes) {
   EXPECT_EQ(seen.Order(), "2 2. 5. ");
 }
 
+TEST(InOrder, WaitsOnlyForTheTasksThatWillArrive) {
+  RangeSet only;
+  only.Add(4, 6);
+  only.Add(9);
+  only.Add(20);
+  Seen seen;
+  InOrder order(seen, "/nowhere", {}, 0, only);
+  for (const uint64_t task : {9, 5}) Take(order, Ended(task));
+  TaskWords words;
+  words.number = [](uint64_t task) { return task + 100; };
+  EXPECT_TRUE(order.WhyFull(words).ends_with("wait for task 104"));
+  Take(order, Ended(4));
+  AdvanceAll(order);
+  Take(order, Ended(20));
+  EXPECT_EQ(seen.Order(), "4. 5. 9. 20. ");
+}
+
 }  // namespace
 }  // namespace fanmill::cli

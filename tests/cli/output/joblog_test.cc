@@ -13,6 +13,9 @@ using ::testing::HasSubstr;
 
 constexpr char kColumns[] =
     "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n";
+constexpr char kUsageColumns[] =
+    "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCpuTime\tPeakMemory\tCommand"
+    "\n";
 
 Duration At1000Seconds() { return Seconds(1000); }
 
@@ -61,11 +64,9 @@ TEST(Joblog, TellsEveryWayToFailByExitvalOrSignal) {
   const struct {
     client::Result result;
     const char* columns;
-  } all[] = {{With(pb::OK, 0), "\t0\t0\t\n"},
-             {With(pb::FAILED, 3), "\t3\t0\t\n"},
-             {With(pb::SIGNALLED, 9), "\t0\t9\t\n"},
-             {With(pb::TIMED_OUT, 0), "\t-1\t15\t\n"},
-             {With(pb::NOT_STARTED, 0), "\t127\t0\t\n"},
+  } all[] = {{With(pb::OK, 0), "\t0\t0\t\n"},          {With(pb::FAILED, 3), "\t3\t0\t\n"},
+             {With(pb::SIGNALLED, 9), "\t0\t9\t\n"},   {With(pb::TIMED_OUT, 0), "\t-1\t15\t\n"},
+             {With(pb::CANCELLED, 0), "\t-1\t15\t\n"}, {With(pb::NOT_STARTED, 0), "\t127\t0\t\n"},
              {With(pb::LOST, 0), "\t-1\t0\t\n"}};
   for (const auto& each : all) {
     TempDir directory;
@@ -104,6 +105,40 @@ TEST(Joblog, GoesOnWhereItWasTornAndHasEachTaskOnce) {
   EXPECT_EQ(ReadFile(directory / "log"), both + line);
   EXPECT_TRUE(Joblog::Open(directory / "new", words, At1000Seconds, 1).ok());
   EXPECT_EQ(ReadFile(directory / "new"), kColumns);
+}
+
+TEST(Joblog, InsertsTheUsageBeforeTheCommandAndMarksUnknownValues) {  // R160
+  TempDir directory;
+  TaskWords words;
+  words.command = [](uint64_t, uint32_t, std::string_view) { return "work"; };
+  auto log = Joblog::Open(directory / "log", words, At1000Seconds, 0, true);
+  ASSERT_TRUE(log.ok());
+  client::Result measured = Ended(0);
+  measured.cpu = Millis(1250);
+  measured.peak_bytes = uint64_t{5} << 30;
+  const std::string payload;
+  for (const auto& result : {measured, Ended(1)}) EXPECT_TRUE((*log)->Take(result, &payload).ok());
+  EXPECT_TRUE((*log)->Flush(false).ok());
+  EXPECT_EQ(ReadFile(directory / "log"),
+            absl::StrCat(kUsageColumns,
+                         "1\t:\t1000.000\t     0.000\t0\t0\t0\t0\t1.250\t5368709120\twork\n"
+                         "2\t:\t1000.000\t     0.000\t0\t0\t0\t0\tNA\tNA\twork\n"));
+}
+
+TEST(Joblog, KeepsTheColumnsOfAFileThatItContinues) {
+  TempDir directory;
+  const TaskWords words;
+  for (const bool has_usage : {false, true}) {
+    const char* header = has_usage ? kUsageColumns : kColumns;
+    WriteFile(directory / "log", header);
+    auto log = Joblog::Open(directory / "log", words, At1000Seconds, 1, !has_usage);
+    ASSERT_TRUE(log.ok());
+    EXPECT_TRUE((*log)->Take(Ended(0), nullptr).ok());
+    EXPECT_TRUE((*log)->Flush(false).ok());
+    EXPECT_EQ(ReadFile(directory / "log"),
+              absl::StrCat(header, "1\t:\t1000.000\t     0.000\t0\t0\t0\t0\t",
+                           has_usage ? "NA\tNA\t\n" : "\n"));
+  }
 }
 
 TEST(Joblog, SaysWhyItCannotBeWritten) {

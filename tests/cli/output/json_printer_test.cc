@@ -43,6 +43,19 @@ TEST(JsonPrinter, TellsEverythingOfATaskOnOneLine) {
             "\"dropped_bytes\":5}\n");
 }
 
+TEST(JsonPrinter, HasTheUsageOnlyAsFarAsItIsKnown) {  // R160
+  client::Result result = Ended(0);
+  result.cpu = Millis(1500);
+  auto line = nlohmann::json::parse(Lines({}, {result}));
+  EXPECT_EQ(line["cpu_s"], 1.5);
+  EXPECT_FALSE(line.contains("peak_memory_bytes"));
+  result.cpu = {};
+  result.peak_bytes = uint64_t{5} << 30;
+  line = nlohmann::json::parse(Lines({}, {result}));
+  EXPECT_EQ(line["peak_memory_bytes"], result.peak_bytes);
+  EXPECT_FALSE(line.contains("cpu_s"));
+}
+
 TEST(JsonPrinter, NamesTheHostIfItIsKnown) {
   TaskWords words;
   words.host = [](const client::Result& result) { return result.worker == 7 ? "h3" : ""; };

@@ -44,5 +44,19 @@ TEST(TaskWords, OfAHandlerWithoutACommandAreTheValuesAlone) {
   EXPECT_EQ(WordsOf(Recipe(), &payloads).CommandOf(Ended(0), &payload), "");
 }
 
+TEST(TaskWords, UseTheNumbersOfARetryAsNamesAndInTheCommand) {  // R158
+  pb::Spec spec;
+  spec.set_handler("exec");
+  for (const char* word : {"echo", "{#}", "{}"}) spec.add_argv(word);
+  const std::string payload = "a";
+  EXPECT_EQ(WordsOf(spec).CommandOf(Ended(1), &payload), "echo 2 a");
+  RangeSet numbers;
+  numbers.Add(5);
+  numbers.Add(17);
+  *spec.mutable_numbers() = numbers.Pack();
+  EXPECT_EQ(WordsOf(spec).NumberOf(1), 17u);
+  EXPECT_EQ(WordsOf(spec).CommandOf(Ended(1), &payload), "echo 17 a");
+}
+
 }  // namespace
 }  // namespace fanmill::cli

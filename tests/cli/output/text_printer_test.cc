@@ -130,5 +130,13 @@ TEST(TextPrinter, SaysThatTheDiskIsFullOrThatNobodyReads) {
   std::signal(SIGPIPE, before);
 }
 
+TEST(TextPrinter, PrintsNothingForACancelledTask) {
+  const TaskWords no_words;
+  TextPrinter printer(no_words, false);
+  client::Result result = Ended(0, "", "a note of Fanmill");
+  result.status = pb::CANCELLED;
+  EXPECT_EQ(Caught([&] { EXPECT_TRUE(printer.Take(result, nullptr).ok()); }).err, "");
+}
+
 }  // namespace
 }  // namespace fanmill::cli
