@@ -1,8 +1,9 @@
 # The report as one HTML page, and what the dashboard shares with it. Pure: messages in, a string out.
 add_library(fanmill_page STATIC advice.cc batch_view.cc declared.cc failures.cc html.cc lost_time.cc
-            replay.cc report_page.cc slot_pictures.cc task_times.cc timeline.cc words.cc workers.cc)
+            order_advice.cc replay.cc report_page.cc slot_pictures.cc task_times.cc timeline.cc
+            usage.cc words.cc workers.cc)
 target_link_libraries(fanmill_page PUBLIC fanmill_details fanmill_report
-                      PRIVATE absl::str_format absl::strings)
+                      PRIVATE fanmill_command absl::str_format absl::strings)
 fanmill_embed(fanmill_page fanmill::page kBaseCss base.css kReportCss report.css kReportJs report.js)
 fanmill_cold(fanmill_page)
 

@@ -1,8 +1,11 @@
 // What would have made the batch faster: the estimates of the replay, and the use of more slots.
 #include <algorithm>
 #include <cmath>
+#include <optional>
+#include <string>
 #include <vector>
 
+#include "cli/page/order_advice.h"
 #include "cli/page/replay.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
@@ -11,32 +14,21 @@ namespace fanmill::page {
 namespace {
 
 constexpr double kUsefulBelow = 0.985;  // of the measured time
-constexpr double kStarvedFrom = 0.15;   // of the slot time
 
-bool CanAdvise(const BatchView& batch) {
-  return batch.ran_to_end && batch.timing.tasks > 1 && batch.elapsed_s > 0;
+const char* RemedyFor(const BatchView& batch, Cause cause) {
+  if (cause == Cause::kWaiting) return "A faster supply of tasks would have helped";
+  if (cause == Cause::kBackingOff) return "A shorter delay before retries would have helped";
+  if (cause == Cause::kPaused) return "A shorter pause would have helped";
+  if (cause == Cause::kOtherBatch) return "Slots of its own would have helped";
+  return batch.was_delayed ? "A shorter <code>--delay</code> would have helped"
+                           : "More work in each task would have helped";
 }
 
-// The replay knows nothing of late tasks, of other batches, or of the cluster's own top speed.
-Section StarvedSection(const BatchView& batch) {
-  const auto lost_s = [&](Cause cause) {
-    return InSeconds(batch.timing.lost_us[static_cast<size_t>(cause)]);
-  };
-  const double capacity_s = InSeconds(batch.timing.capacity_us);
-  const std::pair<double, const char*> remedies[] = {
-      {lost_s(Cause::kWaiting), "A faster supply of tasks would have helped"},
-      {lost_s(Cause::kTransferring) + lost_s(Cause::kHandling),
-       batch.was_delayed ? "A shorter <code>--delay</code> would have helped"
-                         : "More work in each task would have helped"},
-      {lost_s(Cause::kBackingOff), "A shorter delay before retries would have helped"},
-      {lost_s(Cause::kOtherBatch), "Slots of its own would have helped"}};
-  const auto& [most_s, remedy] = *std::ranges::max_element(
-      remedies, {}, [](const std::pair<double, const char*>& each) { return each.first; });
-  if (most_s <= kStarvedFrom * capacity_s) return {};
-  return {remedy,
+Section StarvedSection(const BatchView& batch, const Starvation& starvation) {
+  return {RemedyFor(batch, starvation.cause),
           Fill("<p>The slots lost {} of their time for this reason. The run times of the tasks "
                "therefore do not predict the effect of other changes.</p>",
-               Share(most_s, capacity_s)),
+               Share(InSeconds(starvation.lost_us), InSeconds(batch.timing.capacity_us))),
           170};
 }
 
@@ -91,11 +83,24 @@ Html EstimateRow(const BatchView& batch, const Html& text, const Estimate& estim
       Span(estimate.seconds), std::min(100.0, 100 * estimate.seconds / batch.elapsed_s));
 }
 
+Html HowToStartLongestFirst(const std::optional<OrderAdvice>& advice) {
+  if (!advice.has_value()) return {};
+  const auto code = [](const std::string& option) {
+    return Fill("<code>{}</code>", UserText(option, kOptionBytesMax));
+  };
+  if (advice->first_option.empty()) {
+    return Fill("<p>To start the longest tasks first next time, add {}.</p>", code(advice->option));
+  }
+  return Fill(
+      "<p>To start the longest tasks first, run the tasks once with {}. After that, add {}.</p>",
+      code(advice->first_option), code(advice->option));
+}
+
 }  // namespace
 
 Section ReplaySection(const BatchView& batch) {
   if (!CanAdvise(batch)) return {};
-  if (Section starved = StarvedSection(batch); !starved.title.empty()) return starved;
+  if (const auto starvation = StarvationOf(batch)) return StarvedSection(batch, *starvation);
   const std::vector<Estimate> estimates = Estimates(batch);
   if (estimates.empty()) {
     return {"There are no estimates of what would have helped",
@@ -112,10 +117,7 @@ Section ReplaySection(const BatchView& batch) {
       useless += Fill("{}if {}", useless.empty() ? "" : ", or ", condition);
       continue;
     }
-    const bool is_order = estimate.change == Change::kLongestFirst;
-    rows += EstimateRow(
-        batch, Fill("If {}{}", condition, is_order ? " (true costs in <code>--expect</code>)" : ""),
-        estimate);
+    rows += EstimateRow(batch, Fill("If {}", condition), estimate);
     section.height += 44;
     if (section.title.empty() && estimate.change != Change::kTwiceTheSlots) {
       section.title = Fill("The batch would have ended {} sooner if {}",
@@ -128,9 +130,10 @@ Section ReplaySection(const BatchView& batch) {
   }
   const Estimate as_it_was{Change::kNone, Replay(batch, Change::kNone).value_or(0)};
   section.body = Fill(
-      "<div class=ideas>{}{}</div>{}<p class=cap>These estimates assume that each "
+      "<div class=ideas>{}{}</div>{}{}<p class=cap>These estimates assume that each "
       "task takes as long as it did.{}</p>",
       EstimateRow(batch, "The replay without a change", as_it_was), rows,
+      HowToStartLongestFirst(AdviseOrder(batch)),
       useless.empty() ? ""
                       : Fill("<p class=cap>Almost nothing would have changed {}.</p>", useless),
       Uncertainty(batch));
@@ -139,7 +142,7 @@ Section ReplaySection(const BatchView& batch) {
 
 Section MoreSlotsSection(const BatchView& batch) {
   const double slots = batch.timing.slots.value_or(0);
-  if (!CanAdvise(batch) || slots <= 0 || !StarvedSection(batch).title.empty()) return {};
+  if (!CanAdvise(batch) || slots <= 0 || StarvationOf(batch).has_value()) return {};
   const double run_s = InSeconds(batch.timing.run_us);
   const double longest_s = InSeconds(batch.timing.longest_us);
   if (longest_s == 0) return {};

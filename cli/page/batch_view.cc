@@ -149,6 +149,9 @@ BatchView::BatchView(const PageFacts& page_facts)
     failed_run_s += InSeconds(worker.failed_run_us());
   }
   failed_run_s = std::min(failed_run_s, InSeconds(timing.run_us));
+  for (const pb::FailureGroup& group : details.failures()) {
+    if (group.status() == pb::CANCELLED) cancelled_singly += group.failed();
+  }
 }
 
 Html BatchView::WorkerName(uint32_t number) const {

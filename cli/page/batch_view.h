@@ -58,6 +58,7 @@ struct BatchView {
   bool was_delayed = false;         // --delay can explain the time in which tasks waited to start
   uint64_t slots = 0;               // the most that were there at one time
   double failed_run_s = 0;          // the part of timing.run_us in which tasks failed for good
+  uint64_t cancelled_singly = 0;    // the part of timing.failed that `fanmill cancel` ended. R154
   std::vector<WorkerView> workers;  // by name
 };
 

@@ -125,12 +125,13 @@ Html Deviation(double run_s, double cost_s) {
 }  // namespace
 
 Section DeclaredSection(const BatchView& batch) {
+  if (batch.facts.costs_only_rank) return {};
   if (!batch.timing.expected_us.has_value() && batch.timing.ok > 1 && batch.timing.longest_us > 0) {
-    return {
-        "No costs were declared",
-        "<p>With <code>--expect {column}</code>, long tasks start first, and this section shows "
-        "how good the estimates were.</p>",
-        150};
+    return {"No costs were declared",
+            "<p>With <code>--expect {column}</code> or <code>--expect-from</code>, long tasks "
+            "start first, and this section shows "
+            "how good the estimates were.</p>",
+            150};
   }
   const pb::DeclaredCosts& declared = batch.details.declared();
   if (declared.cells().empty() || declared.ok_cost_us() == 0) return {};

@@ -63,6 +63,7 @@ Html WorstHost(const BatchView& batch, const std::vector<FailureCause>& causes) 
   std::map<std::string, uint64_t> counts;
   double failures = 0;
   for (const FailureCause& cause : causes) {
+    if (cause.status == pb::CANCELLED) continue;  // no host caused it
     failures += static_cast<double>(cause.failed + cause.repeated);
     for (const HostFailures& host : cause.hosts) counts[host.host] += host.failed + host.repeated;
   }
@@ -97,6 +98,11 @@ Section FailureSection(const BatchView& batch) {
   Html title = final_causes > 0 ? Fill("{} failed, for {}", Plural(batch.timing.failed, "task"),
                                        Plural(final_causes, "cause"))
                                 : Fill("No task failed, but {} did", Plural(repeated, "attempt"));
+  if (final_causes > 0 && batch.cancelled_singly == batch.timing.failed) {
+    title =
+        Fill("{} {} cancelled, which counts as a failure", Plural(batch.cancelled_singly, "task"),
+             batch.cancelled_singly == 1 ? "was" : "were");
+  }
   Html notes;
   if (causes.size() > kCausesShownMax) {
     notes =

@@ -9,8 +9,10 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/output/task_words.h"
+#include "cli/page/order_advice.h"
 #include "lib/client/details_reader.h"
 #include "lib/client/value_reader.h"
+#include "lib/core/task_numbers.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -43,13 +45,16 @@ std::string JoinUsed(const std::vector<std::string>& values, const std::set<size
   return absl::StrJoin(shown, " ");
 }
 
-void AddValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts) {
+void AddSpecAndValues(client::Cluster& cluster, uint32_t batch, page::PageFacts& facts) {
   client::ValueReader reader(cluster, batch);
   const absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
+  facts.lacks_numbers = !spec.ok() && facts.report.retry_of() != 0;
   if (!spec.ok()) return;
   const Recipe recipe = RecipeOf(*spec);
   facts.command = absl::StrJoin(recipe.words, " ");
-  const TaskWords words = WordsOf(recipe);
+  facts.costs_only_rank = spec->costs_only_rank();
+  const TaskWords words = WordsOf(*spec);
+  if (words.number) facts.number = words.number;
   const std::set<size_t> used = UsedValues(recipe);
   const Instant deadline = Now() + kValueReadingMax;
   uint64_t task = 0;
@@ -80,8 +85,30 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
     Say(absl::StrCat("the page lacks the details of the tasks: ", details.status().message()));
     facts.sink_failed = true;
   }
-  AddValues(cluster, batch, facts);
+  AddSpecAndValues(cluster, batch, facts);
   return page::ReportPage(facts);
+}
+
+TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& report,
+                           page::PageFacts facts) {
+  TimingReport timing = MakeTimingReport(report);
+  if (timing.memory.has_value()) {
+    const uint64_t task = report.summary().largest_peak_task();
+    if (report.retry_of() == 0) {
+      timing.memory->largest_number = facts.number(task);
+    } else if (const auto spec = client::ValueReader(cluster, report.batch()).ReadSpec();
+               spec.ok()) {
+      timing.memory->largest_number = TaskNumbers(spec->numbers()).NumberOf(task);
+    }
+  }
+  if (!page::MayAdviseOrder(timing)) return timing;
+  absl::StatusOr<v1::BatchDetails> details =
+      client::ReadDetails(cluster, report.batch(), v1::DetailsRequest::ALL);
+  if (!details.ok()) return timing;
+  facts.report = report;
+  facts.details = *std::move(details);
+  timing.advice = page::AdviseOrder(page::BatchView(facts));
+  return timing;
 }
 
 }  // namespace fanmill::cli

@@ -1,4 +1,4 @@
-// Collects what the report page needs from a cluster, and writes the page.
+// Collects from a cluster what the page and the other reports need besides the controller's report.
 #ifndef FANMILL_CLI_PAGE_HTML_REPORT_H_
 #define FANMILL_CLI_PAGE_HTML_REPORT_H_
 
@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "cli/page/report_page.h"
 #include "lib/client/cluster.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
 
@@ -15,6 +16,11 @@ namespace fanmill::cli {
 // page lacks their parts. `facts` has what the caller knows and the cluster does not.
 absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
                                        page::PageFacts facts = {});
+
+// Returns MakeTimingReport(report) with the task numbers that users know, and with the advice. It
+// asks the ventilator and the sink only if it needs them, and leaves out what they do not deliver.
+TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& report,
+                           page::PageFacts facts = {});
 
 }  // namespace fanmill::cli
 

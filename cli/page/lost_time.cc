@@ -43,6 +43,8 @@ Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
       return part("tail", "the slots waited for the last tasks to end");
     case Cause::kDraining:
       return part("draining", "");
+    case Cause::kPaused:
+      return part("paused", "until <code>fanmill resume</code>");
   }
   return part("rule", "");
 }

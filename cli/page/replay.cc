@@ -13,6 +13,7 @@ namespace {
 
 constexpr double kForever = std::numeric_limits<double>::infinity();
 constexpr double kMissMax = 0.05;
+constexpr double kStarvedFrom = 0.15;  // of the slot time
 
 // The slots of one worker.
 struct Offer {
@@ -227,6 +228,24 @@ bool Applies(const BatchView& batch, Change change) {
 }
 
 }  // namespace
+
+bool CanAdvise(const BatchView& batch) {
+  return batch.ran_to_end && batch.timing.tasks > 1 && batch.elapsed_s > 0;
+}
+
+std::optional<Starvation> StarvationOf(const BatchView& batch) {
+  const auto lost_us = [&](Cause cause) {
+    return batch.timing.lost_us[static_cast<size_t>(cause)];
+  };
+  Starvation most{Cause::kTransferring, lost_us(Cause::kTransferring) + lost_us(Cause::kHandling)};
+  for (const Cause cause :
+       {Cause::kWaiting, Cause::kBackingOff, Cause::kPaused, Cause::kOtherBatch}) {
+    if (lost_us(cause) > most.lost_us) most = {cause, lost_us(cause)};
+  }
+  if (InSeconds(most.lost_us) <= kStarvedFrom * InSeconds(batch.timing.capacity_us))
+    return std::nullopt;
+  return most;
+}
 
 std::optional<double> Replay(const BatchView& batch, Change change) {
   return batch.has_every_attempt ? ReplayAttempts(batch, change) : ReplayTotals(batch, change);

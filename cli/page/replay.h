@@ -10,6 +10,7 @@
 #ifndef FANMILL_CLI_PAGE_REPLAY_H_
 #define FANMILL_CLI_PAGE_REPLAY_H_
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -25,6 +26,19 @@ enum class Change {
   kEvenWorkers,   // slow workers are as fast as the others
   kWorkersStay,   // no worker leaves or dies
 };
+
+// Returns true if the batch ran several tasks to its end, and its elapsed time is known.
+bool CanAdvise(const BatchView& batch);
+
+// A large loss of slot time that the replay knows nothing of: late tasks, a pause, other batches,
+// or the cluster's own top speed. kTransferring includes kHandling.
+struct Starvation {
+  Cause cause;
+  uint64_t lost_us;
+};
+
+// Returns the largest such loss. If there is one, the replay cannot predict the effect of a change.
+std::optional<Starvation> StarvationOf(const BatchView& batch);
 
 // Returns the seconds that the batch takes in the replay. Returns nothing if the slots leave before
 // the work is done.

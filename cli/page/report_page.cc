@@ -33,9 +33,14 @@ Verdict VerdictOf(const BatchView& batch) {
                        elapsed(" in"))};
   }
   if (!batch.ran_to_end) {
+    const char* how = !timing.halted.empty() ? "Halted" : timing.ended ? "Cancelled" : "Stopped";
     return {"open", "M5 10h10",
-            Fill("{}{}: {} of {} succeeded", timing.ended ? "Cancelled" : "Stopped",
-                 elapsed(" after"), Count(timing.ok), tasks)};
+            Fill("{}{}: {} of {} succeeded", how, elapsed(" after"), Count(timing.ok), tasks)};
+  }
+  if (timing.failed > 0 && timing.failed == batch.cancelled_singly) {
+    return {"open", "M5 10h10",
+            Fill("{} of {} {} cancelled{}", Count(timing.failed), tasks,
+                 timing.failed == 1 ? "was" : "were", elapsed(". The batch took"))};
   }
   if (timing.failed > 0) {
     return {"bad", "M6 6l8 8M14 6l-8 8",
@@ -68,6 +73,20 @@ Html Lead(const BatchView& batch) {
                       silent.size() == 1 ? "its" : "their");
 }
 
+Html HaltReason(const BatchView& batch) {
+  if (batch.timing.halted.empty()) return {};
+  return Fill("The condition of <code>--halt</code> was met: {}. ",
+              UserText(batch.timing.halted, 80));
+}
+
+Html MissingNumbers(const BatchView& batch) {
+  if (!batch.facts.lacks_numbers) return {};
+  return Fill(
+      "<p class=soft>The numbers that the tasks had in batch {} are missing: the ventilator did "
+      "not send them. This page counts the tasks from 1.</p>",
+      batch.timing.retry_of);
+}
+
 Html MissingDetails(const BatchView& batch) {
   if (batch.facts.sink_failed) {
     return "<p class=soft>The details of the tasks are missing: the sink did not send them.</p>";
@@ -88,6 +107,8 @@ Html TopLine(const BatchView& batch) {
   Html line =
       Fill("<b>Fanmill report</b><span>{}batch {}</span>",
            timing.name.empty() ? "" : Fill("{}, ", UserText(timing.name, 80)), timing.batch);
+  if (timing.retry_of != 0) line += Fill("<span>retry of batch {}</span>", timing.retry_of);
+  if (!timing.owner.empty()) line += Fill("<span>owner {}</span>", UserText(timing.owner, 64));
   if (batch.details.origin_unix_us() != 0) {
     line += Fill("<span>started {}</span>", Date(batch.details.origin_unix_us()));
   }
@@ -138,6 +159,7 @@ std::set<uint64_t> TasksNamedOnPage(const pb::BatchDetails& details) {
     std::copy_n(cause.tasks.begin(), std::min(cause.tasks.size(), kExamplesPerCause),
                 std::inserter(tasks, tasks.end()));
   }
+  if (details.summary().largest_peak_kib() > 0) tasks.insert(details.summary().largest_peak_task());
   return tasks;
 }
 
@@ -155,13 +177,13 @@ std::string ReportPage(const PageFacts& facts) {
   page += Fill(
       "<body><header><div class=top>{}</div>\n"
       "<h1><svg class='sign {}' viewBox='0 0 20 20' aria-hidden=true><path d='{}'/></svg>{}</h1>\n"
-      "<p class=lead>{}</p>{}</header>\n",
-      TopLine(batch), verdict.sign, verdict.path, verdict.headline, Lead(batch),
-      MissingDetails(batch));
+      "<p class=lead>{}{}</p>{}{}</header>\n",
+      TopLine(batch), verdict.sign, verdict.path, verdict.headline, HaltReason(batch), Lead(batch),
+      MissingDetails(batch), MissingNumbers(batch));
   const Html columns =
       Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
                MoreSlotsSection(batch), WorkerSection(batch), DeclaredSection(batch),
-               TaskTimeSection(batch), SlowestSection(batch)});
+               TaskTimeSection(batch), SlowestSection(batch), UsageSection(batch)});
   const Html script = batch.has_every_attempt ? Fill("<script>{}</script>", kReportJs) : Html();
   const size_t other_bytes = page.text().size() + columns.text().size() + script.text().size();
   page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch, other_bytes), 0), columns);

@@ -24,9 +24,13 @@ struct PageFacts {
   std::map<uint64_t, std::string> values;
   // Returns the number under which the user knows a task.
   std::function<uint64_t(uint64_t task)> number = [](uint64_t task) { return task + 1; };
-  double start_delay_s = 0;  // `fanmill run --delay`
-  bool stopped = false;      // the batch has not ended, but nothing runs it any more
-  bool resumed = false;      // its times count from several starts, so they share no axis
+  double start_delay_s = 0;      // `fanmill run --delay`
+  bool stopped = false;          // the batch has not ended, but nothing runs it any more
+  bool resumed = false;          // its times count from several starts, so they share no axis
+  bool lacks_numbers = false;    // `number` counts positions, although the batch has other numbers
+  bool costs_only_rank = false;  // as in Spec
+  bool is_local = false;         // it ran in `fanmill run`, so no later command can name the batch
+  std::string joblog;            // the path that `fanmill run --joblog` wrote; empty: none
 };
 
 // Returns the few tasks whose input values the page can show.

@@ -36,6 +36,8 @@ Section MoreSlotsSection(const BatchView& batch);
 Section WorkerSection(const BatchView& batch);    // workers.cc
 Section DeclaredSection(const BatchView& batch);  // declared.cc
 
+Section UsageSection(const BatchView& batch);  // usage.cc
+
 // task_times.cc
 Section TaskTimeSection(const BatchView& batch);
 Section SlowestSection(const BatchView& batch);

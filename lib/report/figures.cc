@@ -1,7 +1,12 @@
 #include "lib/report/figures.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill {
 namespace {
@@ -10,6 +15,31 @@ namespace {
 std::string Milliseconds(uint64_t us) {
   const double ms = static_cast<double>(us) / 1e3;
   return us >= 10'000 ? absl::StrFormat("%.0f msec", ms) : absl::StrFormat("%.1f msec", ms);
+}
+
+// Like Short, but in minutes or hours from ten minutes on.
+std::string LongTime(uint64_t us) {
+  if (us < 600'000'000) return Short(us);
+  return AboutText(Micros(static_cast<int64_t>(std::min(us, uint64_t{1} << 62))));
+}
+
+std::string CpuLines(const CpuTime& cpu) {
+  const double percent = Percent(cpu.us, cpu.run_us);
+  return absl::StrFormat("CPU time: %s, %.*f %% of the run time\n%s", LongTime(cpu.us),
+                         percent < 9.95 ? 1 : 0, percent,
+                         cpu.is_partial ? "  (not known for all tasks)\n" : "");
+}
+
+std::string MemoryLines(const PeakMemory& memory, uint64_t ended, bool narrow) {
+  std::string text =
+      absl::StrCat("Peak memory: median ", SizeText(memory.median_bytes), narrow ? ",\n  " : ", ",
+                   "largest ", SizeText(memory.largest_bytes));
+  if (memory.largest_number.has_value())
+    absl::StrAppend(&text, " (task ", *memory.largest_number, ")");
+  if (memory.tasks < ended) {
+    absl::StrAppend(&text, "\n  (known for ", memory.tasks, " of ", CountText(ended, "task"), ")");
+  }
+  return text + "\n";
 }
 
 }  // namespace
@@ -49,6 +79,8 @@ const char* CauseWords(Cause cause) {
       return "tail: no tasks left";
     case Cause::kDraining:
       return "draining workers";
+    case Cause::kPaused:
+      return "paused";
   }
   return "";
 }
@@ -77,6 +109,25 @@ std::string ExpectedLine(const TimingReport& report) {
 std::string ElapsedLine(const TimingReport& report) {
   return absl::StrCat("Total elapsed time: ", Milliseconds(report.elapsed_us),
                       report.ended ? "" : " so far", "\n");
+}
+
+std::string UsageLines(const TimingReport& report, bool narrow) {
+  std::string text = report.cpu.has_value() ? CpuLines(*report.cpu) : "";
+  if (report.memory.has_value())
+    text += MemoryLines(*report.memory, report.ok + report.failed, narrow);
+  return text;
+}
+
+std::string AdviceLines(const TimingReport& report) {
+  if (!report.advice.has_value()) return "";
+  const OrderAdvice& advice = *report.advice;
+  std::string text =
+      absl::StrCat("\nWith the longest tasks first, it would\nhave taken ",
+                   LongTime(advice.elapsed_us), " instead of ", LongTime(report.elapsed_us), ".\n");
+  if (advice.first_option.empty())
+    return absl::StrCat(text, "Next time, add: ", advice.option, "\n");
+  return absl::StrCat(text, "Run it once with: ", advice.first_option,
+                      "\nAfter that, add: ", advice.option, "\n");
 }
 
 }  // namespace fanmill

@@ -25,6 +25,14 @@ std::string WorkerEventText(const v1::WorkerEvent& event);
 std::string ExpectedLine(const TimingReport& report);
 std::string ElapsedLine(const TimingReport& report);
 
+// Returns the lines for the CPU time and the peak memory, as far as they are known. With `narrow`,
+// the memory takes two lines.
+std::string UsageLines(const TimingReport& report, bool narrow);
+
+// Returns the lines of TimingReport::advice, after an empty line. They fit 40 columns, unless the
+// option names a long path.
+std::string AdviceLines(const TimingReport& report);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_REPORT_FIGURES_H_

@@ -42,6 +42,30 @@ Json WorkerJson(bool ended, const WorkerTiming& worker) {
               {"lost", LostJson(worker.lost_us)}};
 }
 
+Json TextOrNull(const std::string& text) {
+  return text.empty() ? Json(nullptr) : Json(Printable(text, kNameBytes));
+}
+
+void AddUsage(const TimingReport& report, Json& json) {
+  for (const char* key : {"cpu_s", "cpu_ratio", "peak_memory"}) json[key] = nullptr;
+  if (const auto& cpu = report.cpu; cpu.has_value()) {
+    json["cpu_s"] = InSeconds(cpu->us);
+    if (cpu->run_us > 0) json["cpu_ratio"] = InSeconds(cpu->us) / InSeconds(cpu->run_us);
+  }
+  if (const auto& memory = report.memory; memory.has_value()) {
+    json["peak_memory"] = {{"tasks", memory->tasks},
+                           {"median_bytes", memory->median_bytes},
+                           {"largest_bytes", memory->largest_bytes},
+                           {"largest_task", OrNull(memory->largest_number)}};
+  }
+}
+
+Json AdviceJson(const std::optional<OrderAdvice>& advice) {
+  if (!advice.has_value()) return nullptr;
+  return Json{{"elapsed_s", InSeconds(advice->elapsed_us)},
+              {"option", advice->first_option.empty() ? Json(advice->option) : Json(nullptr)}};
+}
+
 }  // namespace
 
 std::string ToJson(const TimingReport& report) {
@@ -75,6 +99,11 @@ std::string ToJson(const TimingReport& report) {
   }
   json["task_seconds"] = Json::object();
   for (const auto& [name, us] : report.task_us) json["task_seconds"][name] = InSeconds(us);
+  json["owner"] = TextOrNull(report.owner);
+  json["retry_of"] = report.retry_of == 0 ? Json(nullptr) : Json(report.retry_of);
+  json["halted"] = TextOrNull(report.halted);
+  AddUsage(report, json);
+  json["longest_first"] = AdviceJson(report.advice);
   return json.dump(2) + "\n";
 }
 

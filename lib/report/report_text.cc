@@ -34,6 +34,11 @@ std::string Counts(const TimingReport& report) {
   if (!report.name.empty()) absl::StrAppend(&text, " (", Printable(report.name, 30), ")");
   absl::StrAppend(&text, ": ", CountText(report.tasks, "task"), ", ", report.ok, " ok, ",
                   report.failed, " failed, ", report.cancelled, " cancelled\n");
+  if (!report.owner.empty()) absl::StrAppend(&text, "owner: ", Printable(report.owner, 64), "\n");
+  if (report.retry_of != 0) absl::StrAppend(&text, "retry of batch ", report.retry_of, "\n");
+  if (!report.halted.empty()) {
+    absl::StrAppend(&text, "stopped by --halt: ", Printable(report.halted, 60), "\n");
+  }
   if (report.late > 0) {
     absl::StrAppend(&text, "ignored ", CountText(report.late, "late result"),
                     " of tasks that had already ended\n");
@@ -157,7 +162,8 @@ std::string Missing(const TimingReport& report) {
 
 std::string ToText(const TimingReport& report) {
   return absl::StrCat(ExpectedLine(report), ElapsedLine(report), Work(report), Wall(report),
-                      Counts(report), WhereTheTimeWent(report), TaskTimes(report), Workers(report),
+                      Counts(report), WhereTheTimeWent(report), TaskTimes(report),
+                      UsageLines(report, false), Workers(report), AdviceLines(report),
                       Durability(report), Missing(report));
 }
 

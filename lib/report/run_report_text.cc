@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/core/count_text.h"
+#include "lib/core/printable.h"
 #include "lib/report/figures.h"
 #include "lib/report/timing_report.h"
 
@@ -32,6 +33,8 @@ const char* InOwnWords(Cause cause) {
       return "no tasks left";
     case Cause::kDraining:
       return "stopping";
+    case Cause::kPaused:
+      return "paused";
   }
   return "";
 }
@@ -81,15 +84,18 @@ std::string TaskCounts(const TimingReport& report) {
   if (report.cancelled > 0) {
     absl::StrAppend(&text, CountText(report.cancelled, "task"), " stopped or not started\n");
   }
+  if (!report.halted.empty())
+    absl::StrAppend(&text, "Halted: ", Printable(report.halted, 60), "\n");
   return text;
 }
 
 }  // namespace
 
 std::string ToRunText(const TimingReport& report) {
+  const std::string usage = UsageLines(report, true);
   return absl::StrCat(report.expected_us.has_value() ? ExpectedLine(report) : "",
                       ElapsedLine(report), TaskCounts(report), SlotRows(report), SlotTimes(report),
-                      TaskRows(report));
+                      TaskRows(report), usage.empty() ? "" : "\n", usage, AdviceLines(report));
 }
 
 }  // namespace fanmill

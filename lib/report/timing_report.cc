@@ -42,7 +42,9 @@ void AddAccount(const pb::WorkerReport& worker, Sources& sources) {
   sources.retrying_us += account.retrying_us();
   Lost(sources.accounted_us, Cause::kStopped) += account.stopped_us();
   Lost(sources.accounted_us, Cause::kStarting) += account.starting_us();
-  Lost(sources.accounted_us, Cause::kWaiting) += account.waiting_us();
+  const uint64_t paused_us = std::min(account.paused_us(), account.waiting_us());  // R155
+  Lost(sources.accounted_us, Cause::kPaused) += paused_us;
+  Lost(sources.accounted_us, Cause::kWaiting) += account.waiting_us() - paused_us;
   Lost(sources.accounted_us, Cause::kBackingOff) += account.backing_off_us();
   Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us();
   Lost(sources.accounted_us, Cause::kOtherBatch) += account.other_us();
@@ -86,7 +88,7 @@ uint64_t OfferedMost(const Sources& sources, const pb::BatchSummary& summary) {
 void CutTo(uint64_t offered_us, WorkerTiming& timing) {
   uint64_t capacity_us = timing.run_us + Sum(timing.lost_us);
   for (const Cause cause : {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring,
-                            Cause::kStarting, Cause::kDraining, Cause::kOtherBatch,
+                            Cause::kStarting, Cause::kDraining, Cause::kPaused, Cause::kOtherBatch,
                             Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
     if (capacity_us <= offered_us) return;
     const uint64_t cut = std::min(Lost(timing.lost_us, cause), capacity_us - offered_us);
@@ -117,6 +119,25 @@ void AddPercentiles(const pb::BatchSummary& summary, TimingReport& timing) {
     timing.task_us.push_back({name, std::min(sketch.Quantile(quantile), timing.longest_us)});
   }
   timing.task_us.push_back({"max", timing.longest_us});
+}
+
+std::optional<CpuTime> CpuTimeOf(const pb::BatchSummary& summary) {
+  if (summary.cpu_us() == 0) return std::nullopt;
+  // A task that could not start has a short run time, and no CPU time.
+  const bool is_partial = summary.cpu_run_us() < summary.run_us() - summary.run_us() / 100;
+  return CpuTime{summary.cpu_us(), summary.cpu_run_us(), is_partial};
+}
+
+std::optional<PeakMemory> PeakMemoryOf(const pb::BatchReport& report) {
+  const pb::BatchSummary& summary = report.summary();
+  const Sketch peaks = Sketch::Unpack(summary.peak_kib());
+  if (peaks.count() == 0) return std::nullopt;
+  const uint64_t largest_kib = summary.largest_peak_kib();
+  const uint64_t median_kib =
+      peaks.count() == 1 ? largest_kib : std::min(peaks.Quantile(0.5), largest_kib);
+  PeakMemory memory{peaks.count(), median_kib * 1024, largest_kib * 1024, std::nullopt};
+  if (report.retry_of() == 0) memory.largest_number = summary.largest_peak_task() + 1;
+  return memory;
 }
 
 // `offered_us`: the capacity, but of no slot more than it had, whatever its tasks' clocks say.
@@ -161,6 +182,8 @@ std::string_view CauseName(Cause cause) {
       return "tail";
     case Cause::kDraining:
       return "draining";
+    case Cause::kPaused:
+      return "paused";
   }
   return "";
 }
@@ -170,6 +193,9 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   TimingReport timing;
   timing.batch = report.batch();
   timing.name = report.name();
+  timing.owner = report.owner();
+  timing.retry_of = report.retry_of();
+  timing.halted = report.halted().why();
   timing.durability = DurabilityName(report.durability());
   timing.ended = summary.closed();
   timing.complete = report.complete();
@@ -193,6 +219,8 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   }
   AddPercentiles(summary, timing);
   AddRatios(offered_us, timing);
+  timing.cpu = CpuTimeOf(summary);
+  timing.memory = PeakMemoryOf(report);
   return timing;
 }
 

@@ -40,8 +40,9 @@ enum class Cause {
   kOtherBatch,  // ran other batches
   kTail,        // nothing left to hand out: the batch was ending
   kDraining,    // the worker was told to take no more
+  kPaused,      // nothing held, because the batch was paused
 };
-inline constexpr size_t kCauses = 10;
+inline constexpr size_t kCauses = 11;
 using LostTime = std::array<uint64_t, kCauses>;  // microseconds, by cause
 
 // As in JSON: "starting", "waiting", ...
@@ -57,9 +58,36 @@ struct WorkerTiming {
   LostTime lost_us{};
 };
 
+// The CPU time of the tasks whose workers measured it. R160
+struct CpuTime {
+  uint64_t us = 0;
+  uint64_t run_us = 0;      // the run time of the same tasks
+  bool is_partial = false;  // other tasks ran too
+};
+
+// The peak memory of the tasks that have one. A task that is short and small has none. R160
+struct PeakMemory {
+  uint64_t tasks = 0;
+  uint64_t median_bytes = 0;
+  uint64_t largest_bytes = 0;
+  // The task with the largest peak, as users know it. Only the spec has the numbers of a batch of
+  // `fanmill retry`, so MakeTimingReport leaves this empty for such a batch.
+  std::optional<uint64_t> largest_number;
+};
+
+// The batch would have ended sooner if its longest tasks had started first.
+struct OrderAdvice {
+  uint64_t elapsed_us = 0;   // an estimate for that order
+  std::string option;        // for a shell: "--expect-from 12"
+  std::string first_option;  // if not empty, an earlier run needs it: "--joblog jobs.tsv"
+};
+
 struct TimingReport {
   uint32_t batch = 0;
   std::string name;
+  std::string owner;                 // empty: unknown
+  uint32_t retry_of = 0;             // 0: it repeats no batch
+  std::string halted;                // the reason, if --halt stopped the batch
   std::string durability;            // "full", "os", "memory", "unknown"
   bool ended = false;                // false: it still runs, and the numbers are those so far
   bool complete = false;             // ended, and every account is there
@@ -92,6 +120,10 @@ struct TimingReport {
   };
   std::vector<Percentile> task_us;       // empty: no task ran
   std::vector<WorkerTiming> per_worker;  // by number
+
+  std::optional<CpuTime> cpu;
+  std::optional<PeakMemory> memory;
+  std::optional<OrderAdvice> advice;  // MakeTimingReport leaves it empty; it needs the details
 };
 
 TimingReport MakeTimingReport(const pb::BatchReport& report);

@@ -156,6 +156,20 @@ PageFacts MakeBatch(const Plan& plan) {
   return std::move(run).Finish();
 }
 
+void AddUsage(PageFacts& facts) {
+  pb::BatchSummary& summary = *facts.report.mutable_summary();
+  for (const pb::WorkerTasks& worker : summary.workers()) {
+    summary.set_cpu_run_us(summary.cpu_run_us() + worker.run_us());
+  }
+  summary.set_cpu_us(summary.cpu_run_us() / 100 * 97);
+  summary.set_largest_peak_kib(6'550'000);
+  summary.set_largest_peak_task(2);
+  Sketch peaks;
+  peaks.Add(2'040'000, summary.ok() - 1);
+  peaks.Add(summary.largest_peak_kib());
+  *summary.mutable_peak_kib() = peaks.Pack();
+}
+
 Plan EventfulPlan() {
   Plan plan;
   plan.tasks = 5000;

@@ -29,6 +29,8 @@ struct Plan {
 };
 
 PageFacts MakeBatch(const Plan& plan);
+// Gives the tasks 97 % of their run time as CPU time, and peaks of 1.9 GiB. The third has 6.2 GiB.
+void AddUsage(PageFacts& facts);
 
 // 5,000 tasks of different lengths on 4 workers, with failures, a slow worker and a death.
 Plan EventfulPlan();

@@ -307,6 +307,47 @@ TEST(ReportPage, DrawsTheOtherWorkersIfOneReportsNoStarts) {
   EXPECT_THAT(ReportPage(facts), HasSubstr("<svg class=film"));
 }
 
+TEST(ReportPage, ShowsTheUsageAndTheOwnerWithTheNumbersOfARetry) {  // R158, R160
+  PageFacts facts = MakeBatch({});
+  AddUsage(facts);
+  facts.report.set_owner("<alice>");
+  facts.report.set_retry_of(2);
+  facts.number = [](uint64_t task) { return task + 1000; };
+  const std::string text = TextOf(facts);
+  EXPECT_THAT(text, HasSubstr("retry of batch 2owner &lt;alice&gt;"));
+  EXPECT_THAT(text, HasSubstr("CPU time: 9.70 s, 97% of the run time"));
+  EXPECT_THAT(text, HasSubstr("Peak memory: median 1.9 GiB, largest 6.2 GiB (task 1002)"));
+  facts.lacks_numbers = true;
+  EXPECT_THAT(TextOf(facts), HasSubstr("numbers that the tasks had in batch 2 are missing"));
+}
+
+TEST(ReportPage, NamesAPauseAndTheReasonOfAHalt) {  // R155, R156
+  PageFacts facts = MakeBatch({});
+  pb::BatchSummary& summary = *facts.report.mutable_summary();
+  summary.set_elapsed_us(summary.elapsed_us() + 5'000'000);
+  for (pb::WorkerReport& worker : *facts.report.mutable_workers()) {
+    worker.mutable_account()->set_waiting_us(10'000'000);
+    worker.mutable_account()->set_paused_us(10'000'000);
+  }
+  EXPECT_THAT(Headings(facts), Contains(HasSubstr("were lost, most to “paused”")));
+  EXPECT_THAT(Headings(facts), Contains("A shorter pause would have helped"));
+  summary.set_cancelled(true);
+  facts.report.mutable_halted()->set_why("3 tasks failed");
+  EXPECT_THAT(Headings(facts).front(), StartsWith("Halted after"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("--halt was met: 3 tasks failed."));
+}
+
+TEST(ReportPage, CallsTasksCancelledIfNoOtherTaskFailed) {  // R154
+  PageFacts facts = MakeBatch({});
+  facts.report.mutable_summary()->set_ok(97);
+  facts.report.mutable_summary()->set_failed(3);
+  pb::FailureGroup& group = *facts.details.add_failures();
+  group.set_status(pb::CANCELLED);
+  group.set_failed(3);
+  EXPECT_THAT(Headings(facts).front(), StartsWith("3 of 100 tasks were cancelled."));
+  EXPECT_THAT(Headings(facts), Contains("3 tasks were cancelled, which counts as a failure"));
+}
+
 TEST(PageWords, TimesHaveThreeFiguresOrTwoUnits) {
   std::vector<std::string> spans;
   for (const double seconds : {0.0, 0.0009996, 0.01234, 0.9996, 59.96, 134.0, 3661.0, 90'000.0}) {

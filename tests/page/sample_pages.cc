@@ -19,6 +19,9 @@ int main(int argc, char** argv) {
   Plan plan = EventfulPlan();
   plan.text = kHostileText + std::string(500, 'W');
   samples["hostile"] = MakeBatch(plan);
+  for (const char* name : {"eventful", "hostile"}) AddUsage(samples[name]);
+  samples["hostile"].report.set_owner(plan.text);
+  samples["hostile"].values[2] = plan.text;
   plan = {};
   samples["plain"] = samples["running"] = samples["no-details"] = MakeBatch(plan);
   samples["running"].report.mutable_summary()->set_closed(false);

@@ -119,6 +119,22 @@ INSTANTIATE_TEST_SUITE_P(
                     Placed{Cause::kDraining, &pb::SlotAccount::set_draining_us}),
     [](const auto& info) { return std::string(CauseName(info.param.cause)); });
 
+TEST(Lost, APauseIsTakenOutOfTheWaitingTime) {  // R155
+  Schedule schedule;
+  schedule.account(0).set_waiting_us(500'000);
+  schedule.account(0).set_paused_us(400'001);
+  const TimingReport timing = MakeTimingReport(schedule.report);
+  ExpectAddsUp(timing);
+  EXPECT_EQ(timing.capacity_us, 4'000'000u);
+  EXPECT_EQ(Lost(timing, Cause::kWaiting), 99'999u);
+  EXPECT_EQ(json::parse(ToJson(timing))["lost"]["paused"], 0.400001);
+  EXPECT_THAT(ToText(timing), ContainsRegex("\n  paused +0.400 s +10.0 %"));
+
+  schedule.account(0).set_waiting_us(900'000);  // more than the slots had
+  schedule.account(0).set_paused_us(UINT64_MAX);
+  EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kPaused), 500'000u);
+}
+
 TEST(Durability, IsToldToProgramsAlwaysAndToPeopleWhenACrashWouldLoseSomething) {
   Schedule schedule;
   const auto text_and_json = [&](pb::Durability durability) {
@@ -301,11 +317,12 @@ TEST(Json, HasTheFieldsOfItsSchemaInTheirOrder) {
   const auto parsed = nlohmann::ordered_json::parse(text);
   std::vector<std::string> keys;
   for (const auto& [key, value] : parsed.items()) keys.push_back(key);
-  EXPECT_THAT(keys,
-              ElementsAre("schema", "batch", "complete", "missing", "durability", "tasks", "ok",
-                          "failed", "cancelled", "slots", "workers", "elapsed_s", "expected_s",
-                          "run_s", "capacity_s", "lower_bound_s", "bound_ratio", "efficiency",
-                          "speedup", "cost_ratio", "lost", "per_worker", "task_seconds"));
+  EXPECT_THAT(keys, ElementsAre("schema", "batch", "complete", "missing", "durability", "tasks",
+                                "ok", "failed", "cancelled", "slots", "workers", "elapsed_s",
+                                "expected_s", "run_s", "capacity_s", "lower_bound_s", "bound_ratio",
+                                "efficiency", "speedup", "cost_ratio", "lost", "per_worker",
+                                "task_seconds", "owner", "retry_of", "halted", "cpu_s", "cpu_ratio",
+                                "peak_memory", "longest_first"));
   EXPECT_EQ(parsed["schema"], "fanmill.report/1");
   EXPECT_EQ(parsed["tasks"], 33);
   EXPECT_EQ(parsed["slots"], 4);
