@@ -40,7 +40,7 @@ class Error : public std::runtime_error {
     kUnreachable,  // a server did not reply within ClusterOptions::patience, or has left
     kRefused,      // the cluster rejected the request, or was shut down
     kNotFound,     // there is no such batch
-    kCancelled,    // another client cancelled the batch
+    kCancelled,    // another client cancelled the batch, or its --halt stopped it
     kDataLost,     // results or tasks were deleted or damaged
   };
 
@@ -86,7 +86,8 @@ struct Job {
 
 // The end of one task.
 struct Result {
-  enum class Status { kOk, kFailed, kSignalled, kTimedOut, kNotStarted, kLost };
+  // kCancelled: `fanmill cancel` ended this task, and the batch continued.
+  enum class Status { kOk, kFailed, kSignalled, kTimedOut, kNotStarted, kLost, kCancelled };
 
   uint64_t task = 0;  // the position of its value in the batch, from 0
   Status status = Status::kOk;
@@ -104,6 +105,10 @@ struct Result {
   // The task's value, after Batch::IncludeInputs. Tabs separate the values of a command's task if
   // `fanmill submit` gave it several.
   std::string input;
+  // These two cover all processes of a command's task. Tools and older versions of Fanmill report
+  // neither, and a task that is short and small has no peak.
+  std::optional<std::chrono::microseconds> cpu_time = std::nullopt;
+  std::optional<uint64_t> peak_memory_bytes = std::nullopt;
 
   bool ok() const { return status == Status::kOk; }
 };
@@ -115,7 +120,7 @@ struct BatchProgress {
   uint64_t failed = 0;
   uint64_t cancelled = 0;
   bool ended = false;
-  std::string waiting;  // why the batch makes no progress; empty if it does
+  std::string waiting;  // why the batch makes no progress, such as a pause; empty if it does
 };
 
 // The timing report, as `fanmill report` prints it.
@@ -158,6 +163,7 @@ class Batch {
   // Fills Result::input from now on, with the values that the cluster has stored.
   void IncludeInputs();
 
+  // Both throw kNotFound for an old batch whose report the controller has deleted.
   BatchProgress Progress();
   BatchReport Report();
   // Stops the tasks and waits for the workers. Returns true if no task runs any more, or false if a

@@ -11,6 +11,8 @@
 #include "lib/client/await.h"
 #include "lib/command/values.h"
 #include "lib/core/count_text.h"
+#include "lib/core/names.h"
+#include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/report/timing_report.h"
@@ -25,6 +27,14 @@ std::string JoinedByTabs(const std::string& packed) {
   const std::optional<std::vector<std::string_view>> values = UnpackValues(packed);
   const auto append = [](std::string* text, std::string_view value) { text->append(value); };
   return values.has_value() ? absl::StrJoin(*values, "\t", append) : packed;
+}
+
+std::string CancelledText(uint32_t id, const absl::StatusOr<BatchStatus>& batch) {
+  if (!batch.ok() || !batch->progress.has_halted()) {
+    return absl::StrCat("batch ", id, " was cancelled");
+  }
+  return absl::StrCat("batch ", id, " was stopped by --halt (",
+                      Printable(batch->progress.halted().why(), kMessageBytesMax), ")");
 }
 
 }  // namespace
@@ -75,9 +85,7 @@ void BatchSession::CheckSent(const absl::Status& sent) {
   if (!absl::IsFailedPrecondition(sent)) return OrThrow(sent);
   const absl::StatusOr<BatchStatus> batch = session_->cluster().StatusOf(id_);
   if (!batch.ok()) return OrThrow(sent);
-  if (batch->is_cancelled()) {
-    throw Error(Error::Kind::kCancelled, absl::StrCat("batch ", id_, " was cancelled"));
-  }
+  if (batch->is_cancelled()) throw Error(Error::Kind::kCancelled, CancelledText(id_, batch));
   if (!batch->ended() || batch->progress.tasks() != writer_->added()) OrThrow(sent);
 }
 
@@ -97,6 +105,11 @@ std::optional<api::Result> BatchSession::Next() {
 
 api::BatchProgress BatchSession::Progress() {
   const auto [batch, phase] = OrThrow(Controller().StatusOf(id_));
+  if (batch.only_phase()) {  // Counts of 0 would look like a batch without failures. R159
+    throw Error(Error::Kind::kNotFound,
+                absl::StrCat("batch ", id_, " has ended (", std::string(PhaseName(phase)),
+                             "), and the controller no longer has its counts"));
+  }
   return {batch.tasks(),           batch.ok(),   batch.failed(),
           batch.cancelled_tasks(), IsEnd(phase), batch.waiting()};
 }
@@ -111,7 +124,9 @@ bool BatchSession::Cancel() {
   const Instant begun = Now();
   for (EverLonger pause; Now() - begun < kReceiptsWait; WaitFor(pause.Next())) {
     const absl::StatusOr<pb::CommandReply> reply = Controller().Cancel(id_);
-    if (absl::IsFailedPrecondition(reply.status()) && Progress().ended) return true;
+    if (absl::IsFailedPrecondition(reply.status()) && OrThrow(Controller().StatusOf(id_)).ended()) {
+      return true;
+    }
     OrThrow(reply.status());
     cancelled_here_ = true;
     DropWriter();
@@ -170,9 +185,10 @@ void BatchSession::SendBufferedTasks() {
 
 void BatchSession::ThrowIfIncomplete(const BatchEnd& end) const {
   if (end.cancelled && !cancelled_here_) {
-    throw Error(Error::Kind::kCancelled,
-                absl::StrCat("batch ", id_, " was cancelled: ", CountText(end.ok, "task"),
-                             " done, ", end.cancelled_tasks, " not done"));
+    throw Error(
+        Error::Kind::kCancelled,
+        absl::StrCat(CancelledText(id_, session_->cluster().StatusOf(id_)), ": ",
+                     CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
   }
   const uint64_t expected = end.ok + end.failed + (end.cancelled ? 0 : end.cancelled_tasks);
   if (results_ >= expected) return;

@@ -22,6 +22,7 @@ std::pair<api::Result::Status, std::string> FailureOf(const Result& row) {
   }
   if (row.status == pb::TIMED_OUT) return {kTimedOut, "timed out"};
   if (row.status == pb::NOT_STARTED) return {kNotStarted, "could not start"};
+  if (row.status == pb::CANCELLED) return {kCancelled, "cancelled"};
   return {kLost, "lost"};
 }
 
@@ -51,6 +52,8 @@ std::optional<api::Result> ResultJoiner::Take(Result&& row) {
   result.start = std::chrono::system_clock::time_point(row.start);
   result.host = std::move(row.host);
   result.slot = row.slot;
+  if (row.cpu > Duration{0}) result.cpu_time = row.cpu;
+  if (row.peak_bytes > 0) result.peak_memory_bytes = row.peak_bytes;
   if (std::exchange(is_damaged_, false)) {
     result.status = api::Result::Status::kLost;
     result.error = "lost: a part of its output is damaged on the sink's disk";

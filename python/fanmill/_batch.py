@@ -28,6 +28,7 @@ class Report:
     run_time: float  # the sum over all tasks
     efficiency: float | None  # run_time / the time of all slots; None until all workers report
     workers: dict[str, int]  # the number of tasks that each worker finished
+    halted: str = ""  # the reason, if --halt stopped the batch
 
 
 class Batch:
@@ -73,7 +74,8 @@ class Batch:
         return Report(pb.BatchPhase.Name(report.phase).removeprefix("BATCH_").lower(), summary.ok,
                       summary.failed, summary.cancelled_tasks, summary.elapsed_us / 1e6,
                       summary.run_us / 1e6,
-                      summary.run_us / capacity if report.complete and capacity else None, workers)
+                      summary.run_us / capacity if report.complete and capacity else None, workers,
+                      printable(report.halted.why))
 
     def cancel(self, *, timeout: float | None = None) -> bool:
         """Stops the batch, and waits until the workers confirm that none of its tasks runs.

@@ -6,6 +6,7 @@ import dataclasses
 import operator
 import os
 import sys
+import time
 import weakref
 from typing import Any, Callable, Generator, Iterable, Iterator
 
@@ -212,6 +213,7 @@ class _Submission:
         with connection.link("ventilator") as link:
             if not request.token_low:
                 request.token_high, request.token_low = memoryview(os.urandom(16)).cast("Q")
+                request.spec.submitted_unix_us = time.time_ns() // 1000
                 self.pid = os.getpid()
             opened = link.ask(pb.Envelope(open_batch=request),
                               lambda reply: reply.batch_opened.token_low == request.token_low,

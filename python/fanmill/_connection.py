@@ -156,9 +156,12 @@ class Connection:
         """Returns the controller's reply, which may contain an error."""
         request = next(self.requests)
         answer = self._ask(pb.Envelope(command=pb.Command(verb=verb, batch=batch, request=request)),
-                           lambda reply: reply.command_reply.request == request, patience)
-        self._learn(answer.command_reply.state, answer.command_reply.wish)
-        return answer.command_reply
+                           lambda each: each.command_reply.request == request, patience)
+        reply = answer.command_reply
+        self._learn(reply.state, reply.wish)
+        if any(progress.only_phase for progress in reply.batches) and verb == pb.Command.STATUS:
+            reply.error = ""  # R159: the error is for older clients
+        return reply
 
     def endpoint_of(self, peer: str) -> str:
         waits = pauses()

@@ -19,7 +19,7 @@ class Timeout(Error, TimeoutError):
 
 
 class Cancelled(Error):
-    """The batch was cancelled, so some tasks have no result."""
+    """The batch was cancelled or halted, so some tasks have no result."""
 
 
 class TaskFailed(Error):

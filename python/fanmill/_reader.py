@@ -7,7 +7,7 @@ from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._connection import REPEAT_S, Connection, Link, await_message
-from ._errors import Cancelled, Error, printable
+from ._errors import Error, printable
 from ._watch import Watch
 from ._writer import Writer
 
@@ -35,7 +35,7 @@ def read_pages(connection: Connection, watch: Watch,
                 if os.getpid() != pid:
                     raise Error("a forked process cannot continue an iterator of its parent")
                 if page.closed.cancelled:
-                    raise Cancelled(f"batch {batch} was cancelled")
+                    raise watch.cancellation()
                 if page.HasField("closed"):
                     return
                 connection.claim()
@@ -51,7 +51,7 @@ def _on_error(page: pb.ReadReply, watch: Watch) -> None:
         raise Error(printable(page.error))
     if page.request > watch.ended_at:
         if watch.is_cancelled:
-            raise Cancelled(f"batch {page.batch} was cancelled")
+            raise watch.cancellation()
         raise Error(printable(page.error))
     watch.look()
 

@@ -19,7 +19,7 @@ class Result:
 
     task: int  # the position of its item, from 0
     value: Any  # None if the task failed
-    status: str  # ok, failed, signalled, timed_out, not_started or lost
+    status: str  # ok, failed, signalled, timed_out, not_started, lost or cancelled
     code: int  # the exit code, or the number of the signal
     stdout: bytes
     stderr: bytes
@@ -30,6 +30,8 @@ class Result:
     slot: int  # from 1; 0 for a lost task, like `start`
     start: float  # seconds since 1970, by the worker's clock
     input: Any = None  # the item, if the caller passes inputs=True
+    cpu_s: float | None = None  # CPU time; None if it is unknown, as for a function or a tool
+    peak_memory_bytes: int | None = None  # likewise; also None for a short and small task
 
     @property
     def ok(self) -> bool:
@@ -92,9 +94,10 @@ class ResultDecoder:
             start, run = row.start_unix_us / 1e6, row.run_us / 1e6
             shared = (value, status, row.code, out, err, row.attempt, run, row.worker, row.host,
                       row.slot)
+            cpu, peak = row.cpu_us / 1e6 or None, row.peak_kib * 1024 or None
             for n in range(row.more + 1):
                 self._count += 1
-                yield Result(first + n, *shared, start and start + n * run)
+                yield Result(first + n, *shared, start and start + n * run, None, cpu, peak)
         missing = page.closed.ok + page.closed.failed - self._count
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")

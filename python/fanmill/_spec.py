@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import os
+import pwd
 import re
 import site
 import sys
@@ -11,6 +12,7 @@ from . import fanmill_pb2 as pb
 from ._function import locate
 
 _SPEC_BYTES_MAX = 1 << 20
+_OWNER_BYTES_MAX = 255
 _SECONDS_MAX = 10 * 365 * 86400
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
@@ -48,7 +50,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
         raise ValueError("no_rerun excludes retries; drop one of them")
     spec = pb.Spec(name=name, retries=retries, no_rerun=no_rerun, min_workers=min_workers,
                    grace_us=_micros("grace", grace, 0), retry_delay_us=100_000,
-                   retry_delay_max_us=10_000_000)
+                   retry_delay_max_us=10_000_000, owner=_owner())
     if task_timeout is not None:
         spec.timeout_us = _micros("task_timeout", task_timeout, 0.001)
     if isinstance(work, str):
@@ -80,6 +82,15 @@ def _micros(option: str, seconds: float, least: float) -> int:
     if not least <= seconds <= _SECONDS_MAX:
         raise ValueError(f"{option} must be from {least} to {_SECONDS_MAX} seconds, not {seconds}")
     return round(seconds * 1e6)
+
+
+def _owner() -> str:
+    """Returns the login name. A user without an entry gets $USER, or else the number."""
+    try:
+        name = pwd.getpwuid(os.getuid()).pw_name
+    except KeyError:
+        name = os.environ.get("USER") or str(os.getuid())
+    return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
 
 def _module_path() -> str:

@@ -1,6 +1,7 @@
 """Watches a batch that the caller waits for: logs why it waits, and enforces the timeout."""
 from __future__ import annotations
 
+import contextlib
 import logging
 import math
 import re
@@ -8,7 +9,7 @@ import time
 
 from . import fanmill_pb2 as pb
 from ._connection import Connection
-from ._errors import Timeout, Unavailable, printable
+from ._errors import Cancelled, Error, Timeout, Unavailable, printable
 
 log = logging.getLogger("fanmill")
 
@@ -44,6 +45,14 @@ class Watch:
                 log.log(level, "fanmill: batch %d is waiting: %s", self.batch, reason)
         if now >= self._deadline:
             raise Timeout(f"batch {self.batch} did not finish within {self._timeout:g} s: {reason}")
+
+    def cancellation(self) -> Cancelled:
+        """Returns the error for a cancelled batch. It names the reason of a halt (R156)."""
+        with contextlib.suppress(Error):
+            status = self._connection.command(pb.Command.STATUS, self.batch, _PATIENCE_S)
+            if why := "".join(progress.halted.why for progress in status.batches):
+                return Cancelled(f"batch {self.batch} was stopped by --halt ({printable(why)})")
+        return Cancelled(f"batch {self.batch} was cancelled")
 
     def look(self) -> tuple[int, str]:
         """Returns a log level, and why the batch waits. Raises if the cluster has ended."""

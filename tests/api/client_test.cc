@@ -285,5 +285,23 @@ TEST_F(Client, RefusesBadArgumentsBeforeItOpensABatch) {
   EXPECT_TRUE(ByTask(batch).at(0).ok());
 }
 
+TEST(ResultJoiner, HasTheUsageOnlyIfItIsKnown) {  // R160
+  client::Result row;
+  row.status = v1::OK;
+  row.cpu = 1500ms;
+  const Result result = client::ResultJoiner().Take(std::move(row)).value_or(Result());
+  EXPECT_EQ(result.cpu_time, 1500ms);
+  EXPECT_EQ(result.peak_memory_bytes, std::nullopt);
+}
+
+TEST(ResultJoiner, NamesACancelledTask) {  // R154
+  client::Result row;
+  row.status = v1::CANCELLED;
+  const Result result = client::ResultJoiner().Take(std::move(row)).value_or(Result());
+  EXPECT_EQ(result.status, Result::Status::kCancelled);
+  EXPECT_EQ(result.error, "cancelled");
+  EXPECT_EQ(result.cpu_time, std::nullopt);
+}
+
 }  // namespace
 }  // namespace fanmill
