@@ -49,7 +49,9 @@ bool BatchTable::OnSpec(const pb::SpecReply& reply) {
   const auto found = records_.find(reply.batch());
   if (found == records_.end() || found->second.ask_due == kNever) return false;
   found->second.ask_due = kNever;
-  if (!reply.unknown()) found->second.spec = std::make_shared<const pb::Spec>(reply.spec());
+  if (reply.unknown()) return true;
+  found->second.spec = std::make_shared<const pb::Spec>(reply.spec());
+  found->second.numbers = TaskNumbers(reply.spec().numbers());
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lib/core/range_set.h"
+#include "lib/core/task_numbers.h"
 #include "worker/held_chunks.h"
 #include "worker/session_context.h"
 
@@ -31,6 +32,8 @@ class BatchTable {
   const pb::Spec* SpecOf(uint32_t batch) const;  // null if it is not here
   // Notes that a slot gets tasks of the batch, and returns the spec. REQUIRES: MayStart.
   std::shared_ptr<const pb::Spec> Hand(uint32_t batch);
+  // REQUIRES: MayStart.
+  const TaskNumbers& NumbersOf(uint32_t batch) const { return records_.at(batch).numbers; }
 
   void AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, uint32_t failed, Duration run,
                uint32_t idle_slots);
@@ -56,6 +59,7 @@ class BatchTable {
   };
   struct Record {
     std::shared_ptr<const pb::Spec> spec = nullptr;
+    TaskNumbers numbers = {};  // from the spec
     Instant ask_due = kNever;  // kNever: no request for the spec is under way
     Duration wait{0};          // from one request to the next
     Word word;

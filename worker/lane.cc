@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/limits.h"
 #include "lib/core/padding.h"
 
 namespace fanmill::worker {
@@ -164,9 +165,13 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
       RangeSet::Unpack(reply.backing_off(), UINT32_MAX, &backing_off)) {
     accounts_.SetWhyIdle(now, dry, backing_off);
   }
+  if (RangeSet paused; RangeSet::Unpack(reply.paused(), UINT32_MAX, &paused)) {
+    tasks_.SetPaused(now, std::move(paused), outbox);
+  }
   OnDurable(now, reply.durable_through(), outbox);
   OnVerdicts(now, reply.verdicts(), outbox);
   for (const pb::RunningTask& task : reply.stop()) tasks_.StopCopy(task, outbox);
+  if (tasks_.Cancel(now, reply.cancelled(), outbox) && !reply.ask()) ReportSoon();
   if (!reply.ask()) return;
   // It said when its next word comes, at the latest: its silence counts from then on.
   silent_since_ = now + std::min(Micros(static_cast<int64_t>(reply.next_us())), kLeaseMax);
@@ -264,6 +269,7 @@ void Lane::SayHello(Outbox& outbox) {  // R20
   for (const std::string& handler : context_.options.handlers) hello.add_handlers(handler);
   const uint64_t named_through = held_.Describe(true, results_.transfer(), hello.mutable_held());
   if (named_through != 0) context_.Count("held_cut");
+  hello.set_revision(kRevision);  // R153
   hello.set_spool_bytes(context_.options.spool_bytes);
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }

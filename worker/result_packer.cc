@@ -28,6 +28,13 @@ void SetRunTimes(const std::vector<PlainRun>& runs, pb::ResultChunk& results) {
   }
 }
 
+// Adds the entry of a span to a column that stays empty while all its entries are 0.
+void AddUnlessAllZero(int span, uint64_t entry, google::protobuf::RepeatedField<uint64_t>& column) {
+  if (entry == 0 && column.empty()) return;
+  column.Resize(span, 0);
+  column.Add(entry);
+}
+
 class Packer {
  public:
   Packer(const ResultSender& sender, const pb::TaskChunk& chunk, const ChunkTasks& tasks)
@@ -76,7 +83,10 @@ pb::ResultChunk& Packer::Open() {
   return results;
 }
 
-void Packer::AddSpan(const PlainRun& span, pb::ResultChunk& results) {  // R133
+void Packer::AddSpan(const PlainRun& span, pb::ResultChunk& results) {           // R133
+  const uint64_t cpu_us = static_cast<uint64_t>(span.cpu.count()) / span.count;  // R160
+  AddUnlessAllZero(results.slot_size(), cpu_us, *results.mutable_cpu_us());
+  AddUnlessAllZero(results.slot_size(), span.peak_kib, *results.mutable_peak_kib());
   results.add_slot(span.slot + 1);
   results.add_start_us((span.began - last_start_).count());
   last_start_ = span.began;
@@ -171,7 +181,9 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
     if (out) results.add_stdout_size(static_cast<uint32_t>(outcome->out.size()));
     if (err) results.add_stderr_size(static_cast<uint32_t>(outcome->err.size()));
     results.add_run_us(static_cast<uint64_t>(std::max<int64_t>(0, outcome->run.count())));
-    AddSpan({outcome->index, 1, outcome->run, outcome->slot, outcome->began}, results);
+    AddSpan({outcome->index, 1, outcome->run, outcome->slot, outcome->began, outcome->cpu,
+             outcome->peak_kib},
+            results);
     bytes.append(outcome->value).append(outcome->out).append(outcome->err);
     AddLarge(*outcome, outcome->out_spill, 1, results);
     AddLarge(*outcome, outcome->err_spill, 2, results);

@@ -29,6 +29,8 @@ struct PlainRun {
   Duration run;  // in sum
   uint32_t slot;
   Instant began;
+  Duration cpu{0};        // in sum; 0: not known
+  uint64_t peak_kib = 0;  // the largest; 0: not known
 };
 
 struct SlotOutcome : TaskOutcome {

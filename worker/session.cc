@@ -42,6 +42,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  },
                  [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
                  [&](const OutputRead& read) { results_.OnOutputRead(read, outbox); },
+                 [&](const OutputPeeked& peeked) { live_output_.OnPeeked(peeked, outbox); },
                  [&](const Undeliverable& lost) { OnUndeliverable(now, lost); },
                  [&](const BadFrame&) { Count("bad_frame"); },  // R1
                  [&](const auto&) { Count("stray"); },
@@ -60,6 +61,7 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
     case Channel::kLane:
       return lane_.OnLane(now, wire.envelope, outbox);
     case Channel::kLease:
+      if (envelope.has_peek()) return live_output_.OnPeek(envelope.peek(), outbox);
       return lane_.OnLease(now, envelope, outbox);
     default:
       return Count("stray");

@@ -19,6 +19,7 @@
 #include "worker/departure.h"
 #include "worker/lane.h"
 #include "worker/leaving.h"
+#include "worker/live_output.h"
 #include "worker/result_spool.h"
 #include "worker/session_context.h"
 #include "worker/task_flow.h"
@@ -77,6 +78,7 @@ class Session final : public Node {
   worker::ResultSpool results_{context_, held_, accounts_};
   worker::TaskFlow tasks_{context_, held_, accounts_, batches_, results_};
   worker::Lane lane_{context_, leaving_, held_, accounts_, batches_, results_, tasks_};
+  worker::LiveOutput live_output_{context_, held_, batches_, tasks_.schedule()};
   Instant ticked_{};  // last
   std::vector<std::string> notices_;
 };

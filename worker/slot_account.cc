@@ -76,6 +76,11 @@ void SlotAccounts::SetWhyIdle(Instant now, const RangeSet& dry, const RangeSet& 
   ReviewAll(now);
 }
 
+void SlotAccounts::SetPaused(Instant now, const RangeSet& paused) {
+  paused_ = paused;
+  ReviewAll(now);
+}
+
 void SlotAccounts::BatchStarted(Instant now, uint32_t batch, Instant start) {
   Batch& known = Open(now, batch);
   if (known.start.has_value()) return;
@@ -176,6 +181,7 @@ int64_t SlotAccounts::IdleAt(Instant t) const {
 SlotAccounts::Part SlotAccounts::CauseOf(uint32_t number, const Batch& batch) const {
   if (!ready_.has_value()) return kStarting;
   if (draining_) return kDraining;
+  if (paused_.Contains(number)) return kPaused;
   if (batch.waits_here) return kTransferring;
   if (backing_off_.Contains(number)) return kBackingOff;
   return dry_.Contains(number) ? kTail : kWaiting;
@@ -209,7 +215,8 @@ SlotAccounts::Parts SlotAccounts::IdlePartsAt(Instant t, const Batch& batch) con
   // life.
   Parts parts{};
   int64_t left = IdleAt(t);
-  for (const Part cause : {kStarting, kWaiting, kTransferring, kBackingOff, kTail, kDraining}) {
+  for (const Part cause :
+       {kStarting, kWaiting, kPaused, kTransferring, kBackingOff, kTail, kDraining}) {
     parts[cause] = std::min(left, batch.causes.front().idle[cause]);
     left -= parts[cause];
   }
@@ -250,7 +257,7 @@ SlotAccounts::Parts SlotAccounts::PartsFrom(Instant start, const Batch& batch,
   int64_t cut = batch.start.has_value() ? (start - *batch.start).count() * slots_count_ : 0;
   Parts parts = at_end;
   for (const Part part :
-       {kStarting, kOther, kWaiting, kTransferring, kBackingOff, kTail, kDraining}) {
+       {kStarting, kOther, kWaiting, kPaused, kTransferring, kBackingOff, kTail, kDraining}) {
     const int64_t taken = std::clamp<int64_t>(front_end[part] - before[part], 0, cut);
     parts[part] -= taken;
     cut -= taken;
@@ -280,7 +287,8 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   account.set_other_us(static_cast<uint64_t>(parts[kOther]));
   account.set_starting_us(static_cast<uint64_t>(parts[kStarting]));
   account.set_transferring_us(static_cast<uint64_t>(parts[kTransferring]));
-  account.set_waiting_us(static_cast<uint64_t>(parts[kWaiting]));
+  account.set_waiting_us(static_cast<uint64_t>(parts[kWaiting] + parts[kPaused]));
+  account.set_paused_us(static_cast<uint64_t>(parts[kPaused]));
   account.set_backing_off_us(static_cast<uint64_t>(parts[kBackingOff]));
   account.set_tail_us(static_cast<uint64_t>(parts[kTail]));
   account.set_draining_us(static_cast<uint64_t>(parts[kDraining]));

@@ -57,6 +57,7 @@ class SlotAccounts {
   void SetWaitingHere(Instant now, uint32_t batch, bool waits);  // unstarted tasks are held here
   // Of these nothing is left to hand out; of those, what is left waits to be tried again.
   void SetWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off);
+  void SetPaused(Instant now, const RangeSet& paused);  // R155
   // `start` and `end` may lie in the past; of each the first word counts. Who tells the end tells
   // both by one clock: the account is of no longer time than lies between them. BatchEnded: whether
   // that was news, and the final account is there now.
@@ -88,11 +89,12 @@ class SlotAccounts {
     kStarting,
     kTransferring,
     kWaiting,
+    kPaused,
     kBackingOff,
     kTail,
     kDraining
   };
-  static constexpr size_t kParts = 10;
+  static constexpr size_t kParts = 11;
   using Parts = std::array<int64_t, kParts>;
   // From `at` on idle slots are idle for `cause`; until then `idle` had been added up.
   struct CauseStep {
@@ -142,7 +144,7 @@ class SlotAccounts {
   Instant arrival_;
   std::optional<Instant> ready_;
   bool draining_ = false;
-  RangeSet dry_, backing_off_;
+  RangeSet dry_, backing_off_, paused_;
   Tally busy_;
   std::vector<Slot> slots_;
   std::map<uint32_t, Batch> batches_;

@@ -55,7 +55,7 @@ HeldChunk* SlotSchedule::FirstStartable(HeldChunks& held, bool begun_only) {
       id = queue_.erase(id);  // dropped, or given back
       continue;
     }
-    if (!begun_only || chunk->begun()) return chunk;
+    if ((!begun_only || chunk->begun()) && !paused_.Contains(chunk->batch())) return chunk;
     ++id;
   }
   return nullptr;
@@ -77,12 +77,11 @@ const Bite* SlotSchedule::InSlot(uint32_t slot) const {
   return slot < bites_.size() && bites_[slot].has_value() ? &*bites_[slot] : nullptr;
 }
 
-void SlotSchedule::Ran(Instant now, uint32_t slot, uint32_t ended, uint32_t stopped, Duration run) {
+void SlotSchedule::Ran(Instant now, uint32_t slot, uint32_t ended, Duration run) {
   FANMILL_CHECK(InSlot(slot) != nullptr);
   Bite& bite = *bites_[slot];
-  FANMILL_CHECK(ended + stopped <= bite.end - bite.next);
+  FANMILL_CHECK(ended <= bite.end - bite.next);
   bite.next += ended;
-  bite.end -= stopped;  // the last of them
   if (ended == 0) return;
   bite.since = now;
   Learned& learned = learned_[bite.batch];
@@ -90,6 +89,15 @@ void SlotSchedule::Ran(Instant now, uint32_t slot, uint32_t ended, uint32_t stop
   learned.cost_us = std::max(cost_us, learned.known ? learned.cost_us * kForgetting : 0.0);
   learned.known = true;
   learned.bite_max = std::max(learned.bite_max, std::min(ended * kBiteGrowth, kTasksPerChunkMax));
+}
+
+void SlotSchedule::Returned(Instant now, uint32_t slot, uint32_t stopped, uint32_t unbegun) {
+  FANMILL_CHECK(InSlot(slot) != nullptr);
+  Bite& bite = *bites_[slot];
+  FANMILL_CHECK(stopped + unbegun <= bite.end - bite.next);
+  bite.next += stopped;
+  bite.end -= unbegun;
+  if (stopped > 0) bite.since = now;
 }
 
 void SlotSchedule::Free(uint32_t slot) {

@@ -10,9 +10,11 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "lib/core/instant.h"
+#include "lib/core/range_set.h"
 #include "worker/held_chunks.h"
 
 namespace fanmill::worker {
@@ -46,9 +48,15 @@ class SlotSchedule {
 
   // Null when the slot has nothing.
   const Bite* InSlot(uint32_t slot) const;
-  // Tasks of the slot's bite ended, after `run` in sum; others were stopped.
-  void Ran(Instant now, uint32_t slot, uint32_t ended, uint32_t stopped, Duration run);
+  // Tasks of the slot's bite ended, after `run` in sum.
+  void Ran(Instant now, uint32_t slot, uint32_t ended, Duration run);
+  // The first tasks of the slot's bite were stopped, and the last ones will not begin.
+  void Returned(Instant now, uint32_t slot, uint32_t stopped, uint32_t unbegun);
   void Free(uint32_t slot);
+
+  // Next skips the chunks of these batches. R155
+  const RangeSet& paused() const { return paused_; }
+  void set_paused(RangeSet paused) { paused_ = std::move(paused); }
 
   uint32_t slots() const { return static_cast<uint32_t>(bites_.size()); }
   uint32_t idle() const { return static_cast<uint32_t>(idle_.size()); }
@@ -70,6 +78,7 @@ class SlotSchedule {
   const Duration bite_;
   const Duration start_gap_;
   Instant next_start_{};
+  RangeSet paused_;
   std::vector<std::optional<Bite>> bites_;  // by slot
   std::vector<uint32_t> idle_;              // a stack
   std::set<uint64_t> queue_;                // chunks that have, or had, waiting tasks to start

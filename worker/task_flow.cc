@@ -1,11 +1,23 @@
 #include "worker/task_flow.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <utility>
 
 #include "lib/core/check.h"
 
 namespace fanmill::worker {
+namespace {
+
+// Returns the least number of the set in [begin, end), or `end` if there is none.
+uint32_t FirstIn(const RangeSet& set, uint32_t begin, uint32_t end) {
+  if (set.Contains(begin)) return begin;
+  const auto next = set.ranges().upper_bound(begin);
+  return next != set.ranges().end() && next->first < end ? static_cast<uint32_t>(next->first) : end;
+}
+
+}  // namespace
 
 void TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
                          bool draining, Outbox& outbox) {
@@ -48,6 +60,10 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   for (uint32_t i = start.bite.next; i < start.bite.end; ++i) {
     run.tasks.push_back({start.bite.chunk, i, tasks.task(i), tasks.attempt(i), tasks.payload(i)});
   }
+  if (run.spec->has_numbers()) {  // R158
+    const TaskNumbers& numbers = batches_.NumbersOf(run.batch);
+    for (TaskToRun& task : run.tasks) task.number = numbers.NumberOf(task.task);
+  }
   run.owner = chunk.source;
   accounts_.Hand(now, start.slot, start.bite.batch, start.bite.retry);
   outbox.Send(PeerId{Channel::kExecutor}, std::move(run));
@@ -63,10 +79,12 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   Duration stopped_run{0};
   uint32_t ended = ran.ok_count;
   uint32_t failed = 0;
+  uint32_t stopped = 0;
   if (ran.ok_count > 0) TakePlain(chunk, ran);
   for (const TaskOutcome& outcome : ran.outcomes) {
     if (TakeOutcome(chunk, ran.slot, outcome, outbox)) {
       stopped_run += outcome.run;
+      stopped += outcome.begun ? 1 : 0;
       continue;
     }
     run += outcome.run;
@@ -74,8 +92,9 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
     failed += outcome.status == pb::OK ? 0 : 1;
   }
   accounts_.Ran(now, ran.slot, ran.began, ran.ended, ran.idle, stopped_run);
-  const auto stopped = static_cast<uint32_t>(ran.ok_count + ran.outcomes.size() - ended);
-  schedule_.Ran(now, ran.slot, ended, stopped, run);
+  const auto returned = static_cast<uint32_t>(ran.ok_count + ran.outcomes.size() - ended);
+  schedule_.Ran(now, ran.slot, ended, run);
+  schedule_.Returned(now, ran.slot, stopped, returned - stopped);
   if (ran.idle) schedule_.Free(ran.slot);
   if (batches_.IsDead(chunk.batch())) {  // R92
     results_.Discard(chunk, outbox);
@@ -83,13 +102,14 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
     batches_.AddWord(now, chunk, ended, failed, run, schedule_.idle());
     results_.Send(now, chunk, outbox);
   }
-  return stopped > 0;
+  return returned > 0;
 }
 
 void TaskFlow::TakePlain(HeldChunk& chunk, const TasksRan& ran) {
   FANMILL_CHECK(ran.chunk == chunk.id());
   chunk.Ended(ran.ok_first, ran.ok_first + ran.ok_count);
-  chunk.pending.plain.push_back({ran.ok_first, ran.ok_count, ran.ok_run, ran.slot, ran.ok_began});
+  chunk.pending.plain.push_back({ran.ok_first, ran.ok_count, ran.ok_run, ran.slot, ran.ok_began,
+                                 ran.ok_cpu, ran.ok_peak_kib});
 }
 
 bool TaskFlow::TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome,
@@ -137,6 +157,46 @@ void TaskFlow::StopCopy(const pb::RunningTask& task, Outbox& outbox) {  // R149
   if (bite == nullptr || bite->chunk != task.chunk() || bite->next != task.index()) return;
   context_.Count("R149");
   outbox.Send(PeerId{Channel::kExecutor}, StopAttempt{slot, task.chunk(), task.index()});
+}
+
+bool TaskFlow::Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox) {  // R154
+  if (cancelled.empty()) return false;
+  bool gave_back = false;
+  std::map<uint64_t, RangeSet> by_chunk;
+  for (const pb::CancelledTasks& named : cancelled) {
+    HeldChunk* const chunk = held_.Find(named.chunk());
+    RangeSet indexes;
+    if (chunk == nullptr || !RangeSet::Unpack(named.indexes(), UINT32_MAX, &indexes)) continue;
+    context_.Count("R154");
+    // The tasks behind the first cancelled one go back too, so that the waiting ones have no gaps.
+    const uint32_t first = FirstIn(indexes, chunk->next, chunk->waiting_end);
+    gave_back = chunk->GiveBack(chunk->waiting_end - first) > 0 || gave_back;
+    Changed(now, *chunk);
+    by_chunk[named.chunk()] = std::move(indexes);
+  }
+  for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {
+    const Bite* const bite = schedule_.InSlot(slot);
+    const auto named = bite == nullptr ? by_chunk.end() : by_chunk.find(bite->chunk);
+    if (named == by_chunk.end()) continue;
+    ClearSlot clear{slot};
+    for (uint32_t index = bite->next; index < bite->end; ++index) {
+      if (named->second.Contains(index)) clear.stop.Add(index);
+    }
+    if (!clear.stop.empty()) outbox.Send(PeerId{Channel::kExecutor}, std::move(clear));
+  }
+  return gave_back;
+}
+
+void TaskFlow::SetPaused(Instant now, RangeSet paused, Outbox& outbox) {  // R155
+  if (paused == schedule_.paused()) return;
+  context_.Count("R155");
+  for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {
+    const Bite* const bite = schedule_.InSlot(slot);
+    if (bite == nullptr || schedule_.paused().Contains(bite->batch)) continue;
+    if (paused.Contains(bite->batch)) outbox.Send(PeerId{Channel::kExecutor}, ClearSlot{slot});
+  }
+  accounts_.SetPaused(now, paused);
+  schedule_.set_paused(std::move(paused));
 }
 
 void TaskFlow::Drop(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R40

@@ -14,6 +14,8 @@ namespace fanmill::worker {
 
 class TaskFlow {
  public:
+  using Cancelled = google::protobuf::RepeatedPtrField<pb::CancelledTasks>;
+
   TaskFlow(SessionContext context, HeldChunks& held, SlotAccounts& accounts, BatchTable& batches,
            ResultSpool& results)
       : context_(context), held_(held), accounts_(accounts), batches_(batches), results_(results) {}
@@ -29,6 +31,10 @@ class TaskFlow {
   void OnRecall(Instant now, const pb::Recall& recall);
   void GiveBackAll(Instant now);
   void StopCopy(const pb::RunningTask& task, Outbox& outbox);
+  // Returns true if waiting tasks were given back. Tasks in slots come back later, with OnRan.
+  bool Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox);
+  // No further task of these batches starts. All other batches may go on.
+  void SetPaused(Instant now, RangeSet paused, Outbox& outbox);
   void Drop(Instant now, HeldChunk& chunk, Outbox& outbox);
   void KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox);
   // Forgets the batches that are neither in the state nor in a held chunk.

@@ -33,6 +33,11 @@ class ExecHandler final : public Handler {
   }
   void Stop(const StopTasks& stop) override { orders_.Put(stop); }
   void StopOne(const StopAttempt& stop) override { orders_.Put(stop); }
+  void Clear(const ClearSlot& clear) override { orders_.Put(clear); }
+  bool Peek(const PeekOutput& peek) override {
+    orders_.Put(peek);
+    return true;
+  }
   void Drain() override { orders_.Put(DrainSlots()); }
 
  private:

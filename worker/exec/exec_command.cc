@@ -79,9 +79,8 @@ bool NamesFirstProgram(const std::string& said, const std::vector<std::string>& 
   });
 }
 
-// People count from 1.
 std::string TaskEntry(const TaskToRun& task) {
-  return "FANMILL_TASK_ID=" + std::to_string(task.task + 1);
+  return "FANMILL_TASK_ID=" + std::to_string(task.number);
 }
 
 std::string SlotVariable(uint32_t slot) { return "FANMILL_SLOT=" + std::to_string(slot + 1); }
@@ -173,10 +172,9 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   return FindProgram(command_.argv[0]);
 }
 
-// People count from 1.
 Expanded CommandMaker::Expand(const TaskToRun& task, uint32_t slot) const {
   const auto value = task.payload.data() == nullptr ? std::nullopt : std::optional(task.payload);
-  return template_.Expand(value, task.task + 1, slot + 1);
+  return template_.Expand(value, task.number, slot + 1);
 }
 
 bool CommandMaker::LacksProgram(const TaskToRun& task, uint32_t slot,

@@ -59,7 +59,8 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
           tools, shared_term_,
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
-      watch_output_(tools.table.slots()) {
+      watch_output_(tools.table.slots()),
+      usage_(tools.table.slots()) {
   FANMILL_CHECK(epoll_fd_ >= 0);
   Watch(0, orders_.event_fd(), kOrders);
   if (tools_.lines != nullptr) Watch(0, tools_.lines->event_fd(), kRoomForLines);
@@ -84,13 +85,14 @@ void ExecLoop::Run() {
     tool_slots_.AdvanceDue(now);
     GoOnWithStops();
     if (tell_at_ <= now) TellEnds();
+    if (usage_.NextDeadline() <= now) usage_.SampleDue(now);
     if (reap_at_ <= now) ReapAdoptedSometimes();
   }
 }
 
 int ExecLoop::WaitMillis() const {
   const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
-                                 reap_at_, sweep_at_, tell_at_});
+                                 reap_at_, sweep_at_, tell_at_, usage_.NextDeadline()});
   if (next == kNever) return -1;
   const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
   return static_cast<int>((wait.count() + 999) / 1000);
@@ -125,7 +127,16 @@ void ExecLoop::OnOrder(Order& order) {
   if (auto* work = std::get_if<RunTasks>(&order)) OnRun(*work);
   if (auto* stop = std::get_if<StopTasks>(&order)) OnStop(*stop);
   if (auto* stop = std::get_if<StopAttempt>(&order)) OnStopAttempt(*stop);
-  if (std::holds_alternative<DrainSlots>(order)) OnDrain();
+  if (auto* clear = std::get_if<ClearSlot>(&order)) {
+    tool_slots_.Clear(*clear);
+    OnClear(*clear);
+  }
+  if (auto* peek = std::get_if<PeekOutput>(&order)) tools_.answers.Put(Peek(*peek));
+  if (std::holds_alternative<DrainSlots>(order)) {
+    closed_ = true;
+    tool_slots_.Drain();
+    for (uint32_t i = 0; i < slots_.size(); ++i) OnClear({i});
+  }
   if (auto* pause = std::get_if<Pause>(&order)) OnPause(*pause);
   if (std::holds_alternative<Quit>(order)) {
     quitting_ = true;
@@ -146,18 +157,15 @@ void ExecLoop::OnRun(RunTasks& work) {
   Advance(slot_number);
 }
 
-void ExecLoop::OnDrain() {
-  closed_ = true;
-  tool_slots_.Drain();
-  for (uint32_t i = 0; i < slots_.size(); ++i) {
-    Slot& slot = slots_[i];
-    if (slot.phase == Phase::kWaiting) {
-      TryAgain(i);
-    } else if (slot.phase == Phase::kRunning || slot.phase == Phase::kTrailing ||
-               slot.phase == Phase::kTimedOut) {
-      slot.tally->GiveBackAfter(slot.next, slot.work, slot.began);
-    }
+void ExecLoop::OnClear(const ClearSlot& clear) {  // R154, R155
+  Slot& slot = slots_[clear.slot];
+  if (slot.phase == Phase::kWaiting) {
+    timers_.Set(clear.slot, kNever);
+    return GiveBackRest(clear.slot);
   }
+  if (!slot.Runs()) return;
+  slot.tally->GiveBackAfter(slot.next, slot.work, slot.began);
+  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
 }
 
 std::shared_ptr<CommandMaker> ExecLoop::MakerOf(const RunTasks& work) {
@@ -229,6 +237,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
   slot.was_stopped = false;
+  usage_.Begin(slot_number, slot.child.pid, slot.began);
   Watch(slot_number, slot.child.pidfd, kProcess);
   if (slot.capture) WatchOutputInTime(slot_number);
   timers_.Set(slot_number, DeadlineOf(slot));
@@ -303,6 +312,7 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
       return StopChild(slot_number, true);
     case Phase::kIdle:
     case Phase::kStopped:
+    case Phase::kSweeping:
       FANMILL_CHECK(false, "a slot where nothing runs has a deadline");
   }
 }
@@ -315,7 +325,7 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
   TaskOutcome outcome = OutcomeOf(slot, ending, ended);
   tools_.table.slot(slot_number).Set({});
   if (slot.phase == Phase::kStopping) return Hold(slot_number, std::move(outcome));
-  if (slot.phase == Phase::kTimedOut) SweepAfterTimeout(slot);
+  if (slot.phase == Phase::kTimedOut) attempt_sweeps_.Add(SweepOfAttempt(slot));
   LearnFrom(slot, outcome);
   const TaskToRun& task = slot.work.tasks[slot.next];
   if (!tools_.host.empty() && slot.maker->LacksProgram(task, slot_number, outcome)) {  // R114
@@ -329,6 +339,8 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
 TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended) {
   const TaskToRun& task = slot.work.tasks[slot.next];
   TaskOutcome outcome = EndedAs(task, pb::OK, ending.code, ended - slot.began);
+  outcome.cpu = slot.usage.cpu;
+  outcome.peak_kib = slot.usage.peak_kib;
   if (slot.phase == Phase::kStopping || slot.was_stopped) {
     outcome.status = pb::CANCELLED;
   } else if (slot.phase == Phase::kTimedOut) {
@@ -352,7 +364,7 @@ void ExecLoop::NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended)
     closed_ = tools_.is_last(outcome.status == pb::OK) || closed_;
   }
   if (IsPlain(outcome)) {
-    slot.tally->AddOk(slot.work.tasks[slot.next], outcome.run, ended);
+    slot.tally->AddOk(slot.work.tasks[slot.next], outcome, ended);
   } else {
     slot.tally->Add(std::move(outcome), ended);
   }
@@ -391,6 +403,7 @@ void ExecLoop::BecomeIdle(uint32_t slot_number) {
   slot.next = 0;
   slot.tally.reset();
   slot.maker.reset();
+  slot.rest = {};
 }
 
 // Processes that tasks left behind and that died since, adopted by us as their subreaper.

@@ -14,6 +14,9 @@
 //
 // StopAttempt acts like a timeout, but the task ends as CANCELLED.
 //
+// ClearSlot stops one task as StopTasks does. The slot is then kSweeping until the processes of
+// that attempt are killed, and is answered like one that was kStopped.
+//
 // After DrainSlots none starts: kWaiting becomes kIdle, and so does a slot whose task ends.
 //
 // Between a Pause and a Resume all of it stands still, the processes too, and no time passes: what
@@ -39,12 +42,14 @@
 
 #include "lib/core/instant.h"
 #include "lib/os/file.h"
+#include "worker/exec/attempt_sweeps.h"
 #include "worker/exec/exec_command.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
 #include "worker/exec/tally.h"
 #include "worker/exec/tool_slots.h"
+#include "worker/exec/usage_meter.h"
 #include "worker/exec/usual_times.h"
 #include "worker/process/capture.h"
 #include "worker/process/descendants.h"
@@ -59,7 +64,8 @@ class ExecLoop {
     std::shared_ptr<std::promise<void>> stands;  // kept when all stands still
   };
   struct Resume {};
-  using Order = std::variant<RunTasks, StopTasks, StopAttempt, DrainSlots, Quit, Pause, Resume>;
+  using Order = std::variant<RunTasks, StopTasks, StopAttempt, ClearSlot, PeekOutput, DrainSlots,
+                             Quit, Pause, Resume>;
 
   ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders);
   ~ExecLoop();
@@ -74,7 +80,16 @@ class ExecLoop {
   static constexpr uint32_t kRoomForLines = 3;
   static constexpr uint32_t kTool = 4;
   static constexpr int kWhatBits = 3;
-  enum class Phase { kIdle, kWaiting, kRunning, kTrailing, kTimedOut, kStopping, kStopped };
+  enum class Phase {
+    kIdle,
+    kWaiting,
+    kRunning,
+    kTrailing,
+    kTimedOut,
+    kStopping,
+    kStopped,
+    kSweeping
+  };
   // kTrailing: what the first process left running in its group.
   struct Rest {
     Ending first{};    // how the first process ended,
@@ -92,11 +107,15 @@ class ExecLoop {
     bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
     Child child;
     Rest rest;
-    HeldProcesses kin;  // what stemmed from the child when it was told to stop
+    AttemptUsage usage;  // of the attempt, once its first process has ended
+    HeldProcesses kin;   // what stemmed from the child when it was told to stop
     Instant began;
     int tries = 0;               // how often this task could not be started just now
     std::optional<Tally> tally;  // of what ended and was not told yet; while it has work
-    TasksRan answer{};           // kStopped: what is told when nothing is left behind
+    TasksRan answer{};           // kStopped, kSweeping: sent when no process is left
+
+    // Returns true if the task in hand has started and has not ended.
+    bool Runs() const { return child.pid > 0 || phase == Phase::kTrailing; }
   };
 
   struct Stop {
@@ -109,7 +128,7 @@ class ExecLoop {
   void TakeOrders();
   void OnOrder(Order& order);
   void OnRun(RunTasks& work);
-  void OnDrain();
+  void OnClear(const ClearSlot& clear);
   void OnEvent(const epoll_event& event);
   void OnTimer(uint32_t slot_number);
 
@@ -128,6 +147,7 @@ class ExecLoop {
   void WatchOutput(uint32_t slot_number);
   void OnOutput(uint32_t slot_number);
   void OnRoomForLines();
+  OutputPeeked Peek(const PeekOutput& peek) const;
   void OnProcess(uint32_t slot_number);
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);
@@ -144,13 +164,15 @@ class ExecLoop {
 
   void OnStop(const StopTasks& stop);
   void OnStopAttempt(const StopAttempt& stop);
+  void StopSlot(uint32_t slot_number, bool now);
   void StopChild(uint32_t slot_number, bool now);
   void Hold(uint32_t slot_number, TaskOutcome outcome);
   bool NothingRuns(uint32_t batch) const;
-  void SweepAfterTimeout(Slot& slot);
+  static Sweep SweepOfAttempt(Slot& slot);
   void GoOnWithStops();
   bool Pass(uint32_t batch, Stop& stop);
   void TellStopped(uint32_t batch, const Stop& stop);
+  void SendHeldAnswer(uint32_t slot_number);
 
   void OnPause(Pause& pause);
   bool IsResumed();
@@ -171,10 +193,11 @@ class ExecLoop {
   SlotTimers timers_;
   SlotTimers watch_output_;         // when to begin, if the task still runs
   std::map<uint32_t, Stop> stops_;  // batches that are being stopped; 0: all
-  std::vector<Sweep> timed_out_;    // what tasks left behind whose time was up
+  AttemptSweeps attempt_sweeps_;
   Instant sweep_at_ = kNever;
   std::map<uint32_t, std::shared_ptr<CommandMaker>> makers_;
   UsualTimes usual_times_;
+  UsageMeter usage_;
   FileDescriptor inherited_out_, inherited_err_;  // where tasks write to themselves
   Instant reap_at_ = kNever;  // when to look for adopted processes that have died
   Duration reap_wait_{0};     // and how long after that again

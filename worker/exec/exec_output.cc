@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/details/error_line.h"
 #include "worker/exec/exec_loop.h"
@@ -33,6 +34,12 @@ std::string LossText(const HandlerTools& tools, const Capture::Output& output) {
                       is_run ? "--state" : "--spill-dir", "\n");
 }
 
+// Returns true if the stream has further bytes.
+bool CopyLive(const CapturedStream& stream, uint64_t offset, std::string& bytes) {
+  bytes = stream.Read(offset, kLiveOutputBytesMax).value_or("");
+  return !bytes.empty() && offset + bytes.size() < stream.size();
+}
+
 }  // namespace
 
 std::string ExecLoop::OpenOutput(Slot& slot, const TaskToRun& task) {
@@ -55,8 +62,7 @@ void ExecLoop::WatchOutputInTime(uint32_t slot_number) {
 
 void ExecLoop::WatchOutput(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
-  const bool runs = slot.child.pid > 0 || slot.phase == Phase::kTrailing;
-  if (!runs || std::exchange(slot.watched, true)) return;
+  if (!slot.Runs() || std::exchange(slot.watched, true)) return;
   for (const int fd : slot.capture->fds()) {
     if (fd >= 0) Watch(slot_number, fd, kOutput);
   }
@@ -84,6 +90,31 @@ void ExecLoop::OnRoomForLines() {
       WatchOutput(i);
     }
   }
+}
+
+OutputPeeked ExecLoop::Peek(const PeekOutput& peek) const {  // R157
+  const Slot& slot = slots_[peek.slot];
+  const pb::OutputRequest& request = peek.request;
+  OutputPeeked peeked;
+  pb::OutputReply& reply = peeked.reply;
+  reply.set_request(request.request());
+  if (!slot.Runs() || slot.work.batch != request.batch()) return peeked;
+  const TaskToRun& task = slot.work.tasks[slot.next];
+  if (task.task != request.task()) return peeked;
+  if (!slot.capture || tools_.lines != nullptr) {
+    reply.set_state(pb::OutputReply::NO_LIVE_OUTPUT);
+    return peeked;
+  }
+  reply.set_state(pb::OutputReply::RUNNING);
+  reply.set_chunk(task.chunk);
+  reply.set_attempt(task.attempt);
+  const bool goes_on = request.chunk() == task.chunk;
+  const bool more_out = CopyLive(slot.capture->out(), goes_on ? request.stdout_offset() : 0,
+                                 *reply.mutable_stdout_bytes());
+  const bool more_err = CopyLive(slot.capture->err(), goes_on ? request.stderr_offset() : 0,
+                                 *reply.mutable_stderr_bytes());
+  reply.set_more(more_out || more_err);
+  return peeked;
 }
 
 void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {

@@ -41,7 +41,7 @@ void ExecLoop::CountNot(Duration pause) {
   timers_.Postpone(pause);
   tool_slots_.Postpone(pause);
   for (auto& [batch, stop] : stops_) stop.sweep.Excuse(pause);
-  for (Sweep& sweep : timed_out_) sweep.Excuse(pause);
+  attempt_sweeps_.ExtendDeadlines(pause);
 }
 
 }  // namespace fanmill

@@ -35,6 +35,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   const bool spares_rest = runs && slot.work.spec->grace_us() > 0;
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
   if (!ending.has_value()) return;
+  slot.usage = usage_.End(slot_number, ending->usage);
   const bool trails = spares_rest && IsLeftOf(ending->group);
   const Instant now = Now();
   slot.rest = {*ending, now, ""};

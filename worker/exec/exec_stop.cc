@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lib/os/clock.h"
 #include "spdlog/spdlog.h"
@@ -30,31 +31,35 @@ void ExecLoop::OnStop(const StopTasks& stop) {
   ++stops_.try_emplace(stop.batch, std::move(marks)).first->second.asked;
   tool_slots_.Stop(stop);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
-    Slot& slot = slots_[i];
-    if (!Concerns(stop, slot.work.batch)) continue;
-    switch (slot.phase) {
-      case Phase::kIdle:
-      case Phase::kStopped:
-        break;
-      case Phase::kWaiting:
-        timers_.Set(i, kNever);
-        Hold(i, NeverBegun(slot.work.tasks[slot.next]));
-        break;
-      case Phase::kRunning:
-        slot.phase = Phase::kStopping;
-        StopChild(i, stop.now);
-        break;
-      case Phase::kTrailing:  // its last words may be cut off, so it is as one that runs
-        slot.phase = Phase::kStopping;
-        KillRest(slot);
-        OnEnded(i, slot.rest.first);
-        break;
-      case Phase::kTimedOut:  // has its TERM already
-      case Phase::kStopping:
-        slot.phase = Phase::kStopping;
-        if (stop.now) StopChild(i, true);
-        break;
-    }
+    if (Concerns(stop, slots_[i].work.batch)) StopSlot(i, stop.now);
+  }
+}
+
+void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
+  Slot& slot = slots_[slot_number];
+  switch (slot.phase) {
+    case Phase::kIdle:
+    case Phase::kStopped:
+    case Phase::kSweeping:
+      break;
+    case Phase::kWaiting:
+      timers_.Set(slot_number, kNever);
+      Hold(slot_number, NeverBegun(slot.work.tasks[slot.next]));
+      break;
+    case Phase::kRunning:
+      slot.phase = Phase::kStopping;
+      StopChild(slot_number, now);
+      break;
+    case Phase::kTrailing:  // its last words may be cut off, so it is as one that runs
+      slot.phase = Phase::kStopping;
+      KillRest(slot);
+      OnEnded(slot_number, slot.rest.first);
+      break;
+    case Phase::kTimedOut:  // has its TERM already
+    case Phase::kStopping:
+      slot.phase = Phase::kStopping;
+      if (now) StopChild(slot_number, true);
+      break;
   }
 }
 
@@ -65,7 +70,7 @@ void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
   const TaskToRun& task = slot.work.tasks[slot.next];
   if (task.chunk != stop.chunk || task.index != stop.index) return;
   spdlog::warn("event=copy_stopped batch={} task={} reason=\"the task was started again\"",
-               slot.work.batch, task.task + 1);
+               slot.work.batch, task.number);
   slot.was_stopped = true;
   slot.phase = Phase::kTimedOut;
   StopChild(stop.slot, false);
@@ -90,20 +95,26 @@ void ExecLoop::StopChild(uint32_t slot_number, bool now) {
 
 void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
   Slot& slot = slots_[slot_number];
-  const auto own = stops_.find(slot.work.batch);
-  Stop& stop = own != stops_.end() ? own->second : stops_.at(0);
-  stop.sweep.Add(std::exchange(slot.kin, {}));
   const Instant now = Now();
   slot.tally->Add(std::move(outcome), now);
   slot.tally->AddCancelled(slot.work, slot.next + 1, now);
   slot.answer = slot.tally->Take(true);
-  slot.phase = Phase::kStopped;
+  auto stop = stops_.find(slot.work.batch);
+  if (stop == stops_.end()) stop = stops_.find(0);
+  if (stop != stops_.end()) {
+    slot.phase = Phase::kStopped;
+    stop->second.sweep.Add(std::exchange(slot.kin, {}));
+  } else {  // R154
+    slot.phase = Phase::kSweeping;
+    attempt_sweeps_.Add(SweepOfAttempt(slot), slot_number);
+  }
 }
 
-// Its group has had its signals; this ends who left the group.
-void ExecLoop::SweepAfterTimeout(Slot& slot) {
-  Sweep& sweep = timed_out_.emplace_back(AttemptMarks(slot.work.batch, slot.work.tasks[slot.next]));
+// The attempt's group has had its signals. The sweep ends the processes that left the group.
+Sweep ExecLoop::SweepOfAttempt(Slot& slot) {
+  Sweep sweep(AttemptMarks(slot.work.batch, slot.work.tasks[slot.next]));
   sweep.Add(std::exchange(slot.kin, {}));
+  return sweep;
 }
 
 // For all batches, every child must have ended first: killing all descendants takes in the
@@ -111,8 +122,8 @@ void ExecLoop::SweepAfterTimeout(Slot& slot) {
 bool ExecLoop::NothingRuns(uint32_t batch) const {
   if (tool_slots_.Has(batch)) return false;
   return std::none_of(slots_.begin(), slots_.end(), [batch](const Slot& slot) {
-    if (batch == 0) return slot.child.pid > 0;
-    return slot.phase == Phase::kStopping && slot.work.batch == batch;
+    const bool ends = slot.phase == Phase::kStopping || slot.phase == Phase::kSweeping;
+    return batch == 0 ? ends || slot.child.pid > 0 : ends && slot.work.batch == batch;
   });
 }
 
@@ -120,11 +131,13 @@ void ExecLoop::GoOnWithStops() {
   // Not with every event of other batches' tasks: a pass looks at all descendants.
   if (sweep_at_ != kNever && Now() < sweep_at_) return;
   sweep_at_ = kNever;
-  std::erase_if(timed_out_, [this](Sweep& sweep) {
-    const bool over = sweep.Pass();
-    if (!over) sweep_at_ = After(Now(), kSweepEvery);
-    return over;
-  });
+  const std::vector<AttemptSweeps::Swept> swept = attempt_sweeps_.Pass();
+  if (!attempt_sweeps_.empty()) sweep_at_ = After(Now(), kSweepEvery);
+  if (!swept.empty()) ReapAdoptedSometimes();  // so that not even a zombie is left
+  for (const auto& [slot_number, left] : swept) {
+    if (left > 0) WarnOfLeftBehind(slots_[slot_number].work.batch, left);
+    SendHeldAnswer(slot_number);
+  }
   for (auto it = stops_.begin(); it != stops_.end();) {
     auto& [batch, stop] = *it;
     if (!NothingRuns(batch)) {  // its end will wake this thread
@@ -149,7 +162,7 @@ bool ExecLoop::Pass(uint32_t batch, Stop& stop) {
   const bool over = stop.sweep.Pass();
   for (const Slot& slot : slots_) {
     if (slot.phase != Phase::kStopped) continue;
-    const uint64_t stopped = slot.work.tasks[slot.next].task + 1;  // people count from 1
+    const uint64_t stopped = slot.work.tasks[slot.next].number;
     std::erase_if(leftovers, [stopped](const Leftover& each) {
       return each.task == 0 || each.task == stopped;
     });
@@ -160,14 +173,18 @@ bool ExecLoop::Pass(uint32_t batch, Stop& stop) {
 
 void ExecLoop::TellStopped(uint32_t batch, const Stop& stop) {
   for (uint32_t i = 0; i < slots_.size(); ++i) {
-    Slot& slot = slots_[i];
-    if (slot.phase != Phase::kStopped || !Concerns({batch, true}, slot.work.batch)) continue;
-    TasksRan answer = std::exchange(slot.answer, {});
-    BecomeIdle(i);
-    tools_.answers.Put(std::move(answer));
+    const Slot& slot = slots_[i];
+    if (slot.phase == Phase::kStopped && Concerns({batch, true}, slot.work.batch))
+      SendHeldAnswer(i);
   }
   const auto left = static_cast<uint32_t>(stop.sweep.left() + tool_slots_.TakeUnkillable());
   for (int i = 0; i < stop.asked; ++i) tools_.answers.Put(TasksStopped{batch, left});
+}
+
+void ExecLoop::SendHeldAnswer(uint32_t slot_number) {
+  TasksRan answer = std::exchange(slots_[slot_number].answer, {});
+  BecomeIdle(slot_number);
+  tools_.answers.Put(std::move(answer));
 }
 
 }  // namespace fanmill

@@ -81,6 +81,10 @@ bool Executor::Deliver(Message message) {
                  [this](StopAttempt& stop) {
                    for (auto& [name, handler] : handlers_) handler->StopOne(stop);
                  },
+                 [this](ClearSlot& clear) {
+                   for (auto& [name, handler] : handlers_) handler->Clear(clear);
+                 },
+                 [this](PeekOutput& peek) { OnPeek(peek); },
                  [this](DrainSlots&) {
                    for (auto& [name, handler] : handlers_) handler->Drain();
                  },
@@ -104,6 +108,15 @@ bool Executor::OnRun(RunTasks work) {
 void Executor::OnStop(const StopTasks& stop) {
   stopping_[stop.batch].answers += handlers_.size();
   for (auto& [name, handler] : handlers_) handler->Stop(stop);
+}
+
+void Executor::OnPeek(const PeekOutput& peek) {
+  for (auto& [name, handler] : handlers_) {
+    if (handler->Peek(peek)) return;
+  }
+  OutputPeeked peeked;
+  peeked.reply.set_request(peek.request.request());
+  answers_.Put(std::move(peeked));
 }
 
 // Whether that was the last of the handlers' answers: then it becomes that of all.

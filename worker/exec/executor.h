@@ -25,9 +25,9 @@ std::vector<std::string> OwnEnvironment();
 // That one task may need open at a time: its process, two pipes and what spills from them.
 uint32_t FilesOfOneTask(const ExecutorOptions& options);
 
-// Takes RunTasks, StopTasks, DrainSlots, ReadOutput and OutputDone; gives TasksRan, TasksStopped
-// and OutputRead. Has few threads, however many slots. Its end kills whatever runs, and waits for
-// it and until the lines that tasks wrote are printed.
+// It handles the messages of kExecutor in lib/core/local.h, and has few threads for any number of
+// slots. Its end kills whatever runs, and waits for it and until the lines that tasks wrote are
+// printed.
 class Executor final : public LocalPeer {
  public:
   // As many slots as the table has; the table outlives it. REQUIRES: all handlers exist.
@@ -45,6 +45,7 @@ class Executor final : public LocalPeer {
  private:
   bool OnRun(RunTasks work);  // true: it has ended already
   void OnStop(const StopTasks& stop);
+  void OnPeek(const PeekOutput& peek);
   bool AllStopped(TasksStopped& stopped);
   void Refuse(const RunTasks& work);
 

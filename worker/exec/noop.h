@@ -14,6 +14,7 @@ class NoopHandler final : public Handler {
   void Stop(const StopTasks& stop) override {  // nothing ever runs when it is called
     tools_.answers.Put(TasksStopped{stop.batch});
   }
+  void Clear(const ClearSlot& clear) override {}
   void Drain() override {}
 
  private:

@@ -72,6 +72,7 @@ void SleepHandler::Serve() {
       if (std::holds_alternative<std::monostate>(order)) return;
       if (auto* given = std::get_if<Given>(&order)) OnGiven(std::move(*given));
       if (auto* stop = std::get_if<StopTasks>(&order)) OnStop(*stop, Now());
+      if (auto* clear = std::get_if<ClearSlot>(&order)) OnClear(*clear);
       if (std::holds_alternative<DrainSlots>(order)) OnDrain();
     }
     const Instant now = Now();
@@ -136,30 +137,36 @@ void SleepHandler::Advance(uint32_t slot_number, Instant now, Tally& tally) {
   tally.Tell(true);
 }
 
+void SleepHandler::OnClear(const ClearSlot& clear) {
+  Slot& slot = slots_[clear.slot];
+  if (!slot.busy) return;
+  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) return StopSlot(clear.slot, Now());
+  Tally tally(tools_.answers, clear.slot, slot.began);
+  tally.GiveBackAfter(slot.next, slot.work, slot.began);
+}
+
 void SleepHandler::OnDrain() {
   closed_ = true;
-  for (uint32_t i = 0; i < slots_.size(); ++i) {
-    Slot& slot = slots_[i];
-    if (!slot.busy) continue;
-    Tally tally(tools_.answers, i, slot.began);
-    tally.GiveBackAfter(slot.next, slot.work, slot.began);
-  }
+  for (uint32_t i = 0; i < slots_.size(); ++i) OnClear({i});
 }
 
 void SleepHandler::OnStop(const StopTasks& stop, Instant now) {
   for (uint32_t i = 0; i < slots_.size(); ++i) {
-    Slot& slot = slots_[i];
-    if (!slot.busy || !Concerns(stop, slot.work.batch)) continue;
-    Tally tally(tools_.answers, i, slot.began);
-    tally.Add(EndedAs(slot.work.tasks[slot.next], pb::CANCELLED, 0, now - slot.began), now);
-    tally.AddCancelled(slot.work, slot.next + 1, now);
-    timers_.Set(i, kNever);
-    slot.work = {};
-    slot.busy = false;
-    tools_.table.slot(i).Set({});
-    tally.Tell(true);
+    if (slots_[i].busy && Concerns(stop, slots_[i].work.batch)) StopSlot(i, now);
   }
   tools_.answers.Put(TasksStopped{stop.batch});
+}
+
+void SleepHandler::StopSlot(uint32_t slot_number, Instant now) {
+  Slot& slot = slots_[slot_number];
+  Tally tally(tools_.answers, slot_number, slot.began);
+  tally.Add(EndedAs(slot.work.tasks[slot.next], pb::CANCELLED, 0, now - slot.began), now);
+  tally.AddCancelled(slot.work, slot.next + 1, now);
+  timers_.Set(slot_number, kNever);
+  slot.work = {};
+  slot.busy = false;
+  tools_.table.slot(slot_number).Set({});
+  tally.Tell(true);
 }
 
 }  // namespace fanmill

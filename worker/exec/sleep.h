@@ -19,6 +19,7 @@ class SleepHandler final : public Handler {
   ~SleepHandler() override;
   bool Run(RunTasks work) override;
   void Stop(const StopTasks& stop) override;
+  void Clear(const ClearSlot& clear) override { orders_.Put(clear); }
   void Drain() override { orders_.Put(DrainSlots()); }
 
  private:
@@ -33,12 +34,15 @@ class SleepHandler final : public Handler {
     Instant began;
     bool times_out = false;  // its deadline is the spec's timeout
   };
-  using Order = std::variant<Given, StopTasks, DrainSlots, std::monostate>;  // monostate: the end
+  // The monostate ends the thread.
+  using Order = std::variant<Given, StopTasks, ClearSlot, DrainSlots, std::monostate>;
 
   void Serve();
   void OnGiven(Given given);
   void OnStop(const StopTasks& stop, Instant now);
+  void OnClear(const ClearSlot& clear);
   void OnDrain();
+  void StopSlot(uint32_t slot_number, Instant now);
   void OnWake(uint32_t slot_number, Instant now);
   // Begins tasks until one takes time, or none is left.
   void Advance(uint32_t slot_number, Instant now, Tally& tally);

@@ -30,6 +30,13 @@ void Tally::AddOk(const TaskToRun& task, Duration run, Instant ended) {
   ran_.ended = ended;
 }
 
+void Tally::AddOk(const TaskToRun& task, const TaskOutcome& outcome, Instant ended) {
+  if (ran_.ok_count > 0 && (outcome.peak_kib > 0 || ran_.ok_peak_kib > 0)) Tell(false);
+  AddOk(task, outcome.run, ended);
+  ran_.ok_cpu += outcome.cpu;
+  ran_.ok_peak_kib = outcome.peak_kib;
+}
+
 void Tally::Add(TaskOutcome outcome, Instant ended) {
   outcome.began = ended - outcome.run;
   ran_.outcomes.push_back(std::move(outcome));

@@ -19,6 +19,8 @@ class Tally {
 
   // A success without a byte of output. `run_us` is told as part of a sum.
   void AddOk(const TaskToRun& task, Duration run, Instant ended);
+  // The same for a task that was measured. A task with a known peak shares no entry. R160
+  void AddOk(const TaskToRun& task, const TaskOutcome& outcome, Instant ended);
   void Add(TaskOutcome outcome, Instant ended);
   // The tasks from index `next` of the work on were stopped before they began.
   void AddCancelled(const RunTasks& work, size_t next, Instant ended);

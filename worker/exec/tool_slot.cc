@@ -43,6 +43,10 @@ void ToolSlot::StopOne(const StopAttempt& stop, Instant now) {
   busy_->process->Stop(now, false);
 }
 
+void ToolSlot::Clear(const ClearSlot& clear, Instant now) {
+  if (tasks_ != nullptr) tasks_->Clear(clear.stop, now);
+}
+
 void ToolSlot::Postpone(Duration pause) {
   if (tasks_ != nullptr) tasks_->Postpone(pause);
   for (Instance& instance : instances_) instance.process->Postpone(pause);
@@ -67,7 +71,7 @@ Instant ToolSlot::Advance(Instant now, Instant drains_since) {
 
 Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_since) {
   const bool drains = drains_since != kNever;
-  if ((drains && tasks.IsWaiting()) || (is_cancelled_ && busy_ == nullptr)) {
+  if (((drains || tasks.IsCleared()) && tasks.IsWaiting()) || (is_cancelled_ && busy_ == nullptr)) {
     tasks.GiveBack(now);
     return now;
   }
@@ -92,7 +96,9 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   if (tasks.IsDone() || (process.phase() == ToolPhase::kReady && tasks.IsWaiting())) return now;
   if (process.phase() == ToolPhase::kGone) return OnGone(tasks, now, drains);
   // Tasks cannot be taken out of a tool. Right after an answer, stopping it loses the least work.
-  if (has_answers && After(drains_since, tools_.tool.times.drain) <= now) {
+  const Instant leaves_since = std::min(drains_since, tasks.paused_since());
+  if (tasks.RunsCancelled() ||
+      (has_answers && After(leaves_since, tools_.tool.times.drain) <= now)) {
     is_cancelled_ = true;
     process.Stop(now, false);
   }

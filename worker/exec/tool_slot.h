@@ -24,6 +24,7 @@ class ToolSlot {
   void Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now);
   void Stop(const StopTasks& stop, Instant now);
   void StopOne(const StopAttempt& stop, Instant now);
+  void Clear(const ClearSlot& clear, Instant now);
   void Postpone(Duration pause);
   // Does what is due, and returns when it wants the next call. `drains_since`: kNever if the
   // worker does not drain.

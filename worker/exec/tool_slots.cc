@@ -32,6 +32,13 @@ void ToolSlots::StopOne(const StopAttempt& stop) {
   Advance(stop.slot);
 }
 
+void ToolSlots::Clear(const ClearSlot& clear) {
+  const auto slot = slots_.find(clear.slot);
+  if (slot == slots_.end()) return;
+  slot->second.Clear(clear, Now());
+  Advance(clear.slot);
+}
+
 void ToolSlots::Drain() {
   drains_since_ = Now();
   for (const auto& [number, slot] : slots_) Advance(number);

@@ -28,6 +28,7 @@ class ToolSlots {
   void Run(RunTasks work);
   void Stop(const StopTasks& stop);
   void StopOne(const StopAttempt& stop);
+  void Clear(const ClearSlot& clear);
   void Drain();
   void Postpone(Duration pause);
   void Advance(uint32_t slot);

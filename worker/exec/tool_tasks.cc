@@ -25,8 +25,7 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];
-    process.Send(now, absl::StrCat(work_.batch, "/", task.task + 1, "/", task.attempt),
-                 task.payload);
+    process.Send(now, absl::StrCat(work_.batch, "/", task.number, "/", task.attempt), task.payload);
   }
   pid_ = process.pid();
   since_ = now;
@@ -89,6 +88,12 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
 bool ToolTasks::Runs(const StopAttempt& attempt) const {
   if (sent_ == next_) return false;
   return work_.tasks[next_].chunk == attempt.chunk && work_.tasks[next_].index == attempt.index;
+}
+
+void ToolTasks::Clear(const RangeSet& cancelled, Instant now) {
+  if (cancelled.empty()) paused_since_ = std::min(paused_since_, now);
+  for (const auto& [begin, end] : cancelled.ranges()) cancelled_.Add(begin, end);
+  if (sent_ > next_) tally_.GiveBackAfter(sent_ - 1, work_, since_);
 }
 
 void ToolTasks::Refuse(Instant now) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/range_set.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/tally.h"
@@ -25,6 +26,9 @@ class ToolTasks {
   void OnAnswers(std::vector<ToolAnswer> answers, Instant now);
   // The process has ended. The tasks that are not to blame wait for the next one.
   void OnEnd(const ToolEnd& end, Instant now);
+  // No process gets further tasks. `cancelled` has the indexes of those that must not run; it is
+  // empty for a pause. R154, R155
+  void Clear(const RangeSet& cancelled, Instant now);
   // Each ends all remaining tasks.
   void Refuse(Instant now);
   void GiveBack(Instant now);
@@ -36,6 +40,11 @@ class ToolTasks {
   bool IsDone() const { return next_ == work_.tasks.size(); }
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
   bool Runs(const StopAttempt& attempt) const;
+  bool RunsCancelled() const {
+    return sent_ > next_ && cancelled_.Contains(work_.tasks[next_].index);
+  }
+  bool IsCleared() const { return !cancelled_.empty() || paused_since_ != kNever; }
+  Instant paused_since() const { return paused_since_; }
   // Returns the first attempt without an end. REQUIRES: !IsDone().
   SharedTerm::Attempt Running(Instant ended, Ending ending = {}) const {
     return {work_.batch, work_.tasks[next_].attempt, since_, ended, ending};
@@ -56,6 +65,8 @@ class ToolTasks {
   pid_t pid_ = 0;
   Instant since_;  // when task next_ began
   Instant report_at_ = kNever;
+  RangeSet cancelled_;  // indexes
+  Instant paused_since_ = kNever;
 };
 
 }  // namespace fanmill

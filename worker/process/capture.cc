@@ -30,7 +30,7 @@ int OpenUnlinked(const std::string& folder) {
 }  // namespace
 
 std::optional<std::string> CapturedStream::Read(uint64_t offset, size_t bytes) const {
-  FANMILL_CHECK(spilled());
+  if (!spilled()) return head_.substr(std::min<uint64_t>(offset, head_.size()), bytes);
   std::string part(offset < size_ ? std::min<uint64_t>(bytes, size_ - offset) : 0, '\0');
   if (ReadAllAt(file_.get(), part, offset)) return part;
   if (errno == 0) errno = EIO;  // somebody cut the file
@@ -67,7 +67,7 @@ void CapturedStream::AddNote(const std::string& note, uint64_t cap) {
 
 void CapturedStream::KeepEnd(size_t bytes) {
   const uint64_t from = size_ - std::min<uint64_t>(size_, bytes);
-  head_ = spilled() ? Read(from, bytes).value_or("") : head_.substr(from);
+  head_ = Read(from, bytes).value_or("");
   file_ = FileDescriptor();
   dropped_ += size_ - head_.size();
   if (!head_.empty() && !head_.ends_with('\n')) head_ += '\n';

@@ -30,7 +30,8 @@ class CapturedStream {
 
   // All bytes, unless spilled.
   std::string& in_memory() { return head_; }
-  // Bytes of the spill file; fewer at its end. nullopt when the disk fails, with errno.
+  // Returns a copy of these bytes, or fewer at the end. Returns nullopt, with errno, if the disk
+  // fails.
   std::optional<std::string> Read(uint64_t offset, size_t bytes) const;
   // Adds words of the worker's own at its end, if they have room there. `cap`: as for the rest.
   void AddNote(const std::string& note, uint64_t cap);
@@ -77,6 +78,10 @@ class Capture {
   void Drain();
   // After Reap: takes in what is in the pipes at this moment, and closes them.
   void Finish();
+
+  // These hold the output so far. With a LinePrinter, they hold only the unfinished line.
+  const CapturedStream& out() const { return streams_[0].captured; }
+  const CapturedStream& err() const { return streams_[1].captured; }
 
   struct Output {
     CapturedStream out;

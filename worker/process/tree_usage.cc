@@ -1,0 +1,85 @@
+#include "worker/process/tree_usage.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "lib/os/file.h"
+#include "lib/os/kin.h"
+#include "lib/os/process_stat.h"
+
+namespace fanmill {
+namespace {
+
+constexpr size_t kMemoryFileBytesMax = 1024;  // the numbers that count are in the first lines
+// If all other processes together have less than this part of the largest, as a shell beside its
+// program has, their shared pages are not worth a walk through the page tables.
+constexpr uint64_t kNegligiblePart = 32;
+
+// Returns the first bytes of /proc/PID/NAME, or "" if the file cannot be read.
+std::string ReadMemoryFile(pid_t pid, const char* name) {
+  const std::string path = "/proc/" + std::to_string(pid) + "/" + name;
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  char bytes[kMemoryFileBytesMax];
+  const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
+  return size <= 0 ? "" : std::string(bytes, static_cast<size_t>(size));
+}
+
+// Returns the number that follows the first `label` and any spaces.
+std::optional<uint64_t> NumberAfter(std::string_view text, std::string_view label) {
+  const size_t found = text.find(label);
+  if (found == text.npos) return std::nullopt;
+  const size_t at = std::min(text.find_first_not_of(' ', found + label.size()), text.size());
+  uint64_t number = 0;
+  const auto parsed = std::from_chars(text.data() + at, text.data() + text.size(), number);
+  return parsed.ec == std::errc() ? std::optional(number) : std::nullopt;
+}
+
+uint64_t ResidentKib(std::string_view statm) {
+  return NumberAfter(statm, " ").value_or(0) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE) / 1024);
+}
+
+// Pss divides each page among the processes that map it. The kernel may lack smaps_rollup, and
+// refuses it for a program that runs with other privileges.
+uint64_t ProportionalKib(pid_t pid) {
+  const std::optional<uint64_t> pss = NumberAfter(ReadMemoryFile(pid, "smaps_rollup"), "\nPss:");
+  return pss.has_value() ? *pss : ResidentKib(ReadMemoryFile(pid, "statm"));
+}
+
+}  // namespace
+
+AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
+  const ProcessStat first = StatOf(child);
+  if (first.parent != getpid()) return before;
+  // Parents come first, so a child that is reaped meanwhile does not count twice.
+  uint64_t ticks = first.cpu_ticks;
+  std::map<pid_t, std::string> statms = {{child, ReadMemoryFile(child, "statm")}};
+  WalkKin(child, [&](const Kin& kin) {
+    ticks += StatOf(kin.pid).cpu_ticks;
+    std::string statm = ReadMemoryFile(kin.pid, "statm");
+    // Between vfork and exec, a child shows the memory of its parent.
+    const auto parent = statms.find(kin.parent);
+    if (parent == statms.end() || parent->second != statm) statms[kin.pid] = std::move(statm);
+  });
+  uint64_t sum = 0;
+  uint64_t largest = 0;
+  for (const auto& [pid, statm] : statms) {
+    sum += ResidentKib(statm);
+    largest = std::max(largest, ResidentKib(statm));
+  }
+  if (sum > before.peak_kib && sum - largest > largest / kNegligiblePart) {
+    sum = 0;
+    for (const auto& [pid, statm] : statms) sum += ProportionalKib(pid);
+  }
+  const Duration cpu = Micros(static_cast<int64_t>(ticks) * 1'000'000 / sysconf(_SC_CLK_TCK));
+  before.RaiseTo({cpu, std::max(sum, largest)});
+  return before;
+}
+
+}  // namespace fanmill

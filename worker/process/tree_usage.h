@@ -1,0 +1,33 @@
+// Reads from /proc how much CPU time and memory a child and its descendants use. It does not see a
+// process whose parent has ended, or one that /proc hides. R160
+#ifndef FANMILL_WORKER_PROCESS_TREE_USAGE_H_
+#define FANMILL_WORKER_PROCESS_TREE_USAGE_H_
+
+#include <sys/types.h>
+
+#include <algorithm>
+#include <cstdint>
+
+#include "lib/core/instant.h"
+
+namespace fanmill {
+
+// In both fields, 0 means "not known".
+struct AttemptUsage {
+  Duration cpu{0};
+  uint64_t peak_kib = 0;
+
+  void RaiseTo(const AttemptUsage& other) {
+    cpu = std::max(cpu, other.cpu);
+    peak_kib = std::max(peak_kib, other.peak_kib);
+  }
+};
+
+// Returns `before`, raised to the CPU time so far and to the resident memory at this moment. A page
+// that several of the processes share counts once. The call may block, and takes time in
+// proportion to their memory. It returns `before` if `child` is no child of this process.
+AttemptUsage SampleTree(pid_t child, AttemptUsage before = {});
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_PROCESS_TREE_USAGE_H_
