@@ -73,10 +73,10 @@ BatchFold::Applied BatchFold::ApplyResults(uint64_t sequence, const pb::ResultCh
       late.push_back(index);
       parts_.Unclaim(sequence, task, chunk.chunk());
     } else if (span.status != pb::OK) {
-      AddFailed(sequence, chunk, index, span, bytes);
+      AddFailed(sequence, chunk, index, span, UsageOf(chunk, starts[index]), bytes);
     } else {
       ok_.Set(task);
-      AddOk(chunk, index, span);
+      AddOk(chunk, index, span, UsageOf(chunk, starts[index]));
       attempts_.Erase(task, task + 1);
       parts_.KeepOnly(task, chunk.chunk());
     }
@@ -102,21 +102,25 @@ bool BatchFold::ApplyPlain(uint64_t sequence, const pb::ResultChunk& chunk, Inst
   ok_.SetRange(begin, end);
   attempts_.Erase(begin, end);
   ForEachRun(chunk, [&](uint64_t first, uint64_t after, const TaskStart& start) {
-    AddOk(chunk, first, SpanAt(chunk, first, begin + first, after - first, start));
+    AddOk(chunk, first, SpanAt(chunk, first, begin + first, after - first, start),
+          UsageOf(chunk, start));
   });
   EndAt(sequence, now);
   return true;
 }
 
 // `index`: of the span's first task in the chunk.
-void BatchFold::AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span) {
+void BatchFold::AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span,
+                      const TaskUsage& usage) {
   totals_.Add(span.worker, span.run_us, span.tasks);
+  totals_.AddUsage(usage, span.task, span.run_us, span.tasks);
   details_.attempts().Add(span, AttemptAt(chunk, index), chunk);
 }
 
 // R62
 void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index,
-                          const AttemptSpan& span, const ResultBytes& bytes) {
+                          const AttemptSpan& span, const TaskUsage& usage,
+                          const ResultBytes& bytes) {
   const FailedAttempts::Key key{span.task, ChunkEpoch(chunk.chunk()), AttemptAt(chunk, index)};
   if (attempts_.Find(key) != nullptr) return;
   const int32_t code = CodeAt(chunk, index);
@@ -132,7 +136,8 @@ void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint6
                       .index = static_cast<uint32_t>(index),
                       .group = group,
                       .serial = details_.attempts().Add(span, key.attempt, chunk),
-                      .cost_us = span.cost_us});
+                      .cost_us = span.cost_us,
+                      .usage = usage});
   totals_.AddFailed(span.worker, span.run_us);
 }
 
@@ -158,8 +163,8 @@ void BatchFold::TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_
   applied.failed.push_back(std::move(failure));
 }
 
-void BatchFold::ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& failure,
-                                 Instant now) {
+void BatchFold::ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& failure, Instant now,
+                                 uint64_t attempt_row) {
   const uint64_t task = failure.task();
   if (!IsOpen(task)) return SkipAll(sequence);  // R63
   StartClock(now);
@@ -168,11 +173,16 @@ void BatchFold::ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& fa
   const FailedAttempt* known = attempts_.Find(key);
   if (known != nullptr) {
     totals_.Add(known->worker, known->run_us);
+    totals_.AddUsage(known->usage, task, known->run_us);
     totals_.TakeBackFailed(known->worker, known->run_us);
   }
   AddFinalFailed(failure, known);
   parts_.KeepOnly(task, known == nullptr ? 0 : known->chunk);
-  attempts_.KeepOnly(key);
+  if (known != nullptr && known->sequence != attempt_row) {
+    attempts_.KeepOnly(key);
+  } else {
+    attempts_.Erase(task, task + 1);
+  }
   EndAt(sequence, now);
 }
 
@@ -182,7 +192,9 @@ void BatchFold::AddFinalFailed(const pb::AttemptFailure& failure, const FailedAt
   if (known == nullptr || known->serial == 0) {
     const uint32_t group =
         groups.GroupOf(failure.status(), failure.code(), MarkErrorLine(failure.cause()));
-    return groups.AddTask(group, failure.task(), failure.attempt());
+    // R154: the number in a cancellation belongs to no attempt.
+    const uint32_t attempt = failure.status() == pb::CANCELLED ? 0 : failure.attempt();
+    return groups.AddTask(group, failure.task(), attempt);
   }
   groups.TakeBackAttempt(known->group, known->worker);
   groups.AddTask(known->group, failure.task(), failure.attempt());
@@ -296,6 +308,19 @@ bool BatchFold::IsFirst(uint64_t sequence, uint64_t index) const {
   if (skipped == skipped_.end()) return true;
   const std::vector<uint64_t>& indexes = skipped->second;
   return !indexes.empty() && !std::binary_search(indexes.begin(), indexes.end(), index);
+}
+
+std::optional<pb::AttemptPlace> BatchFold::PlaceOf(const pb::AttemptFailure& failure) const {
+  const FailedAttempt* known = attempts_.Find({failure.task(), failure.epoch(), failure.attempt()});
+  if (known == nullptr) return std::nullopt;
+  pb::AttemptPlace place;
+  place.set_row(known->sequence);
+  place.set_index(known->index);
+  const auto has_parts = [&](uint32_t stream) {
+    return parts_.Claimed(failure.task(), known->chunk, stream) != nullptr;
+  };
+  if (has_parts(1) || has_parts(2)) place.set_chunk(known->chunk);
+  return place;
 }
 
 void BatchFold::CheckInvariants() const {

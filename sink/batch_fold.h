@@ -11,6 +11,7 @@
 #define FANMILL_SINK_BATCH_FOLD_H_
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -48,7 +49,9 @@ class BatchFold {
   bool NeedsPart(const pb::OutputPart& part) const {
     return IsOpen(part.task()) && !parts_.Has(part);
   }
-  void ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& failure, Instant now);
+  // `attempt_row`: the row to which the record points. If it is 0, the fold keeps the attempt.
+  void ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& failure, Instant now,
+                        uint64_t attempt_row = 0);
   void ApplyClosed(const pb::BatchClosed& closed, Instant now);
   // R105: what stands for rows that are there no more, and what it says when they are to go.
   void ApplyReleased(const pb::ReleasedFact& released, Instant now);
@@ -91,6 +94,8 @@ class BatchFold {
   // Whether the row counts, and the result at `index` of it was the first for its task. What is
   // not OK is no end all the same.
   bool IsFirst(uint64_t sequence, uint64_t index) const;
+  // Returns the place of the attempt's result if the fold still has the attempt.
+  std::optional<pb::AttemptPlace> PlaceOf(const pb::AttemptFailure& failure) const;
 
   void CheckInvariants() const;
 
@@ -99,9 +104,10 @@ class BatchFold {
   void StartClock(Instant at);
   void EndAt(uint64_t sequence, Instant now);
   bool ApplyPlain(uint64_t sequence, const pb::ResultChunk& chunk, Instant now);
-  void AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span);
+  void AddOk(const pb::ResultChunk& chunk, uint64_t index, const AttemptSpan& span,
+             const TaskUsage& usage);
   void AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint64_t index,
-                 const AttemptSpan& span, const ResultBytes& bytes);
+                 const AttemptSpan& span, const TaskUsage& usage, const ResultBytes& bytes);
   void AddFinalFailed(const pb::AttemptFailure& failure, const FailedAttempt* known);
   void TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_t task, Applied& applied);
   void LoadHead(Instant now, const pb::FoldHead& head);

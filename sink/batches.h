@@ -9,6 +9,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "sink/batch_fold.h"
+#include "sink/end_rows.h"
 
 namespace fanmill {
 
@@ -16,6 +17,7 @@ struct Batch {
   explicit Batch(uint32_t number) : fold(number) {}
 
   BatchFold fold;          // of durable rows only
+  EndRows end_rows;        // likewise
   bool begun = false;      // results of it came, so it was started
   uint64_t begun_at = 0;   // the newest heartbeat then
   bool recovered = false;  // known from before this start

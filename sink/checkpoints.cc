@@ -18,6 +18,7 @@ pb::FoldHead HeadOf(const Batch& batch, Instant now) {
   head.set_bytes(batch.bytes);
   head.set_forgotten_row(batch.forgotten_row);
   head.set_read(batch.read);
+  batch.end_rows.Save(head);
   return head;
 }
 
@@ -104,7 +105,9 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   batch->forgotten_row = saved.head().forgotten_row();
   batch->read = saved.head().read();
   if (saved.head().begun()) Begin(*batch);
-  if (!batch->forgotten()) touched_.insert(saved.batch());
+  if (batch->forgotten()) return batch;
+  batch->end_rows.Load(saved.head());
+  touched_.insert(saved.batch());
   return batch;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/core/limits.h"
 #include "lib/core/range_set.h"
 
 namespace fanmill {
@@ -14,7 +15,7 @@ uint64_t AddSet(const SparseBitmap& bits, uint64_t begin, uint64_t end, uint64_t
                 RangeSet& set) {
   for (uint64_t from = bits.NextSet(begin); from < end;) {
     if (set.range_count() >= ranges_max) return from;
-    const uint64_t to = std::min(end, bits.NextClear(from));
+    const uint64_t to = bits.NextClear(from, end);
     set.Add(from, to);
     from = bits.NextSet(to);
   }
@@ -101,6 +102,29 @@ pb::FactsReply AnswerFacts(const pb::FactsRequest& request, const Batches& batch
   }
   if (request.has_ended()) *reply.mutable_deleted() = WithoutResults(request.ended(), batches);
   return reply;
+}
+
+pb::KnownFacts AnswerEnds(const BatchFold& fold, const RangeSet& tasks, uint64_t from,
+                          uint64_t ranges_max) {
+  pb::KnownFacts ends;
+  ends.set_batch(fold.batch());
+  ends.set_answered_through(kTasksPerBatchMax);
+  if (fold.closed()) *ends.mutable_closed() = fold.Closed();
+  RangeSet ok;
+  RangeSet failed;
+  for (const auto& [first, end] : tasks.ranges()) {
+    if (end <= from) continue;
+    const uint64_t begin = std::max(first, from);
+    const uint64_t ok_through = AddSet(fold.ok(), begin, end, ranges_max, ok);
+    const uint64_t through = AddSet(fold.failed(), begin, ok_through, ranges_max, failed);
+    if (through == end) continue;
+    ok.Remove(through, end);
+    ends.set_answered_through(through);
+    break;
+  }
+  *ends.mutable_ok() = ok.Pack();
+  *ends.mutable_failed() = failed.Pack();
+  return ends;
 }
 
 }  // namespace fanmill

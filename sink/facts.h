@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "lib/core/range_set.h"
 #include "proto/fanmill.pb.h"
 #include "sink/batches.h"
 
@@ -18,6 +19,11 @@ struct FactsLimits {
 // `answered_through` says how far it reaches; a request is answered in pages so. R75
 pb::FactsReply AnswerFacts(const pb::FactsRequest& request, const Batches& batches,
                            FactsLimits limits);
+
+// Returns the ends of those `tasks` from `from` on, with at most `ranges_max` ranges of each kind.
+// `answered_through` is kTasksPerBatchMax on the last page. R161
+pb::KnownFacts AnswerEnds(const BatchFold& fold, const RangeSet& tasks, uint64_t from,
+                          uint64_t ranges_max);
 
 }  // namespace fanmill
 

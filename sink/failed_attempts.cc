@@ -54,6 +54,8 @@ void FailedAttempts::Save(absl::FunctionRef<void(const pb::KeptAttempt&)> take) 
     kept.set_group(attempt.group);
     kept.set_serial(attempt.serial);
     kept.set_cost_us(attempt.cost_us);
+    kept.set_cpu_us(attempt.usage.cpu_us);
+    kept.set_peak_kib(attempt.usage.peak_kib);
     take(kept);
   }
 }
@@ -69,7 +71,8 @@ void FailedAttempts::Load(const pb::KeptAttempt& kept) {
                                                     .index = kept.index(),
                                                     .group = kept.group(),
                                                     .serial = kept.serial(),
-                                                    .cost_us = kept.cost_us()});
+                                                    .cost_us = kept.cost_us(),
+                                                    .usage = {kept.cpu_us(), kept.peak_kib()}});
 }
 
 }  // namespace fanmill

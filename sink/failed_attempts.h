@@ -1,6 +1,6 @@
 // FailedAttempts: the attempts of a batch that failed, and where their output stands in the
-// ledger. Failed attempts are exceptions, so an entry each is affordable. Of a task that ended OK
-// none is kept; of one that is FINAL_FAILED the attempt that is its end, when that is known.
+// ledger. The entries of a task are deleted when it ends, because its FINAL_FAILED row points to
+// the attempt. The attempt stays only if that row lacks the pointer, as rows of older versions do.
 #ifndef FANMILL_SINK_FAILED_ATTEMPTS_H_
 #define FANMILL_SINK_FAILED_ATTEMPTS_H_
 
@@ -11,6 +11,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "proto/records.pb.h"
+#include "sink/result_columns.h"
 
 namespace fanmill {
 
@@ -28,6 +29,7 @@ struct FailedAttempt {
   uint32_t group = 0;     // of failures in the batch's details. R142
   uint64_t serial = 0;    // in the details; 0: an older sink has received it
   uint64_t cost_us = 0;   // declared
+  TaskUsage usage = {};
 };
 
 class FailedAttempts {

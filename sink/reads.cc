@@ -4,6 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "lib/core/limits.h"
+#include "sink/facts.h"
+
 namespace fanmill {
 namespace {
 
@@ -32,6 +35,17 @@ std::string ReadErrorText(pb::ReadError kind, uint32_t batch) {
   }
 }
 
+std::optional<RangeSet> ChosenTasks(const pb::ReadRequest& request) {
+  if (!request.has_tasks() && !request.only_ends()) return std::nullopt;
+  RangeSet tasks;
+  if (request.has_tasks()) {
+    RangeSet::Unpack(request.tasks(), kTasksPerBatchMax, &tasks);
+  } else {
+    tasks.Add(0, kTasksPerBatchMax);
+  }
+  return tasks;
+}
+
 }  // namespace
 
 bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
@@ -40,18 +54,20 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
 }
 
 void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene) {
-  Remember(from, request, scene.now);
+  if (!request.only_ends()) Remember(from, request, scene.now);
   if (const auto found = readers_.find(from.id);
       found != readers_.end() && found->second.Asks(request)) {
     scene.Count("R79");
     found->second.asked = scene.now;
     return;
   }
-  const bool releases = Release(from, request, scene);
   Reader reader;
   reader.connection = from.id;
   reader.cursor = request.cursor();
-  reader.releases = releases;
+  reader.tasks = ChosenTasks(request);
+  if (reader.tasks.has_value()) scene.Count("R161");
+  reader.releases = !reader.tasks.has_value() && Release(from, request, scene);
+  reader.only_ends = request.only_ends();
   reader.only_failed = request.failed();
   reader.asked = scene.now;
   reader.bytes_max = request.max_bytes() == 0 ? limits_.reply_bytes
@@ -67,6 +83,11 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
   reader.reply.set_batch(request.batch());
   reader.reply.set_request(request.request());
   if (readers_.size() >= limits_.readers && !readers_.contains(from.id)) {
+    if (reader.only_ends) {  // It needs no place among the readers unless it waits.
+      reader.deadline = scene.now;
+      Continue(reader, scene);
+      return;
+    }
     scene.Count("reader_refused");
     return Answer(reader, scene);
   }
@@ -169,6 +190,10 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     return Refuse(reader, pb::UNKNOWN_BATCH, scene);
   }
   if (batch->forgotten()) return Refuse(reader, pb::DELETED, scene);  // R68
+  if (reader.only_ends) {
+    AnswerWithEnds(reader, batch->fold, scene);
+    return true;
+  }
   if (reader.is_lost) return Refuse(reader, pb::CURSOR_LOST, scene);  // R110
   const auto released = releases_.find(reader.reply.batch());
   if (released != releases_.end() && reader.at.sequence <= released->second.gone() &&
@@ -176,12 +201,12 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     return Refuse(reader, pb::RELEASED, scene);
   }
   const BatchFold& fold = batch->fold;
-  const Turn turn = Render(reader, fold, scene);
+  const Turn turn = Render(reader, *batch, scene);
   if (turn == Turn::kFetching) return false;
   if (turn == Turn::kWaiting) {
     if (fold.closed()) {
       *reader.reply.mutable_closed() = fold.Closed();
-      batch->read = batch->read || !reader.only_failed;  // R68
+      batch->read = batch->read || (!reader.only_failed && !reader.tasks.has_value());  // R68
     } else if (reader.reply.rows_size() == 0 && scene.now < reader.deadline) {
       return false;
     }
@@ -191,11 +216,17 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
   return true;
 }
 
-Reads::Turn Reads::Render(Reader& reader, const BatchFold& fold, const Scene& scene) {
+Reads::Turn Reads::Render(Reader& reader, const Batch& batch, const Scene& scene) {
+  const BatchFold& fold = batch.fold;
   while (reader.bytes < reader.bytes_max && reader.passed < limits_.passed_bytes) {
     if (reader.at.sequence > fold.last_terminal_row()) return Turn::kWaiting;
     if (reader.page.empty()) {
       if (reader.page_end > reader.at.sequence) reader.at = {reader.page_end, 0};
+      if (reader.tasks.has_value()) {
+        const uint64_t next = batch.end_rows.NextRow(reader.at.sequence, *reader.tasks)
+                                  .value_or(fold.last_terminal_row() + 1);
+        if (next > reader.at.sequence) reader.at = {next, 0};
+      }
       if (reader.at.sequence > fold.last_terminal_row()) return Turn::kWaiting;
       Fetch(reader, reader.at.sequence, 0, scene);
       return Turn::kFetching;
@@ -222,7 +253,9 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
   for (; reader.at.item < items.size(); ++reader.at.item) {
     if (reader.bytes >= reader.bytes_max) return false;
     const RowItem& item = items[reader.at.item];
+    if (reader.tasks.has_value() && !reader.tasks->Contains(item.task)) continue;
     if (pb::TerminalRow* last = LastOf(reader.reply); last && Continues(*last, item, row)) {
+      if (reader.tasks.has_value()) reader.tasks->Remove(item.task);
       last->set_more(last->more() + 1);
       reader.bytes += kContinuedBytes;
       continue;
@@ -242,8 +275,10 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
     pb::TerminalRow rendered = RenderItem(item, row.row, source);
     reader.bytes += rendered.ByteSizeLong() + 4;
     *reader.reply.add_rows() = std::move(rendered);
-    if (Releases* releases = ReleasesOf(reader); releases != nullptr && source != &row) {
-      releases->Used(item, source == nullptr ? 0 : source->row.bytes);
+    if (item.stream == 0) {
+      if (reader.tasks.has_value()) reader.tasks->Remove(item.task);
+    } else if (Releases* releases = ReleasesOf(reader)) {
+      releases->PartUsed(item.source, source == nullptr ? 0 : source->row.bytes);
     }
   }
   return true;
@@ -310,6 +345,12 @@ bool Reads::Refuse(Reader& reader, pb::ReadError kind, const Scene& scene) {
   return true;
 }
 
+void Reads::AnswerWithEnds(Reader& reader, const BatchFold& fold, const Scene& scene) const {
+  *reader.reply.mutable_ends() =
+      AnswerEnds(fold, reader.tasks.value_or(RangeSet()), reader.cursor, limits_.end_ranges);
+  Send(reader, scene);
+}
+
 void Reads::Answer(Reader& reader, const Scene& scene) {
   reader.reply.set_next(reader.at.Pack());
   if (Releases* releases = ReleasesOf(reader)) releases->Answered(reader.at.Pack());
@@ -318,6 +359,10 @@ void Reads::Answer(Reader& reader, const Scene& scene) {
   } else if (const auto place = places_.find(reader.connection); place != places_.end()) {
     place->second.next = reader.reply.next();
   }
+  Send(reader, scene);
+}
+
+void Reads::Send(Reader& reader, const Scene& scene) {
   pb::Envelope envelope = NewEnvelope(scene.self);
   *envelope.mutable_read_reply() = std::move(reader.reply);
   scene.outbox.Send(PeerId{Channel::kFacts, reader.connection}, std::move(envelope));

@@ -19,6 +19,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "lib/core/message.h"
+#include "lib/core/range_set.h"
 #include "lib/core/wire.h"
 #include "sink/batches.h"
 #include "sink/releases.h"
@@ -45,7 +46,8 @@ struct ReadLimits {
   // Of rows passed over for one answer, which may have no results then: parts of outputs whose task
   // ends later. Who waits too long for an answer asks anew, from where it was.
   uint64_t passed_bytes = 32 << 20;
-  uint64_t kept_bytes = 0;  // R105: of the rows of a batch that its only reader has read
+  uint64_t end_ranges = 100'000;  // of each kind, in one reply with only the ends
+  uint64_t kept_bytes = 0;        // R105: of the rows of a batch that its only reader has read
   Duration wait = Seconds(30);
   Duration silence = Seconds(60);     // longer than `wait`: who does not repeat a question is gone
   uint64_t clients = 1024;            // whose place in a batch is remembered
@@ -96,7 +98,9 @@ class Reads {
     uint64_t cursor = 0;    // as it was asked
     bool releases = false;  // R105
     bool only_failed = false;
-    Instant asked{};  // last
+    bool only_ends = false;
+    std::optional<RangeSet> tasks;  // the chosen ones whose ends the reply lacks; none: all. R161
+    Instant asked{};                // last
     uint64_t bytes_max = 0;
     Instant deadline{};
     Cursor at;
@@ -126,13 +130,15 @@ class Reads {
   Releases& ReleasesFor(uint32_t batch);
   Releases* ReleasesOf(const Reader& reader);
   bool Continue(Reader& reader, const Scene& scene);
-  Turn Render(Reader& reader, const BatchFold& fold, const Scene& scene);
+  Turn Render(Reader& reader, const Batch& batch, const Scene& scene);
   bool RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold, const Scene& scene);
   void Fetch(Reader& reader, uint64_t from, uint64_t source, const Scene& scene);
   void TakePage(Reader& reader, const JournalRows& rows, const Scene& scene);
   void TakeSource(Reader& reader, const JournalRows& rows, const Scene& scene);
   bool Refuse(Reader& reader, pb::ReadError kind, const Scene& scene);
+  void AnswerWithEnds(Reader& reader, const BatchFold& fold, const Scene& scene) const;
   void Answer(Reader& reader, const Scene& scene);
+  static void Send(Reader& reader, const Scene& scene);
 
   ReadLimits limits_;
   uint64_t recovered_ = 0;

@@ -11,12 +11,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "sink/batch_fold.h"
 #include "sink/commit.h"
-#include "sink/row_items.h"
 
 namespace fanmill {
 
@@ -28,10 +29,10 @@ class Releases {
   void BelongTo(uint64_t connection) { connection_ = connection; }
   bool BelongsTo(uint64_t connection) const { return connection_ == connection; }
 
-  // Of the answer that is being made: the reader has all items of the row, or the one whose bytes
-  // stand in another row, of `bytes`.
+  // Of the answer that is being made: the reader has all items of the row, or the part of an
+  // output that stands in `row`, of `bytes`.
   void Passed(const LedgerRow& row, const BatchFold& fold);
-  void Used(const RowItem& item, uint64_t bytes);
+  void PartUsed(uint64_t row, uint64_t bytes);
   // The answer goes out, and ends before `cursor`.
   void Answered(uint64_t cursor) { answered_ = cursor; }
 
@@ -44,19 +45,24 @@ class Releases {
 
  private:
   struct Step {
-    enum { kPassed, kPartUsed, kFailureUsed } what;
+    enum {
+      kAttemptFailed,  // the row has a failed attempt of the task, and waits for the task's verdict
+      kTaskFailed,     // the row is that verdict
+      kUsed,           // the row is spent unless it waits for a verdict
+    } what;
     uint64_t row;
-    uint32_t failures = 0;  // kPassed: that a verdict may still refer to
+    uint64_t task = 0;
   };
   bool Keeps(uint64_t bytes);
-  bool IsSpent(const Step& step);
+  void Take(const Step& step, std::vector<uint64_t>& spent);
 
   uint64_t keeps_;  // bytes of rows to come that stay though they are spent
   uint64_t connection_ = 0;
   std::vector<Step> steps_;  // of what was answered since rows were let go of last
   size_t steps_before_ = 0;  // the last answer
   uint64_t answered_ = 0;
-  std::map<uint64_t, uint32_t> owed_;  // by row that was passed: verdicts still to come
+  absl::btree_set<std::pair<uint64_t, uint64_t>> attempts_;  // task and row; they await a verdict
+  absl::btree_map<uint64_t, uint32_t> owed_;  // by row that was passed: verdicts still to come
   uint64_t gone_ = 0;
 };
 

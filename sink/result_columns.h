@@ -38,7 +38,19 @@ struct TaskStart {
   uint64_t began_us = 0;  // since the batch's START
   uint64_t cost_us = 0;   // declared
   uint32_t slot = 0;
+  int span = 0;  // its index in the chunk's span columns
 };
+
+// The resources that a task has used. 0 means that the worker has not measured it. R160
+struct TaskUsage {
+  uint64_t cpu_us = 0;
+  uint64_t peak_kib = 0;
+};
+
+inline TaskUsage UsageOf(const pb::ResultChunk& chunk, const TaskStart& start) {
+  return {start.span < chunk.cpu_us_size() ? chunk.cpu_us(start.span) : 0,
+          start.span < chunk.peak_kib_size() ? chunk.peak_kib(start.span) : 0};
+}
 
 // Visits the tasks in runs: tasks [begin, end) of one span with the same run time and attempt
 // number. `start` is that of the first one. R133
@@ -56,7 +68,7 @@ void ForEachRun(const pb::ResultChunk& chunk, Visit&& visit) {
       if (span < chunk.slot_size()) {
         start = {chunk.origin_unix_us() + since_origin,
                  static_cast<int64_t>(since_origin) < 0 ? 0 : since_origin,
-                 chunk.cost_us().empty() ? 0 : chunk.cost_us(span), chunk.slot(span)};
+                 chunk.cost_us().empty() ? 0 : chunk.cost_us(span), chunk.slot(span), span};
       }
       visit(begin, next, start);
       since_origin += (next - begin) * RunAt(chunk, begin);

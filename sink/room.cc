@@ -227,6 +227,7 @@ void Ledger::Forget(uint32_t number, Instant now, Outbox& outbox) {
   batch.forgotten_row = commit_.written() + 1;
   forgotten_.push_back(number);
   batch.fold.Shed();
+  batch.end_rows = {};
   batch.arriving.clear();
   journal_room_ += std::min(batch.bytes, UINT64_MAX - journal_room_);  // or none was told yet
   dropped_bytes_ += batch.bytes;

@@ -24,19 +24,14 @@ std::vector<RowItem> ItemsOfResults(uint64_t sequence, const pb::ResultChunk& ch
   return items;
 }
 
-std::vector<RowItem> ItemsOfFailure(uint64_t sequence, const pb::AttemptFailure& failure,
+std::vector<RowItem> ItemsOfFailure(uint64_t sequence, const pb::LedgerRecord& record,
                                     const BatchFold& fold) {
   std::vector<RowItem> items;
   if (!fold.IsFirst(sequence, 0)) return items;
-  const FailedAttempt* known =
-      fold.attempts().Find({failure.task(), failure.epoch(), failure.attempt()});
-  RowItem end{failure.task(), 0, 0, 0};
-  if (known != nullptr) {
-    AddParts(fold, failure.task(), known->chunk, items);
-    end.source = known->sequence;
-    end.index = known->index;
-  }
-  items.push_back(end);
+  const pb::AttemptFailure& failure = record.final_failed();
+  const pb::AttemptPlace place = fold.PlaceOf(failure).value_or(record.attempt());
+  if (place.chunk() != 0) AddParts(fold, failure.task(), place.chunk(), items);
+  items.push_back({failure.task(), 0, place.row(), place.index()});
   return items;
 }
 
@@ -54,6 +49,9 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   end.set_began_us(start.began_us);
   end.set_cost_us(start.cost_us);
   end.set_slot(start.slot);
+  const TaskUsage usage = UsageOf(chunk, start);
+  end.set_cpu_us(usage.cpu_us);
+  end.set_peak_kib(usage.peak_kib);
   if (end.status() != pb::OK) end.set_error_line(source.bytes->ErrorLine(item.index));
   // Setting an empty text would allocate it.
   if (const auto value = source.bytes->value(item.index); !value.empty())
@@ -86,6 +84,8 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
   const TaskStart start = row.StartAt(i);
   const uint64_t last_end = last.start_unix_us() + (last.more() + 1) * last.run_us();
   if (start.slot != last.slot() || (start.slot != 0 && start.unix_us != last_end)) return false;
+  const TaskUsage usage = UsageOf(chunk, start);
+  if (usage.cpu_us != last.cpu_us() || usage.peak_kib != last.peak_kib()) return false;
   return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && row.bytes->IsEmpty(i) &&
          AttemptAt(chunk, i) == last.attempt() && RunAt(chunk, i) == last.run_us() &&
          start.cost_us == last.cost_us() && CodeAt(chunk, i) == last.code() &&
@@ -98,7 +98,7 @@ std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {
     return ItemsOfResults(row.sequence, row.envelope->results(), fold);
   }
   if (row.record != nullptr && row.record->has_final_failed()) {
-    return ItemsOfFailure(row.sequence, row.record->final_failed(), fold);
+    return ItemsOfFailure(row.sequence, *row.record, fold);
   }
   return {};
 }
@@ -116,7 +116,8 @@ pb::TerminalRow RenderItem(const RowItem& item, const LedgerRow& row, const Open
     }
     return rendered;
   }
-  if (source != nullptr && source->bytes.has_value()) {
+  if (source != nullptr && source->bytes.has_value() &&
+      item.index < source->row.envelope->results().tasks().count()) {
     RenderEnd(item, *source, rendered);
   } else if (row.record != nullptr) {
     const pb::AttemptFailure& failure = row.record->final_failed();

@@ -8,11 +8,24 @@
 namespace fanmill {
 namespace {
 
-uint64_t EndOf(const pb::TaskSet& tasks) {
-  if (IsContiguous(tasks)) return tasks.first() + tasks.count();
-  uint64_t end = 0;
-  ForEachTask(tasks, [&end](uint64_t, uint64_t task) { end = std::max(end, task + 1); });
-  return end;
+struct TaskBounds {
+  uint64_t lowest;
+  uint64_t highest;
+};
+
+TaskBounds BoundsOf(const pb::TaskSet& tasks) {
+  if (IsContiguous(tasks)) return {tasks.first(), tasks.first() + tasks.count() - 1};
+  TaskBounds bounds{UINT64_MAX, 0};
+  ForEachTask(tasks, [&bounds](uint64_t, uint64_t task) {
+    bounds = {std::min(bounds.lowest, task), std::max(bounds.highest, task)};
+  });
+  return bounds;
+}
+
+// REQUIRES: the row has results or FINAL_FAILED.
+TaskBounds BoundsOf(const LedgerRow& row) {
+  if (row.record == nullptr) return BoundsOf(row.envelope->results().tasks());
+  return {row.record->final_failed().task(), row.record->final_failed().task()};
 }
 
 }  // namespace
@@ -24,7 +37,7 @@ void Ledger::OnResults(Instant now, const Wire& wire, Outbox& outbox) {
   Batch* batch = BatchFor(chunk.batch(), now, outbox);
   if (batch == nullptr) return;
   if (batch->forgotten()) return Count("R68");
-  if (batch->fold.sealed() && EndOf(chunk.tasks()) > batch->fold.tasks()) {
+  if (batch->fold.sealed() && BoundsOf(chunk.tasks()).highest >= batch->fold.tasks()) {
     return Count("stray_task");
   }
   if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
@@ -102,6 +115,7 @@ void Ledger::Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant n
   pb::LedgerRecord record;
   *record.mutable_final_failed() = failure;
   record.mutable_final_failed()->set_batch(batch.fold.batch());
+  if (const auto place = batch.fold.PlaceOf(failure)) *record.mutable_attempt() = *place;
   commit_.WriteRecord(batch.fold.batch(), std::move(record), now, outbox);
 }
 
@@ -192,6 +206,10 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
   } else {
     ApplyPart(*batch, row);
   }
+  if (batch->fold.last_terminal_row() == row.sequence) {
+    const TaskBounds tasks = BoundsOf(row);
+    batch->end_rows.Add(row.sequence, batch->bytes, tasks.lowest, tasks.highest);
+  }
 }
 
 void Ledger::Begin(Batch& batch) {
@@ -242,7 +260,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       return batch.fold.Seal(record.sealed().tasks());
     case pb::LedgerRecord::kFinalFailed:
       batch.finalising.erase(record.final_failed().task());
-      batch.fold.ApplyFinalFailed(row.sequence, record.final_failed(), now);
+      batch.fold.ApplyFinalFailed(row.sequence, record.final_failed(), now, record.attempt().row());
       return;
     case pb::LedgerRecord::kClosed:
       batch.closing = false;

@@ -13,6 +13,18 @@ void RunTotals::Add(uint32_t worker, uint64_t run_us, uint64_t tasks) {
   share.run_us += run_us * tasks;
 }
 
+void RunTotals::AddUsage(const TaskUsage& usage, uint64_t task, uint64_t run_us, uint64_t tasks) {
+  if (usage.cpu_us != 0) {
+    cpu_us_ += usage.cpu_us * tasks;
+    cpu_run_us_ += run_us * tasks;
+  }
+  if (usage.peak_kib != 0) peaks_kib_.Add(usage.peak_kib, tasks);
+  if (usage.peak_kib > largest_peak_kib_) {
+    largest_peak_kib_ = usage.peak_kib;
+    largest_peak_task_ = task;
+  }
+}
+
 void RunTotals::Pack(pb::BatchSummary& summary) const {
   summary.set_run_us(run_us_);
   summary.set_longest_us(longest_us_);
@@ -24,6 +36,11 @@ void RunTotals::Pack(pb::BatchSummary& summary) const {
     worker.set_run_us(share.run_us);
     worker.set_failed_us(share.failed_us);
   }
+  summary.set_cpu_us(cpu_us_);
+  summary.set_cpu_run_us(cpu_run_us_);
+  if (peaks_kib_.count() > 0) *summary.mutable_peak_kib() = peaks_kib_.Pack();
+  summary.set_largest_peak_kib(largest_peak_kib_);
+  summary.set_largest_peak_task(largest_peak_task_);
 }
 
 RunTotals RunTotals::Unpack(const pb::BatchSummary& summary) {
@@ -34,6 +51,11 @@ RunTotals RunTotals::Unpack(const pb::BatchSummary& summary) {
   for (const pb::WorkerTasks& worker : summary.workers()) {
     totals.workers_[worker.number()] = {worker.tasks(), worker.run_us(), worker.failed_us()};
   }
+  totals.cpu_us_ = summary.cpu_us();
+  totals.cpu_run_us_ = summary.cpu_run_us();
+  totals.peaks_kib_ = Sketch::Unpack(summary.peak_kib());
+  totals.largest_peak_kib_ = summary.largest_peak_kib();
+  totals.largest_peak_task_ = summary.largest_peak_task();
   return totals;
 }
 

@@ -100,15 +100,15 @@ uint64_t SparseBitmap::NextSet(uint64_t from) const {
   return kNone;
 }
 
-uint64_t SparseBitmap::NextClear(uint64_t from) const {
+uint64_t SparseBitmap::NextClear(uint64_t from, uint64_t end) const {
   uint64_t at = from;
   for (auto page = pages_.find(at / kPageBits);
-       page != pages_.end() && page->first == at / kPageBits; ++page) {
+       at < end && page != pages_.end() && page->first == at / kPageBits; ++page) {
     const uint64_t start = page->first * kPageBits;
     at = start + NextInPage(WordsOf(page->second), at - start, false);
-    if (at < start + kPageBits) return at;
+    if (at < start + kPageBits) break;
   }
-  return at;
+  return std::min(at, end);
 }
 
 SparseBitmap SparseBitmap::Shed(uint64_t count) {

@@ -34,8 +34,8 @@ class SparseBitmap {
 
   // The first set bit at or after `from`; kNone when there is none.
   uint64_t NextSet(uint64_t from) const;
-  // The first clear bit at or after `from`.
-  uint64_t NextClear(uint64_t from) const;
+  // Returns the first clear bit at or after `from`, or `end` if that is lower.
+  uint64_t NextClear(uint64_t from, uint64_t end = kNone) const;
 
   // For a checkpoint, page by page.
   void Save(absl::FunctionRef<void(const pb::BitmapPage&)> take) const;
