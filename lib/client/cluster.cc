@@ -16,6 +16,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Connect(const Options& options
   return std::unique_ptr<Cluster>(new Cluster(*std::move(connection)));
 }
 
+absl::Status Cluster::ConnectServers() { return connection_->ConnectServers(); }
 absl::Status Cluster::Listen() { return connection_->Listen(); }
 bool Cluster::ShutdownHeard() { return connection_->ShutdownHeard(); }
 void Cluster::SetPatience(Duration patience) { connection_->SetPatience(patience); }

@@ -29,6 +29,8 @@ class Cluster {
   static absl::StatusOr<std::unique_ptr<Cluster>> Connect(const Options& options);
   ~Cluster();
 
+  // Connects to the ventilator and the sink at the same time, instead of at their first use.
+  absl::Status ConnectServers();
   // For who stays for long: hears from now on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was, as far as was heard since Listen. Then whoever is silent has left, and

@@ -79,16 +79,32 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& give
   return connection;
 }
 
+absl::Status Connection::OpenSockets() {
+  if (sockets_ != nullptr || options_.inside != nullptr) return absl::OkStatus();
+  auto sockets = ClientSockets::Open(key_.get(), options_.insecure_network);
+  if (sockets.ok()) sockets_ = *std::move(sockets);
+  return sockets.status();
+}
+
+absl::Status Connection::ConnectServers() {
+  const std::vector<Channel> channels = {Channel::kIntake, Channel::kFacts};
+  absl::Status status = LookUp(channels, options_.patience);
+  for (const Channel channel : channels) {
+    if (status.ok()) status = DealerFor(channel).status();
+  }
+  return status;
+}
+
 absl::StatusOr<Dealer*> Connection::DealerFor(Channel channel) {
   Conversation& conversation = conversations_[channel];
   if (conversation.dealer != nullptr) return conversation.dealer.get();
   if (conversation.endpoint.empty() && channel != Channel::kControl) {
-    if (absl::Status found = LookUp(channel, options_.patience); !found.ok()) return found;
+    if (absl::Status found = LookUp({channel}, options_.patience); !found.ok()) return found;
   }
+  if (absl::Status opened = OpenSockets(); !opened.ok()) return opened;
   absl::StatusOr<std::unique_ptr<Dealer>> dealer =
-      options_.inside != nullptr
-          ? options_.inside->ConnectDealer(channel)
-          : ConnectDealer(channel, conversation.endpoint, key_.get(), options_.insecure_network);
+      options_.inside != nullptr ? options_.inside->ConnectDealer(channel)
+                                 : sockets_->ConnectDealer(channel, conversation.endpoint);
   if (!dealer.ok()) return dealer.status();
   conversation.dealer = *std::move(dealer);
   return conversation.dealer.get();
@@ -103,7 +119,7 @@ absl::Status Connection::MindSilence(Channel channel) {
   }
   conversation.unanswered_since.reset();
   if (channel != Channel::kControl) {
-    const absl::Status found = LookUp(channel, kLookUpAgainPatience);
+    const absl::Status found = LookUp({channel}, kLookUpAgainPatience);
     if (absl::IsCancelled(found)) return found;
   }
   conversation.dealer.reset();
@@ -111,7 +127,7 @@ absl::Status Connection::MindSilence(Channel channel) {
 }
 
 // A cluster that is just starting does not know its parts yet: that is worth the patience too.
-absl::Status Connection::LookUp(Channel channel, Duration patience) {
+absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience) {
   const Instant deadline = Now() + patience;
   Duration wait = kLookUpSoon;
   do {
@@ -119,12 +135,13 @@ absl::Status Connection::LookUp(Channel channel, Duration patience) {
         CommandFor(patience, CommandOf(v1::Command::ENDPOINTS, 0));
     if (reply.ok()) {
       const v1::ClusterState& state = reply->state();
-      const std::string& endpoint =
-          channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts();
-      if (!endpoint.empty()) {
-        conversations_[channel].endpoint = endpoint;
-        return absl::OkStatus();
-      }
+      std::erase_if(channels, [&](Channel channel) {
+        const std::string& endpoint =
+            channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts();
+        if (!endpoint.empty()) conversations_[channel].endpoint = endpoint;
+        return !endpoint.empty();
+      });
+      if (channels.empty()) return absl::OkStatus();
     } else if (reply.status().code() != absl::StatusCode::kFailedPrecondition) {
       return reply.status();
     }
@@ -132,7 +149,7 @@ absl::Status Connection::LookUp(Channel channel, Duration patience) {
     WaitFor(wait);
     wait = std::min(wait * 2, kLookUpEvery);
   } while (Now() < deadline);
-  const char* const who = WhoAnswers(channel);
+  const char* const who = WhoAnswers(channels.front());
   return absl::UnavailableError(absl::StrCat("the cluster at ", options_.controller, " has no ",
                                              who, " (waited for ", FormatDuration(patience),
                                              "). Start one with: fanmill-", who, " --controller ",
@@ -140,9 +157,9 @@ absl::Status Connection::LookUp(Channel channel, Duration patience) {
 }
 
 absl::StatusOr<uint32_t> Connection::Revision() {
-  for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
-    if (revision_.has_value()) break;
-    if (absl::Status found = LookUp(channel, options_.patience); !found.ok()) return found;
+  if (!revision_.has_value()) {
+    const absl::Status found = LookUp({Channel::kIntake, Channel::kFacts}, options_.patience);
+    if (!found.ok()) return found;
   }
   return revision_.value_or(0);
 }
@@ -250,10 +267,9 @@ absl::Status Connection::Listen() {
   const v1::Welcome& welcome = answer->welcome();
   shutdown_heard_ = welcome.state().wish() != v1::RUN;
   const std::vector<std::string> topics = {SignalPrefix(Signal::Topic::kAll, 0)};
-  absl::StatusOr<std::unique_ptr<Ear>> ear =
-      options_.inside != nullptr
-          ? options_.inside->ConnectEar(topics)
-          : ConnectEar(welcome.signal(), topics, key_.get(), options_.insecure_network);
+  absl::StatusOr<std::unique_ptr<Ear>> ear = options_.inside != nullptr
+                                                 ? options_.inside->ConnectEar(topics)
+                                                 : sockets_->ConnectEar(welcome.signal(), topics);
   if (ear.ok()) ear_ = *std::move(ear);
   return ear.status();
 }

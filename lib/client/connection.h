@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -48,6 +49,7 @@ class Connection {
   void CloseInbox(uint32_t batch) { inboxes_.erase(batch); }
   // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
   absl::StatusOr<uint32_t> Revision();
+  absl::Status ConnectServers();  // as in Cluster
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -67,14 +69,16 @@ class Connection {
   absl::StatusOr<v1::Envelope> AskFor(Duration patience, Channel channel, v1::Envelope& request,
                                       const Accept& accept);
   absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
+  absl::Status OpenSockets();
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::Status MindSilence(Channel channel);
-  absl::Status LookUp(Channel channel, Duration patience);
+  absl::Status LookUp(std::vector<Channel> channels, Duration patience);
   absl::Status Interrupted() const;
   std::string Silent(Channel channel, Duration waited) const;
 
   Options options_;
   std::unique_ptr<KeyPair> key_;
+  std::unique_ptr<ClientSockets> sockets_;  // null until the first one is needed
   Identity self_;
   std::map<Channel, Conversation> conversations_;
   std::map<uint32_t, std::deque<v1::Appended>> inboxes_;

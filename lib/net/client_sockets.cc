@@ -13,45 +13,42 @@
 namespace fanmill {
 namespace {
 
-struct LoneLine {
-  bool Send(const v1::Envelope& envelope) {
-    const Message message = Wire{std::make_shared<const v1::Envelope>(envelope), {}};
-    return line.Send(0, Encode(message)) == Sent::kTaken;
-  }
-
-  std::unique_ptr<Sockets> sockets;  // outlives the line
-  Line line;
-};
-
-// The end of the context waits up to `linger` for messages that are still queued.
-absl::StatusOr<LoneLine> ConnectAlone(Channel channel, const std::string& endpoint,
-                                      const KeyPair* key, bool insecure_network,
-                                      const std::vector<std::string>& prefixes = {},
-                                      Duration linger = Duration{0}) {
+absl::StatusOr<std::unique_ptr<Sockets>> OpenClientContext(const KeyPair* key,
+                                                           bool insecure_network) {
   SocketsOptions options;
   options.insecure_network = insecure_network;
   if (key != nullptr) options.key = *key;
-  absl::StatusOr<std::unique_ptr<Sockets>> sockets = Sockets::Open(std::move(options));
-  if (!sockets.ok()) return sockets.status();
+  return Sockets::Open(std::move(options));
+}
+
+// The end of the context waits up to `linger` for messages that are still queued.
+absl::StatusOr<Line> ConnectLine(Sockets& sockets, Channel channel, const std::string& endpoint,
+                                 const std::vector<std::string>& prefixes = {},
+                                 Duration linger = Duration{0}) {
   absl::StatusOr<Address> address = ParseEndpoint(endpoint);
   if (!address.ok()) return address.status();
-  absl::StatusOr<zmq::socket_t> socket = (*sockets)->Connect(channel, *address, prefixes);
+  absl::StatusOr<zmq::socket_t> socket = sockets.Connect(channel, *address, prefixes);
   if (!socket.ok()) return socket.status();
   socket->set(zmq::sockopt::linger, static_cast<int>(linger.count() / 1000));
-  return LoneLine{*std::move(sockets), Line(channel, false, *std::move(socket))};
+  return Line(channel, false, *std::move(socket));
+}
+
+bool SendEnvelope(Line& line, const v1::Envelope& envelope) {
+  const Message message = Wire{std::make_shared<const v1::Envelope>(envelope), {}};
+  return line.Send(0, Encode(message)) == Sent::kTaken;
 }
 
 class ConnectedDealer final : public Dealer {
  public:
-  explicit ConnectedDealer(LoneLine alone) : alone_(std::move(alone)) {}
+  explicit ConnectedDealer(Line line) : line_(std::move(line)) {}
 
-  bool Send(const v1::Envelope& envelope) override { return alone_.Send(envelope); }
+  bool Send(const v1::Envelope& envelope) override { return SendEnvelope(line_, envelope); }
 
   std::optional<v1::Envelope> Receive(Duration timeout) override {
     const Instant deadline = After(Now(), timeout);
     do {
-      while (std::optional<Received> received = alone_.line.Receive()) {
-        const Message message = Decode(alone_.line.channel(), std::move(received->frame));
+      while (std::optional<Received> received = line_.Receive()) {
+        const Message message = Decode(line_.channel(), std::move(received->frame));
         if (const auto* wire = std::get_if<Wire>(&message)) return *wire->envelope;
         if (const auto* bad = std::get_if<BadFrame>(&message)) last_bad_frame_ = bad->reason;
       }
@@ -65,17 +62,17 @@ class ConnectedDealer final : public Dealer {
   // For news on a line that had no message left. False after the time is over or a signal came.
   bool Wait(Duration timeout) { return timeout > Duration{0} && AwaitEvents(news_, timeout); }
 
-  LoneLine alone_;
-  std::vector<pollfd> news_{{alone_.line.event_fd(), POLLIN, 0}};
+  Line line_;
+  std::vector<pollfd> news_{{line_.event_fd(), POLLIN, 0}};
   std::string last_bad_frame_;
 };
 
 class ConnectedEar final : public Ear {
  public:
-  explicit ConnectedEar(LoneLine alone) : alone_(std::move(alone)) {}
+  explicit ConnectedEar(Line line) : line_(std::move(line)) {}
 
   std::optional<Signal> Receive() override {
-    while (std::optional<Received> received = alone_.line.Receive()) {
+    while (std::optional<Received> received = line_.Receive()) {
       const Message message = Decode(Channel::kSignal, std::move(received->frame));
       if (const auto* signal = std::get_if<Signal>(&message)) return *signal;
     }
@@ -83,33 +80,43 @@ class ConnectedEar final : public Ear {
   }
 
  private:
-  LoneLine alone_;
+  Line line_;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Dealer>> ConnectDealer(Channel channel, const std::string& endpoint,
-                                                      const KeyPair* key, bool insecure_network) {
-  absl::StatusOr<LoneLine> alone = ConnectAlone(channel, endpoint, key, insecure_network);
-  if (!alone.ok()) return alone.status();
-  return std::make_unique<ConnectedDealer>(*std::move(alone));
+ClientSockets::ClientSockets(std::unique_ptr<Sockets> sockets) : sockets_(std::move(sockets)) {}
+ClientSockets::~ClientSockets() = default;
+
+absl::StatusOr<std::unique_ptr<ClientSockets>> ClientSockets::Open(const KeyPair* key,
+                                                                   bool insecure_network) {
+  absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenClientContext(key, insecure_network);
+  if (!sockets.ok()) return sockets.status();
+  return std::unique_ptr<ClientSockets>(new ClientSockets(*std::move(sockets)));
 }
 
-absl::StatusOr<std::unique_ptr<Ear>> ConnectEar(const std::string& endpoint,
-                                                const std::vector<std::string>& prefixes,
-                                                const KeyPair* key, bool insecure_network) {
-  absl::StatusOr<LoneLine> alone =
-      ConnectAlone(Channel::kSignal, endpoint, key, insecure_network, prefixes);
-  if (!alone.ok()) return alone.status();
-  return std::make_unique<ConnectedEar>(*std::move(alone));
+absl::StatusOr<std::unique_ptr<Dealer>> ClientSockets::ConnectDealer(Channel channel,
+                                                                     const std::string& endpoint) {
+  absl::StatusOr<Line> line = ConnectLine(*sockets_, channel, endpoint);
+  if (!line.ok()) return line.status();
+  return std::make_unique<ConnectedDealer>(*std::move(line));
+}
+
+absl::StatusOr<std::unique_ptr<Ear>> ClientSockets::ConnectEar(
+    const std::string& endpoint, const std::vector<std::string>& prefixes) {
+  absl::StatusOr<Line> line = ConnectLine(*sockets_, Channel::kSignal, endpoint, prefixes);
+  if (!line.ok()) return line.status();
+  return std::make_unique<ConnectedEar>(*std::move(line));
 }
 
 absl::Status SendOnce(Channel channel, const std::string& endpoint, const KeyPair* key,
                       const v1::Envelope& envelope, Duration patience) {
   // Any address is allowed, because the caller has been talking to it before.
-  absl::StatusOr<LoneLine> alone = ConnectAlone(channel, endpoint, key, true, {}, patience);
-  if (!alone.ok()) return alone.status();
-  if (alone->Send(envelope)) return absl::OkStatus();
+  const absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenClientContext(key, true);
+  if (!sockets.ok()) return sockets.status();
+  absl::StatusOr<Line> line = ConnectLine(**sockets, channel, endpoint, {}, patience);
+  if (!line.ok()) return line.status();
+  if (SendEnvelope(*line, envelope)) return absl::OkStatus();
   return absl::UnavailableError("could not send a message to " + endpoint);
 }
 

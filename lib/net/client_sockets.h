@@ -1,5 +1,5 @@
 // Single connected sockets for programs that have no Loop, such as the command and the guardian.
-// Each socket has a context of its own and belongs to one thread.
+// Each socket belongs to one thread.
 #ifndef FANMILL_LIB_NET_CLIENT_SOCKETS_H_
 #define FANMILL_LIB_NET_CLIENT_SOCKETS_H_
 
@@ -18,6 +18,7 @@
 namespace fanmill {
 
 struct KeyPair;
+class Sockets;
 
 // Sends requests and waits for replies. It skips invalid frames.
 class Dealer {
@@ -31,11 +32,6 @@ class Dealer {
   virtual std::string LastBadFrame() const = 0;
 };
 
-// `endpoint` is numeric, as Endpoints in the proto. `key`: null without CURVE; else outlives it.
-// kInvalidArgument, with what to do, for an endpoint that Sockets does not allow.
-absl::StatusOr<std::unique_ptr<Dealer>> ConnectDealer(Channel channel, const std::string& endpoint,
-                                                      const KeyPair* key, bool insecure_network);
-
 // Receives the cluster's signals and skips invalid frames. A signal waits until Receive is called,
 // but one that was sent while the connection was broken is lost.
 class Ear {
@@ -45,11 +41,26 @@ class Ear {
   virtual std::optional<Signal> Receive() = 0;
 };
 
-// `endpoint` is the one of a Welcome; `prefixes`: which signals (SignalPrefix). The rest, and the
-// errors, as of ConnectDealer.
-absl::StatusOr<std::unique_ptr<Ear>> ConnectEar(const std::string& endpoint,
-                                                const std::vector<std::string>& prefixes,
-                                                const KeyPair* key, bool insecure_network);
+// Creates the sockets of one client, which share the threads of one context. It outlives them.
+class ClientSockets {
+ public:
+  // `key` is null without CURVE.
+  static absl::StatusOr<std::unique_ptr<ClientSockets>> Open(const KeyPair* key,
+                                                             bool insecure_network);
+  ~ClientSockets();
+
+  // An endpoint is numeric, as in the proto's Endpoints. Both functions return kInvalidArgument for
+  // an endpoint that Sockets does not allow.
+  absl::StatusOr<std::unique_ptr<Dealer>> ConnectDealer(Channel channel,
+                                                        const std::string& endpoint);
+  // `prefixes` selects the signals; see SignalPrefix.
+  absl::StatusOr<std::unique_ptr<Ear>> ConnectEar(const std::string& endpoint,
+                                                  const std::vector<std::string>& prefixes);
+
+ private:
+  explicit ClientSockets(std::unique_ptr<Sockets> sockets);
+  std::unique_ptr<Sockets> sockets_;
+};
 
 // Sends one message without a reply, from a process that is about to end.
 // Connects, sends, and waits until the message left this machine, `patience` at most: nobody can

@@ -83,7 +83,8 @@ TEST(Sockets, AdmitTheClustersKeyAndNoOther) {
   while (controller.refused() < 2 && Now() < deadline) std::this_thread::yield();
   EXPECT_GE(controller.refused(), 2u);
 
-  const auto member = *ConnectDealer(Channel::kControl, controller.endpoint(), &key, false);
+  const auto member_sockets = *ClientSockets::Open(&key, false);
+  const auto member = *member_sockets->ConnectDealer(Channel::kControl, controller.endpoint());
   ASSERT_TRUE(member->Send(CommandOf(2)));
   const std::optional<pb::Envelope> answer = member->Receive(kPatience);
   ASSERT_TRUE(answer.has_value());
@@ -115,11 +116,14 @@ TEST(Sockets, AreClosedToWhoeverHasAnotherKeyOrNone) {
   const KeyPair key = RandomKeyPair();
   const KeyPair other = RandomKeyPair();
   Controller controller(key, 3);
-  const auto wrong = *ConnectDealer(Channel::kControl, controller.endpoint(), &other, false);
-  const auto none = *ConnectDealer(Channel::kControl, controller.endpoint(), nullptr, false);
+  const auto wrong_sockets = *ClientSockets::Open(&other, false);
+  const auto wrong = *wrong_sockets->ConnectDealer(Channel::kControl, controller.endpoint());
+  const auto none_sockets = *ClientSockets::Open(nullptr, false);
+  const auto none = *none_sockets->ConnectDealer(Channel::kControl, controller.endpoint());
   wrong->Send(CommandOf(1));
   none->Send(CommandOf(2));
-  const auto member = *ConnectDealer(Channel::kControl, controller.endpoint(), &key, false);
+  const auto member_sockets = *ClientSockets::Open(&key, false);
+  const auto member = *member_sockets->ConnectDealer(Channel::kControl, controller.endpoint());
   ASSERT_TRUE(member->Send(CommandOf(3)));
   ASSERT_TRUE(member->Receive(kPatience).has_value());
   EXPECT_FALSE(wrong->Receive(Duration(0)).has_value());

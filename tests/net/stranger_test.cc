@@ -52,8 +52,8 @@ class Everything {
   }
   // Returns once the process has ended: what strangers sent may come later than the last request.
   void AskAndEnd() {
-    const auto dealer =
-        *ConnectDealer(Channel::kControl, at(Channel::kControl).Endpoint(), nullptr, false);
+    const auto client = *ClientSockets::Open(nullptr, false);
+    const auto dealer = *client->ConnectDealer(Channel::kControl, at(Channel::kControl).Endpoint());
     for (const uint64_t request : {1, 2, 1000}) {
       EXPECT_TRUE(dealer->Send(CommandOf(request)));
       const std::optional<pb::Envelope> answer = dealer->Receive(kPatience);
