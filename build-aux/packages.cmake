@@ -4,6 +4,7 @@ include(GNUInstallDirs)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME fanmill)
 
 install(TARGETS fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-worker fanmill-relay)
+install(FILES $<TARGET_FILE_DIR:fanmill>/fanmill-cancel TYPE BIN)  # a link to fanmill
 install(PROGRAMS deploy/local.sh deploy/ssh.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/fanmill/deploy)
 install(FILES deploy/common.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/fanmill/deploy)
 install(DIRECTORY ${PROJECT_BINARY_DIR}/share/systemd DESTINATION lib)

@@ -20,6 +20,7 @@ endif()
 fanmill_man_pages(fanmill demo run continue up add drain down submit exec start cancel pause resume retry shutdown ps list status wait results
   report dashboard doctor logs prune verify keygen)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
+  COMMAND ${CMAKE_COMMAND} -E create_symlink fanmill $<TARGET_FILE_DIR:fanmill>/fanmill-cancel
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)
 fanmill_cold(fanmill)

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/base/command.h"
@@ -12,6 +13,7 @@
 #include "cli/base/completion.h"
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
+#include "cli/batch/exec.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/help.h"
@@ -41,12 +43,16 @@ constexpr char kFooter[] =
     "Fanmill itself failed (no controller, port in use, disk full), 6 a process did not confirm "
     "that it stopped, 128+N ended by signal N.";
 
-int Refuse(const Parsed& parsed) {
+// Snakemake and others take a program without arguments for their cancel.
+bool IsCancelLink(std::string_view program) {
+  return program.substr(program.rfind('/') + 1) == "fanmill-cancel";
+}
+
+void PrintRefusal(const Parsed& parsed) {
   const bool runs_tasks = parsed.chosen->FindOption(kCommandName) != nullptr;
   const std::string instead = runs_tasks ? InsteadOf(parsed.unknown_word) : "";
   Say(Printable(parsed.error, kMessageBytesMax) + "; " +
       (instead.empty() ? WhatToDo(*parsed.chosen, parsed.unknown_word) : instead));
-  return kExitUsage;
 }
 
 // A shell's loop ends with a Ctrl-C only when the command in it has died of the signal, not when it
@@ -131,22 +137,31 @@ int Main(int argc, char** argv) {
   CommandLine line;
   AddClusterOptions(app, line.cluster);
   AddCommands(app, line);
-  if (argc == 1) {
+  if (argc > 0) {
+    line.words.assign(argv + 1, argv + argc);
+    if (IsCancelLink(argv[0])) line.words.insert(line.words.begin(), "cancel");
+  }
+  if (line.words.empty()) {
     std::fputs(HelpOf(app).c_str(), stderr);
     return kExitUsage;
   }
-  line.words.assign(argv + 1, argv + argc);
   line.options = line.words;
   line.command = TakeCommandWords(app, line.options);
   const Parsed parsed = Parse(app, line.options);
-  if (!parsed.error.empty()) return Refuse(parsed);
+  const bool is_exec = parsed.chosen->name == kExecName;
+  if (!parsed.error.empty()) {
+    PrintRefusal(parsed);
+    return is_exec ? kExitExecFailed : kExitUsage;
+  }
   if (!parsed.reply.empty()) return PrintOut(parsed.reply);
   if (const absl::Status kernel = CheckKernel(); !kernel.ok()) {
     Say(std::string(kernel.message()));
-    return kExitUnable;
+    return is_exec ? kExitExecFailed : kExitUnable;
   }
+  if (is_exec) PrepareLastWords(kExitExecFailed);
   const int code = parsed.chosen->run();
-  return code == kExitSignalBase + SIGINT ? DieOfInterrupt() : code;
+  const bool is_code_of_task = is_exec && SignalSeen() == 0;
+  return code == kExitSignalBase + SIGINT && !is_code_of_task ? DieOfInterrupt() : code;
 }
 
 }  // namespace

@@ -68,6 +68,7 @@ cd "$work/$name"
 rm -r lib # the units of systemd, which look for the programs in /usr
 mv bin libexec
 mkdir bin lib
+mv libexec/fanmill-cancel bin # a link to fanmill
 
 licences=share/doc/fanmill/licences
 mkdir -p "$licences"

@@ -1,5 +1,338 @@
+// fanmill exec: runs one command on a cluster, and behaves like that command. The batch has the
+// template {} and one task whose values are the words, so no worker looks for placeholders in them.
+#include "cli/batch/exec.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/batch_options.h"
 #include "cli/base/command.h"
+#include "cli/base/command_words.h"
+#include "cli/base/receipts.h"
+#include "cli/base/stdout.h"
+#include "cli/batch/caller_variables.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/output.h"
+#include "lib/client/await.h"
+#include "lib/client/batch_follower.h"
+#include "lib/client/batch_writer.h"
+#include "lib/command/shell_quote.h"
+#include "lib/command/template.h"
+#include "lib/command/values.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
 
 namespace fanmill::cli {
-void AddExec(CommandSpec& app, CommandLine&) { app.AddSubcommand("exec", "Not written yet.")->run = [] { return 5; }; }
+namespace {
+
+constexpr char kAboutExec[] =
+    "Run one command on a cluster, and wait for it.\n\n"
+    "COMMAND runs as typed: it has no placeholders, and no stdin. It runs in this directory and "
+    "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
+    "FANMILL_*. Its output appears when it has ended.\n\n"
+    "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
+    "Fanmill come before COMMAND.";
+
+constexpr char kExecFooter[] =
+    "  fanmill exec --timeout 1h ./merge results.csv\n"
+    "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
+    "  make -j40 CC='fanmill exec cc'\n"
+    "  snakemake -j40 --cluster-sync 'fanmill exec'\n\n"
+    "Exit codes: 0 success, 1-255 the exit code of COMMAND, 124 --timeout expired, 125 wrong usage "
+    "or Fanmill itself failed, 127 COMMAND could not start, 143 cancelled by another command, "
+    "128+N ended by signal N.";
+
+constexpr int kExitExecTimedOut = 124;
+constexpr int kExitExecNotStarted = 127;
+constexpr int kExitExecCancelled = kExitSignalBase + SIGTERM;
+
+constexpr size_t kExecNameBytesMax = 80;
+constexpr size_t kExecReasonBytesMax = 1000;
+// The owner and the time of the submit are added to the spec later.
+constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
+constexpr Duration kExecWaitSlice = Millis(200);
+// The receipt may take this much longer than the grace period.
+constexpr Duration kExecReceiptPatience = Seconds(20);
+
+struct ExecOptions {
+  BatchOptions batch;
+  bool clean_env = false;
+  bool detach = false;
+};
+
+// Returns the script of a shell, or else the command without the folder of its program.
+std::string ExecBatchName(std::vector<std::string> words) {
+  if (const std::optional<size_t> script = ScriptAt(words))
+    words = {words[*script]};
+  else
+    words[0].erase(0, words[0].rfind('/') + 1);
+  return Printable(absl::StrJoin(words, " "), kExecNameBytesMax);
 }
+
+absl::StatusOr<std::string> ExecPayload(const std::vector<std::string>& words) {
+  if (words.empty()) {
+    return absl::InvalidArgumentError("COMMAND is missing; see fanmill exec --help");
+  }
+  if (words[0].empty()) {
+    return absl::InvalidArgumentError(
+        "COMMAND starts with an empty word; is a shell variable unset?");
+  }
+  std::string payload;
+  for (const std::string& word : words) PackValue(word, payload);
+  if (words.size() <= kValuesPerTaskMax && payload.size() <= kTaskPayloadBytesMax) return payload;
+  return absl::InvalidArgumentError(
+      absl::StrCat("COMMAND has ", words.size(), " words and ", payload.size(),
+                   " bytes; the limits are ", kValuesPerTaskMax, " words and ",
+                   kTaskPayloadBytesMax, " bytes. Put the arguments into a file"));
+}
+
+absl::Status RefuseLargeVariables(const pb::Spec& spec) {
+  const size_t bytes = spec.ByteSizeLong();
+  if (bytes <= kExecSpecBytesMax || spec.env().empty()) return absl::OkStatus();
+  const std::string& largest = *std::ranges::max_element(spec.env(), {}, &std::string::size);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the variables have ", bytes, " bytes; the limit is ", kExecSpecBytesMax, ". Unset ",
+      Printable(largest.substr(0, largest.find('=')), kTypedBytesShown), " (", largest.size(),
+      " bytes), or use --clean-env and name the needed variables with --env"));
+}
+
+absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
+                                  const std::vector<std::string>& words) {
+  pb::Spec spec = client::NewSpec("exec");
+  spec.add_argv("{}");
+  spec.set_packed(true);
+  spec.set_name(ExecBatchName(words));
+  for (char** entry = environ; !options.clean_env && *entry != nullptr; ++entry) {
+    if (const std::optional<std::string> sent = VariableForTask(*entry)) spec.add_env(*sent);
+  }
+  if (absl::Status written = options.batch.WriteSettings(spec); !written.ok()) return written;
+  if (spec.timeout_percent() != 0) {
+    return absl::InvalidArgumentError(
+        "--timeout needs a duration here, such as 30s: a single task has no median run time");
+  }
+  if (spec.cwd().empty()) {
+    return absl::InvalidArgumentError(
+        "the current directory no longer exists, and the task would run there: choose another one "
+        "with --cwd");
+  }
+  if (absl::Status fits = RefuseLargeVariables(spec); !fits.ok()) return fits;
+  return spec;
+}
+
+// Returns the exit code for a failure of Fanmill or for a signal, after any message.
+int ExecFailed(const absl::Status& why) {
+  const int code = Complain(why);
+  return code > kExitSignalBase ? code : kExitExecFailed;
+}
+
+// Returns the exit code for the end of the task, and explains an end that is not the command's own.
+int ExecCodeOf(const client::Result& result) {
+  const std::string why =
+      Printable(result.err.substr(0, result.err.find_last_not_of('\n') + 1), kExecReasonBytesMax);
+  switch (result.status) {
+    case pb::OK:
+      return kExitOk;
+    case pb::FAILED:
+      return result.code;
+    case pb::SIGNALLED:
+      return kExitSignalBase + result.code;
+    case pb::TIMED_OUT:
+      Say("the command was stopped, because it ran longer than --timeout");
+      return kExitExecTimedOut;
+    case pb::NOT_STARTED:
+      Say(why);
+      return kExitExecNotStarted;
+    case pb::CANCELLED:
+      Say("the command was cancelled");
+      return kExitExecCancelled;
+    default:
+      Say("the command was lost: " + why);
+      return kExitExecFailed;
+  }
+}
+
+// One command, from the submit until it has ended or has stopped.
+class Execution {
+ public:
+  Execution(ClusterOptions options, pb::Spec spec)
+      : options_(std::move(options)), spec_(std::move(spec)), slurm_(options_.controller) {}
+
+  // Returns the exit code.
+  int Run(const std::string& payload, bool detach) {
+    absl::Status sent = Submit(payload);
+    if (sent.ok() && detach) sent = PrintNumber();
+    const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
+    if (code.ok()) return *code;
+    const int failed = ExecFailed(code.status());
+    if (batch_ != 0 && !has_ended_) Stop();
+    return failed;
+  }
+
+ private:
+  absl::Status Submit(const std::string& payload) {
+    auto cluster =
+        Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
+    if (!cluster.ok()) return cluster.status();
+    cluster_ = *std::move(cluster);
+    if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
+    // Without the reply to this request, the batch would stay open and could not be cancelled.
+    may_stop_ = false;
+    const auto writer = client::BatchWriter::Open(*cluster_, spec_);
+    may_stop_ = true;
+    if (!writer.ok()) return writer.status();
+    batch_ = (*writer)->batch();
+    (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
+    const absl::Status added = (*writer)->Add(payload);
+    return added.ok() ? (*writer)->Seal() : added;
+  }
+
+  // The caller may use the number at once, so the controller has to know it first.
+  absl::Status PrintNumber() {
+    absl::Status printed = client::AwaitKnown(*cluster_, batch_);
+    if (printed.ok()) printed = WriteStdout(absl::StrCat(batch_, "\n"));
+    return printed.ok() ? FlushStdout() : printed;
+  }
+
+  // Prints the output, and returns the exit code when the batch has ended. No second copy of the
+  // task runs then (R148), and the sink may delete the output when it needs space (R68).
+  absl::StatusOr<int> Wait() {
+    const auto output = Output::Open({});
+    if (!output.ok()) return output.status();
+    client::BatchFollower results(*cluster_, batch_,
+                                  {.on_still = std::bind_front(&Execution::OnStill, this),
+                                   .on_outage = std::bind_front(&Execution::OnOutage, this)},
+                                  {.is_new = true});
+    std::optional<client::Result> last;
+    while (true) {
+      absl::StatusOr<std::optional<client::Result>> next = results.Next(kExecWaitSlice);
+      if (!next.ok()) return next.status();
+      if (next->has_value()) {
+        has_ended_ = !last.emplace(**std::move(next)).part;
+        absl::Status printed = (*output)->Take(*last);
+        if (printed.ok()) printed = (*output)->Flush();
+        if (!printed.ok()) return printed;
+        continue;
+      }
+      const absl::StatusOr<std::optional<client::BatchEnd>> end = results.CheckEnd();
+      if (!end.ok()) return end.status();
+      if (!end->has_value()) {
+        if (absl::Status waits = OnLongWait(results); !waits.ok()) return waits;
+      } else if (has_ended_ && results.missing() == 0) {
+        return ExecCodeOf(*last);
+      } else if (!has_ended_ && (*end)->cancelled) {
+        Say(absl::StrCat("the command was cancelled (batch ", batch_, ")"));
+        Stop();
+        return kExitExecCancelled;
+      } else {
+        has_ended_ = true;
+        return absl::DataLossError(
+            absl::StrCat("the result of batch ", batch_,
+                         " is lost: data on the sink's disk is damaged. Run the command again"));
+      }
+    }
+  }
+
+  // A short command ends without the further connection that reports a shutdown. If both the
+  // controller and the sink are silent before it exists, the cluster is gone.
+  absl::Status OnLongWait(const client::BatchFollower& results) {
+    slurm_.Update();
+    const absl::Status listens = cluster_->Listen();
+    return absl::IsUnavailable(listens) && results.caught_up() ? absl::OkStatus() : listens;
+  }
+
+  void OnStill(const pb::BatchProgress& batch) {
+    if (batch.passing() || !reasons_.IsNew(batch.waiting())) return;
+    SayWaiting(batch_, WaitingInFleet(options_.controller, batch));
+  }
+
+  void OnOutage(const char* server, bool silent) const {
+    SayWaiting(batch_, client::OutageText(server, silent));
+  }
+
+  // Cancels the batch, and waits until every worker has confirmed. It prints only a failure.
+  void Stop() {
+    may_stop_ = false;
+    cluster_->SetPatience(client::Options().patience);
+    const Instant deadline =
+        Now() + Micros(static_cast<int64_t>(spec_.grace_us())) + kExecReceiptPatience;
+    absl::StatusOr<pb::CommandReply> reply = cluster_->Cancel(batch_);
+    if (absl::IsNotFound(reply.status()) && client::AwaitKnown(*cluster_, batch_).ok()) {
+      reply = cluster_->Cancel(batch_);
+    }
+    if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C ends the wait
+    for (client::EverLonger pause; reply.ok() && !reply->done() && Now() < deadline;) {
+      WaitFor(pause.Next());
+      reply = cluster_->Cancel(batch_);
+    }
+    if (absl::IsFailedPrecondition(reply.status())) return;  // the task has ended by itself
+    if (reply.ok() && reply->done()) {
+      Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch_));
+    } else if (!cluster_->ShutdownHeard()) {
+      Say(absl::StrCat("the command may still be running; to stop it: fanmill cancel ", batch_));
+    }
+  }
+
+  const ClusterOptions options_;
+  const pb::Spec spec_;
+  std::unique_ptr<client::Cluster> cluster_;
+  uint32_t batch_ = 0;      // 0: not opened yet
+  bool may_stop_ = true;    // a signal interrupts the calls that wait for the cluster
+  bool has_ended_ = false;  // the task
+  client::WaitingReasons reasons_;
+  SlurmNotices slurm_;
+};
+
+int Exec(const CommandLine& line, const ExecOptions& options) {
+  const absl::StatusOr<std::string> payload = ExecPayload(line.command);
+  if (!payload.ok()) return ExecFailed(payload.status());
+  absl::StatusOr<pb::Spec> spec = ExecSpec(options, line.command);
+  if (!spec.ok()) return ExecFailed(spec.status());
+  if (options.batch.dry_run) {
+    return PrintOut(ShellQuote(line.command) + "\n") == kExitOk ? kExitOk : kExitExecFailed;
+  }
+  WatchSignals();
+  // The process ends next, so it does not wait for the threads of its sockets.
+  static auto* const execution = new Execution(line.cluster, *std::move(spec));
+  return execution->Run(*payload, options.detach);
+}
+
+}  // namespace
+
+void AddExec(CommandSpec& app, CommandLine& line) {
+  auto options = std::make_shared<ExecOptions>();
+  CommandSpec* exec = app.AddSubcommand(kExecName, kAboutExec);
+  exec->footer = kExecFooter;
+  exec->AddOption(kCommandName, options->batch.command, "the program to run, and its arguments")
+      ->Usage("[--] COMMAND [ARGS...]");
+  exec->option_group = kExecutionOptions;
+  exec->AddFlag("--detach", options->detach,
+                "print the number of the batch, and do not wait for the command");
+  exec->AddFlag("--clean-env", options->clean_env,
+                "send only the variables of --env; every owner of the cluster's key can read the "
+                "variables that are sent");
+  options->batch.AddSettingsTo(*exec);
+  exec->FindOption("--dry-run")->text = "print the command, and run nothing";
+  exec->FindOption("--timeout")->text = "stop an attempt that takes longer, such as 30s or 10m";
+  exec->FindOption("--name")->Default("the command");
+  for (const char* name : {"--min-workers", "--start-timeout"}) {
+    exec->FindOption(name)->Group(kUnlisted);  // one task needs one worker
+  }
+  exec->run = [&line, options] { return Exec(line, *options); };
+}
+
+}  // namespace fanmill::cli

@@ -83,6 +83,10 @@ def operands(command):
     return ["09"] * len(re.findall(r" (?:BATCH|FILE|NAME)\b", usage))
 
 
+def usage_code(command):
+    return 125 if command == ["fanmill", "exec"] else 2
+
+
 def together(command):
     """The options of a command in lists of those that it accepts on one line."""
     lists = []
@@ -156,7 +160,7 @@ class HelpTest(unittest.TestCase):
                 for which in (0, -1):
                     done = run(*command, *typed(listed, which), *operands(command), UNKNOWN)
                     with self.subTest(command=command, options=typed(listed, which)):
-                        self.assertEqual(done.returncode, 2)
+                        self.assertEqual(done.returncode, usage_code(command))
                         self.assertIn("unknown option " + UNKNOWN + ";", done.stderr)
 
     def test_numbers_are_decimal(self):
@@ -164,7 +168,7 @@ class HelpTest(unittest.TestCase):
             for name in [names[-1] for names, value, _ in options(command) if value == "N"]:
                 done = run(*command, name, "0x10", *operands(command))
                 with self.subTest(command=command, option=name):
-                    self.assertEqual(done.returncode, 2)
+                    self.assertEqual(done.returncode, usage_code(command))
                     self.assertIn("'0x10' is not a number", done.stderr)
 
 

@@ -89,7 +89,7 @@ class ManPageTest(unittest.TestCase):
             with self.subTest(command=command):
                 self.assertEqual((done.returncode, done.stderr), (0, ""))
 
-    def test_pages_and_completions_are_installed(self):
+    def test_pages_completions_and_the_link_are_installed(self):
         with tempfile.TemporaryDirectory() as prefix:
             subprocess.run(["cmake", "--install", BUILD, "--prefix", prefix], check=True,
                            capture_output=True)
@@ -100,6 +100,7 @@ class ManPageTest(unittest.TestCase):
             self.assertEqual(len(os.listdir(share + "/man/man1")), len(commands()))
             for path in ("bash-completion/completions/fanmill", "zsh/site-functions/_fanmill"):
                 self.assertGreater(os.path.getsize(os.path.join(share, path)), 0, path)
+            self.assertEqual(os.readlink(prefix + "/bin/fanmill-cancel"), "fanmill")
 
 
 if __name__ == "__main__":

@@ -39,6 +39,9 @@ check "the demo runs" as_user fanmill demo
 # shellcheck disable=SC2016  # likewise
 check "a cluster runs" as_user sh -ec 'HOME=$(mktemp -d); fanmill up; fanmill submit --wait echo ::: 1; fanmill down
   rm -r "$HOME"'
+# shellcheck disable=SC2016  # likewise
+check "fanmill-cancel stops a command" as_user sh -ec 'HOME=$(mktemp -d); cd; fanmill up
+  fanmill-cancel "$(fanmill exec --detach sleep 600)"; fanmill down; rm -r "$HOME"'
 check "manual pages are compressed" gzip -t "$root"/usr/share/man/man1/fanmill*.1.gz
 check "all can read every file" test -z "$(find "$root" -path '*fanmill*' ! -type l ! -perm -o=r)"
 for file in copyright licences/cppzmq licences/libprotobuf; do

@@ -58,6 +58,8 @@ export HIDDEN="$folder"
 
 check "a cluster starts" "" fanmill up --workers 1 --slots 1 --address 127.0.0.1
 check "it runs a batch" "task 7" fanmill submit --wait echo task ::: 7
+check "fanmill-cancel stops a command" "is cancelled" \
+  "$folder/bin/fanmill-cancel" "$(fanmill exec --detach sleep 600)"
 check "install works while the programs run" "is ready" "$folder/install"
 check "a host joins" "node1: ready" fanmill add --ssh ssh-mock node1
 [ "$(readlink "/proc/$(worker_of node1)/ns/mnt")" != "$(readlink /proc/self/ns/mnt)" ] ||

@@ -1,0 +1,17 @@
+// Decides which variables of the caller a task of `fanmill exec` gets. The task lacks those that
+// describe the caller's machine or login, and the parts of make's flags that work only there. Pure.
+#ifndef FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
+#define FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace fanmill::cli {
+
+// Returns the entry NAME=VALUE as the task gets it, or nullopt if the task does not get it.
+std::optional<std::string> VariableForTask(std::string_view entry);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
