@@ -7,8 +7,9 @@ add_library(ventilator_core STATIC dispatcher.cc facts.cc mill.cc
             schedule/chunk_maker.cc schedule/feeder.cc
             intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc
             intake/refill.cc intake/room.cc intake/stored_values.cc intake/value_reads.cc
-            activity.cc progress.cc round_trips.cc visitors.cc)
-target_link_libraries(ventilator_core PUBLIC fanmill_core absl::flat_hash_map)
+            steering/holders.cc steering/steering.cc
+            activity.cc output_reads.cc progress.cc round_trips.cc visitors.cc)
+target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::flat_hash_map)
 
 add_executable(fanmill-ventilator main.cc)
 target_link_libraries(fanmill-ventilator PRIVATE ventilator_core fanmill_daemon fanmill_version)

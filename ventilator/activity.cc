@@ -2,18 +2,23 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
+
+#include "lib/command/values.h"
 
 namespace fanmill::ventilator {
 namespace {
 
 struct TaskInSlot {
   Instant since;
-  uint32_t worker;
+  const Lane* lane;
   uint32_t slot;
   uint32_t batch;
   uint64_t task;
+  uint32_t attempt;
 };
 
 uint64_t AgeUs(Instant now, const TaskInSlot& task) {
@@ -21,15 +26,12 @@ uint64_t AgeUs(Instant now, const TaskInSlot& task) {
 }
 
 // Appends the tasks of the lane's last report, unless they are known to have ended.
-void AddTasksOf(const Lane& lane, std::vector<TaskInSlot>& tasks) {
+void AddTasksOf(const Lane& lane, uint32_t only_batch, std::vector<TaskInSlot>& tasks) {
   for (const Lane::Running& running : lane.running) {
-    const auto found = lane.chunks.find(running.chunk);
-    if (found == lane.chunks.end()) continue;
-    const Chunk& chunk = found->second;
-    const bool is_held = running.index < chunk.tasks.size() && !chunk.gone.Contains(running.index);
-    if (chunk.finished || !is_held) continue;
-    tasks.push_back(
-        {running.since, lane.number, running.slot, chunk.batch, chunk.tasks[running.index]});
+    const Chunk* chunk = lane.ChunkOf(running);
+    if (chunk == nullptr || (only_batch != 0 && chunk->batch != only_batch)) continue;
+    tasks.push_back({running.since, &lane, running.slot, chunk->batch, chunk->tasks[running.index],
+                     chunk->attempt(running.index)});
   }
 }
 
@@ -43,43 +45,69 @@ uint64_t SlotsFor(Instant now, const Mill& mill, const Lanes& lanes, const Batch
   return slots;
 }
 
-void AddBatches(Instant now, const Mill& mill, const Lanes& lanes,
+void AddBusiest(Instant now, const Mill& mill, const Lanes& lanes, uint32_t only_batch,
                 const std::vector<TaskInSlot>& tasks, pb::ActivityReply& reply) {
-  std::map<uint32_t, pb::BatchActivity*> listed;
+  std::map<uint32_t, pb::BatchActivity> running;
   for (const auto& [id, batch] : mill.batches) {
-    if (!batch->life.IsRunning() || listed.size() == kActiveBatchesMax) continue;
-    pb::BatchActivity* activity = listed[id] = reply.add_batches();
-    activity->set_batch(id);
-    activity->set_slots(SlotsFor(now, mill, lanes, *batch));
+    if (batch->life.IsRunning() && (only_batch == 0 || id == only_batch)) running[id].set_batch(id);
   }
   for (const TaskInSlot& task : tasks) {
-    const auto found = listed.find(task.batch);
-    if (found == listed.end()) continue;
-    pb::BatchActivity& activity = *found->second;
+    const auto found = running.find(task.batch);
+    if (found == running.end()) continue;
+    pb::BatchActivity& activity = found->second;
     activity.set_busy(activity.busy() + 1);
     activity.set_running_us(activity.running_us() + AgeUs(now, task));
   }
+  std::vector<pb::BatchActivity*> order;
+  order.reserve(running.size());
+  for (auto& [id, activity] : running) order.push_back(&activity);
+  std::ranges::stable_sort(order, [](auto* a, auto* b) { return a->busy() > b->busy(); });
+  order.resize(std::min(order.size(), kActiveBatchesMax));
+  for (pb::BatchActivity* activity : order) {
+    activity->set_slots(SlotsFor(now, mill, lanes, *mill.Find(activity->batch())));
+    reply.add_batches()->Swap(activity);
+  }
 }
 
-void AddOldest(Instant now, const Mill& mill, std::vector<TaskInSlot> tasks,
+void AddFirstValues(const Batch& batch, uint64_t task, pb::ActiveTask& active) {
+  std::string digits;
+  const std::string_view payload = batch.blocks.Payload(task, digits);
+  std::vector<std::string_view> values;
+  if (batch.spec.packed()) values = UnpackValues(payload).value_or(values);
+  if (values.empty() && !payload.empty()) values.push_back(payload);
+  size_t room = kActiveValueBytesMax;
+  for (const std::string_view value : values) {
+    if (room > 0) active.add_values(std::string(value.substr(0, room)));
+    const size_t bytes = std::max<size_t>(value.size(), 1);
+    if (bytes > room) return active.set_values_cut(true);
+    room -= bytes;
+  }
+}
+
+void AddOldest(Instant now, const Mill& mill, bool describe, std::vector<TaskInSlot> tasks,
                pb::ActivityReply& reply) {
   const auto end = tasks.begin() + static_cast<ptrdiff_t>(std::min(tasks.size(), kActiveTasksMax));
   std::partial_sort(tasks.begin(), end, tasks.end(), [](const TaskInSlot& a, const TaskInSlot& b) {
-    return std::tie(a.since, a.worker, a.slot, a.task) <
-           std::tie(b.since, b.worker, b.slot, b.task);
+    return std::tie(a.since, a.lane->number, a.slot, a.task) <
+           std::tie(b.since, b.lane->number, b.slot, b.task);
   });
+  reply.set_tasks_omitted(static_cast<uint64_t>(tasks.end() - end));
   tasks.erase(end, tasks.end());
   for (const TaskInSlot& task : tasks) {
     pb::ActiveTask& active = *reply.add_tasks();
     active.set_batch(task.batch);
     active.set_task(task.task);
-    active.set_worker(task.worker);
+    active.set_worker(task.lane->number);
     active.set_slot(task.slot);
     active.set_age_us(AgeUs(now, task));
-    const auto batch = mill.batches.find(task.batch);
-    if (batch == mill.batches.end() || !batch->second->life.live()) continue;
-    const PayloadBlocks& blocks = batch->second->blocks;
-    if (task.task < blocks.size()) active.set_expected_us(blocks.CostUs(task.task));
+    const Batch& batch = *mill.Find(task.batch);         // Only live batches have chunks.
+    const bool is_known = task.task < batch.accepted();  // R113
+    if (is_known) active.set_expected_us(batch.blocks.CostUs(task.task));
+    if (!describe) continue;
+    active.set_attempt(task.attempt);
+    active.set_number(batch.numbers.NumberOf(task.task));
+    active.set_host(task.lane->host);
+    if (is_known) AddFirstValues(batch, task.task, active);
   }
 }
 
@@ -93,14 +121,19 @@ pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
   std::vector<TaskInSlot> tasks;
   for (const auto& [token, lane] : lanes.all()) {
     if (!lane.ready) continue;
-    AddTasksOf(lane, tasks);
+    AddTasksOf(lane, request.batch(), tasks);
     pb::WorkerActivity& worker = *reply.add_workers();
     worker.set_number(lane.number);
     // The report lacks the tasks that began after it.
     worker.set_busy(static_cast<uint32_t>(std::min<uint64_t>(lane.slots, lane.unfinished)));
   }
-  AddBatches(now, mill, lanes, tasks, reply);
-  AddOldest(now, mill, std::move(tasks), reply);
+  AddBusiest(now, mill, lanes, request.batch(), tasks, reply);
+  if (request.has_tasks()) {
+    RangeSet wanted;
+    RangeSet::Unpack(request.tasks(), UINT64_MAX, &wanted);
+    std::erase_if(tasks, [&wanted](const TaskInSlot& task) { return !wanted.Contains(task.task); });
+  }
+  AddOldest(now, mill, request.describe(), std::move(tasks), reply);
   return envelope;
 }
 

@@ -12,6 +12,7 @@ namespace fanmill::ventilator {
 
 inline constexpr size_t kActiveBatchesMax = 16;
 inline constexpr size_t kActiveTasksMax = 4096;
+inline constexpr size_t kActiveValueBytesMax = 200;  // of one task; an empty value counts as 1
 
 pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
                             const pb::ActivityRequest& request);

@@ -146,6 +146,8 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   batch->Close(closed);
   lanes_.Forget(closed.batch());
   facts_.Forget(closed.batch());
+  steering_.HaltIfDue(now, *batch, outbox);  // Its last tasks may have met the condition.
+  if (mill_.stopped.Contains(batch->id)) steering_.ListStopped(outbox);
   intake_.WriteClosed(closed, outbox);
   mill_.member.News(now);
   mill_.feed_all = true;
@@ -201,7 +203,10 @@ void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope,
     case pb::Envelope::kLeaseReport:
       if (!facts_.AllAnswered()) return mill_.Count("R56");
       round_trips_.OnReport(now, incarnation, envelope.lease_report());
-      return reports_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
+      reports_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
+      return steering_.OnReport(incarnation, envelope.lease_report(), outbox);
+    case pb::Envelope::kPeeked:
+      return output_reads_.OnPeeked(incarnation, envelope.peeked(), outbox);
     case pb::Envelope::kFinished:
       return reports_.OnFinished(now, from, incarnation, envelope.finished());
     case pb::Envelope::kSpecRequest:
@@ -242,6 +247,10 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
     case pb::Envelope::kActivityRequest:  // R146
       return outbox.Send(
           from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
+    case pb::Envelope::kSteer:
+      return steering_.OnRequest(from, envelope.steer());
+    case pb::Envelope::kOutputRequest:
+      return output_reads_.OnRequest(now, from, envelope.output_request(), outbox);
     case pb::Envelope::kValuesRequest:
       return value_reads_.OnRequest(from, envelope.values_request(), outbox);
     default:
@@ -272,6 +281,7 @@ void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& 
   intake_.OnRecovered(now, page, outbox);
   if (!page.last) return;
   ForgetOldest(outbox);
+  steering_.ListStopped(outbox);
   facts_.AskAll();
   if (!facts_.AllAnswered()) {
     mill_.notices.push_back("read " + CountText(mill_.batches.size(), "batch") +
@@ -306,6 +316,7 @@ void Dispatcher::OnStopAsked() {
 // What every step ends with.
 void Dispatcher::Settle(Instant now, Outbox& outbox) {
   if (intake_.recovered()) {
+    steering_.Settle(now, workers_may_return_, outbox);
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
       intake_.MoveFrontiers([&](const Batch& batch) { return feeder_.IdleSlots(now, batch); },

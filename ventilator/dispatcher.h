@@ -10,6 +10,8 @@
 //   Refill   what of the manifest must be in memory after a restart     R56
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
+//   Steering cancels of tasks, pauses and halts                         R154-R156
+//   OutputReads                the output of running tasks              R157
 //   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
 //   Visitors, RoundTrips       the probes of a doctor                   R137, R138
 //
@@ -31,8 +33,10 @@
 #include "ventilator/lanes/opening.h"
 #include "ventilator/mill.h"
 #include "ventilator/options.h"
+#include "ventilator/output_reads.h"
 #include "ventilator/round_trips.h"
 #include "ventilator/schedule/feeder.h"
+#include "ventilator/steering/steering.h"
 #include "ventilator/visitors.h"
 
 namespace fanmill {
@@ -87,6 +91,8 @@ class Dispatcher final : public Node {
   ventilator::Intake intake_{mill_, stored_};
   ventilator::Facts facts_{mill_, lanes_};
   ventilator::Feeder feeder_{mill_, lanes_, leases_};
+  ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_};
+  ventilator::OutputReads output_reads_{mill_, lanes_};
   ventilator::Refill refill_{mill_};
   ventilator::Visitors visitors_{mill_};
   ventilator::RoundTrips round_trips_{mill_, lanes_, leases_};

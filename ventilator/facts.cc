@@ -117,8 +117,10 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
   if (const auto page = asking_from_.find(batch.id); page != asking_from_.end()) {  // R75
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
   } else if (batch.life.live()) {
+    batch.waiting.FinaliseCancelled(kFinalisePerRequestMax);  // R154
+    const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;
     for (const auto& [task, failure] : batch.waiting.finalising()) {
-      if (facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;
+      if (!may_finalise || facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;
       *facts.add_finalise() = failure;
       ask.Add(task);
     }
@@ -165,6 +167,7 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
         mill_.Count("R75");
         asking_from_.erase(page);
         mill_.feed_all = true;
+        if (batch->waiting.AwaitsEnds()) mill_.facts_news = true;
       }
     }
     if (known.has_closed()) closed.push_back(known.closed());
@@ -189,7 +192,7 @@ void Facts::Learn(Instant now, Batch& batch, const pb::KnownFacts& known, uint64
     }
   }
   const size_t left = batch.waiting.finalising().size();
-  if (left > 0 && left < finalising) mill_.facts_news = true;  // R72
+  if (left < finalising && batch.waiting.AwaitsEnds()) mill_.facts_news = true;  // R72
   if (all_from < known.answered_through() && !known.has_closed()) {
     RangeSet endless;
     endless.Add(all_from, known.answered_through());
@@ -208,7 +211,7 @@ void Facts::DoAgain(Batch& batch, const RangeSet& tasks) {
   if (lost == 0) return;
   mill_.Count("R110", lost);
   mill_.lacks_bytes = true;
-  if (!batch.waiting.finalising().empty()) mill_.facts_news = true;  // R151
+  if (batch.waiting.AwaitsEnds()) mill_.facts_news = true;  // R151
   mill_.notices.push_back("the sink has lost the results of " + CountText(lost, "task") +
                           " of batch " + std::to_string(batch.id) + "; running them again");
 }

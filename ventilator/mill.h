@@ -37,11 +37,17 @@ struct Mill {
   bool feed_all = false;                   // something became available that any lane may take
   bool facts_news = false;                 // the sink should be told at once
   bool has_copies = false;                 // some batch may have copies of its tasks. R148
+  bool has_halts = false;                  // some batch may have a condition of --halt. R156
+  RangeSet stopped;                        // the batches that are paused or halted. R155
   std::vector<pb::ManifestRecord> blames;  // to be written. R54
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;
 
   Batch* Find(uint32_t batch) {
+    const auto found = batches.find(batch);
+    return found == batches.end() ? nullptr : found->second.get();
+  }
+  const Batch* Find(uint32_t batch) const {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();
   }

@@ -64,8 +64,39 @@ Reason WhyOpen(const Lanes& lanes, const Batch& batch) {
   return {};
 }
 
+bool TakesTasks(const Mill& mill, const Lane& lane) {
+  return lane.ready && !lane.draining && !mill.IsLeaving(lane.number);
+}
+
+// Returns a reason if no worker may get the batch's tasks. R94, R153
+Reason WhyNoWorker(const Mill& mill, const Lanes& lanes, const Batch& batch) {
+  bool has_old = false;
+  for (const auto& [token, lane] : lanes.all()) {
+    if (!TakesTasks(mill, lane)) continue;
+    const Suitability suits = Suits(lane.offer, batch.needs);
+    if (suits) return {};
+    has_old = has_old || suits.lack == Suitability::Lack::kRevision;
+  }
+  const std::string workers =
+      "waiting for workers with handler '" + Printable(batch.needs.handler, 64) + "': ";
+  return {pb::WAIT_NO_WORKER,
+          workers + (has_old ? "all that are ready are too old for fanmill retry; update one"
+                             : "none is ready; start one")};
+}
+
+Reason WhyStopped(const Batch& batch) {
+  if (batch.halt.reason.has_value()) {  // R156
+    return {pb::WAIT_ENDING, "--halt: " + batch.halt.reason->why() +
+                                 (batch.spec.halt().now() ? "; stopping the running tasks"
+                                                          : "; waiting for the running tasks")};
+  }
+  return {pb::WAIT_PAUSED,
+          "paused; to resume: fanmill resume " + std::to_string(batch.id)};  // R155
+}
+
 // Why none of its tasks is handed out or ends. Why it does not start is the controller's to say.
 Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
+  if (batch.life.IsStopped()) return WhyStopped(batch);
   if (!batch.life.started()) return {};
   if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
       mill.sink_room == 0) {  // R65
@@ -80,15 +111,8 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.states.held() > 0) return WhySilent(lanes, batch);
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return {pb::WAIT_SHUTDOWN, kShuttingDown};
-  const auto offering = std::ranges::count_if(lanes.all(), [&](const auto& entry) {
-    const Lane& lane = entry.second;
-    return lane.ready && !lane.draining && !mill.IsLeaving(lane.number) &&
-           Suits(lane.offer, batch.needs);
-  });
-  if (offering == 0 && (batch.HasWork() || batch.AwaitsFrontier())) {  // R94
-    return {pb::WAIT_NO_WORKER, "waiting for workers with handler '" +
-                                    Printable(batch.needs.handler, 64) +
-                                    "': none is ready; start one"};
+  if (batch.HasWork() || batch.AwaitsFrontier()) {
+    if (Reason why = WhyNoWorker(mill, lanes, batch); !why.text.empty()) return why;
   }
   if (batch.IsBackingOff()) return {pb::WAIT_BACK_OFF, BackingOff(now, batch.waiting.back_off())};
   if (batch.waiting.resting() > 0) {
@@ -143,12 +167,21 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_retried(batch.states.retried());
   progress.set_age_us(static_cast<uint64_t>((now - batch.opened).count()));
   progress.set_name(batch.spec.name());
+  progress.set_owner(batch.spec.owner());
+  progress.set_submitted_unix_us(batch.spec.submitted_unix_us());
+  progress.set_retry_of(batch.spec.retry_of());
+  progress.set_revision(batch.needs.revision);
+  progress.set_paused(batch.life.paused() && batch.life.live());
+  if (batch.halt.reason.has_value()) *progress.mutable_halted() = *batch.halt.reason;
+  progress.set_wants_cancel(batch.halt.wants_cancel && batch.life.live());
   progress.set_cancelled_tasks(batch.states.cancelled());
   progress.set_ended_through(batch.states.ended_through());
   const bool disk_catches_up =
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();
   const bool more_may_come = IsHungry(batch) && !batch.life.deserted();
-  progress.set_passing(batch.IsBackingOff() || disk_catches_up || more_may_come);
+  progress.set_passing(batch.life.IsStopped()
+                           ? batch.life.halted()
+                           : batch.IsBackingOff() || disk_catches_up || more_may_come);
   const Reason why = WaitingFor(now, mill, lanes, room, batch);
   progress.set_waiting(why.text);
   progress.set_wait_kind(why.kind);  // R152

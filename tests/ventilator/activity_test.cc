@@ -1,14 +1,16 @@
 // What the ventilator replies to a client that asks what the workers are running.
 #include "ventilator/activity.h"
 
-#include "tests/ventilator/rig.h"
+#include "lib/command/values.h"
+#include "tests/ventilator/steering_rig.h"
 
 namespace fanmill {
 namespace {
 
-pb::ActivityReply AskActivity(Rig& rig) {
+pb::ActivityReply AskActivity(Rig& rig, pb::ActivityRequest request = {}) {
+  request.set_request(42);
   rig.Say(rig.client, pb::CLIENT, 1,
-          [](pb::Envelope& e) { e.mutable_activity_request()->set_request(42); });
+          [&](pb::Envelope& e) { *e.mutable_activity_request() = request; });
   const auto replies = rig.Sent(pb::Envelope::kActivityReply);
   EXPECT_EQ(replies.size(), 1u);
   return replies.empty() ? pb::ActivityReply() : replies[0].activity_reply();
@@ -131,6 +133,60 @@ TEST(Activity, CountsTheTasksBeyondTheLimitOfItsList) {  // R146
   EXPECT_EQ(reply.batches(0).busy(), kSlots + 1);
   ASSERT_EQ(reply.tasks().size(), static_cast<int>(kSlots));
   EXPECT_EQ(reply.tasks(0).slot(), kSlots);
+  EXPECT_EQ(reply.tasks_omitted(), 1u);
+}
+
+TEST(Activity, ListsTheBusiestBatchFirstOrOnlyTheNamedOne) {  // R146
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 3);
+  const uint32_t small = rig.Batch(1);
+  const uint32_t large = rig.Batch(2);
+  ReportAllRunning(rig, 1, rig.Chunks());
+  EXPECT_EQ(AskActivity(rig).batches(0).batch(), large);
+  pb::ActivityRequest request;
+  request.set_batch(small);
+  pb::ActivityReply reply = AskActivity(rig, request);
+  ASSERT_EQ(reply.batches_size(), 1);
+  ASSERT_EQ(reply.tasks_size(), 1);
+  EXPECT_EQ(reply.tasks(0).batch(), small);
+  request.set_batch(large);
+  *request.mutable_tasks() = RangeOf(1, 9);
+  reply = AskActivity(rig, request);
+  EXPECT_EQ(reply.batches(0).busy(), 2u);
+  ASSERT_EQ(reply.tasks_size(), 1);
+  EXPECT_EQ(reply.tasks(0).task(), 1u);
+}
+
+TEST(Activity, DescribesTasksWithTheirNumbersAndFirstValues) {  // R146, R158
+  Rig rig;
+  rig.Tell();
+  rig.hosts[1] = "h1";
+  rig.Ready(1, 2);
+  pb::Spec spec = SteeringRig::ExecSpec();
+  spec.set_packed(true);
+  *spec.mutable_numbers() = RangeOf(17, 19);
+  const uint32_t batch = rig.Open(spec);
+  std::vector<std::string> payloads(2);
+  for (std::string& payload : payloads) PackValue("a", payload);
+  PackValue(std::string(ventilator::kActiveValueBytesMax - 1, 'b'), payloads[0]);
+  PackValue(std::string(ventilator::kActiveValueBytesMax, 'b'), payloads[1]);
+  rig.AppendPayloads(batch, 0, payloads);
+  rig.StartBatch(batch);
+  ReportAllRunning(rig, 1, rig.Chunks());
+  EXPECT_EQ(AskActivity(rig).tasks(0).values_size(), 0);
+  pb::ActivityRequest request;
+  request.set_describe(true);
+  const pb::ActivityReply reply = AskActivity(rig, request);
+  ASSERT_EQ(reply.tasks_size(), 2);
+  for (const pb::ActiveTask& task : reply.tasks()) {
+    EXPECT_EQ(task.number(), 17 + task.task());
+    EXPECT_EQ(task.attempt(), 1u);
+    EXPECT_EQ(task.host(), "h1");
+    ASSERT_EQ(task.values_size(), 2);
+    EXPECT_EQ(task.values(1).size(), ventilator::kActiveValueBytesMax - 1);
+    EXPECT_EQ(task.values_cut(), task.task() == 1);
+  }
 }
 
 }  // namespace

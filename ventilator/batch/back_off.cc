@@ -35,6 +35,12 @@ bool BackOff::Remove(uint64_t task) {
   return true;
 }
 
+void BackOff::Remove(uint64_t begin, uint64_t end) {
+  for (auto at = due_of_.lower_bound(begin); at != due_of_.end() && at->first < end;) {
+    Remove((at++)->first);
+  }
+}
+
 std::optional<uint64_t> BackOff::TakeDue(Instant now) {
   if (now < due()) return std::nullopt;
   return TakeFirst();

@@ -26,6 +26,7 @@ class BackOff {
   // there is no delay, or another one where too many wait. REQUIRES: it does not wait.
   std::optional<uint64_t> Add(Instant now, uint64_t task, uint64_t failures);
   bool Remove(uint64_t task);  // false: it did not wait
+  void Remove(uint64_t begin, uint64_t end);
   // One whose time has come; it waits no longer.
   std::optional<uint64_t> TakeDue(Instant now);
   void Clear();

@@ -18,14 +18,21 @@ void ForgetEnded(Batch& batch, uint64_t task) {
   batch.troubles.Forget(task);
 }
 
+uint64_t TasksMax(const pb::Spec& spec) {
+  RangeSet listed;
+  RangeSet::Unpack(spec.numbers(), UINT64_MAX, &listed);
+  return listed.empty() ? kTasksPerBatchMax : listed.size();
+}
+
 }  // namespace
 
 Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions& options,
              Instant now, const ReadyHosts& ready)
     : id(number),
       spec(open.spec()),
+      tasks_max(TasksMax(spec)),
       opened(now),
-      blocks(spec.handler() == "sleep", spec.expected_us()),
+      blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
       troubles(spec, options.epoch),
       hosts(ready, needs),
       fresh(life, blocks, states, options.values_may_change || spec.no_rerun()),
@@ -53,14 +60,17 @@ void Batch::Close(const pb::BatchClosed& closed) {
 
 void Batch::RestBelowFrontier() {
   fresh.SkipToFrontier();
-  if (!life.live() || fresh.next() == 0) return;
-  waiting.RestBelow(fresh.next());
-  copies.Suspect(0, fresh.next());
+  if (!life.live()) return;
+  if (fresh.next() > 0) {
+    waiting.RestBelow(fresh.next());
+    copies.Suspect(0, fresh.next());
+  }
+  waiting.PlaceCancelled(states.cancels().tasks());
+  fresh.PassCancelled();
 }
 
 bool Batch::Rewind() {  // R151
-  const bool may_have_started =
-      states.held() > 0 || waiting.resting() > 0 || !waiting.finalising().empty();
+  const bool may_have_started = states.held() > 0 || waiting.resting() > 0 || waiting.AwaitsEnds();
   const uint64_t first = states.ended_through();
   if (!spec.no_rerun() || may_have_started || fresh.allowed() <= first) return false;
   waiting.ClearAgain();
@@ -72,12 +82,12 @@ bool Batch::Rewind() {  // R151
 // ---- handing out --------------------------------------------------------------------------------
 
 bool Batch::HasWork() const {
-  if (!life.IsRunning() || copies.AwaitsSink()) return false;
+  if (!life.HandsOut() || copies.AwaitsSink()) return false;
   return waiting.HasWork() || fresh.HasWork();
 }
 
 bool Batch::AwaitsFrontier() const {
-  return life.IsRunning() && spec.no_rerun() && fresh.allowed() <= fresh.next() &&
+  return life.HandsOut() && spec.no_rerun() && fresh.allowed() <= fresh.next() &&
          fresh.next() < life.durable();
 }
 
@@ -109,6 +119,12 @@ void Batch::EndFailed(uint64_t task) {
   states.PassEnded();
 }
 
+void Batch::CancelTasks(const RangeSet& tasks) {
+  states.Cancel(tasks);
+  waiting.PlaceCancelled(states.WithoutHeld(states.WithoutEnded(tasks)));
+  fresh.PassCancelled();
+}
+
 uint64_t Batch::TakeBack(const RangeSet& tasks) {
   const uint64_t before = states.terminal();
   if (!life.live() || before == 0) return 0;
@@ -120,7 +136,9 @@ uint64_t Batch::TakeBack(const RangeSet& tasks) {
       for (const LookAhead::Entry& entry : ahead.entries()) {
         if (states.IsFree(entry.task)) waiting.PlaceAgain(entry.task);
       }
-      if (task < fresh.next()) waiting.PlaceStarted(task, "the sink has lost its result");
+      if (task < fresh.next() || states.cancels().Contains(task)) {
+        waiting.PlaceStarted(task, "the sink has lost its result");
+      }
     }
   }
   return before - states.terminal();
@@ -187,6 +205,7 @@ void Batch::CheckInvariants() const {
   for (uint64_t task = 0; task < accepted(); ++task) {
     places[task] += states.IsTerminal(task) + states.IsHeld(task) + waiting.CountPlaces(task);
     FANMILL_CHECK(places[task] <= 1, "a task is in one place");
+    FANMILL_CHECK(places[task] == 1 || !states.cancels().Contains(task));
   }
   for (const LookAhead::Entry& entry : fresh.ahead().entries()) {
     if (places[entry.task] == 0) places[entry.task] = 1;

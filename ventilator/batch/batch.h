@@ -4,21 +4,25 @@
 //   fresh -> held -> terminal
 //              | ^
 //              v |
-//            again | alone | backing off | resting | finalising
+//            again | alone | backing off | resting | cancelled | finalising
 //
 // fresh: never handed out (from the frontier on, or in the look-ahead). held: in one chunk that
 // counts. again: to be handed out once more. alone: likewise, but with nothing beside it (R54).
 // backing off: failed, and its time to be tried again has not come (R108).
 // resting: may be with a worker that has not come back since this ventilator's restart (R56).
-// finalising: out of attempts, the sink is asked to write FINAL_FAILED (R62).
+// cancelled: by a user, also if it was fresh; it waits for its turn to be finalising (R154).
+// finalising: out of attempts or cancelled, the sink is asked to write FINAL_FAILED (R62).
 // Memory: three bitmaps, a frontier, ranges; entries only for exceptions.
 #ifndef FANMILL_VENTILATOR_BATCH_BATCH_H_
 #define FANMILL_VENTILATOR_BATCH_BATCH_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "lib/core/limits.h"
+#include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/task_costs.h"
 #include "ventilator/batch/waiting_tasks.h"
@@ -42,6 +46,13 @@ inline bool MayLeaveCopy(Loss loss) {
   return loss == Loss::kLost || loss == Loss::kSilent || loss == Loss::kBlamed;
 }
 
+// The course of --halt in a batch. R156
+struct HaltState {
+  std::optional<pb::Halted> reason;
+  bool is_durable = false;
+  bool wants_cancel = false;
+};
+
 struct Batch {
   // `ready` outlives it.
   Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions& options, Instant now,
@@ -52,9 +63,14 @@ struct Batch {
   void Cancel();                              // R92: nothing of it is held or handed out any more
   void Close(const pb::BatchClosed& closed);  // R73, R74: memory is freed
   void RestBelowFrontier();                   // R56: once the manifest was read
+  void Halt(const pb::Halted& reason) {
+    life.Halt();
+    halt.reason = reason;
+  }
   // If no task without an end can have started, makes all of them fresh again, takes the frontier
   // back to the first one, and returns true. A restart then loses none of them. R151
   bool Rewind();
+  bool HasNumbers() const { return !spec.numbers().step().empty(); }  // R158
   uint64_t accepted() const { return blocks.size(); }
   bool HasAllEnds() const { return life.sealed() && states.ended_through() >= accepted(); }
 
@@ -67,14 +83,15 @@ struct Batch {
   // Tasks that wait to be handed out, those included that were accepted and may not be yet.
   uint64_t Left() const { return fresh.size() + waiting.again().size(); }
   // All that is left to hand out waits to be tried again.
-  bool IsBackingOff() const {
-    return life.IsRunning() && !HasWork() && !waiting.back_off().empty();
-  }
+  bool IsBackingOff() const { return life.HandsOut() && !HasWork() && !waiting.back_off().empty(); }
 
   // ---- what became of its tasks ---------------------------------------------------------------
   void OnFinished(Instant now, const std::string& host, const pb::Finished& finished);
   void EndOk(uint64_t begin, uint64_t end);  // whatever state they were in
   void EndFailed(uint64_t task);             // FINAL_FAILED is durable. R72
+  // None of the tasks is handed out again. A chunk keeps its task until the worker returns it.
+  // REQUIRES: the batch is live, and the tasks and their cancel are durable. R154
+  void CancelTasks(const RangeSet& tasks);
   // Of these the sink knows no end. Returns how many had one here: they are done again, as if they
   // had never run. R110
   uint64_t TakeBack(const RangeSet& tasks);
@@ -90,10 +107,16 @@ struct Batch {
 
   const uint32_t id;
   const pb::Spec spec;
-  const Needs needs{spec.handler()};
+  const Needs needs{spec.handler(), HasNumbers() ? kRevisionSteering : 0};
+  const TaskNumbers numbers{spec.numbers()};
+  const uint64_t tasks_max;  // The spec's `numbers` may lower the general limit. R158
   const Instant opened;
   std::pair<Instant, uint64_t> last_turn{opened, 0};  // The time and the id of its last chunk.
+  // No task is finalised before the controller has answered this heartbeat, because the reply may
+  // show that the batch is cancelled.
+  uint64_t awaited_heartbeat = 0;
   BatchLife life;
+  HaltState halt;
   PayloadBlocks blocks;
   Troubles troubles;
   HostRecord hosts;

@@ -30,6 +30,7 @@ class Copies {
   // Returns the chunk of a copy that was handed out after this attempt had started, or 0.
   uint64_t ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const;
 
+  const RangeSet& suspects() const { return suspects_; }
   Stage stage() const { return stage_; }
   void set_stage(Stage stage) { stage_ = stage; }
 

@@ -64,6 +64,11 @@ class FreshTasks {
   void RecoverFrontier(uint64_t below) { allowed_ = below; }
   void SkipToFrontier() { next_ = std::min(allowed_, life_.durable()); }  // R56
   void RewindTo(uint64_t task) { next_ = allowed_ = task; }
+  // Moves past the cancelled tasks that come next. They need no frontier, for they never start.
+  void PassCancelled() {
+    next_ = states_.cancels().Pass(next_);
+    SetFrontier(next_);
+  }
   uint64_t next() const { return next_; }
   uint64_t allowed() const { return allowed_; }
   // Where what may be handed out ends.  R56, R113
@@ -85,6 +90,10 @@ class FreshTasks {
 
  private:
   void FillLookAhead();
+  void MoveTo(uint64_t next) {
+    next_ = next;
+    PassCancelled();
+  }
 
   const BatchLife& life_;
   const PayloadBlocks& blocks_;

@@ -1,5 +1,5 @@
 // BatchLife: how far a batch has come. It accepts tasks until it is sealed, and hands them out from
-// its start until it is cancelled or closed.
+// its start until it is halted, cancelled or closed, except while it is paused.
 #ifndef FANMILL_VENTILATOR_BATCH_LIFE_H_
 #define FANMILL_VENTILATOR_BATCH_LIFE_H_
 
@@ -13,6 +13,11 @@ class BatchLife {
   void MakeDurable(uint64_t tasks) { durable_ = std::max(durable_, tasks); }
   void Seal() { sealed_ = true; }
   void Start() { started_ = true; }
+  void SetPaused(bool paused) {  // R155
+    paused_ = paused;
+    resumed_ = !paused;
+  }
+  void Halt() { halted_ = true; }  // R156
   void Cancel() { cancelled_ = true; }
   void Close(bool cancelled) {
     closed_ = true;
@@ -24,17 +29,22 @@ class BatchLife {
   uint64_t durable() const { return durable_; }
   bool sealed() const { return sealed_; }
   bool started() const { return started_; }
+  bool paused() const { return paused_; }
+  bool resumed() const { return resumed_; }
+  bool halted() const { return halted_; }
   bool cancelled() const { return cancelled_; }
   bool closed() const { return closed_; }
   bool settled() const { return settled_; }
   bool deserted() const { return deserted_; }
   bool live() const { return !closed_ && !cancelled_; }
   bool IsRunning() const { return live() && started_; }
+  bool IsStopped() const { return paused_ || halted_; }  // No task may start.
+  bool HandsOut() const { return IsRunning() && !IsStopped(); }
 
  private:
   uint64_t durable_ = 0;
   bool sealed_ = false, started_ = false, cancelled_ = false, closed_ = false, settled_ = false;
-  bool deserted_ = false;
+  bool deserted_ = false, paused_ = false, resumed_ = false, halted_ = false;
 };
 
 }  // namespace fanmill::ventilator

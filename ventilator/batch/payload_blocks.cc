@@ -5,11 +5,11 @@
 #include <limits>
 
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 
 namespace fanmill::ventilator {
 namespace {
 
-constexpr uint64_t kCostMax = std::numeric_limits<uint32_t>::max();
 constexpr uint64_t kSumMax =
     std::numeric_limits<int64_t>::max();  // a signed sum elsewhere holds it
 
@@ -17,17 +17,17 @@ uint64_t Saturated(unsigned __int128 sum) {
   return static_cast<uint64_t>(std::min<unsigned __int128>(sum, kSumMax));
 }
 
-uint32_t SleepCost(std::string_view payload) {
+uint64_t SleepCost(std::string_view payload) {
   uint64_t cost = 0;
   const char* const end = payload.data() + payload.size();
   const auto [rest, error] = std::from_chars(payload.data(), end, cost);
   const bool number = error == std::errc() && rest == end;
-  return number ? static_cast<uint32_t>(std::min(cost, kCostMax)) : 0;
+  return number ? std::min(cost, kDurationMax) : 0;
 }
 
 uint64_t ValueCost(int64_t start, int64_t step, uint64_t task) {
   const auto value = static_cast<__int128>(start) + static_cast<__int128>(step) * task;
-  return static_cast<uint64_t>(std::clamp<__int128>(value, 0, kCostMax));
+  return static_cast<uint64_t>(std::clamp<__int128>(value, 0, kDurationMax));
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ uint64_t ValueCost(int64_t start, int64_t step, uint64_t task) {
 void PayloadBlocks::Block::Empty() {
   std::string().swap(payloads);
   std::vector<uint32_t>().swap(offsets);
-  std::vector<uint32_t>().swap(costs);
+  std::vector<uint64_t>().swap(costs);
 }
 
 void PayloadBlocks::Append(const pb::AppendTasks& append, uint64_t row) {
@@ -70,7 +70,7 @@ void PayloadBlocks::Refill(uint64_t row, const pb::AppendTasks& append) {
 
 void PayloadBlocks::Add(Block block) {
   declared_us_ = std::min(kSumMax, declared_us_ + DeclaredSum(block));
-  if (!block.costs.empty() || (sleeps_ && block.step != 0) ||
+  if (!block.costs.empty() || (block.sleeps && block.step != 0) ||
       (!blocks_.empty() && blocks_.back().cost_us != block.cost_us)) {
     costs_vary_ = true;
   }
@@ -117,6 +117,7 @@ void PayloadBlocks::Declare(const pb::AppendTasks& append, Block& block) const {
                         .substr(block.offsets[i], block.offsets[i + 1] - block.offsets[i])));
     }
   } else if (sleeps_ && block.kind == Kind::kRange) {
+    block.sleeps = true;
     block.cost_us = ValueCost(block.start, block.step, block.first);
   }
   if (block.costs.empty() ||
@@ -124,17 +125,17 @@ void PayloadBlocks::Declare(const pb::AppendTasks& append, Block& block) const {
     return;
   }
   block.cost_us = block.costs.front();
-  std::vector<uint32_t>().swap(block.costs);
+  std::vector<uint64_t>().swap(block.costs);
 }
 
 uint64_t PayloadBlocks::DeclaredSum(const Block& block) const {
-  if (!block.costs.empty()) {
-    uint64_t sum = 0;
-    for (const uint32_t cost : block.costs) sum += cost;
-    return sum;
-  }
   using Wide = unsigned __int128;
-  if (!sleeps_ || block.kind != Kind::kRange || block.step == 0) {
+  if (!block.costs.empty()) {
+    Wide sum = 0;
+    for (const uint64_t cost : block.costs) sum += cost;
+    return Saturated(sum);
+  }
+  if (!block.sleeps || block.step == 0) {
     return Saturated(Wide{block.cost_us} * block.count);
   }
   // An arithmetic series; values below 0 cost nothing, which its ends show well enough.
@@ -144,7 +145,7 @@ uint64_t PayloadBlocks::DeclaredSum(const Block& block) const {
 
 bool PayloadBlocks::Alike(const Block& a, const Block& b) {
   return a.row == 0 && b.row == 0 && a.kind == b.kind && a.start == b.start && a.step == b.step &&
-         (a.cost_us == b.cost_us || a.step != 0);
+         a.sleeps == b.sleeps && (a.sleeps || a.cost_us == b.cost_us);
 }
 
 uint64_t PayloadBlocks::IndexOf(uint64_t task) const {
@@ -157,10 +158,15 @@ uint64_t PayloadBlocks::IndexOf(uint64_t task) const {
   return last_;
 }
 
-uint64_t PayloadBlocks::CostUs(uint64_t task) const {
+uint64_t PayloadBlocks::expected_us() const {
+  using Wide = unsigned __int128;
+  return only_rank_ ? Saturated(Wide{expected_us_} * size_) : declared_us_;
+}
+
+uint64_t PayloadBlocks::Rank(uint64_t task) const {
   const Block& block = At(task);
   if (!block.costs.empty()) return block.costs[task - block.first];
-  if (sleeps_ && block.kind == Kind::kRange) return ValueCost(block.start, block.step, task);
+  if (block.sleeps) return ValueCost(block.start, block.step, task);
   return block.cost_us;
 }
 
@@ -168,6 +174,17 @@ uint32_t PayloadBlocks::PayloadSize(uint64_t task) const {
   const Block& block = At(task);
   if (block.offsets.empty()) return 0;
   return block.offsets[task - block.first + 1] - block.offsets[task - block.first];
+}
+
+std::string_view PayloadBlocks::Payload(uint64_t task, std::string& digits) const {
+  const Block& block = At(task);
+  if (block.kind == Kind::kRange) {
+    digits = std::to_string(block.start + static_cast<int64_t>(task) * block.step);
+    return digits;
+  }
+  if (block.offsets.empty()) return {};
+  return std::string_view(block.payloads)
+      .substr(block.offsets[task - block.first], PayloadSize(task));
 }
 
 bool PayloadBlocks::SameKind(uint64_t a, uint64_t b) const {
@@ -184,7 +201,7 @@ uint64_t PayloadBlocks::KindEnd(uint64_t task, uint64_t end) const {
 
 void PayloadBlocks::FillAll(const TaskList& tasks, pb::TaskChunk& chunk) const {
   auto& costs = *chunk.mutable_cost_us();  // R140
-  for (uint64_t i = 0; i < (costs_vary_ ? tasks.size() : 1); ++i) costs.Add(CostUs(tasks[i]));
+  for (uint64_t i = 0; i < (times_vary() ? tasks.size() : 1); ++i) costs.Add(CostUs(tasks[i]));
   if (std::ranges::adjacent_find(costs, std::ranges::not_equal_to{}) == costs.end()) {
     costs.Truncate(costs[0] == 0 ? 0 : 1);
   }

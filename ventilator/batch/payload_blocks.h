@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "proto/fanmill.pb.h"
@@ -16,7 +17,9 @@ class PayloadBlocks {
  public:
   // `sleeps`: a payload is the decimal number of microseconds, hence the task's declared cost.
   // `expected_us`: the declared cost of tasks that have none of their own; 0: none.
-  PayloadBlocks(bool sleeps, uint64_t expected_us) : sleeps_(sleeps), expected_us_(expected_us) {}
+  // `only_rank`: the costs in an append give the order of its tasks, and are no times. R140
+  PayloadBlocks(bool sleeps, uint64_t expected_us, bool only_rank = false)
+      : sleeps_(sleeps), only_rank_(only_rank), expected_us_(expected_us) {}
 
   // `row`: of the manifest, that has the same. REQUIRES: append.first() == size(), and its columns
   // agree with its count.
@@ -28,12 +31,17 @@ class PayloadBlocks {
   // What stands in a row, if its bytes are needed and not here.
   void Refill(uint64_t row, const pb::AppendTasks& append);
   uint64_t size() const { return size_; }
-  uint64_t bytes() const { return bytes_; }              // held in memory
-  uint64_t expected_us() const { return declared_us_; }  // sum of declared costs
+  uint64_t bytes() const { return bytes_; }  // held in memory
+  uint64_t expected_us() const;              // sum of declared costs
   // Whether two tasks may have different declared costs: only then is any order better.
   bool costs_vary() const { return costs_vary_; }
+  bool times_vary() const { return costs_vary_ && !only_rank_; }
 
-  uint64_t CostUs(uint64_t task) const;  // declared; 0: none
+  uint64_t Rank(uint64_t task) const;  // The task with the highest one goes first.
+  // Returns the declared run time, or 0.
+  uint64_t CostUs(uint64_t task) const { return only_rank_ ? expected_us_ : Rank(task); }
+  // Returns the task's bytes, which are empty while absent. It writes a range's value to `digits`.
+  std::string_view Payload(uint64_t task, std::string& digits) const;
   uint32_t PayloadSize(uint64_t task) const;
   // Whether one chunk can carry both: bytes, values of one range, or nothing.
   bool SameKind(uint64_t a, uint64_t b) const;
@@ -55,15 +63,16 @@ class PayloadBlocks {
     Kind kind = Kind::kNone;
     int64_t start = 0, step = 0;  // kRange
     uint64_t cost_us = 0;         // of each, when costs is empty
+    bool sleeps = false;          // kRange: the value of each task is its cost
     uint64_t row = 0;             // that has the last three as well; 0: there are none
     uint64_t open = 0;            // then: tasks not terminal
     std::string payloads;
     std::vector<uint32_t> offsets;  // count + 1 of them
-    std::vector<uint32_t> costs;
+    std::vector<uint64_t> costs;
     uint64_t end() const { return first + count; }
     void Empty();
     uint64_t bytes() const {
-      return payloads.size() + sizeof(uint32_t) * (offsets.size() + costs.size());
+      return payloads.size() + sizeof(uint32_t) * offsets.size() + sizeof(uint64_t) * costs.size();
     }
   };
   uint64_t IndexOf(uint64_t task) const;
@@ -75,6 +84,7 @@ class PayloadBlocks {
   static bool Alike(const Block& a, const Block& b);
 
   bool sleeps_;
+  bool only_rank_;
   uint64_t expected_us_;
   uint64_t size_ = 0;
   uint64_t bytes_ = 0;

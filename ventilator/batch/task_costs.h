@@ -32,7 +32,7 @@ class TaskCosts {
   }
   // Of `left` tasks: the sum in the look-ahead, and what is not there as if each took so long.
   double LeftNs(uint64_t left, uint64_t cost_ns) const {
-    const bool known = blocks_.costs_vary() && fresh_.FitsLookAhead();
+    const bool known = blocks_.times_vary() && fresh_.FitsLookAhead();
     const uint64_t others = left - (known ? fresh_.ahead().size() : 0);
     const double sum_ns = known ? static_cast<double>(fresh_.ahead().cost_us()) * 1000 : 0;
     return sum_ns + static_cast<double>(others) * static_cast<double>(cost_ns);

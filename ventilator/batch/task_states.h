@@ -1,5 +1,5 @@
-// TaskStates: marks the tasks of one batch that a chunk holds and those that have ended, and counts
-// their ends. It takes three bits for each task.
+// TaskStates: marks the tasks of one batch that a chunk holds, those that are cancelled and those
+// that have ended, and counts their ends. It takes three bits for each task.
 #ifndef FANMILL_VENTILATOR_BATCH_TASK_STATES_H_
 #define FANMILL_VENTILATOR_BATCH_TASK_STATES_H_
 
@@ -8,6 +8,7 @@
 
 #include "lib/core/bitmap.h"
 #include "proto/fanmill.pb.h"
+#include "ventilator/batch/cancels.h"
 
 namespace fanmill::ventilator {
 
@@ -15,10 +16,23 @@ class TaskStates {
  public:
   bool IsHeld(uint64_t task) const { return held_.Test(task); }
   bool IsTerminal(uint64_t task) const { return terminal_.Test(task); }
-  bool IsFree(uint64_t task) const { return !IsTerminal(task) && !IsHeld(task); }
-  // Returns the first task of [begin, end) that is held or terminal, or `end`.
+  bool IsFree(uint64_t task) const {
+    return !IsTerminal(task) && !IsHeld(task) && !cancels_.Contains(task);
+  }
+  // Returns the first task of [begin, end) that is not free, or `end`.
   uint64_t FreeEnd(uint64_t begin, uint64_t end) const {
-    return held_.FirstSet(begin, terminal_.FirstSet(begin, end));
+    return held_.FirstSet(begin, terminal_.FirstSet(begin, cancels_.First(begin, end)));
+  }
+  RangeSet WithoutEnded(const RangeSet& tasks) const { return Without(terminal_, tasks); }
+  RangeSet WithoutHeld(const RangeSet& tasks) const { return Without(held_, tasks); }
+
+  void Cancel(const RangeSet& tasks) {  // R154
+    for (const auto& [begin, end] : tasks.ranges()) {
+      cancels_.Add(begin, end);
+      for (uint64_t task = begin; (task = terminal_.FirstSet(task, end)) < end; ++task) {
+        cancels_.OnEnd(task, !failures_.Test(task));
+      }
+    }
   }
 
   void Hold(uint64_t task) { held_.Set(task); }
@@ -31,12 +45,14 @@ class TaskStates {
   bool EndOk(uint64_t task) {
     if (!terminal_.Set(task)) return false;
     ++ok_;
+    cancels_.OnEnd(task, true);
     return true;
   }
   bool EndFailed(uint64_t task, bool is_quarantined) {
     if (!terminal_.Set(task)) return false;
     ++failed_;
     failures_.Set(task);
+    cancels_.OnEnd(task, false);
     if (is_quarantined) ++lost_;
     return true;
   }
@@ -47,6 +63,7 @@ class TaskStates {
   bool TakeBack(uint64_t task) {
     if (!terminal_.Clear(task)) return false;
     --(failures_.Clear(task) ? failed_ : ok_);
+    cancels_.OnEndLost(task);
     ended_through_ = std::min(ended_through_, task);
     lost_ = std::min(lost_, failed_);
     return true;
@@ -54,6 +71,7 @@ class TaskStates {
   // Takes the sink's counts. `quarantined` tasks were still waiting for their end.
   void Close(const pb::BatchClosed& closed, uint64_t tasks, uint64_t quarantined) {
     terminal_ = failures_ = {};
+    cancels_.OnClose();
     ok_ = closed.ok();
     failed_ = closed.failed();
     lost_ = std::min(lost_ + quarantined, failed_);
@@ -70,8 +88,22 @@ class TaskStates {
   uint64_t cancelled() const { return cancelled_; }
   uint64_t retried() const { return retried_; }
   uint64_t ended_through() const { return ended_through_; }  // every task below it has ended
+  const Cancels& cancels() const { return cancels_; }
 
  private:
+  static RangeSet Without(const Bitmap& bits, const RangeSet& tasks) {
+    RangeSet rest;
+    for (const auto& [begin, end] : tasks.ranges()) {
+      for (uint64_t first = begin; first < end;) {
+        const uint64_t marked = bits.FirstSet(first, end);
+        rest.Add(first, marked);
+        for (first = marked; first < end && bits.Test(first);) ++first;
+      }
+    }
+    return rest;
+  }
+
+  Cancels cancels_;
   Bitmap held_;
   Bitmap terminal_;
   Bitmap failures_;  // of these, FINAL_FAILED

@@ -1,5 +1,6 @@
 #include "ventilator/batch/waiting_tasks.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "lib/core/limits.h"
@@ -16,7 +17,9 @@ WaitingTasks::WaitingTasks(uint32_t batch, const pb::Spec& spec, uint64_t seed, 
       back_off_(spec, seed) {}
 
 void WaitingTasks::Place(uint64_t task) {
-  if (const auto verdict = troubles_.Verdict(batch_, task)) {
+  if (states_.cancels().Contains(task)) {
+    cancelled_.Add(task);
+  } else if (const auto verdict = troubles_.Verdict(batch_, task)) {
     finalising_[task] = *verdict;
   } else if (troubles_.RunsAlone(task)) {
     alone_.Add(task);
@@ -31,8 +34,34 @@ void WaitingTasks::PlaceStarted(uint64_t task, const char* cause) {
 }
 
 void WaitingTasks::PlaceFailed(Instant now, uint64_t task) {
-  if (troubles_.Verdict(batch_, task).has_value()) return Place(task);
+  const bool is_over =
+      states_.cancels().Contains(task) || troubles_.Verdict(batch_, task).has_value();
+  if (is_over) return Place(task);
   if (const auto ready = back_off_.Add(now, task, troubles_.Failures(task))) Place(*ready);
+}
+
+void WaitingTasks::PlaceCancelled(const RangeSet& tasks) {
+  const RangeSet awake = Subtract(tasks, resting_);
+  for (const auto& [begin, end] : awake.ranges()) {
+    Unplace(begin, end);
+    back_off_.Remove(begin, end);
+    finalising_.erase(finalising_.lower_bound(begin), finalising_.lower_bound(end));
+    cancelled_.Add(begin, end);
+  }
+}
+
+void WaitingTasks::FinaliseCancelled(size_t most) {
+  while (!cancelled_.empty() && finalising_.size() < most) {
+    const auto [begin, end] = cancelled_.TakeRun(most - finalising_.size());
+    for (uint64_t task = begin; task < end; ++task) {
+      // The epoch stays 0, which no attempt has. The sink would show the result of that attempt.
+      pb::AttemptFailure& failure = finalising_[task];
+      failure.set_batch(batch_);
+      failure.set_task(task);
+      failure.set_attempt(std::max(troubles_.NextAttempt(task) - 1, 1u));
+      failure.set_status(pb::CANCELLED);
+    }
+  }
 }
 
 bool WaitingTasks::EndBackOff(Instant now) {
@@ -45,6 +74,9 @@ bool WaitingTasks::EndBackOff(Instant now) {
 }
 
 void WaitingTasks::WakeResting() {
+  const RangeSet cancelled = Intersect(resting_, states_.cancels().tasks());
+  resting_ = Subtract(std::move(resting_), cancelled);
+  PlaceCancelled(cancelled);
   while (!resting_.empty()) {
     const auto [begin, end] = resting_.TakeRun(kTasksPerBatchMax);
     if (troubles_.empty() && !no_rerun_) {
@@ -98,13 +130,13 @@ bool WaitingTasks::Unwait(uint64_t task) {
 }
 
 void WaitingTasks::Unplace(uint64_t begin, uint64_t end) {
-  for (RangeSet* waiting : {&again_, &alone_, &resting_}) {
+  for (RangeSet* waiting : {&again_, &alone_, &resting_, &cancelled_}) {
     if (!waiting->empty()) waiting->Remove(begin, end);
   }
 }
 
 void WaitingTasks::Clear() {
-  for (RangeSet* waiting : {&again_, &alone_, &resting_}) waiting->Clear();
+  for (RangeSet* waiting : {&again_, &alone_, &resting_, &cancelled_}) waiting->Clear();
   back_off_.Clear();
   finalising_.clear();
 }
@@ -117,7 +149,7 @@ const std::string* WaitingTasks::QuarantineOf(uint64_t task) const {
 
 int WaitingTasks::CountPlaces(uint64_t task) const {
   return again_.Contains(task) + alone_.Contains(task) + resting_.Contains(task) +
-         back_off_.Contains(task) + finalising_.contains(task);
+         back_off_.Contains(task) + cancelled_.Contains(task) + finalising_.contains(task);
 }
 
 }  // namespace fanmill::ventilator

@@ -25,6 +25,11 @@ class WaitingTasks {
   void PlaceStarted(uint64_t task, const char* cause);  // it may have started. R151
   void PlaceFailed(Instant now, uint64_t task);         // R108
   void PlaceAgain(uint64_t task) { again_.Add(task); }  // whatever its troubles are
+  // Withdraws cancelled tasks from their places. A resting one stays, because its worker may bring
+  // a result. REQUIRES: none is held or terminal. R154
+  void PlaceCancelled(const RangeSet& tasks);
+  // Asks for the ends of cancelled tasks, until `most` tasks are finalising.
+  void FinaliseCancelled(size_t most);
   // Whose time has come is handed out again. False: nobody's has.
   bool EndBackOff(Instant now);
   void RestBelow(uint64_t end) { resting_.Add(0, end); }  // R56
@@ -64,6 +69,9 @@ class WaitingTasks {
   const RangeSet& again() const { return again_; }
   const BackOff& back_off() const { return back_off_; }
   uint64_t resting() const { return resting_.size(); }
+  // Returns true if the sink has yet to write the end of a task that will not run again.
+  bool AwaitsEnds() const { return !finalising_.empty() || !cancelled_.empty(); }
+  bool IsAnyResting(const RangeSet& tasks) const { return !Intersect(tasks, resting_).empty(); }
   const std::map<uint64_t, pb::AttemptFailure>& finalising() const { return finalising_; }
   // R54: the task's end is being asked for; why. Null: it is not quarantined.
   const std::string* QuarantineOf(uint64_t task) const;
@@ -78,7 +86,7 @@ class WaitingTasks {
   TaskStates& states_;
   Troubles& troubles_;
   HostRecord& hosts_;
-  RangeSet again_, alone_, resting_;
+  RangeSet again_, alone_, resting_, cancelled_;
   BackOff back_off_;
   std::map<uint64_t, pb::AttemptFailure> finalising_;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/core/check.h"
+#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "ventilator/intake/room.h"
 
@@ -109,13 +110,9 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
     return AnswerOpen(from, open, 0, "the batch was rejected: " + refusal, outbox);
   }
   if (!mill_.member.joined()) return mill_.Count("open_too_early");  // R17: is asked again
-  const pb::ClusterState& state = mill_.member.state();
-  const uint32_t told = std::max(state.batches_through(), state.ledger_through());
-  if (told > last_batch_) {  // R17
-    mill_.Count("R17");
-    last_batch_ = told;
-  }
-  ++last_batch_;
+  if (batches_through() > last_batch_) mill_.Count("R17");
+  last_batch_ = batches_through() + 1;
+  mill_.has_halts |= open.spec().has_halt();
   const uint32_t batch = last_batch_;
   tokens_[token] = batch;
   token_of_[batch] = token;
@@ -127,6 +124,11 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   record.mutable_opened()->set_token_low(open.token_low());
   *record.mutable_opened()->mutable_spec() = open.spec();
   Write(std::move(record), 0, from, outbox);
+}
+
+uint32_t Intake::batches_through() const {  // R17
+  const pb::ClusterState& state = mill_.member.state();
+  return std::max({last_batch_, state.batches_through(), state.ledger_through()});
 }
 
 void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
@@ -159,11 +161,12 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
     if (underway && WillBeWritten()) return;  // is answered then: no client asks in a circle
     return Answer(from, append.batch(), {}, outbox);
   }
-  if (append.first() + append.count() > kTasksPerBatchMax) {
-    return Answer(from, append.batch(),
-                  "a batch can have at most " + std::to_string(kTasksPerBatchMax) +
-                      " tasks; submit the rest as another batch",
-                  outbox);
+  if (append.first() + append.count() > batch->tasks_max) {
+    const std::string limit =
+        batch->HasNumbers() ? "the batch has numbers for only " : "a batch can have at most ";
+    return Answer(
+        from, append.batch(),
+        limit + CountText(batch->tasks_max, "task") + "; submit the rest as another batch", outbox);
   }
   const bool weighs = !append.payloads().empty() || append.cost_us_size() > 0;
   if (weighs && Room(mill_).For(batch) == 0) {  // R82
@@ -317,9 +320,17 @@ void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
       batch->fresh.SetFrontier(pending.value);
       mill_.feed_all = true;
       break;
+    case Record::kHalted:  // R156
+      batch->halt.is_durable = true;
+      break;
     default:
       break;
   }
+}
+
+uint64_t Intake::WriteRow(Record record, Outbox& outbox) {
+  Write(std::move(record), 0, {}, outbox);
+  return sequence_;
 }
 
 void Intake::WriteStarted(uint32_t batch, Outbox& outbox) {
@@ -347,7 +358,7 @@ void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
     uint64_t& asked = frontiers_[id];
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
-    if (mill_.IsShuttingDown()) {
+    if (mill_.IsShuttingDown() || batch->life.IsStopped()) {
       if (asked == batch->fresh.allowed() && batch->Rewind()) wanted = batch->fresh.allowed();
     } else if (asked >= batch->accepted()) {
       continue;

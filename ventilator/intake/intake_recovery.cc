@@ -5,6 +5,21 @@
 #include "ventilator/intake/intake.h"
 
 namespace fanmill::ventilator {
+namespace {
+
+// Returns false if the batch lacks a cancelled task. RestBelowFrontier places the tasks.
+bool RecoverSteered(const pb::SteerBatch& steer, Batch& batch) {
+  RangeSet tasks;
+  if (!RangeSet::Unpack(steer.tasks(), batch.accepted(), &tasks)) return false;
+  if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
+    batch.states.Cancel(tasks);
+  } else {
+    batch.life.SetPaused(steer.action() == pb::SteerBatch::PAUSE);
+  }
+  return true;
+}
+
+}  // namespace
 
 void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
   if (recovered_) return mill_.Count("stray_recovery");
@@ -29,7 +44,7 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
     for (const auto& [id, batch] : mill_.batches) damaged_.insert(id);
   }
   DropBroken(outbox);
-  mill_.has_copies = true;
+  mill_.has_copies = mill_.has_halts = true;
   for (const auto& [id, batch] : mill_.batches) {
     batch->RestBelowFrontier();
     batch->life.SetDeserted(true);  // until somebody speaks for it. R112
@@ -71,6 +86,12 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       return batch->Close(record.closed());
     case Record::kBlamed:
       return batch->troubles.Blame(record.blamed().task(), record.blamed().death());
+    case Record::kSteered:
+      if (!RecoverSteered(record.steered(), *batch)) break;
+      return;
+    case Record::kHalted:
+      batch->halt.is_durable = true;
+      return batch->Halt(record.halted());
     default:
       return mill_.Count("bad_row");
   }

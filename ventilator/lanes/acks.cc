@@ -85,7 +85,7 @@ void ApplyAck(Instant now, Mill& mill, Lanes& lanes, const pb::Ack& ack) {
     Batch* batch = mill.Find(failure.batch());
     if (batch == nullptr) continue;
     batch->AttemptFailed(failure);
-    if (!batch->waiting.finalising().empty()) mill.facts_news = true;
+    if (batch->waiting.AwaitsEnds()) mill.facts_news = true;
   }
   for (const uint64_t id : UnpackDeltas(ack.whole())) {
     Lane* lane = lanes.HolderOf(id);
@@ -112,7 +112,7 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
     ender.AddFailure(failure);
     batch.AttemptFailed(failure);
   }
-  if (!batch.waiting.finalising().empty()) mill.facts_news = true;
+  if (batch.waiting.AwaitsEnds()) mill.facts_news = true;
   for (auto& [token, lane] : lanes.all()) {
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       Chunk& chunk = it->second;

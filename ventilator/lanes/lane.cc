@@ -3,12 +3,44 @@
 #include <algorithm>
 
 #include "lib/core/check.h"
+#include "ventilator/batch/range_algebra.h"
 
 namespace fanmill::ventilator {
+
+RangeSet Chunk::IndexesOf(const RangeSet& wanted) const {
+  RangeSet indexes;
+  if (tasks.contiguous()) {
+    const uint64_t base = tasks[0];
+    ForEachRun(wanted, base, base + tasks.size(),
+               [&](uint64_t begin, uint64_t end) { indexes.Add(begin - base, end - base); });
+    return indexes;
+  }
+  for (uint64_t index = 0; index < tasks.size(); ++index) {
+    if (wanted.Contains(tasks[index])) indexes.Add(index);
+  }
+  return indexes;
+}
 
 bool Lane::Runs(uint64_t chunk, uint64_t index) const {
   return std::ranges::any_of(
       running, [&](const Running& at) { return at.chunk == chunk && at.index == index; });
+}
+
+const Chunk* Lane::ChunkOf(const Running& task) const {
+  const auto found = chunks.find(task.chunk);
+  if (found == chunks.end()) return nullptr;
+  const Chunk& chunk = found->second;
+  const bool is_held = task.index < chunk.tasks.size() && !chunk.gone.Contains(task.index);
+  return is_held && !chunk.finished ? &chunk : nullptr;
+}
+
+uint64_t Lane::Unstarted(uint32_t batch) const {
+  uint64_t left = windows.Unfinished(batch);
+  for (auto task = running.begin(); task != running.end() && left > 0; ++task) {
+    const Chunk* chunk = ChunkOf(*task);
+    if (chunk != nullptr && chunk->batch == batch) --left;
+  }
+  return left;
 }
 
 uint64_t Lane::DurableThrough() const {

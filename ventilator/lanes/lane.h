@@ -40,6 +40,7 @@ struct Chunk {
 
   uint64_t live() const { return tasks.size() - gone.size(); }  // tasks that it holds
   uint32_t attempt(uint64_t index) const { return attempts.empty() ? 1 : attempts[index]; }
+  RangeSet IndexesOf(const RangeSet& wanted) const;
 };
 
 using Chunks = std::map<uint64_t, Chunk>;  // by id
@@ -75,6 +76,8 @@ struct Lane {
     uint32_t index;
     uint32_t slot;
     Instant since;
+    uint32_t batch;  // An older worker reports 0 for this field and the next.
+    uint64_t task;
   };
   std::vector<Running> running;  // as last reported
   RangeSet busy_with;            // batches whose tasks wait or run there, as last reported
@@ -96,6 +99,10 @@ struct Lane {
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   bool IsIdle() const { return unfinished < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
+  // Returns the chunk of a task of the last report, or null if the task is known to have left it.
+  const Chunk* ChunkOf(const Running& task) const;
+  // Returns the number of the batch's tasks that are not known to have started.
+  uint64_t Unstarted(uint32_t batch) const;
   bool IsOverdue() const { return patience != Duration{0}; }
   // Returns true if the worker is reachable and may run a task of the batch. R148
   bool MayRun(uint32_t batch) const {

@@ -93,6 +93,7 @@ void Lanes::FillReady(pb::Heartbeat& heartbeat) const {
     pb::ReadyWorker& worker = *heartbeat.add_ready();
     worker.set_incarnation(lane.incarnation);
     worker.set_slots(lane.slots);
+    worker.set_revision(lane.offer.revision);
     for (const std::string& handler : lane.offer.handlers) worker.add_handlers(handler);
   }
 }
@@ -173,7 +174,7 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
   if (batch == nullptr || !batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;
-  if (!batch->waiting.finalising().empty()) mill_.facts_news = true;
+  if (batch->waiting.AwaitsEnds()) mill_.facts_news = true;
   if (loss == Loss::kBlamed) {
     pb::ManifestRecord& record = mill_.blames.emplace_back();
     record.set_batch(chunk.batch);
@@ -189,8 +190,8 @@ void Lanes::NoteLoss(const Batch& batch, uint64_t task, Loss loss) {
     mill_.Count(batch.spec.no_rerun() ? "R151" : "R54");
   }
   if (quarantine != nullptr) {
-    mill_.notices.push_back("gave up task " + std::to_string(task + 1) + " of batch " +
-                            std::to_string(batch.id) + ": " + *quarantine);
+    mill_.notices.push_back("gave up task " + std::to_string(batch.numbers.NumberOf(task)) +
+                            " of batch " + std::to_string(batch.id) + ": " + *quarantine);
   }
   if (loss == Loss::kFailed && batch.troubles.IsHopeless(task)) mill_.Count("R107");
   if (batch.waiting.back_off().Contains(task)) mill_.Count("R108");

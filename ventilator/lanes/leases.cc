@@ -37,8 +37,24 @@ pb::Envelope Leases::Reply(const Lane& lane) const {
   reply.set_ready(lane.ready);
   if (!dry_.empty()) *reply.mutable_dry() = dry_.Pack();
   if (!backing_off_.empty()) *reply.mutable_backing_off() = backing_off_.Pack();
+  if (!mill_.stopped.empty()) *reply.mutable_paused() = mill_.stopped.Pack();  // R155
+  AddCancelled(lane, reply);
   reply.set_state_version(mill_.member.state().version());
   return envelope;
+}
+
+void Leases::AddCancelled(const Lane& lane, pb::LeaseReply& reply) const {  // R154
+  for (const auto& [id, chunk] : lane.chunks) {
+    const Batch* batch = chunk.finished ? nullptr : mill_.Find(chunk.batch);
+    if (batch == nullptr || batch->states.cancels().empty()) continue;
+    RangeSet indexes = chunk.IndexesOf(batch->states.cancels().tasks());
+    // The worker may still hold a task that the ventilator has taken from the chunk. R148
+    if (batch->copies.stage() == Copies::Stage::kNone) indexes = Subtract(indexes, chunk.gone);
+    if (indexes.empty()) continue;
+    pb::CancelledTasks& cancelled = *reply.add_cancelled();
+    cancelled.set_chunk(id);
+    *cancelled.mutable_indexes() = indexes.Pack();
+  }
 }
 
 void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
@@ -74,9 +90,20 @@ void Leases::TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backi
   if (backing_off != backing_off_) mill_.member.News(now);  // people may ask why nothing moves
   dry_ = dry;
   backing_off_ = backing_off;
+  NotifyAll(outbox);
+}
+
+void Leases::NotifyAll(Outbox& outbox) const {
   for (const auto& [token, lane] : lanes_.all()) {
     if (lane.ready) outbox.Send(lane.lease, Reply(lane));
   }
+}
+
+void Leases::Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) const {
+  pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.mutable_recall()->set_batch(batch);
+  envelope.mutable_recall()->set_tasks(tasks);
+  outbox.Send(lane.lease, std::move(envelope));
 }
 
 void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {

@@ -20,6 +20,9 @@ class Leases {
   // Tells workers which batches have nothing left to hand out, and of which all that is left waits
   // to be tried again, when that changed.
   void TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off, Outbox& outbox);
+  void NotifyAll(Outbox& outbox) const;  // Sends a reply that asks nothing to each ready worker.
+  // Asks the worker to return up to so many unstarted tasks of the batch. R43
+  void Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) const;
   void OnUndeliverable(Instant now, const Undeliverable& failed);
   void OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& report, Outbox& outbox);
   // Sends the pings and probes that are due, and ends leases. Call it at Lanes::NextDeadline.
@@ -27,6 +30,7 @@ class Leases {
   void Excuse(Duration pause);  // R55
 
  private:
+  void AddCancelled(const Lane& lane, pb::LeaseReply& reply) const;
   Duration PingQuiet() const;
   Duration PingEvery(Instant now, const Lane& lane) const;
   void Ping(Instant now, Lane& lane, Outbox& outbox);

@@ -73,6 +73,7 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.host = hello.host();
   lane.slots = hello.slots();
   lane.offer.handlers.assign(hello.handlers().begin(), hello.handlers().end());
+  lane.offer.revision = hello.revision();
   lane.spool_bytes = hello.spool_bytes();
   lanes_.Heard(now, from, lane);
   lanes_.Changed(now, lane);
@@ -108,6 +109,11 @@ void Opening::Grant(Lane& lane, Outbox& outbox) {
   lane.grant.set_lease_us(static_cast<uint64_t>(mill_.options.lease.count()));
   *envelope.mutable_lease_grant() = lane.grant;
   outbox.Send(lane.lease, std::move(envelope));
+  // The worker starts its adopted chunks at the grant. R154, R155
+  pb::Envelope orders = leases_.Reply(lane);
+  if (orders.lease_reply().has_paused() || !orders.lease_reply().cancelled().empty()) {
+    outbox.Send(lane.lease, std::move(orders));
+  }
 }
 
 void Opening::OnEcho(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {

@@ -112,7 +112,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   outbox.Send(from, std::move(envelope));
 }
 
-// Notes what runs there, and adds the copies that have to stop to the reply. R149
+// Notes what runs there, and adds the attempts that have to stop to the reply. R149, R154
 void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
                           pb::LeaseReply& reply) {
   lane.running.clear();
@@ -120,7 +120,8 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
   if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
-    lane.running.push_back({task.chunk(), task.index(), task.slot(), since});
+    lane.running.push_back(
+        {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task()});
     if (task.batch() == 0) continue;
     lane.busy_with.Add(task.batch());
     Batch* batch = mill_.Find(task.batch());
@@ -129,7 +130,13 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
       copies.Note(task.task(), task.chunk(), since);
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
-      if (later == 0) continue;
+      if (later == 0) {
+        // `cancelled` in the reply reaches neither an older worker nor a chunk that was dropped.
+        const bool is_named =
+            lane.offer.revision >= kRevisionSteering && lane.chunks.contains(task.chunk());
+        if (!is_named && batch->states.cancels().Contains(task.task())) *reply.add_stop() = task;
+        continue;
+      }
       HandOver(lane, task, later);
     }
     mill_.Count("R149");
@@ -228,6 +235,11 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
     }
     mill_.Count(RuleOf(row));
     if (row == Row::kLostWithConnection) lanes_.Doubt(now, lane);
+    // A worker drops the chunks of a cancelled batch, and may learn of the cancel first. R151
+    if (Batch& batch = *mill_.Find(chunk.batch); batch.spec.no_rerun()) {
+      batch.awaited_heartbeat = mill_.member.newest() + 1;
+      mill_.member.News(now);
+    }
     lanes_.LoseAll(now, lane, chunk, Loss::kLost);
     it = lanes_.Remove(lane, it);
   }

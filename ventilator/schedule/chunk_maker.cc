@@ -43,7 +43,8 @@ class ChunkFiller {
     const uint64_t cost = batch_.costs.CostNs(task);
     const uint64_t held = unfinished_ + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
-    lacks_room_ = held >= OwnPart(Window(cost));
+    const bool is_behind_long = chunk_.tasks.size() == 0 && HoldsOnlyLong();
+    lacks_room_ = held >= OwnPart(is_behind_long ? lane_.slots : Window(cost));
     if (lacks_room_) return false;
     if (chunk_.tasks.size() == 0) return FitBytes(task, 1) == 1;
     // At least two chunks fill the window, so that one runs while the next is on its way.
@@ -96,6 +97,17 @@ class ChunkFiller {
   // Returns how many unfinished tasks the lane may have if the batch has it alone.
   uint64_t Window(uint64_t cost) const {
     return batch_.spec.no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
+  }
+  // A short task that waits behind long ones would start after all that are shorter. The longest
+  // tasks go first, so the last one that the lane got is its shortest.
+  bool HoldsOnlyLong() const {
+    if (!batch_.blocks.times_vary() || unfinished_ == 0) return false;
+    for (auto at = lane_.chunks.rbegin(); at != lane_.chunks.rend(); ++at) {
+      const Chunk& last = at->second;
+      if (last.batch != batch_.id || last.unfinished == 0) continue;
+      return batch_.costs.CostNs(last.tasks[last.tasks.size() - 1]) > kNextNsMax;
+    }
+    return false;
   }
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {

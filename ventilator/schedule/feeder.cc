@@ -257,11 +257,8 @@ void Feeder::RecallForIdle(Instant now, Outbox& outbox) {
 }
 
 void Feeder::Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) {
-  pb::Envelope envelope = mill_.NewEnvelope();
-  envelope.mutable_recall()->set_batch(batch);
-  envelope.mutable_recall()->set_tasks(tasks);
   mill_.Count("R44");
-  outbox.Send(lane.lease, std::move(envelope));
+  leases_.Recall(lane, batch, tasks, outbox);
 }
 
 }  // namespace fanmill::ventilator

@@ -1,0 +1,92 @@
+#include "ventilator/output_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/core/limits.h"
+#include "lib/core/task_set.h"
+#include "ventilator/batch/range_algebra.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr Duration kPeekPatience = Seconds(1);  // Then another client may take the place.
+
+struct TaskPlace {
+  const Lane* lane = nullptr;
+  uint64_t chunk = 0;
+  uint64_t index = 0;
+};
+
+// The last report of a worker may lack a task that runs, so this looks for the task's chunk.
+TaskPlace FindTask(const Mill& mill, const Lanes& lanes, const pb::OutputRequest& request) {
+  const Batch* batch = mill.Find(request.batch());
+  if (batch == nullptr || !batch->states.IsHeld(request.task())) return {};
+  RangeSet task;
+  task.Add(request.task());
+  for (const auto& [token, lane] : lanes.all()) {
+    for (const auto& [id, chunk] : lane.chunks) {
+      if (chunk.batch != request.batch() || chunk.finished) continue;
+      const RangeSet index = Subtract(chunk.IndexesOf(task), chunk.gone);
+      if (!index.empty()) return {&lane, id, index.ranges().begin()->first};
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& request,
+                            Outbox& outbox) {
+  mill_.Count("R157");
+  const auto reply_with = [&](pb::OutputReply::State state) {
+    pb::OutputReply reply;
+    reply.set_state(state);
+    Reply(from, request.request(), std::move(reply), outbox);
+  };
+  const auto [lane, chunk, index] = FindTask(mill_, lanes_, request);
+  if (lane == nullptr) return reply_with(pb::OutputReply::NOT_RUNNING);
+  if (lane->offer.revision < kRevisionSteering) {
+    return reply_with(lane->Runs(chunk, index) ? pb::OutputReply::WORKER_TOO_OLD
+                                               : pb::OutputReply::NOT_RUNNING);
+  }
+  // Without a reply, the client would take a silent worker for a silent ventilator.
+  const bool is_silent = lane->unreachable != kNever || now >= After(lane->asked, kPeekPatience);
+  if (is_silent) return reply_with(pb::OutputReply::BUSY);
+  auto place = std::ranges::find(reads_, from, [](const auto& read) { return read.second.client; });
+  if (place == reads_.end() && reads_.size() == kOutputReadsMax) {
+    place = reads_.begin();
+    if (now < place->second.asked + kPeekPatience) return reply_with(pb::OutputReply::BUSY);
+  }
+  // A repeated request keeps its number, so that a slow reply still counts.
+  uint64_t number = ChunkId(mill_.options.epoch, ++peeks_);
+  if (place != reads_.end()) {
+    const Read& old = place->second;
+    if (old.client == from && old.request == request.request()) number = place->first;
+    if (number != place->first || old.worker != lane->incarnation) reads_.erase(place);
+  }
+  reads_.try_emplace(number, Read{from, request.request(), lane->incarnation, now});
+  pb::Envelope envelope = mill_.NewEnvelope();
+  *envelope.mutable_peek() = request;
+  envelope.mutable_peek()->set_request(number);
+  outbox.Send(lane->lease, std::move(envelope));
+}
+
+void OutputReads::OnPeeked(uint64_t incarnation, const pb::OutputReply& peeked, Outbox& outbox) {
+  const auto found = reads_.find(peeked.request());
+  if (found == reads_.end() || found->second.worker != incarnation) {
+    return mill_.Count("stray_peeked");
+  }
+  Reply(found->second.client, found->second.request, peeked, outbox);
+  reads_.erase(found);
+}
+
+void OutputReads::Reply(PeerId client, uint64_t request, pb::OutputReply reply,
+                        Outbox& outbox) const {
+  reply.set_request(request);
+  pb::Envelope envelope = mill_.NewEnvelope();
+  *envelope.mutable_output_reply() = std::move(reply);
+  outbox.Send(client, std::move(envelope));
+}
+
+}  // namespace fanmill::ventilator

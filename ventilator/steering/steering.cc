@@ -1,0 +1,284 @@
+#include "ventilator/steering/steering.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "lib/core/halt.h"
+#include "ventilator/batch/range_algebra.h"
+#include "ventilator/steering/holders.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+pb::Steered Refuse(const std::string& error) {
+  pb::Steered reply;
+  reply.set_error(error);
+  return reply;
+}
+
+pb::Steered NotFound(const std::string& error) {
+  pb::Steered reply = Refuse(error);
+  reply.set_not_found(true);
+  return reply;
+}
+
+std::string BatchText(uint32_t batch) { return "batch " + std::to_string(batch); }
+
+pb::Steered NotLive(const Batch& batch) {
+  return NotFound(BatchText(batch.id) +
+                  (batch.life.cancelled() ? " has been cancelled" : " has already ended"));
+}
+
+pb::Steered AllEnded(const Batch& batch, const RangeSet& tasks) {
+  const std::string of = " of " + BatchText(batch.id);
+  if (tasks.size() > 1) {
+    return NotFound("these " + std::to_string(tasks.size()) + " tasks" + of +
+                    " have already ended");
+  }
+  const uint64_t number = batch.numbers.NumberOf(tasks.ranges().begin()->first);
+  return NotFound("task " + std::to_string(number) + of + " has already ended");
+}
+
+// Returns those of the tasks that a cancel would change.
+RangeSet StillOpen(const Batch& batch, const RangeSet& tasks) {
+  if (!batch.life.live()) return {};
+  RangeSet open = batch.states.WithoutEnded(Subtract(tasks, batch.states.cancels().tasks()));
+  for (const auto& [task, failure] : batch.waiting.finalising()) open.Remove(task);
+  return open;
+}
+
+// Lists the lanes for which `holds` returns true. Returns true if there is none.
+template <class Holds>
+bool ListHolders(Instant now, const Lanes& lanes, const Holds& holds, pb::Steered& reply) {
+  for (const auto& [token, lane] : lanes.all()) {
+    if (reply.holders_size() == kHoldersMax) break;
+    if (holds(lane)) *reply.add_holders() = DescribeHolder(now, lane);
+  }
+  return reply.holders().empty();
+}
+
+}  // namespace
+
+// ---- requests -----------------------------------------------------------------------------------
+
+void Steering::OnRequest(PeerId from, const pb::SteerBatch& request) {
+  // After a restart, only the sink knows which tasks have ended.
+  const bool is_early = !mill_.member.joined() ||
+                        (request.action() == pb::SteerBatch::CANCEL_TASKS && !facts_.AllAnswered());
+  if (is_early || requests_.size() == kSteersWaitingMax) return mill_.Count("steer_dropped");
+  requests_.push_back({from, request});
+}
+
+void Steering::Settle(Instant now, bool workers_may_return, Outbox& outbox) {
+  if (change_.batch() != 0 && intake_.durable() >= change_row_) ApplyChange(now, outbox);
+  while (change_.batch() == 0 && !requests_.empty()) {
+    if (Serve(now, requests_.front(), workers_may_return, outbox)) requests_.pop_front();
+  }
+  if (mill_.has_halts && facts_.AllAnswered()) CheckHalts(now, outbox);
+}
+
+// Sends the reply and returns true, or writes the change that the request needs first.
+bool Steering::Serve(Instant now, const Request& request, bool workers_may_return, Outbox& outbox) {
+  const pb::SteerBatch& steer = request.steer;
+  const Batch* batch = mill_.Find(steer.batch());
+  pb::Steered reply;
+  if (batch == nullptr) {
+    const bool existed = steer.batch() != 0 && steer.batch() <= intake_.batches_through();
+    reply = NotFound(existed ? BatchText(steer.batch()) + " has already ended"
+                             : "there is no " + BatchText(steer.batch()) +
+                                   "; to see all batches: fanmill list");
+  } else if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
+    reply = JudgeCancel(now, *batch, steer);
+  } else {
+    reply = JudgePause(now, *batch, steer.action() == pb::SteerBatch::PAUSE, workers_may_return);
+  }
+  if (change_.batch() != 0 && mill_.journal_room == 0) {
+    change_.Clear();
+    reply = Refuse(mill_.DiskFullText());
+  }
+  if (change_.batch() != 0) {
+    pb::ManifestRecord record;
+    record.set_batch(steer.batch());
+    *record.mutable_steered() = change_;
+    change_row_ = intake_.WriteRow(std::move(record), outbox);
+    return false;
+  }
+  reply.set_batch(steer.batch());
+  reply.set_request(steer.request());
+  pb::Envelope envelope = mill_.NewEnvelope();
+  *envelope.mutable_steered() = std::move(reply);
+  outbox.Send(request.client, std::move(envelope));
+  return true;
+}
+
+// This function and the next return the reply, or set `change_`.
+pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::SteerBatch& steer) {
+  RangeSet tasks;
+  if (!RangeSet::Unpack(steer.tasks(), UINT64_MAX, &tasks) || tasks.empty()) {
+    return Refuse("the request names no task of " + BatchText(batch.id));
+  }
+  if (const auto beyond = RangeFrom(tasks, batch.accepted()); beyond != tasks.ranges().end()) {
+    const uint64_t number = batch.numbers.NumberOf(std::max(beyond->first, batch.accepted()));
+    return NotFound(BatchText(batch.id) + " has no task " + std::to_string(number));
+  }
+  const Cancels& cancels = batch.states.cancels();
+  if (const RangeSet open = StillOpen(batch, tasks); !open.empty()) {
+    if (open.ranges().rbegin()->second > batch.fresh.next() + kCancelAheadMax) {
+      return Refuse("only the next " + std::to_string(kCancelAheadMax) + " tasks of " +
+                    BatchText(batch.id) + " can be cancelled; name fewer, or cancel the batch");
+    }
+    if (cancels.tasks().range_count() + open.range_count() > kCancelledRangesMax) {
+      return Refuse("the cancelled tasks of " + BatchText(batch.id) + " would form more than " +
+                    std::to_string(kCancelledRangesMax) +
+                    " separate ranges; name fewer, or cancel the batch");
+    }
+    change_.set_batch(batch.id);
+    *change_.mutable_tasks() = open.Pack();
+    return {};
+  }
+  const RangeSet cancelled = Intersect(tasks, cancels.tasks());
+  if (cancelled.empty()) return batch.life.live() ? AllEnded(batch, tasks) : NotLive(batch);
+  pb::Steered reply;
+  reply.set_tasks(Subtract(cancelled, cancels.ok()).size());
+  const bool has_copies = MayHaveCopies(batch, cancelled);
+  const auto holds = [&](const Lane& lane) {
+    return HoldsAny(lane, batch.id, cancelled) || (has_copies && lane.awaited_report != 0);
+  };
+  // The user's next command should find the ends, so the request waits for a sink that works.
+  const bool awaits_ends = batch.life.IsRunning() && !mill_.SinkIsSilent(now) &&
+                           !Subtract(Subtract(cancelled, cancels.failed()), cancels.ok()).empty();
+  reply.set_complete(ListHolders(now, lanes_, holds, reply) && !awaits_ends &&
+                     !batch.waiting.IsAnyResting(cancelled));
+  return reply;
+}
+
+pb::Steered Steering::JudgePause(Instant now, const Batch& batch, bool pause,
+                                 bool workers_may_return) {
+  pb::Steered reply;
+  if (!batch.life.live()) {
+    // The last tasks may end between a request and its repetition.
+    const bool is_repeat = pause ? batch.life.paused() : batch.life.resumed();
+    if (!is_repeat) return NotLive(batch);
+    reply.set_complete(true);
+  } else if (batch.life.halted() && !pause) {
+    return Refuse(BatchText(batch.id) + " was stopped by --halt and cannot be resumed");
+  } else if (batch.life.paused() != pause) {
+    change_.set_batch(batch.id);
+    change_.set_action(pause ? pb::SteerBatch::PAUSE : pb::SteerBatch::RESUME);
+  } else if (pause) {
+    const bool has_copies = batch.copies.stage() != Copies::Stage::kNone;
+    const auto holds = [&](const Lane& lane) {
+      return lane.Unstarted(batch.id) > 0 || (has_copies && lane.awaited_report != 0);
+    };
+    const bool awaits_workers = has_copies && workers_may_return;
+    reply.set_complete(ListHolders(now, lanes_, holds, reply) && !awaits_workers);
+  } else {
+    reply.set_complete(true);
+  }
+  return reply;
+}
+
+void Steering::ApplyChange(Instant now, Outbox& outbox) {
+  const pb::SteerBatch change = std::exchange(change_, {});
+  Batch* batch = mill_.Find(change.batch());
+  if (batch == nullptr || !batch->life.live()) return;
+  if (change.action() == pb::SteerBatch::CANCEL_TASKS) {
+    mill_.Count("R154");
+    RangeSet tasks;
+    RangeSet::Unpack(change.tasks(), UINT64_MAX, &tasks);
+    batch->CancelTasks(tasks);
+    mill_.facts_news = true;
+  } else {
+    mill_.Count("R155");
+    batch->life.SetPaused(change.action() == pb::SteerBatch::PAUSE);
+    ListStopped(outbox);
+  }
+  if (change.action() != pb::SteerBatch::RESUME) AskHolders(now, *batch, outbox);
+  mill_.feed_all = true;
+  mill_.member.News(now);
+}
+
+// ---- halts --------------------------------------------------------------------------------------
+
+void Steering::CheckHalts(Instant now, Outbox& outbox) {
+  mill_.has_halts = false;
+  for (const auto& [id, batch] : mill_.batches) {
+    if (!batch->spec.has_halt() || !batch->life.live()) continue;
+    mill_.has_halts = true;
+    HaltIfDue(now, *batch, outbox);
+    if (!batch->halt.is_durable || batch->halt.wants_cancel || batch->HasAllEnds()) continue;
+    const bool is_busy =
+        batch->states.held() > 0 || batch->waiting.resting() > 0 || batch->waiting.AwaitsEnds();
+    if (is_busy && !batch->spec.halt().now()) continue;
+    batch->halt.wants_cancel = true;
+    mill_.member.News(now);
+  }
+}
+
+void Steering::HaltIfDue(Instant now, Batch& batch, Outbox& outbox) {
+  if (!batch.spec.has_halt() || batch.life.halted() || batch.life.cancelled()) return;
+  const TaskStates& states = batch.states;
+  const uint64_t cancelled = std::min(states.failed(), states.cancels().failed().size());
+  const std::optional<pb::Halted> reason =
+      CheckHalt(batch.spec.halt(), states.ok(), states.failed() - cancelled);
+  if (!reason.has_value()) return;
+  mill_.Count("R156");
+  batch.Halt(*reason);
+  pb::ManifestRecord record;
+  record.set_batch(batch.id);
+  *record.mutable_halted() = *reason;
+  intake_.WriteRow(std::move(record), outbox);
+  ListStopped(outbox);
+  AskHolders(now, batch, outbox);
+  mill_.feed_all = true;
+  mill_.member.News(now);
+}
+
+// ---- workers ------------------------------------------------------------------------------------
+
+void Steering::ListStopped(Outbox& outbox) {
+  RangeSet stopped;
+  for (const auto& [id, batch] : mill_.batches) {
+    if (batch->life.IsStopped() && !batch->life.closed()) stopped.Add(id);
+  }
+  if (std::exchange(mill_.stopped, stopped) != stopped) leases_.NotifyAll(outbox);
+}
+
+void Steering::AskHolders(Instant now, const Batch& batch, Outbox& outbox) {
+  const bool has_copies = batch.copies.stage() != Copies::Stage::kNone;
+  for (auto& [token, lane] : lanes_.all()) {
+    const bool is_concerned = batch.life.IsStopped()
+                                  ? lane.windows.Unfinished(batch.id) > 0
+                                  : HoldsAny(lane, batch.id, batch.states.cancels().tasks());
+    if (!is_concerned && !has_copies) continue;
+    RecallIfNeeded(lane, batch, outbox);
+    lanes_.Changed(now, lane);
+    const uint64_t report = leases_.AskNow(now, lane, outbox);
+    if (has_copies) lane.awaited_report = report;
+  }
+}
+
+void Steering::OnReport(uint64_t incarnation, const pb::LeaseReport& report, Outbox& outbox) const {
+  // A worker answers each recall with a report that was not asked for.
+  const Lane* lane = report.sequence() == 0 ? nullptr : lanes_.ByIncarnation(incarnation);
+  if (lane == nullptr) return;
+  for (const auto& [begin, end] : lane->busy_with.ranges()) {
+    for (uint64_t id = begin; id < end; ++id) {
+      const Batch* batch = mill_.Find(static_cast<uint32_t>(id));
+      if (batch != nullptr && batch->life.live()) RecallIfNeeded(*lane, *batch, outbox);
+    }
+  }
+}
+
+// An older worker cannot return single tasks, so it returns all that have not started.
+void Steering::RecallIfNeeded(const Lane& lane, const Batch& batch, Outbox& outbox) const {
+  const Cancels& cancels = batch.states.cancels();
+  const bool is_needed = batch.life.IsStopped()
+                             ? lane.Unstarted(batch.id) > 0 || !batch.copies.suspects().empty()
+                             : lane.offer.revision < kRevisionSteering && !cancels.empty() &&
+                                   HoldsAnyUnstarted(lane, batch.id, cancels.tasks());
+  if (is_needed) leases_.Recall(lane, batch.id, kTasksPerBatchMax, outbox);
+}
+
+}  // namespace fanmill::ventilator
