@@ -65,6 +65,7 @@ bool IsMeantForBash(std::string_view said) {
 // `attempt`: of all these tasks; 0: they differ.
 std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
+  if (status == pb::CANCELLED) return text;  // it has neither an attempt nor output
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED;
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
@@ -100,6 +101,7 @@ std::string Shown(const std::string& command) {
 
 std::string TasksText(const FailureCause& cause, const TaskWords& words) {
   if (cause.failed == 0) return absl::StrCat(CountText(cause.repeated, "attempt"), " retried");
+  if (cause.tasks.empty()) return CountText(cause.failed, "task");
   const bool names_all = cause.failed == cause.tasks.size();
   std::map<uint64_t, std::string> numbers;
   for (const uint64_t task : cause.tasks) {

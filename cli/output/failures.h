@@ -31,6 +31,7 @@ struct FailureGroup {
 
 // Returns "120 tasks (3, 5, 8, ...): exit code 1: {}: no such file (100 on h3, 20 on h1)", fit for
 // a terminal. It names hosts only if `words` does. A cause without failed tasks counts attempts.
+// If the cause lists no tasks, the line has only their count.
 std::string CauseLine(const FailureCause& cause, const TaskWords& words);
 
 class Failures {

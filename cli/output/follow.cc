@@ -8,12 +8,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/progress.h"
 #include "cli/output/reading_pause.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
+#include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
 #include "lib/client/outage.h"
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -21,6 +26,8 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kWaitSlice = Millis(200);
+constexpr Duration kControllerLagMax = Seconds(2);
+constexpr size_t kHaltReasonBytesMax = 200;
 
 // Waits while the output is full, and says so.
 class Pause {
@@ -74,7 +81,10 @@ class Follower {
         results_(cluster, batch,
                  {.on_still = [this](const pb::BatchProgress& status) { OnReason(status); },
                   .on_outage = std::bind_front(SayOutage, batch)},
-                 {.is_new = watch.is_new, .only_failed = watch.only_failed, .from = watch.from}),
+                 {.is_new = watch.is_new,
+                  .only_failed = watch.only_failed,
+                  .from = watch.from,
+                  .only_tasks = watch.only_tasks}),
         pause_(cluster, batch, output, watch) {}
 
   // One piece of output, one result, or a short wait for one.
@@ -154,6 +164,47 @@ class Follower {
   Pause pause_;
 };
 
+// Adds the facts that the sink lacks. The controller learns of the last tasks after the reader, and
+// the last task may be the one that halts the batch.
+void AskAboutEnd(client::Cluster& cluster, uint32_t batch, bool is_whole, Followed& followed) {
+  const Instant deadline = Now() + kControllerLagMax;
+  for (client::EverLonger pause;; WaitFor(pause.Next())) {
+    const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
+    if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
+    followed.can_retry = true;
+    if (!is_whole) return;
+    const auto [progress, phase] = client::BatchesOf(*reply).front();
+    if (progress.has_halted()) followed.halted = progress.halted();
+    if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
+  }
+}
+
+// As in `fanmill run`, only a terminal shows a halt that is a success.
+int ConcludeHalt(uint32_t batch, const pb::Halted& halted, const client::BatchEnd& end) {
+  if (!halted.on_ok() || CanRedraw()) {
+    Say(absl::StrCat("batch ", batch, " was stopped by --halt, because ",
+                     Printable(halted.why(), kHaltReasonBytesMax), ": ", CountText(end.ok, "task"),
+                     " done, ", end.cancelled_tasks, " not done"));
+  }
+  return halted.on_ok() ? kExitOk : kExitCancelled;
+}
+
+int ConcludeEnd(uint32_t batch, const Followed& followed) {
+  const client::BatchEnd& end = followed.end;
+  if (followed.halted.has_value()) return ConcludeHalt(batch, *followed.halted, end);
+  if (!end.cancelled) return end.failed > 0 ? kExitTaskFailed : kExitOk;
+  Say(absl::StrCat("batch ", batch, " was cancelled: ", CountText(end.ok, "task"), " done, ",
+                   end.cancelled_tasks, " not done"));
+  return kExitCancelled;
+}
+
+void SayHowToRetry(uint32_t batch, const client::BatchEnd& end) {
+  const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
+  Say(end.cancelled_tasks == 0
+          ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
+          : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
+}
+
 }  // namespace
 
 absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output& output,
@@ -172,7 +223,13 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
     if (absl::IsCancelled(step)) return followed;
     if (!step.ok()) return step;
   }
-  if (followed.over && std::max(followed.failed, followed.end.failed) > kFailuresShownMax) {
+  const bool is_whole = !watch.only_tasks.has_value();  // the causes cover all tasks
+  const bool is_local = cluster.connection().options().inside != nullptr;
+  if (!is_local && (followed.end.failed > 0 || followed.end.cancelled)) {
+    AskAboutEnd(cluster, batch, is_whole, followed);
+  }
+  if (followed.over && is_whole &&
+      std::max(followed.failed, followed.end.failed) > kFailuresShownMax) {
     const auto causes = ReadCauses(cluster, batch);
     if (causes.has_value()) followed.failures.UseCauses(*causes, output.words());
   }
@@ -229,12 +286,9 @@ int Conclude(uint32_t batch, const Followed& followed) {
     }
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
-  if (end.cancelled) {
-    Say(absl::StrCat("batch ", batch, " was cancelled: ", CountText(end.ok, "task"), " done, ",
-                     end.cancelled_tasks, " not done"));
-    return kExitCancelled;
-  }
-  return end.failed > 0 ? kExitTaskFailed : kExitOk;
+  const int code = ConcludeEnd(batch, followed);
+  if (code != kExitOk && end.failed > 0 && followed.can_retry) SayHowToRetry(batch, end);
+  return code;
 }
 
 }  // namespace fanmill::cli

@@ -13,6 +13,7 @@
 #include "cli/output/output.h"
 #include "lib/client/cluster.h"
 #include "lib/client/result_reader.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill::cli {
 
@@ -31,7 +32,8 @@ struct Watch {
   bool is_new = false;
   // Only tasks that failed are read, and the sink goes on treating the results as unread.
   bool only_failed = false;
-  // Only the tasks at these positions are read, with the same effect on the sink.
+  // Only the tasks at these positions are read, with the same effect on the sink. Followed then
+  // describes only these tasks, and has ended when they have.
   std::optional<RangeSet> only_tasks = std::nullopt;
   // Reading goes on from here.
   client::ReadPlace from = {};
@@ -52,6 +54,8 @@ struct Followed {
   uint64_t failed = 0;   // results that were read
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
+  std::optional<pb::Halted> halted;  // by --halt
+  bool can_retry = false;            // `fanmill retry` works for this batch
 };
 
 // Until the end, until watch.stop() returns true, or an error. At the end, all of the output is

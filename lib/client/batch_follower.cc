@@ -11,11 +11,15 @@ namespace {
 
 constexpr Duration kStillAfterMax = Seconds(30);
 
+absl::Status Lost(const BatchStatus& batch, absl::string_view why) {
+  return absl::DataLossError(absl::StrCat("batch ", batch.progress.batch(), " has ended (",
+                                          std::string(PhaseName(batch.phase)), "), but ", why));
+}
+
 // Returns an error if the controller knows of another end than a cancel.
 absl::Status LostBySink(const absl::StatusOr<BatchStatus>& batch, absl::string_view why) {
   if (!batch.ok() || !batch->ended() || batch->is_cancelled()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("batch ", batch->progress.batch(), " has ended (",
-                                          std::string(PhaseName(batch->phase)), "), but ", why));
+  return Lost(*batch, why);
 }
 
 }  // namespace
@@ -25,16 +29,21 @@ BatchFollower::BatchFollower(Cluster& cluster, uint32_t batch, WaitObserver obse
     : cluster_(cluster),
       batch_(batch),
       observer_(std::move(observer)),
-      options_(options),
-      reader_(cluster, batch, options.from),
+      options_(std::move(options)),
+      reader_(cluster, batch, options_.from),
       outage_("the sink", observer_.on_outage),
-      expects_sink_(options.is_new),
+      expects_sink_(options_.is_new),
       moved_(Now()) {
-  if (options.only_failed) reader_.OnlyFailed();
+  if (options_.only_failed) reader_.OnlyFailed();
+  if (unread_.has_value()) reader_.OnlyTasks(*unread_);
 }
 
 absl::StatusOr<std::optional<Result>> BatchFollower::Next(Duration timeout) {
   if (expects_sink_) cluster_.SetPatience(kRetryPatience);
+  if (unread_.has_value()) {
+    if (!reader_.buffered()) SkipSucceeded();
+    if (unread_->empty()) return std::nullopt;
+  }
   absl::StatusOr<std::optional<Result>> next = reader_.Next(timeout);
   reply_ = next.status();
   if (absl::IsUnavailable(reply_)) {
@@ -50,6 +59,7 @@ absl::StatusOr<std::optional<Result>> BatchFollower::Next(Duration timeout) {
 }
 
 absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
+  if (unread_.has_value() && unread_->empty()) end_ = EndOfChosen(false);
   if (end_.has_value() || !caught_up()) return end_;
   if (absl::IsNotFound(reply_)) {
     absl::Status exists = OnUnknownToSink();
@@ -63,11 +73,13 @@ absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
         LostBySink(cluster_.StatusOf(batch_), "the sink has lost its results; see the sink's log");
     if (!lost.ok()) return lost;
   }
-  return end_ = end;
+  if (!end.has_value() || !unread_.has_value()) return end_ = end;
+  SkipSucceeded();
+  return end_ = EndOfChosen(end->cancelled);
 }
 
 uint64_t BatchFollower::missing() const {
-  const BatchEnd end = reader_.end().value_or(BatchEnd());
+  const BatchEnd end = (unread_.has_value() ? end_ : reader_.end()).value_or(BatchEnd());
   const uint64_t ended = options_.only_failed ? end.failed : end.ok + end.failed;
   return ended - std::min(ended, intact_);
 }
@@ -87,13 +99,17 @@ void BatchFollower::OnResult(const Result& result) {
   ask_after_ = kStillAfter;
   reported_end_.reset();
   if (result.part && result.status == pb::LOST) torn_ = result.task;
-  if (!result.part && torn_ != result.task) ++intact_;
+  if (result.part) return;
+  if (torn_ != result.task) ++intact_;
+  if (!result.ok()) ++failed_;
+  if (unread_.has_value()) unread_->Remove(result.task);
 }
 
 // The sink does not know a batch that has not started, or whose results it has deleted or lost.
 // The controller knows which case it is.
 absl::Status BatchFollower::OnUnknownToSink() {
   const absl::StatusOr<BatchStatus> status = cluster_.StatusOf(batch_);
+  if (status.ok() && status->progress.only_phase()) return Lost(*status, reply_.message());
   if (status.ok()) return LostBySink(status, reply_.message());
   const bool is_too_new =
       absl::IsNotFound(status.status()) && options_.is_new && Now() - moved_ < kNewBatchDelayMax;
@@ -118,6 +134,20 @@ void BatchFollower::AskController() {
   if (status->ended()) reported_end_ = EndOf(*status);
   const bool submitter_pauses = batch.passing() && batch.ok() + batch.failed() >= batch.tasks();
   if (!submitter_pauses) observer_.on_still(batch);
+}
+
+// A reader of failed tasks gets no result for a chosen task that has succeeded.
+void BatchFollower::SkipSucceeded() {
+  if (!options_.only_failed || !unread_.has_value() || unread_->empty()) return;
+  const absl::StatusOr<TaskEnds> ends = ReadEnds(cluster_, batch_, &*unread_);
+  if (!ends.ok()) return;  // the next read has the same error
+  for (const auto& [begin, end] : ends->ok.ranges()) unread_->Remove(begin, end);
+}
+
+BatchEnd BatchFollower::EndOfChosen(bool cancelled) const {
+  const uint64_t left = unread_.has_value() ? unread_->size() : 0;
+  const uint64_t chosen = options_.only_tasks.has_value() ? options_.only_tasks->size() : 0;
+  return {cancelled && left > 0, chosen - left - failed_, failed_, left};
 }
 
 }  // namespace fanmill::client

@@ -11,6 +11,7 @@
 #include "lib/client/cluster.h"
 #include "lib/client/outage.h"
 #include "lib/client/result_reader.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill::client {
 
@@ -18,6 +19,8 @@ struct FollowOptions {
   bool is_new = false;       // the batch was just opened: waits even for a sink that never replied
   bool only_failed = false;  // see ResultReader::OnlyFailed
   ReadPlace from = {};
+  // See ResultReader::OnlyTasks. The end comes when these tasks have ended, and counts only them.
+  std::optional<RangeSet> only_tasks = std::nullopt;
 };
 
 class BatchFollower {
@@ -45,6 +48,8 @@ class BatchFollower {
   absl::Status OnUnknownToSink();
   std::optional<BatchEnd> OnStill();
   void AskController();
+  void SkipSucceeded();
+  BatchEnd EndOfChosen(bool cancelled) const;
 
   Cluster& cluster_;
   const uint32_t batch_;
@@ -61,6 +66,8 @@ class BatchFollower {
   std::optional<BatchEnd> reported_end_;
   bool seemed_lost_ = false;  // likewise, for a batch that the sink does not know
   std::optional<BatchEnd> end_;
+  std::optional<RangeSet> unread_ = options_.only_tasks;
+  uint64_t failed_ = 0;           // results
   uint64_t intact_ = 0;           // results without damage
   std::optional<uint64_t> torn_;  // the last task with a damaged part of its output
 };
