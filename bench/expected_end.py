@@ -152,9 +152,10 @@ class Second:
     band: list[float]  # least, likely, most; empty without a forecast
 
 
-def replay(bin_dir: str, tape: pathlib.Path) -> list[list[Second]]:
+def replay(bin_dir: str, tape: pathlib.Path, single: bool) -> list[list[Second]]:
     """Returns the seconds of each batch of the recording."""
-    out = subprocess.check_output([bin_dir + "/forecast_tape", "replay", tape], text=True)
+    verb = "single" if single else "replay"
+    out = subprocess.check_output([bin_dir + "/forecast_tape", verb, tape], text=True)
     lines = [line.split() for line in out.splitlines()]
     ends = {line[1]: float(line[2]) for line in lines if line[0] == "end"}
     if ends.keys() != {line[0] for line in lines} - {"end"}:
@@ -180,12 +181,12 @@ def show(name: str, batches: list[list[Second]]) -> None:
               *(f"{share:.0%}" for share in shares))
 
 
-def judge(bin_dir: str, folder: pathlib.Path) -> None:
+def judge(bin_dir: str, folder: pathlib.Path, single: bool) -> None:
     """The width of the band and the error of its middle are medians, as shares of the time left."""
     everything = []
     for name in KINDS:
         batches = [batch for tape in sorted(folder.glob(name + ".*.tape"))
-                   for batch in replay(bin_dir, tape)]
+                   for batch in replay(bin_dir, tape, single)]
         everything += batches
         show(name, batches)
     show("all", everything)
@@ -200,6 +201,8 @@ def main() -> None:
     parser.add_argument("--only", choices=KINDS, action="append", help="record only this kind")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the time of a batch")
     parser.add_argument("--clusters", type=int, default=16, help="clusters at a time (default: 16)")
+    parser.add_argument("--single", action="store_true",
+                        help="make each forecast from one sample, as fanmill status does")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the programs")
     options = parser.parse_args()
     jobs = []
@@ -210,7 +213,7 @@ def main() -> None:
                                 options.folder / f"{name}.{options.seed}.{number}.tape",
                                 KINDS[name], options.scale)
                     for number in range(options.each) for name in options.only or KINDS]
-    judge(options.bin, options.folder)
+    judge(options.bin, options.folder, options.single)
     for job in jobs:
         job.result()  # raises the error of a recording that has failed
 

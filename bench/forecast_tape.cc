@@ -5,6 +5,8 @@
 //   forecast_tape replay FILE           prints for each second of a running batch
 //                                       "BATCH NOW LEAST LIKELY MOST", or "BATCH NOW" without a
 //                                       forecast, and then "end BATCH END"; all since its START
+//   forecast_tape single FILE           the same, but each forecast uses only one sample, as
+//                                       `fanmill status` does
 #include <cstdio>
 #include <fstream>
 #include <string>
@@ -66,10 +68,11 @@ bool ReadSample(std::istream& tape, dashboard::Sample& sample) {
   return false;
 }
 
-int Replay(const std::string& path) {
+int Replay(const std::string& path, bool single) {
   std::ifstream tape(path, std::ios::binary);
   dashboard::Watch watch;
   for (dashboard::Sample sample; ReadSample(tape, sample);) {
+    if (single) watch = {};
     watch.Add(sample);
     for (const auto& [id, batch] : watch.view().batches) {
       if (!batch.running()) continue;
@@ -93,7 +96,10 @@ int Replay(const std::string& path) {
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
   if (words.size() == 3 && words[0] == "record") return fanmill::Record(words[1], words[2]);
-  if (words.size() == 2 && words[0] == "replay") return fanmill::Replay(words[1]);
-  std::fputs("usage: forecast_tape record ADDRESS FILE | forecast_tape replay FILE\n", stderr);
+  if (words.size() == 2 && (words[0] == "replay" || words[0] == "single")) {
+    return fanmill::Replay(words[1], words[0] == "single");
+  }
+  std::fputs("usage: forecast_tape record ADDRESS FILE | forecast_tape replay|single FILE\n",
+             stderr);
   return 2;
 }

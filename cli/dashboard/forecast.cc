@@ -64,10 +64,6 @@ std::vector<Observation> EndedAttempts(const ForecastInput& input) {
                      static_cast<double>(std::max(attempt.tasks(), 1u)),
                      attempt.fate() == pb::Attempt::REPEATED});
   }
-  if (ended.empty() && input.progress.expected_us() > 0) {
-    const double cost = CostOfTask(input.progress, 0);
-    for (const double factor : {0.7, 0.9, 1.0, 1.1}) ended.push_back({0, factor * cost, cost});
-  }
   return ended;
 }
 
@@ -97,6 +93,7 @@ SlotUse::Reading ReadUse(const ForecastInput& input, const std::vector<Observati
   for (const pb::BatchActivity& batch : input.activity.batches()) {
     if (batch.batch() != input.progress.batch()) {
       ++reading.other_batches;
+      reading.others_busy += static_cast<double>(batch.busy());
       continue;
     }
     reading.slots = static_cast<double>(batch.slots());
@@ -219,11 +216,16 @@ std::optional<TimeLeft> Forecaster::Update(const ForecastInput& input) {
   work_left_.reset();
   Rest rest;
   rest.running = RunningAttempts(input);
-  const SlotUse::Reading reading = ReadUse(input, rest.running);
+  std::vector<Observation> ended = EndedAttempts(input);
+  SlotUse::Reading reading = ReadUse(input, rest.running);
   worked_ = reading.worked;
+  pace_ = MeasurePace(input.details, ended, rest.running, reading);
+  reading.recent = pace_.seconds;
+  reading.recent_busy = pace_.busy;
   const bool is_listed = std::ranges::count(input.activity.batches(), input.progress.batch(),
                                             &pb::BatchActivity::batch) > 0;
-  if (!input.progress.sealed() || input.progress.tasks() == 0 || !is_listed) {
+  const bool is_stopped = input.progress.paused() || input.progress.has_halted();
+  if (!input.progress.sealed() || input.progress.tasks() == 0 || !is_listed || is_stopped) {
     Skip();
     return std::nullopt;
   }
@@ -233,7 +235,10 @@ std::optional<TimeLeft> Forecaster::Update(const ForecastInput& input) {
     return std::nullopt;
   }
   use_.Add(reading);
-  std::vector<Observation> ended = EndedAttempts(input);
+  if (ended.empty() && input.progress.expected_us() > 0) {
+    const double cost = CostOfTask(input.progress, 0);
+    for (const double factor : {0.7, 0.9, 1.0, 1.1}) ended.push_back({0, factor * cost, cost});
+  }
   if (ended.empty()) return std::nullopt;
 
   const double slots = rest.slots = std::max(1.0, reading.slots);
@@ -251,6 +256,11 @@ std::optional<TimeLeft> Forecaster::Update(const ForecastInput& input) {
   return TimeLeft{left(kPlaysBeforeBand), left(kPlays / 2), left(kPlays - 1 - kPlaysAfterBand)};
 }
 
-double Forecaster::work_left() const { return work_left_.value_or(HUGE_VAL); }
+double Forecaster::WorkLeft(const pb::BatchProgress& progress) const {
+  if (work_left_.has_value()) return *work_left_;
+  if (!progress.sealed() || progress.cost_us() == 0) return HUGE_VAL;
+  const uint64_t ended = std::min(progress.tasks(), progress.ok() + progress.failed());
+  return static_cast<double>(progress.tasks() - ended) * InSeconds(progress.cost_us());
+}
 
 }  // namespace fanmill::dashboard

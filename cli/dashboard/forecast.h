@@ -8,6 +8,7 @@
 
 #include <optional>
 
+#include "cli/dashboard/recent_pace.h"
 #include "cli/dashboard/sample.h"
 #include "cli/dashboard/slot_use.h"
 
@@ -25,25 +26,30 @@ struct ForecastInput {
   const pb::BatchDetails& details;  // of the extent LIVE
   const pb::ActivityReply& activity;
   double elapsed = 0;  // since the batch's START
-  // The sums of worked() and work_left() of the other running batches.
+  // The sums of worked() and WorkLeft() of the other running batches.
   double others_worked = 0;
   double others_work_left = 0;
 };
 
 class Forecaster {
  public:
-  // Call it for each sample. Returns nothing while tasks may be added, while no worker can run the
-  // batch, and while neither a declared cost nor an ended attempt shows how long tasks take.
+  // Call it for each sample. Returns nothing while tasks may be added, while the batch is paused or
+  // halted, while no worker can run it, and while neither a declared cost nor an ended attempt
+  // shows how long tasks take.
   std::optional<TimeLeft> Update(const ForecastInput& input);
   // A sample is missing.
   void Skip() { use_.Restart(); }
+  // Describes the sample of the last Update.
+  const RecentPace& pace() const { return pace_; }
   // The run time of all attempts so far.
   double worked() const { return worked_; }
-  // The run time that the batch still needs. Infinite if it is not known.
-  double work_left() const;
+  // Returns the run time that the batch still needs. Without a forecast, it follows from the mean
+  // run time in `progress`. It is infinite if it is not known.
+  double WorkLeft(const pb::BatchProgress& progress) const;
 
  private:
   SlotUse use_;
+  RecentPace pace_;
   double worked_ = 0;
   std::optional<double> work_left_;
 };

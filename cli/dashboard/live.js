@@ -69,6 +69,13 @@
         const end = Math.max(...running.map(batch => batch.eta.likely));
         return [subject, ` will end at about ${moment(end, state.at)}, in ${span(Math.max(1, end - state.at))}`];
       }
+      const paused = running.filter(batch => batch.paused).length;
+      if (paused === running.length) return [subject, paused === 1 ? ' is paused' : ' are paused'];
+      if (paused) {
+        const rest = running.length - paused;
+        return [`${count(rest, 'batch')} ${rest === 1 ? 'is' : 'are'} running, ` +
+          `and ${paused} ${paused === 1 ? 'is' : 'are'} paused`];
+      }
       if (running.length > 1) return [subject, ' are running'];
       return [subject, running[0].waiting ? ' is waiting' : ' is running'];
     }
@@ -111,6 +118,7 @@
   }
 
   function outlook(batch, now) {
+    if (batch.paused) return make('b', {}, 'paused');
     if (batch.eta) {
       const band = `, 9 times in 10 between ${moment(batch.eta.least, now)} and ${moment(batch.eta.most, now)}`;
       return make('span', {}, make('b', {}, span(Math.max(1, batch.eta.likely - now)) + ' to go'),
@@ -125,7 +133,8 @@
   function batchBlock(batch, now) {
     return make('div.batch', {},
       make('div.line', {}, make('b', {}, userText(batch.name)),
-        batch.name !== 'Batch ' + batch.batch && make('small', {}, 'batch ' + batch.batch), outlook(batch, now),
+        batch.name !== 'Batch ' + batch.batch && make('small', {}, 'batch ' + batch.batch),
+        batch.owner && make('small', {}, 'by ', userText(batch.owner)), outlook(batch, now),
         batch.failed && make('span.red', {}, number(batch.failed) + ' failed')),
       ...[batch.waiting, ...batch.set_aside].filter(Boolean).map(text => make('p', {}, userText(text))),
       ...isRunning(batch) ? progressChart(batch, now) : progressBar(batch));

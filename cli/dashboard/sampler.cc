@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "lib/client/connection.h"
+#include "lib/client/activity_reader.h"
 #include "lib/client/details_reader.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
@@ -15,24 +15,57 @@ namespace {
 constexpr Duration kSampleEvery = Seconds(1);
 constexpr Duration kSamplePatience = Seconds(2);
 
-double UnixSeconds() {
-  return std::chrono::duration<double>(Now().time_since_epoch() + UnixOffset()).count();
+// Returns true if `status` is ok.
+bool NoteError(pb::Role role, const absl::Status& status, dashboard::Sample& sample) {
+  if (!status.ok()) sample.errors[role] = std::string(status.message());
+  return status.ok();
 }
 
-// Not ok if the controller has no contact with the part. A question to it would only cost time.
-absl::Status CheckPresent(const pb::CommandReply& status, pb::Role role) {
-  const bool is_present = std::ranges::any_of(status.members(), [role](const pb::Member& member) {
+// Returns false if the controller has no contact with the part. A question would only cost time.
+bool CheckPresent(pb::Role role, dashboard::Sample& sample) {
+  const auto is_present = [role](const pb::Member& member) {
     return member.role() == role && !member.gone();
-  });
-  if (is_present) return absl::OkStatus();
+  };
+  if (sample.status.has_value() && std::ranges::any_of(sample.status->members(), is_present)) {
+    return true;
+  }
   const std::string part(RoleName(role));
-  return absl::UnavailableError(
+  sample.errors[role] =
       absl::StrCat("the controller has no contact with a ", part,
                    ". Check the network; if the process has exited, start fanmill-", part,
-                   " again with the same --state."));
+                   " again with the same --state.");
+  return false;
 }
 
 }  // namespace
+
+void AskActivity(client::Cluster& cluster, dashboard::Sample& sample, uint32_t batch) {
+  if (!CheckPresent(pb::VENTILATOR, sample)) return;
+  absl::StatusOr<pb::ActivityReply> reply = client::ReadActivity(cluster, {}, &sample.cluster);
+  if (reply.ok() && batch != 0 &&
+      std::ranges::count(reply->batches(), batch, &pb::BatchActivity::batch) == 0) {
+    pb::ActivityRequest request;
+    request.set_batch(batch);
+    reply = client::ReadActivity(cluster, request);
+  }
+  if (NoteError(pb::VENTILATOR, reply.status(), sample)) sample.activity = *std::move(reply);
+}
+
+void AskDetails(client::Cluster& cluster, const std::vector<uint32_t>& batches,
+                dashboard::Sample& sample) {
+  if (!CheckPresent(pb::SINK, sample)) return;
+  for (const uint32_t batch : batches) {
+    absl::StatusOr<pb::BatchDetails> details =
+        client::ReadDetails(cluster, batch, pb::DetailsRequest::LIVE);
+    if (!absl::IsNotFound(details.status()) && !NoteError(pb::SINK, details.status(), sample))
+      return;
+    sample.details[batch] = std::move(details).value_or(pb::BatchDetails());
+  }
+}
+
+double UnixSeconds() {
+  return std::chrono::duration<double>(Now().time_since_epoch() + UnixOffset()).count();
+}
 
 absl::Status Sampler::Open() {
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options_);
@@ -48,22 +81,15 @@ dashboard::Sample Sampler::Next(const dashboard::Watch& watch) {
   due_ = Now() + kSampleEvery;
 
   dashboard::Sample sample;
-  const auto note = [&sample](pb::Role role, const absl::Status& status) {
-    if (!status.ok()) sample.errors[role] = std::string(status.message());
-  };
-  note(pb::CONTROLLER, AskStatus(sample));
+  NoteError(pb::CONTROLLER, AskStatus(sample), sample);
   sample.at = UnixSeconds();
   if (!sample.status.has_value()) {
     cluster_.reset();  // the next `fanmill up` makes a new key
     return sample;
   }
-  const pb::CommandReply& status = *sample.status;
-  const dashboard::Questions questions = watch.QuestionsFor(status);
-  const absl::Status ventilator = CheckPresent(status, pb::VENTILATOR);
-  const absl::Status sink = CheckPresent(status, pb::SINK);
-  // In this order, a task that the ventilator no longer lists is in the details.
-  note(pb::VENTILATOR, ventilator.ok() ? AskActivity(sample) : ventilator);
-  note(pb::SINK, sink.ok() ? AskDetails(questions, sample) : sink);
+  const dashboard::Questions questions = watch.QuestionsFor(*sample.status);
+  AskActivity(*cluster_, sample);
+  AskDetails(*cluster_, questions.details, sample);
   AskReports(questions, sample);
   return sample;
 }
@@ -75,30 +101,6 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
   absl::StatusOr<pb::CommandReply> reply = cluster_->Status();
   if (!reply.ok()) return reply.status();
   sample.status = *std::move(reply);
-  return absl::OkStatus();
-}
-
-absl::Status Sampler::AskActivity(dashboard::Sample& sample) {  // R146
-  const uint64_t request = cluster_->connection().NextRequest();
-  pb::Envelope envelope;
-  envelope.mutable_activity_request()->set_request(request);
-  absl::StatusOr<pb::Envelope> reply =
-      cluster_->connection().Ask(Channel::kIntake, envelope, [request](const pb::Envelope& each) {
-        return each.has_activity_reply() && each.activity_reply().request() == request;
-      });
-  if (!reply.ok()) return reply.status();
-  sample.cluster = reply->cluster();
-  sample.activity = std::move(*reply->mutable_activity_reply());
-  return absl::OkStatus();
-}
-
-absl::Status Sampler::AskDetails(const dashboard::Questions& questions, dashboard::Sample& sample) {
-  for (const uint32_t batch : questions.details) {
-    absl::StatusOr<pb::BatchDetails> details =
-        client::ReadDetails(*cluster_, batch, pb::DetailsRequest::LIVE);
-    if (!details.ok() && !absl::IsNotFound(details.status())) return details.status();
-    sample.details[batch] = std::move(details).value_or(pb::BatchDetails());
-  }
   return absl::OkStatus();
 }
 

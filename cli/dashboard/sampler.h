@@ -3,14 +3,26 @@
 #ifndef FANMILL_CLI_DASHBOARD_SAMPLER_H_
 #define FANMILL_CLI_DASHBOARD_SAMPLER_H_
 
+#include <cstdint>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "cli/base/command.h"
 #include "cli/dashboard/watch.h"
 
 namespace fanmill::cli {
+
+// The two functions fill a part of a sample that has a status, or add to its errors. They do not
+// ask a server with which the controller has no contact. Call them in this order: a task that the
+// ventilator no longer lists is then in the details.
+// `batch`: the reply lists this one, however many batches run; 0: none in particular.
+void AskActivity(client::Cluster& cluster, dashboard::Sample& sample, uint32_t batch = 0);
+void AskDetails(client::Cluster& cluster, const std::vector<uint32_t>& batches,
+                dashboard::Sample& sample);
+
+double UnixSeconds();
 
 class Sampler {
  public:
@@ -23,8 +35,6 @@ class Sampler {
 
  private:
   absl::Status AskStatus(dashboard::Sample& sample);
-  absl::Status AskActivity(dashboard::Sample& sample);
-  absl::Status AskDetails(const dashboard::Questions& questions, dashboard::Sample& sample);
   void AskReports(const dashboard::Questions& questions, dashboard::Sample& sample);
 
   const ClusterOptions options_;

@@ -14,8 +14,9 @@ constexpr double kReportDelay = 0.05;  // by which a reading may lack the newest
 }  // namespace
 
 void SlotUse::Add(const Reading& reading) {
-  const bool is_first = last_.slots == 0;
-  if (!is_first && (reading.slots != last_.slots || reading.other_batches != last_.other_batches)) {
+  if (last_.slots == 0) {
+    points_ = {PointBefore(reading)};
+  } else if (reading.slots != last_.slots || reading.other_batches != last_.other_batches) {
     Restart();
   }
   last_ = reading;
@@ -47,6 +48,12 @@ void SlotUse::Add(const Reading& reading) {
 }
 
 void SlotUse::Restart() { points_.clear(); }
+
+SlotUse::Point SlotUse::PointBefore(const Reading& first) {
+  if (first.recent_busy <= 0) return {};
+  return {first.elapsed - first.recent, first.worked - first.recent * first.recent_busy,
+          first.others_worked - first.recent * first.others_busy};
+}
 
 double SlotUse::Extra(const Point& from, const Point& to) {
   return std::max(0.0, (to.offered - from.offered) / (to.worked - from.worked) - 1);

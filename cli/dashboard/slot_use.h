@@ -15,6 +15,9 @@ class SlotUse {
     double others_worked = 0;  // the same of the other running batches
     double slots = 0;
     int other_batches = 0;
+    // Only the first reading needs these: the slots that the batch and the others have kept busy in
+    // the last `recent` seconds. Without them, the past begins at the START.
+    double recent = 0, recent_busy = 0, others_busy = 0;
   };
   struct Estimate {
     double extra = 0;      // slot time for each second of run time, without that second
@@ -32,9 +35,10 @@ class SlotUse {
     double elapsed = 0, worked = 0, others_worked = 0;
     double offered = 0;  // slot time since the first point
   };
+  static Point PointBefore(const Reading& first);
   static double Extra(const Point& from, const Point& to);
 
-  std::deque<Point> points_ = {Point{}};
+  std::deque<Point> points_;
   Reading last_;
   Estimate estimate_;
 };

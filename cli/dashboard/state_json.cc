@@ -24,7 +24,9 @@ double Rounded(double number) { return std::round(number * 1000) / 1000; }
 Json BatchJson(const View& view, const WatchedBatch& batch) {
   Json json = {{"batch", batch.progress.batch()},
                {"name", Name(batch.name())},
+               {"owner", Name(batch.progress.owner())},
                {"phase", PhaseName(batch.phase)},
+               {"paused", batch.progress.paused() && !batch.ended()},
                {"ended", batch.ended()},
                {"sealed", batch.progress.sealed()},
                {"tasks", batch.progress.tasks()},

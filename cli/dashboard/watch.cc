@@ -152,7 +152,8 @@ void Watch::UpdateForecasts(const Sample& sample) {
       const auto other = view_.batches.find(active.batch());
       if (active.batch() == id || other == view_.batches.end()) continue;
       input.others_worked += other->second.forecaster.worked();
-      input.others_work_left += other->second.forecaster.work_left();
+      const pb::BatchProgress& progress = other->second.progress;
+      if (!progress.paused()) input.others_work_left += other->second.forecaster.WorkLeft(progress);
     }
     batch.left = batch.forecaster.Update(input);
   }

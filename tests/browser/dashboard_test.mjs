@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import {execFileSync, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {mkdtempSync, readFileSync, rmSync} from 'node:fs';
-import {tmpdir} from 'node:os';
+import {tmpdir, userInfo} from 'node:os';
 import {join} from 'node:path';
 import {after, test} from 'node:test';
 import {BUILD, Browser, VIEWS} from './chromium.mjs';
@@ -64,6 +64,17 @@ test('hostile names stay text in each view', async () => {
   assert.match(await tab.evaluate('document.title'), /^\d+% <\/script>/);
   assert.doesNotMatch(await tab.evaluate('document.body.innerText'), /\u202e|NaN|undefined/);
   await checkEachView('bars');
+});
+
+test('the page shows the owner and a paused batch', async () => {
+  await shows(tab, 'batches', 'by ' + userInfo().username);
+  fanmill('pause', '2');
+  await shows(tab, 'verdict', 'is paused');
+  await shows(tab, 'batches', 'fanmill resume 2');
+  await tab.screenshot('dashboard-paused');
+  assert.deepEqual(await tab.faults(), []);
+  fanmill('resume', '2');
+  await shows(tab, 'verdict', 'will end at about');
 });
 
 test('the keyboard pauses the page', async () => {

@@ -26,6 +26,60 @@ void ExpectBand(const Model& model, int second, double width) {
   EXPECT_LT(left.most - left.least, width * truth);
 }
 
+// Returns the forecast from one sample, divided by the true time left.
+double FirstRatio(const Model& model, double elapsed) {
+  return LeftAfter(model.At(elapsed)).value_or(TimeLeft{}).likely / (model.end() - elapsed);
+}
+
+TEST(Forecast, IgnoresTheTimeThatABatchHasWaitedForSlots) {
+  for (const double run : {0.002, 0.5, 30.0}) {
+    const double waited = 20 + 40 * run;
+    const Model model(8, Equal(static_cast<size_t>(8 * waited / run), run), 0, {},
+                      Equal(8, waited));
+    EXPECT_NEAR(FirstRatio(model, waited + 1.2 + run), 1, 0.1) << run;
+  }
+}
+
+TEST(Forecast, IgnoresTheTimeBeforeWorkersJoined) {
+  for (const double run : {0.002, 0.5, 30.0}) {
+    const double joined = 10 + 20 * run;
+    const Model model(8, Equal(static_cast<size_t>(8 * joined / run), run), 0, {},
+                      Equal(7, joined));
+    EXPECT_NEAR(FirstRatio(model, joined + 1.2), 1, 0.1) << run;
+  }
+}
+
+TEST(Forecast, CountsTheGapsBetweenTasksInOneSample) {
+  for (const double run : {0.0005, 0.1}) {
+    const Model model(4, Equal(static_cast<size_t>(40 / run), run), run);
+    EXPECT_NEAR(FirstRatio(model, 8), 1, 0.1) << run;
+  }
+}
+
+TEST(Forecast, IsCloseFromOneSampleAtEachStageOfABatch) {
+  for (const bool has_tail : {false, true}) {
+    for (const double stage : {0.1, 0.5, 0.9}) {
+      Random random(1);
+      std::vector<double> errors;  // as factors
+      for (int batch = 0; batch < 21; ++batch) {
+        std::vector<double> times(400);
+        for (double& time : times) time = std::exp((has_tail ? 1.2 : 0.3) * DrawNormal(random));
+        const Model model(8, times);
+        const double ratio = FirstRatio(model, stage * model.end());
+        errors.push_back(std::max(ratio, 1 / ratio));
+      }
+      std::ranges::sort(errors);
+      EXPECT_LT(errors[errors.size() / 2], has_tail ? 2 : 1.2) << stage;
+    }
+  }
+}
+
+TEST(Forecast, MeasuresTheRateFromOneSample) {
+  Watch watch;
+  watch.Add(Model(8, Equal(4000, 0.25), 0.25, {}, Equal(7, 60)).At(62));
+  EXPECT_NEAR(watch.view().batches.at(1).forecaster.pace().tasks_per_s, 16, 1);
+}
+
 TEST(Forecast, CountsTheLastRoundThatFillsOnlyOneSlot) {
   ExpectBand(Model(16, Equal(65, 2.2)), 5, 0.4);
 }
@@ -90,6 +144,7 @@ TEST(Forecast, GivesABatchTheSlotsOfAnotherOneThatEndsFirst) {
   Sample sample = Model(4, Equal(440, 1)).At(10.5);  // 100 s are left on 4 of the 8 slots
   ActivityOf(sample).mutable_batches(0)->set_slots(8);
   ActivityOf(sample).add_batches()->set_batch(2);
+  ActivityOf(sample).mutable_batches(1)->set_busy(4);
   const auto likely = [&sample](double other_work) {
     const ForecastInput input{
         StatusOf(sample).batches(0), sample.details[1], ActivityOf(sample), 10.5, 42, other_work};
@@ -109,6 +164,9 @@ TEST(Forecast, IsAbsentWhileTheEndCannotBeKnown) {
   Sample no_workers = model.At(3);
   ActivityOf(no_workers).mutable_batches(0)->set_slots(0);
   EXPECT_FALSE(LeftAfter(no_workers).has_value());
+  Sample paused = model.At(3);
+  StatusOf(paused).mutable_batches(0)->set_paused(true);
+  EXPECT_FALSE(LeftAfter(paused).has_value());
   Sample no_sink = model.At(3);
   no_sink.details.clear();
   EXPECT_FALSE(LeftAfter(no_sink).has_value());

@@ -27,11 +27,12 @@ inline pb::ActivityReply& ActivityOf(Sample& sample) {
 
 class Model {
  public:
-  // `gap`: idle time before each task. `costs`: declared; empty: none.
+  // `gap`: idle time before each task. `costs`: declared; empty: none. `free`: when the batch gets
+  // each of the first slots; it has the others from its START.
   Model(uint32_t slots, const std::vector<double>& times, double gap = 0,
-        const std::vector<double>& costs = {})
+        const std::vector<double>& costs = {}, std::vector<double> free = {})
       : slots_(slots) {
-    std::vector<double> free(slots);
+    free.resize(slots);
     for (size_t task = 0; task < times.size(); ++task) {
       const auto slot = std::ranges::min_element(free);
       pb::Attempt& attempt = attempts_.emplace_back();

@@ -35,6 +35,18 @@ void AddBatch(Sample& sample, uint32_t batch, pb::BatchPhase phase) {
   state.set_started(phase != pb::FORMING);
 }
 
+TEST(Watch, ShowsTheOwnerAndAPause) {
+  Sample sample = Steady().At(2);
+  StatusOf(sample).mutable_batches(0)->set_owner("alice\x1b");
+  StatusOf(sample).mutable_batches(0)->set_paused(true);
+  Watch watch;
+  watch.Add(sample);
+  const json batch = StateOf(watch)["batches"][0];
+  EXPECT_EQ(batch["owner"], "alice\\x1b");
+  EXPECT_EQ(batch["paused"], true);
+  EXPECT_FALSE(batch.contains("eta"));
+}
+
 TEST(Watch, ShowsProgressThroughputAndEachAttemptOnce) {
   const json state = StateOf(Steady().WatchedUntil(2));
   EXPECT_EQ(state["batches"][0]["ok"], 4);
