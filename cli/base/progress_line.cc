@@ -26,8 +26,9 @@ Duration FromSeconds(double seconds) {
 
 std::string RateText(const ProgressFacts& facts) {
   const double seconds = InSeconds(facts.elapsed);
-  if (facts.done_now() == 0 || seconds <= 0) return "";
-  const double rate = static_cast<double>(facts.done_now()) / seconds;
+  const double rate =
+      seconds > 0 ? static_cast<double>(facts.done_now()) / seconds : facts.tasks_per_s;
+  if (rate <= 0) return "";
   return rate >= 10 ? absl::StrFormat("%.0f/s", rate) : absl::StrFormat("%.2g/s", rate);
 }
 
@@ -76,6 +77,7 @@ void Moments::Add(double value) {
 // The work that is left, spread over the slots. Its spread is that of the sum of the tasks to come,
 // and of the mean that was learned from those that ended.
 std::optional<Eta> EtaOf(const ProgressFacts& facts) {
+  if (facts.eta.has_value()) return facts.eta;
   const uint64_t known = facts.run_seconds.count();
   if (!facts.total.has_value() || known < kTasksForEtaMin || *facts.total < facts.done) return {};
   if (IsOverdue(facts)) return {};
@@ -100,8 +102,9 @@ std::string ProgressLine(const ProgressFacts& facts, int columns, Colours colour
     std::string text;
     const char* colour = "";
   };
-  const std::string done = facts.total.has_value() ? absl::StrCat(facts.done, "/", *facts.total)
-                                                   : absl::StrCat(facts.done, " done");
+  const std::string done = facts.total.has_value()
+                               ? absl::StrCat(facts.label, facts.done, "/", *facts.total)
+                               : absl::StrCat(facts.label, facts.done, " done");
   const std::string failed = facts.failed > 0 ? absl::StrCat(facts.failed, " failed") : "";
   // Why it stands still matters more than when it would be over if it did not.
   const bool stands = !facts.waiting.empty();

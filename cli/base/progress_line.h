@@ -27,6 +27,13 @@ class Moments {
   double sum_of_squares_ = 0;
 };
 
+// When it will be over: the likely time from now, and a band around it.
+struct Eta {
+  Duration likely{0};
+  Duration least{0};
+  Duration most{0};
+};
+
 struct ProgressFacts {
   uint64_t done = 0;    // ended, in whatever way
   uint64_t before = 0;  // of these: in an earlier part of the run, so they tell nothing of the pace
@@ -41,18 +48,16 @@ struct ProgressFacts {
   bool is_sink_full = false;  // that is the reason
   uint64_t held = 0;          // -k: outputs that wait for that of an earlier task,
   uint64_t held_for = 0;      // by its number
+  std::string label;          // stands before the figures
+  // A cluster's batch has these two instead of `elapsed` and `run_seconds`.
+  std::optional<Eta> eta;
+  double tasks_per_s = 0;
 
   uint64_t done_now() const { return done - before; }
 };
 
-// When it will be over: the likely time from now, and between what it will be 19 times of 20 if
-// the tasks to come are like those that ended. None while a task has run for longer than any that
-// ended: then nothing tells when it will end.
-struct Eta {
-  Duration likely{0};
-  Duration least{0};
-  Duration most{0};
-};
+// The band holds 19 times of 20 if the tasks to come are like those that ended. Returns nothing
+// while a task has run for longer than any that ended, because its end is then unknown.
 std::optional<Eta> EtaOf(const ProgressFacts& facts);
 
 enum class Colours { kNone, kAnsi };

@@ -19,8 +19,10 @@ class BatchProgressLine {
  public:
   // Redraws the line if stderr is a terminal that no pager shares. `always` is --progress: without
   // a terminal, it prints a line every 10 s. An object that shows no line costs nothing.
-  BatchProgressLine(const ClusterOptions& options, uint32_t batch, bool always);
-  // Erases the line. It does not wait for a server.
+  // `names_batch`: the line starts with the number of the batch.
+  BatchProgressLine(const ClusterOptions& options, uint32_t batch, bool always,
+                    bool names_batch = false);
+  // Erases the line. It does not wait for the reply of a server.
   ~BatchProgressLine();
 
  private:

@@ -1,26 +1,53 @@
 // fanmill status and fanmill list.
+#include <unistd.h>
+
 #include <algorithm>
+#include <iterator>
 #include <optional>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
+#include "cli/batch/batch_settings.h"
+#include "cli/batch/outlook.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
+#include "lib/client/await.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/value_reader.h"
+#include "lib/flags/checks.h"
 
 namespace fanmill::cli {
 namespace {
 
+using Batches = std::vector<client::BatchStatus>;
+
 // Of those that have ended, below the members; list shows more.
 constexpr size_t kEndedShownMax = 10;
-// `status` has to work while the sink is down.
-constexpr Duration kCausesPatience = Seconds(1);
+
+struct StatusFormat {
+  bool json = false;
+  bool wide = false;
+
+  bool IsWide() const { return wide || isatty(STDOUT_FILENO) != 0; }
+};
+
+struct ListFilter {
+  bool mine = false;
+  bool running = false;
+  bool failed = false;
+  std::string name;
+};
 
 // Batches come in the order of their numbers. Returns how many were left out.
-size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
+size_t LeaveOutOldEnded(Batches& batches) {
   const auto ended =
       static_cast<size_t>(std::ranges::count_if(batches, &client::BatchStatus::ended));
   size_t left_out = ended - std::min(ended, kEndedShownMax);
@@ -31,22 +58,46 @@ size_t LeaveOutOldEnded(std::vector<client::BatchStatus>& batches) {
   return all;
 }
 
-std::string BatchTableFor(const ClusterOptions& options, std::vector<client::BatchStatus> batches) {
+Batches Filtered(Batches batches, const ListFilter& filter) {
+  const std::string me = filter.mine ? client::OwnName() : "";
+  std::erase_if(batches, [&](const client::BatchStatus& status) {
+    const pb::BatchProgress& batch = status.progress;
+    return (filter.mine && !batch.owner().empty() && batch.owner() != me) ||
+           (filter.running && status.ended()) || (filter.failed && batch.failed() == 0) ||
+           batch.name().find(filter.name) == std::string::npos;
+  });
+  return batches;
+}
+
+// Asks no server if the format has no place for the replies.
+Outlooks OutlooksFor(client::Cluster& cluster, const pb::CommandReply& status, const Batches& shown,
+                     StatusFormat format) {
+  if (!format.json && !format.IsWide()) return {};
+  std::set<uint32_t> wanted;
+  for (const client::BatchStatus& batch : shown) wanted.insert(batch.progress.batch());
+  return Forecasts().Update(cluster, status, wanted);
+}
+
+std::string BatchTableFor(const ClusterOptions& options, Batches batches, const Outlooks& outlooks,
+                          StatusFormat format) {
   for (client::BatchStatus& batch : batches) {
     batch.progress.set_waiting(WaitingInFleet(options.controller, batch.progress));
   }
-  return BatchTable(batches);
+  return BatchTable(batches, format.IsWide() ? &outlooks : nullptr);
 }
 
-int List(const ClusterOptions& options, bool json) {
+int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  return PrintOut(json ? BatchLines(*status) : BatchTableFor(options, client::BatchesOf(*status)));
+  const Batches batches = Filtered(client::BatchesOf(*status), filter);
+  const Outlooks outlooks = OutlooksFor(**cluster, *status, batches, format);
+  return PrintOut(format.json ? BatchLines(batches, outlooks)
+                              : BatchTableFor(options, batches, outlooks, format));
 }
 
-int Status(const ClusterOptions& options, bool json) {
+int Status(const ClusterOptions& options, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
@@ -58,52 +109,131 @@ int Status(const ClusterOptions& options, bool json) {
     for (const fleet::FleetProblem& problem : view->problems) Say(ProblemText(problem));
     return code;
   }
+  Batches batches = client::BatchesOf(*status);
+  const Outlooks outlooks = OutlooksFor(**cluster, *status, batches, format);
   const std::string slurm = SlurmStatus(options.controller);
-  if (json) return PrintOut(StatusLine(*status, slurm, SlurmReportOf(options.controller), view));
-  std::vector<client::BatchStatus> batches = client::BatchesOf(*status);
+  if (format.json) {
+    return PrintOut(StatusLine(*status, outlooks, slurm, SlurmReportOf(options.controller), view));
+  }
   const size_t left_out = LeaveOutOldEnded(batches);
   std::string text = absl::StrCat(MemberTable(*status), DurabilityLine(status->durability()),
                                   SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
-                                  "\n", BatchTableFor(options, batches));
+                                  "\n", BatchTableFor(options, batches, outlooks, format));
   if (left_out > 0) {
     absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
   }
   return PrintOut(text);
 }
 
-int StatusOfBatch(const ClusterOptions& options, uint32_t number, bool json) {
-  auto cluster = Connect(options);
-  if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status(number);
-  if (!status.ok()) return Complain(status.status());
-  std::optional<std::vector<FailureCause>> causes = std::vector<FailureCause>();
-  if (std::ranges::any_of(status->batches(), [](const pb::BatchProgress& batch) {
-        return batch.failed() > 0 || batch.retried() > 0;
-      })) {
-    (*cluster)->SetPatience(kCausesPatience);
-    causes = ReadCauses(**cluster, number);
+// Asks the ventilator and the sink about one batch. It waits only once for a silent server.
+class BatchInquiry {
+ public:
+  BatchInquiry(client::Cluster& cluster, const client::BatchStatus& status)
+      : cluster_(cluster), batch_(status.progress) {
+    cluster.SetPatience(kOutlookPatience);
+    if (status.phase != pb::RUNNING) return;
+    const absl::StatusOr<pb::CommandReply> all = cluster.Status();
+    if (all.ok()) outlooks_ = Forecasts().Update(cluster, *all, {batch_.batch()});
   }
-  if (json) return PrintOut(BatchLines(*status, causes.has_value() ? &*causes : nullptr));
-  std::string text = BatchTableFor(options, client::BatchesOf(*status));
-  if (!causes.has_value()) return PrintOut(text);
+
+  const Outlooks& outlooks() const { return outlooks_; }
+
+  // Returns an empty spec if it cannot be read.
+  pb::Spec ReadSpec() {
+    if (batch_.only_phase() || outlooks_.silent.contains(pb::VENTILATOR)) return {};
+    const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster_, batch_.batch()).ReadSpec();
+    if (absl::IsUnavailable(spec.status())) outlooks_.silent.insert(pb::VENTILATOR);
+    return spec.value_or(pb::Spec());
+  }
+
+  // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.
+  std::optional<std::vector<FailureCause>> ReadNumberedCauses() {
+    if (batch_.only_phase()) return std::nullopt;
+    if (batch_.failed() == 0 && batch_.retried() == 0) return std::vector<FailureCause>();
+    if (outlooks_.silent.contains(pb::SINK)) return std::nullopt;
+    std::optional<std::vector<FailureCause>> causes = ReadCauses(cluster_, batch_.batch());
+    if (!causes.has_value()) return causes;
+    const bool is_silent = batch_.retry_of() != 0 && outlooks_.silent.contains(pb::VENTILATOR);
+    const absl::StatusOr<TaskNumbers> numbers =
+        is_silent ? absl::UnavailableError("") : ReadTaskNumbers(cluster_, batch_);
+    for (FailureCause& cause : *causes) {
+      if (!numbers.ok()) cause.tasks.clear();
+      for (uint64_t& task : cause.tasks) task = numbers->NumberOf(task) - 1;
+    }
+    return causes;
+  }
+
+ private:
+  client::Cluster& cluster_;
+  const pb::BatchProgress& batch_;
+  Outlooks outlooks_;
+};
+
+void AddCauseLines(uint32_t batch, const std::vector<FailureCause>& causes,
+                   std::vector<std::string>& lines) {
   WorkerHosts hosts;
-  const size_t shown = std::min(causes->size(), kFailuresShownMax);
-  for (size_t i = 0; i < shown; ++i) {
-    absl::StrAppend(&text, "        ", CauseLine((*causes)[i], HostWords(hosts)), "\n");
+  const size_t shown = std::min(causes.size(), kFailuresShownMax);
+  for (size_t i = 0; i < shown; ++i) lines.push_back(CauseLine(causes[i], HostWords(hosts)));
+  if (shown == causes.size()) return;
+  lines.push_back(
+      absl::StrCat("to see all ", causes.size(), " causes: fanmill status ", batch, " --json"));
+}
+
+int ShowBatch(const ClusterOptions& options, client::Cluster& cluster,
+              const client::BatchStatus& status, StatusFormat format) {
+  const pb::BatchProgress& batch = status.progress;
+  BatchInquiry inquiry(cluster, status);
+  const pb::Spec spec = format.json ? pb::Spec() : inquiry.ReadSpec();
+  const std::optional<std::vector<FailureCause>> causes = inquiry.ReadNumberedCauses();
+  if (format.json) {
+    return PrintOut(
+        BatchLines({status}, inquiry.outlooks(), causes.has_value() ? &*causes : nullptr));
   }
-  if (shown < causes->size()) {
-    absl::StrAppend(&text, "        to see all ", causes->size(), " causes: fanmill status ",
-                    number, " --json\n");
+  std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
+  if (causes.has_value()) AddCauseLines(batch.batch(), *causes, lines);
+  std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
+  std::string text = BatchTableFor(options, {status}, inquiry.outlooks(), format);
+  for (const std::string& line : lines) {
+    if (!line.empty()) absl::StrAppend(&text, "        ", line, "\n");
   }
   return PrintOut(text);
+}
+
+// "success" is the case in which `fanmill wait` exits with 0.
+const char* WordOf(const client::BatchStatus& status) {
+  if (!status.ended()) return "running\n";
+  const pb::BatchProgress& batch = status.progress;
+  const bool is_success = batch.has_halted() ? batch.halted().on_ok() : status.phase == pb::DONE;
+  return is_success ? "success\n" : "failed\n";
+}
+
+int StatusOfBatch(const ClusterOptions& options, const std::string& name, bool word,
+                  StatusFormat format) {
+  auto cluster = Connect(options);
+  if (!cluster.ok()) return Complain(cluster.status());
+  const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, name);
+  if (!named.ok()) return Complain(named.status());
+  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(**cluster, named->batch);
+  if (!status.ok()) return Complain(status.status());
+  return word ? PrintOut(WordOf(*status)) : ShowBatch(options, **cluster, *status, format);
+}
+
+void AddFormatFlags(CommandSpec& command, StatusFormat& format, const char* about_json) {
+  command.option_group = kOutputOptions;
+  Option* json = command.AddFlag("--json", format.json, about_json);
+  command
+      .AddFlag("--wide", format.wide,
+               "show the columns SLOTS, LEFT and OWNER (default: only on a terminal)")
+      ->Excludes(json);
 }
 
 }  // namespace
 
 void AddStatus(CommandSpec& app, CommandLine& line) {
   struct Options {
-    uint32_t batch = 0;
-    bool json = false;
+    std::string batch;
+    bool word = false;
+    StatusFormat format;
   };
   auto options = std::make_shared<Options>();
   CommandSpec* status = app.AddSubcommand(
@@ -111,32 +241,55 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
       "Show the processes and batches of the cluster.\n\n"
       "If a batch makes no progress, the command shows what it is waiting for. For a cluster of "
       "fanmill up, it also shows the hosts without a worker, and each restart.");
-  AddBatchNumber(*status, options->batch)->text =
-      "show only the batch with this number, and the causes of its failures";
-  status->option_group = kOutputOptions;
-  status->AddFlag("--json", options->json, "print the status as JSON");
+  Option* batch = AddBatchName(*status, options->batch);
+  batch->text =
+      "show only this batch (a number, or last), with its time left, the causes of its failures "
+      "and its command";
+  AddFormatFlags(*status, options->format, "print the status as JSON");
+  status
+      ->AddFlag("--word", options->word,
+                "print only running, success or failed for BATCH, as Snakemake expects; a "
+                "cancelled batch has failed")
+      ->Needs(batch)
+      ->Excludes(status->FindOption("--json"))
+      ->Excludes(status->FindOption("--wide"));
   status->footer =
       "  fanmill status\n"
-      "  fanmill status 3";
+      "  fanmill status 3\n"
+      "  fanmill status --word last";
   status->run = [&line, options] {
-    return options->batch == 0 ? Status(line.cluster, options->json)
-                               : StatusOfBatch(line.cluster, options->batch, options->json);
+    return options->batch.empty()
+               ? Status(line.cluster, options->format)
+               : StatusOfBatch(line.cluster, options->batch, options->word, options->format);
   };
 }
 
 void AddList(CommandSpec& app, CommandLine& line) {
-  auto json = std::make_shared<bool>(false);
+  struct Options {
+    ListFilter filter;
+    StatusFormat format;
+  };
+  auto options = std::make_shared<Options>();
   CommandSpec* list = app.AddSubcommand(
       "list",
       "List the batches.\n\n"
-      "The list contains the running batches and the newest of those that have ended.");
+      "The list contains the running batches and the newest of those that have ended. With "
+      "several filters, it shows the batches that pass all of them.");
   list->option_group = kOutputOptions;
-  list->AddFlag("--json", *json, "print a JSON object for each batch");
+  ListFilter& filter = options->filter;
+  list->AddFlag("--mine", filter.mine, "show only your own batches");
+  list->AddFlag("--running", filter.running, "show only batches that have not ended");
+  list->AddFlag("--failed", filter.failed, "show only batches with a failed task");
+  list->AddOption("--name", filter.name, "show only batches whose name contains TEXT")
+      ->Check(NotEmpty)
+      ->ValueName("TEXT");
+  AddFormatFlags(*list, options->format, "print a JSON object for each batch");
   list->footer =
       "  fanmill list\n"
+      "  fanmill list --mine --running\n"
       "  fanmill list | awk '$2 == \"running\" {print $1}'\n"
       "  fanmill list --json | jq 'select(.ended | not) | .batch'";
-  list->run = [&line, json] { return List(line.cluster, *json); };
+  list->run = [&line, options] { return List(line.cluster, options->filter, options->format); };
 }
 
 }  // namespace fanmill::cli

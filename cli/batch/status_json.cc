@@ -1,5 +1,6 @@
 #include "cli/batch/status_json.h"
 
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
@@ -18,26 +19,49 @@ std::string WaitKindName(pb::WaitKind kind) {
   return kind == pb::WAIT_NONE ? "" : name.substr(name.find('_') + 1);
 }
 
-Json OfBatch(const client::BatchStatus& status) {
+void AddOutlook(const Outlook& outlook, Json& json) {
+  const auto rounded = [](double number) { return std::round(number * 10) / 10; };
+  const std::optional<dashboard::TimeLeft>& left = outlook.left;
+  json["slots"] = outlook.slots.has_value() ? Json(*outlook.slots) : Json();
+  json["left_s"] = left.has_value() ? Json(rounded(left->likely)) : Json();
+  json["left_least_s"] = left.has_value() ? Json(rounded(left->least)) : Json();
+  json["left_most_s"] = left.has_value() ? Json(rounded(left->most)) : Json();
+  json["tasks_per_s"] = outlook.tasks_per_s > 0 ? Json(outlook.tasks_per_s) : Json();
+}
+
+Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
   const pb::BatchProgress& batch = status.progress;
-  return {{"batch", batch.batch()},
-          {"name", batch.name()},
-          {"phase", PhaseName(status.phase)},
-          {"ended", status.ended()},
-          {"handler", batch.handler()},
-          {"tasks", batch.tasks()},
-          {"sealed", batch.sealed()},
-          {"ok", batch.ok()},
-          {"failed", batch.failed()},
-          {"lost", batch.lost()},
-          {"cancelled", batch.cancelled_tasks()},
-          {"out", batch.outstanding()},
-          {"retried", batch.retried()},
-          {"age_s", InSeconds(batch.age_us())},
-          {"waiting", batch.waiting()},
-          {"results_dropped", batch.results_dropped()},
-          {"set_aside", batch.set_aside()},
-          {"waiting_kind", WaitKindName(client::WaitKindOf(batch))}};
+  const uint64_t submitted = batch.submitted_unix_us();
+  Json json = {{"batch", batch.batch()},
+               {"name", batch.name()},
+               {"phase", PhaseName(status.phase)},
+               {"ended", status.ended()},
+               {"handler", batch.handler()},
+               {"tasks", batch.tasks()},
+               {"sealed", batch.sealed()},
+               {"ok", batch.ok()},
+               {"failed", batch.failed()},
+               {"lost", batch.lost()},
+               {"cancelled", batch.cancelled_tasks()},
+               {"out", batch.outstanding()},
+               {"retried", batch.retried()},
+               {"age_s", InSeconds(batch.age_us())},
+               {"waiting", batch.waiting()},
+               {"results_dropped", batch.results_dropped()},
+               {"set_aside", batch.set_aside()},
+               {"waiting_kind", WaitKindName(client::WaitKindOf(batch))},
+               {"owner", batch.owner()},
+               {"submitted_unix_s", submitted > 0 ? Json(InSeconds(submitted)) : Json()},
+               {"retry_of", batch.retry_of() > 0 ? Json(batch.retry_of()) : Json()},
+               {"paused", batch.paused() && !status.ended()},
+               {"halted", batch.halted().why()}};
+  AddOutlook(outlooks.Of(batch.batch()), json);
+  if (!batch.only_phase()) return json;
+  for (const char* key :
+       {"tasks", "sealed", "ok", "failed", "lost", "cancelled", "out", "retried", "age_s"}) {
+    json[key] = nullptr;
+  }
+  return json;
 }
 
 Json OfCauses(const std::vector<FailureCause>& causes) {
@@ -114,23 +138,24 @@ std::string LineOf(const Json& json) {
 
 }  // namespace
 
-std::string BatchLines(const pb::CommandReply& status, const std::vector<FailureCause>* causes) {
+std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
+                       const std::vector<FailureCause>* causes) {
   std::string lines;
-  for (const client::BatchStatus& batch : client::BatchesOf(status)) {
-    Json line = OfBatch(batch);
+  for (const client::BatchStatus& batch : batches) {
+    Json line = OfBatch(batch, outlooks);
     if (causes != nullptr) line["failures"] = OfCauses(*causes);
     lines += LineOf(line);
   }
   return lines;
 }
 
-std::string StatusLine(const pb::CommandReply& status, const std::string& slurm,
-                       const fleet::SlurmReport& report,
+std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
+                       const std::string& slurm, const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
   for (const pb::Member& member : status.members()) members.push_back(OfMember(status, member));
-  for (const auto& batch : client::BatchesOf(status)) batches.push_back(OfBatch(batch));
+  for (const auto& batch : client::BatchesOf(status)) batches.push_back(OfBatch(batch, outlooks));
   Json line = {{"members", members},
                {"batches", batches},
                {"durability", DurabilityName(status.durability())}};

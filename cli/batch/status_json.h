@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/batch/outlook.h"
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/slurm/slurm_report.h"
 #include "lib/client/cluster.h"
@@ -16,13 +17,13 @@ namespace fanmill::cli {
 
 // {"batch": 3, "phase": "running", ...} for each batch. With `causes`, which are those of the
 // only batch, it has "failures" too.
-std::string BatchLines(const pb::CommandReply& status,
+std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
                        const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
 // "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is empty. With
 // `view`, it also has "hosts", "restarts", "problems" and "supervisor".
-std::string StatusLine(const pb::CommandReply& status, const std::string& slurm,
-                       const fleet::SlurmReport& report,
+std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
+                       const std::string& slurm, const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view);
 
 }  // namespace fanmill::cli

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 #include <map>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -20,20 +21,56 @@ constexpr size_t kReasonShownMax = 400;
 constexpr size_t kProblemShownMax = 800;
 constexpr size_t kRestartsShownMax = 20;
 
-std::string CalendarTime(std::time_t time) {
-  std::tm local = {};
-  char text[32] = {};
-  if (localtime_r(&time, &local) != nullptr) std::strftime(text, sizeof text, "%F %T", &local);
-  return text;
-}
-
 std::string ShownStateOf(const pb::Member& member) {
   const std::string state = StateOf(member);
   if (EndOf(member) == "drained") return "drained";
   return member.draining() && state == "ready" ? "draining" : state;
 }
 
+std::string OwnerCell(const pb::BatchProgress& batch) {
+  return batch.owner().empty() ? "-" : Printable(batch.owner(), kCellBytesMax);
+}
+
+std::string WideCells(const std::string& slots, const std::string& left, const std::string& owner,
+                      size_t owner_width) {
+  return absl::StrFormat("%5s  %-8s  %-*s  ", slots, left, static_cast<int>(owner_width), owner);
+}
+
+std::string WideCellsOf(const pb::BatchProgress& batch, const Outlook& outlook,
+                        size_t owner_width) {
+  return WideCells(outlook.slots.has_value() ? absl::StrCat(*outlook.slots) : "-",
+                   outlook.left.has_value() ? LeftText(*outlook.left) : "-", OwnerCell(batch),
+                   owner_width);
+}
+
+std::string NotesBelow(const pb::BatchProgress& batch) {
+  std::string notes;
+  if (batch.lost() > 0) {
+    absl::StrAppend(&notes, "        ", batch.lost(),
+                    batch.lost() == 1 ? " failed task was" : " failed tasks were",
+                    " given up because the workers died or stopped responding; details: "
+                    "fanmill results ",
+                    batch.batch(), " --json\n");
+  }
+  std::vector<std::string> reasons;
+  if (batch.only_phase()) reasons.emplace_back("it ended long ago, and only its phase is kept");
+  if (batch.has_halted()) reasons.push_back("stopped by --halt, because " + batch.halted().why());
+  if (!batch.waiting().empty()) reasons.push_back(batch.waiting());
+  reasons.insert(reasons.end(), batch.set_aside().begin(), batch.set_aside().end());
+  for (const std::string& reason : reasons) {
+    absl::StrAppend(&notes, "        ", Printable(reason, kReasonShownMax), "\n");
+  }
+  return notes;
+}
+
 }  // namespace
+
+std::string CalendarTime(std::time_t time) {
+  std::tm local = {};
+  char text[32] = {};
+  if (localtime_r(&time, &local) != nullptr) std::strftime(text, sizeof text, "%F %T", &local);
+  return text;
+}
 
 std::string StateOf(const pb::Member& member) {
   if (member.gone()) return "gone";
@@ -47,29 +84,29 @@ std::string EndOf(const pb::Member& member) {
   return member.death().empty() ? "silent" : "died";
 }
 
-std::string BatchTable(const std::vector<client::BatchStatus>& batches) {
-  std::string table =
-      absl::StrFormat("%6s  %-10s %10s %10s %8s %8s %8s  %-7s  %s\n", "BATCH", "PHASE", "TASKS",
-                      "OK", "FAILED", "OUT", "AGE", "HANDLER", "NAME");
-  for (const auto& [batch, phase] : batches) {
-    absl::StrAppendFormat(&table, "%6u  %-10s %10s %10u %8u %8u %8s  %-7s  %s%s\n", batch.batch(),
-                          PhaseName(phase), absl::StrCat(batch.tasks(), batch.sealed() ? "" : "+"),
-                          batch.ok(), batch.failed(), batch.outstanding(),
-                          AgeText(client::AgeOf(batch)), Printable(batch.handler(), kCellBytesMax),
-                          Printable(batch.name(), kCellBytesMax),
-                          batch.results_dropped() ? "  (results dropped)" : "");
-    if (batch.lost() > 0) {
-      absl::StrAppend(&table, "        ", batch.lost(),
-                      batch.lost() == 1 ? " failed task was" : " failed tasks were",
-                      " given up because the workers died or stopped responding; details: "
-                      "fanmill results ",
-                      batch.batch(), " --json\n");
-    }
-    std::vector<std::string> reasons(batch.set_aside().begin(), batch.set_aside().end());
-    if (!batch.waiting().empty()) reasons.insert(reasons.begin(), batch.waiting());
-    for (const std::string& reason : reasons) {
-      absl::StrAppend(&table, "        ", Printable(reason, kReasonShownMax), "\n");
-    }
+std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide) {
+  static constexpr char kRow[] = "%6s  %-10s %10s %10s %8s %8s %8s  %-7s  %s%s%s\n";
+  size_t owner_width = std::string_view("OWNER").size();
+  for (const client::BatchStatus& batch : batches) {
+    owner_width = std::max(owner_width, OwnerCell(batch.progress).size());
+  }
+  std::string table = absl::StrFormat(
+      kRow, "BATCH", "PHASE", "TASKS", "OK", "FAILED", "OUT", "AGE", "HANDLER",
+      wide == nullptr ? "" : WideCells("SLOTS", "LEFT", "OWNER", owner_width), "NAME", "");
+  for (const client::BatchStatus& status : batches) {
+    const pb::BatchProgress& batch = status.progress;
+    const auto cell = [&batch](const auto&... parts) {
+      return batch.only_phase() ? "-" : absl::StrCat(parts...);
+    };
+    absl::StrAppendFormat(
+        &table, kRow, absl::StrCat(batch.batch()), PhaseName(status.phase),
+        cell(batch.tasks(), batch.sealed() ? "" : "+"), cell(batch.ok()), cell(batch.failed()),
+        cell(batch.outstanding()), cell(AgeText(client::AgeOf(batch))),
+        cell(Printable(batch.handler(), kCellBytesMax)),
+        wide == nullptr ? "" : WideCellsOf(batch, wide->Of(batch.batch()), owner_width),
+        Printable(batch.name(), kCellBytesMax),
+        batch.results_dropped() ? "  (results dropped)" : "");
+    table += NotesBelow(batch);
   }
   return table;
 }

@@ -2,9 +2,11 @@
 #ifndef FANMILL_CLI_BATCH_TABLES_H_
 #define FANMILL_CLI_BATCH_TABLES_H_
 
+#include <ctime>
 #include <string>
 #include <vector>
 
+#include "cli/batch/outlook.h"
 #include "cli/fleet/fleet_view.h"
 #include "lib/client/cluster.h"
 
@@ -15,7 +17,10 @@ namespace fanmill::cli {
 std::string StateOf(const pb::Member& member);
 // Returns "drained", "died" or "silent" for a worker that is gone, and otherwise nothing.
 std::string EndOf(const pb::Member& member);
-std::string BatchTable(const std::vector<client::BatchStatus>& batches);
+// Returns "2026-01-31 14:05:09", in local time.
+std::string CalendarTime(std::time_t time);
+// With `wide`, the table has the columns SLOTS, LEFT and OWNER.
+std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide);
 std::string MemberTable(const pb::CommandReply& status);
 // The problem and its cure in one line.
 std::string ProblemText(const fleet::FleetProblem& problem);

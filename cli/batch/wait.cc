@@ -1,9 +1,14 @@
 // fanmill wait: waits until batches end.
 #include <functional>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
+#include "cli/batch/batch_progress.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
@@ -14,66 +19,110 @@
 namespace fanmill::cli {
 namespace {
 
+struct WaitOptions {
+  std::vector<std::string> batches;
+  bool others = false;
+  bool progress = false;
+  std::string timeout;
+};
+
 // What came of the tasks; which of them failed and why stands in their results.
 Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   Followed outcome;
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
+  if (batch.has_halted()) outcome.halted = batch.halted();
   if (batch.failed() == 0) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
-  if (outcome.deleted) {
-    const auto causes = ReadCauses(cluster, batch.batch());
-    if (causes.has_value()) outcome.failures.UseCauses(*causes, HostWords(hosts));
+  TaskWords words = HostWords(hosts);
+  const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, batch);
+  if (numbers.ok()) words.number = [&numbers](uint64_t task) { return numbers->NumberOf(task); };
+  if (outcome.deleted || !numbers.ok()) {
+    auto causes = ReadCauses(cluster, batch.batch()).value_or(std::vector<FailureCause>());
+    for (FailureCause& cause : causes) {
+      if (!numbers.ok()) cause.tasks.clear();
+    }
+    outcome.failures.UseCauses(causes, words);
     return outcome;
   }
-  Output nothing(HostWords(hosts));
+  Output nothing(std::move(words));
   absl::StatusOr<Followed> followed =
       Follow(cluster, batch.batch(), nothing,
              {.stop = [] { return SignalSeen() != 0; }, .only_failed = true});
-  return followed.ok() && followed->ended ? *followed : outcome;
+  if (!followed.ok() || !followed->ended) return outcome;
+  followed->halted = outcome.halted;
+  return *followed;
 }
 
-// Waits by the controller's word alone, and waits out its silence. Says why nothing moves.
-int AwaitBatch(client::Cluster& cluster, uint32_t batch, Instant deadline,
-               const std::string& timeout_text, SlurmNotices& slurm,
-               const std::string& controller) {
-  const auto stop = [deadline, &slurm] {
-    slurm.Update();
-    return SignalSeen() != 0 || Now() >= deadline;
-  };
-  client::WaitingReasons reasons;
-  const auto say_reason = [&](const pb::BatchProgress& now) {
-    if (reasons.IsNew(now.waiting())) SayWaiting(now.batch(), WaitingInFleet(controller, now));
-  };
-  const absl::StatusOr<client::BatchStatus> status =
-      client::AwaitEnd(cluster, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
-  if (!status.ok()) return Complain(status.status());
-  if (status->ended()) {
-    SaySetAside(status->progress);
-    return Conclude(batch, OutcomeOf(cluster, *status));
-  }
-  if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
-  return Complain(absl::DeadlineExceededError(
-      absl::StrCat("batch ", batch, " did not end within ", timeout_text, "; it continues")));
+int ConcludeByPhase(uint32_t batch, pb::BatchPhase phase) {  // R159
+  if (phase == pb::DONE) return kExitOk;
+  const bool cancelled = phase == pb::BATCH_CANCELLED;
+  Say(absl::StrCat("batch ", batch, cancelled ? " was cancelled" : " has failed",
+                   "; it ended long ago, and only its phase is kept"));
+  return cancelled ? kExitCancelled : kExitTaskFailed;
 }
+
+// Waits for one batch after the other, by the controller's replies alone.
+class BatchWaiter {
+ public:
+  BatchWaiter(const ClusterOptions& options, const WaitOptions& wait, client::Cluster& cluster,
+              Instant deadline)
+      : options_(options), wait_(wait), cluster_(cluster), deadline_(deadline) {}
+
+  // Returns the exit code for the batch.
+  int Await(uint32_t batch, bool is_one_of_several) {
+    const absl::StatusOr<client::BatchStatus> status = AwaitWithLine(batch, is_one_of_several);
+    if (!status.ok()) return Complain(status.status());
+    if (status->progress.only_phase()) return ConcludeByPhase(batch, status->phase);
+    if (status->ended()) {
+      SaySetAside(status->progress);
+      return Conclude(batch, OutcomeOf(cluster_, *status));
+    }
+    if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
+    return Complain(absl::DeadlineExceededError(
+        absl::StrCat("batch ", batch, " did not end within ", wait_.timeout, "; it continues")));
+  }
+
+ private:
+  absl::StatusOr<client::BatchStatus> AwaitWithLine(uint32_t batch, bool names_batch) {
+    const BatchProgressLine line(options_, batch, wait_.progress, names_batch);
+    const auto stop = [this] {
+      slurm_.Update();
+      return SignalSeen() != 0 || Now() >= deadline_;
+    };
+    client::WaitingReasons reasons;
+    const auto say_reason = [&](const pb::BatchProgress& now) {
+      if (!reasons.IsNew(now.waiting())) return;
+      SayWaiting(now.batch(), WaitingInFleet(options_.controller, now));
+    };
+    return client::AwaitEnd(cluster_, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
+  }
+
+  const ClusterOptions& options_;
+  const WaitOptions& wait_;
+  client::Cluster& cluster_;
+  const Instant deadline_;
+  SlurmNotices slurm_{options_.controller};
+};
 
 // The exit code is the first that is not 0.
-int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
-         const std::string& timeout_text) {
-  const absl::StatusOr<Duration> timeout = DurationOption("--timeout", timeout_text);
+int Wait(const ClusterOptions& options, const WaitOptions& wait) {
+  const absl::StatusOr<Duration> timeout = DurationOption("--timeout", wait.timeout);
   if (!timeout.ok()) return Complain(timeout.status());
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  const Instant deadline = After(Now(), *timeout);
-  SlurmNotices slurm(options.controller);
+  BatchWaiter waiter(options, wait, **cluster, After(Now(), *timeout));
+  const absl::StatusOr<std::vector<NamedBatch>> batches =
+      FindBatches(**cluster, wait.batches, {.others = wait.others},
+                  [](const client::BatchStatus&) { return true; });
+  if (!batches.ok()) return Complain(batches.status());
   int code = kExitOk;
-  for (const uint32_t batch : batches) {
-    const int of_batch =
-        AwaitBatch(**cluster, batch, deadline, timeout_text, slurm, options.controller);
+  for (const NamedBatch& named : *batches) {
+    const int of_batch = waiter.Await(named.batch, batches->size() > 1);
     if (of_batch > kExitSignalBase) return of_batch;  // else others would seem to have ended
     if (code == kExitOk) code = of_batch;
   }
@@ -83,24 +132,25 @@ int Wait(const ClusterOptions& options, const std::vector<uint32_t>& batches,
 }  // namespace
 
 void AddWait(CommandSpec& app, CommandLine& line) {
-  struct Options {
-    std::vector<uint32_t> batches;
-    std::string timeout;
-  };
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<WaitOptions>();
   CommandSpec* wait = app.AddSubcommand(
       "wait",
       "Wait until batches end.\n\n"
       "The command also waits through a restart of the controller. With several batches, the exit "
       "code is that of the first one that did not succeed.");
-  AddBatchNumbers(*wait, options->batches)->Required();
+  AddBatchNames(*wait, options->batches, {.range = true})->Required();
+  AddOthersFlag(*wait, options->others);
+  AddProgressFlag(*wait, options->progress);
   AddTimeout(*wait, options->timeout, "stop waiting after this long, with exit code 4");
   wait->footer =
-      "  fanmill wait 3 --timeout 1h && fanmill results 3 > all.txt\n\n"
-      "Exit codes: 0 all tasks succeeded, 1 a task failed, 2 wrong usage, 3 a batch was cancelled, "
+      "  fanmill wait 3 --timeout 1h && fanmill results 3 > all.txt\n"
+      "  fanmill wait last\n"
+      "  fanmill wait 12-20\n\n"
+      "Exit codes: 0 all tasks succeeded, 1 a task failed, 2 wrong usage, 3 a batch was cancelled "
+      "or halted for its failures, "
       "4 the timeout expired, 5 the cluster was shut down or does not answer, 128+N ended by "
       "signal N.";
-  wait->run = [&line, options] { return Wait(line.cluster, options->batches, options->timeout); };
+  wait->run = [&line, options] { return Wait(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

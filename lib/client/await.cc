@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include "lib/client/connection.h"
+#include "lib/client/value_reader.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -9,6 +11,19 @@ namespace fanmill::client {
 namespace {
 
 constexpr Duration kAccountsWait = Seconds(3);
+
+// The second case is a controller that has restarted and has no list of batches yet.
+bool MayLearnOfBatch(const absl::Status& status) {
+  return absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
+}
+
+bool VentilatorHas(Cluster& cluster, uint32_t batch) {
+  const Duration patience = cluster.connection().options().patience;
+  cluster.SetPatience(kRetryPatience);
+  const bool has_spec = ValueReader(cluster, batch).ReadSpec().ok();
+  cluster.SetPatience(patience);
+  return has_spec;
+}
 
 }  // namespace
 
@@ -18,6 +33,17 @@ absl::Status AwaitKnown(Cluster& cluster, uint32_t batch) {
     absl::Status known = cluster.Status(batch).status();
     if (!absl::IsNotFound(known) || Now() >= deadline) return known;
   }
+}
+
+absl::StatusOr<BatchStatus> StatusOfNew(Cluster& cluster, uint32_t batch) {
+  absl::StatusOr<BatchStatus> status = cluster.StatusOf(batch);
+  if (!MayLearnOfBatch(status.status()) || !VentilatorHas(cluster, batch)) return status;
+  const Instant deadline = Now() + kNewBatchDelayMax;
+  for (EverLonger pause; MayLearnOfBatch(status.status()) && Now() < deadline;) {
+    WaitFor(pause.Next());
+    status = cluster.StatusOf(batch);
+  }
+  return status;
 }
 
 absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const WaitObserver& observer,
@@ -31,7 +57,7 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
   Outage outage("the controller", observer.on_outage);
   cluster.SetPatience(kRetryPatience);
   do {  // at least once, so that an ended batch never counts as timed out
-    const absl::StatusOr<BatchStatus> status = cluster.StatusOf(batch);
+    const absl::StatusOr<BatchStatus> status = StatusOfNew(cluster, batch);
     if (absl::IsCancelled(status.status())) break;
     if (absl::IsUnavailable(status.status())) {
       if (cluster.ShutdownHeard()) return ShutDownMeanwhile(batch, last, "wait");

@@ -36,6 +36,10 @@ struct WaitObserver {
 // Waits until the controller knows a batch that was just opened.
 absl::Status AwaitKnown(Cluster& cluster, uint32_t batch);
 
+// Returns the status of a batch that another process may just have opened. If the controller does
+// not know the batch, this waits only if the ventilator has it.
+absl::StatusOr<BatchStatus> StatusOfNew(Cluster& cluster, uint32_t batch);
+
 // Returns the status of the batch when it has ended, or the last known one when `stop` returns
 // true. Waits through outages of the controller. kFailedPrecondition: the cluster was shut down.
 absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const WaitObserver& observer,

@@ -28,6 +28,16 @@ TEST(ProgressLine, TellsCountsRateAndWhenItWillBeOver) {
   EXPECT_EQ(ProgressLine(HalfDone(), 80), "50/100  50%  4 running  2/s  ETA 25s  (20s to 30s)");
 }
 
+TEST(ProgressLine, TakesTheForecastOfAClusterAsItIs) {
+  ProgressFacts facts;
+  facts.label = "batch 3: ";
+  facts.done = 5;
+  facts.total = 10;
+  facts.tasks_per_s = 0.5;
+  facts.eta = {Seconds(10), Seconds(8), Seconds(70)};
+  EXPECT_EQ(ProgressLine(facts, 80), "batch 3: 5/10  50%  0 running  0.5/s  ETA 10s  (8s to 1:10)");
+}
+
 TEST(ProgressLine, LeavesOutWhatMattersLeastFirst) {
   ProgressFacts facts = HalfDone();
   facts.failed = 2;

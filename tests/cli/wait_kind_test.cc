@@ -16,7 +16,7 @@ std::string LineWithReason(const std::string& sentence, int kind = pb::WAIT_NONE
   pb::CommandReply status;
   status.add_batches()->set_waiting(sentence);
   status.mutable_batches(0)->set_wait_kind(static_cast<pb::WaitKind>(kind));
-  return BatchLines(status);
+  return BatchLines(client::BatchesOf(status), {});
 }
 
 auto HasWaitingKind(const std::string& name) {

@@ -1,0 +1,78 @@
+#include "cli/batch/batch_settings.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <ctime>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "cli/batch/tables.h"
+#include "lib/command/shell_quote.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/printable.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kSettingBytesMax = 1000;
+
+std::string SubmittedText(const pb::BatchProgress& batch) {
+  std::vector<std::string> parts;
+  if (batch.submitted_unix_us() > 0) {
+    parts.push_back(CalendarTime(static_cast<std::time_t>(batch.submitted_unix_us() / 1'000'000)));
+  }
+  if (!batch.owner().empty()) parts.push_back("by " + batch.owner());
+  if (batch.retry_of() > 0) parts.push_back(absl::StrCat("as a retry of batch ", batch.retry_of()));
+  return absl::StrJoin(parts, " ");
+}
+
+// Placeholders stay without quotes, as users type them.
+std::string TypedCommand(const pb::Spec& spec) {
+  std::vector<std::string> words;
+  if (spec.shell()) words.emplace_back("--shell");
+  for (const std::string& word : spec.argv()) {
+    std::string rest = word;
+    std::erase_if(rest, [](char c) { return c == '{' || c == '}' || c == '#' || c == '%'; });
+    const bool is_plain = !word.empty() && word[0] != '#' && word.find(',') == word.npos &&
+                          (rest.empty() || ShellQuote(rest) == rest);
+    words.push_back(is_plain ? word : ShellQuote(word));
+  }
+  return absl::StrJoin(words, " ");
+}
+
+std::string TypedHalt(const pb::Halt& halt) {
+  return absl::StrCat(halt.now() ? "now," : "soon,", halt.on_ok() ? "success=" : "fail=",
+                      halt.percent() > 0 ? halt.percent() : halt.count(),
+                      halt.percent() > 0 ? "%" : "");
+}
+
+std::string TypedLimits(const pb::Spec& spec) {
+  std::vector<std::string> options;
+  const auto add = [&options](const auto&... parts) { options.push_back(absl::StrCat(parts...)); };
+  const auto time = [](uint64_t us) { return FormatDuration(Micros(static_cast<int64_t>(us))); };
+  if (spec.timeout_us() > 0) add("--timeout ", time(spec.timeout_us()));
+  if (spec.timeout_percent() > 0) add("--timeout ", spec.timeout_percent(), "%");
+  if (spec.retries() > 0) add("--retries ", spec.retries());
+  if (spec.no_rerun()) add("--no-rerun");
+  if (spec.has_halt()) add("--halt ", TypedHalt(spec.halt()));
+  if (spec.min_workers() > 1) add("--min-workers ", spec.min_workers());
+  return absl::StrJoin(options, " ");
+}
+
+}  // namespace
+
+std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb::Spec& spec) {
+  std::vector<std::string> lines;
+  const auto add = [&lines](const char* label, const std::string& text) {
+    if (text.empty()) return;
+    lines.push_back(absl::StrFormat("%-10s %s", label, Printable(text, kSettingBytesMax)));
+  };
+  add("submitted:", SubmittedText(batch));
+  add("command:", TypedCommand(spec));
+  if (!spec.argv().empty()) add("directory:", spec.cwd());
+  add("limits:", TypedLimits(spec));
+  return lines;
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,55 @@
+// Forecasts: the slots, the rate and the time left of running batches, for `status`, `list` and the
+// progress line. It asks the ventilator and the sink, and uses the forecast of the dashboard.
+#ifndef FANMILL_CLI_BATCH_OUTLOOK_H_
+#define FANMILL_CLI_BATCH_OUTLOOK_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/dashboard/forecast.h"
+#include "cli/dashboard/watch.h"
+#include "lib/client/cluster.h"
+
+namespace fanmill::cli {
+
+// The commands have to work while the ventilator or the sink is down.
+inline constexpr Duration kOutlookPatience = Seconds(1);
+
+struct Outlook {
+  std::optional<uint64_t> slots;  // that run its tasks
+  std::optional<dashboard::TimeLeft> left;
+  double tasks_per_s = 0;  // 0: not known
+};
+
+struct Outlooks {
+  std::map<uint32_t, Outlook> running;
+  std::set<pb::Role> silent;  // the servers that did not reply
+
+  Outlook Of(uint32_t batch) const {
+    return running.contains(batch) ? running.at(batch) : Outlook();
+  }
+};
+
+class Forecasts {
+ public:
+  // Takes one sample, and shortens the patience of the cluster. `status` describes all batches.
+  // At most kRunningBatchesMax batches get a forecast, first the `wanted` ones. It asks no server
+  // unless one of these is running. Each further sample improves the forecasts.
+  Outlooks Update(client::Cluster& cluster, const pb::CommandReply& status,
+                  const std::set<uint32_t>& wanted);
+
+ private:
+  dashboard::Watch watch_;
+};
+
+// Returns "~40 s", "~6 min", "~4.5 h" or "~12 d".
+std::string LeftText(const dashboard::TimeLeft& left);
+// Returns "~6 min left (5 to 8 min), 5.1 tasks/s", or the part of it that is known.
+std::string OutlookText(const Outlook& outlook);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_OUTLOOK_H_
