@@ -128,18 +128,23 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
   }
   const absl::StatusOr<pb::BatchReport> report = client::AwaitReport(control, batch_, ended);
   if (!report.ok()) return Complain(report.status());
-  const TimingReport timing = MakeTimingReport(*report);
-  absl::StatusOr<std::string> said = options_.report == "text" ? ToRunText(timing) : ToJson(timing);
+  page::PageFacts facts;
+  if (words_.number) facts.number = words_.number;
+  facts.start_delay_s = std::chrono::duration<double>(options_.StartGap()).count();
+  facts.stopped = !ended;
+  facts.resumed = resumed_;
+  facts.is_local = true;
+  facts.joblog = options_.output.joblog;
+  absl::StatusOr<std::string> said;
   if (options_.report == "html") {
-    page::PageFacts facts;
-    if (words_.number) facts.number = words_.number;
-    facts.start_delay_s = std::chrono::duration<double>(options_.StartGap()).count();
-    facts.stopped = !ended;
-    facts.resumed = resumed_;
     said = HtmlReport(control, batch_, std::move(facts));
-  } else if (resumed_) {
-    Say("the report has the run times of all parts of this run, but the elapsed time of the last "
-        "one, so its ratios are too high");
+  } else {
+    const TimingReport timing = AdvisedReport(control, *report, std::move(facts));
+    said = options_.report == "text" ? ToRunText(timing) : ToJson(timing);
+    if (resumed_) {
+      Say("the report has the run times of all parts of this run, but the elapsed time of the last "
+          "one, so its ratios are too high");
+    }
   }
   if (!said.ok()) return Complain(said.status());
   if (report_file_.has_value()) {

@@ -159,7 +159,7 @@ class Connection:
                            lambda each: each.command_reply.request == request, patience)
         reply = answer.command_reply
         self._learn(reply.state, reply.wish)
-        if any(progress.only_phase for progress in reply.batches) and verb == pb.Command.STATUS:
+        if any(progress.only_phase for progress in reply.batches):
             reply.error = ""  # R159: the error is for older clients
         return reply
 

@@ -12,7 +12,7 @@ from . import fanmill_pb2 as pb
 from ._function import locate
 
 _SPEC_BYTES_MAX = 1 << 20
-_OWNER_BYTES_MAX = 255
+_OWNER_BYTES_MAX = 64
 _SECONDS_MAX = 10 * 365 * 86400
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
@@ -87,9 +87,9 @@ def _micros(option: str, seconds: float, least: float) -> int:
 def _owner() -> str:
     """Returns the login name. A user without an entry gets $USER, or else the number."""
     try:
-        name = pwd.getpwuid(os.getuid()).pw_name
+        name = pwd.getpwuid(os.geteuid()).pw_name
     except KeyError:
-        name = os.environ.get("USER") or str(os.getuid())
+        name = os.environ.get("USER") or str(os.geteuid())
     return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
 
