@@ -312,11 +312,12 @@ TEST(ReportPage, ShowsTheUsageAndTheOwnerWithTheNumbersOfARetry) {  // R158, R16
   AddUsage(facts);
   facts.report.set_owner("<alice>");
   facts.report.set_retry_of(2);
+  facts.values[2] = "big.jpg";
   facts.number = [](uint64_t task) { return task + 1000; };
   const std::string text = TextOf(facts);
   EXPECT_THAT(text, HasSubstr("retry of batch 2owner &lt;alice&gt;"));
   EXPECT_THAT(text, HasSubstr("CPU time: 9.70 s, 97% of the run time"));
-  EXPECT_THAT(text, HasSubstr("Peak memory: median 1.9 GiB, largest 6.2 GiB (task 1002)"));
+  EXPECT_THAT(text, HasSubstr("Peak memory: median 1.9 GiB, largest 6.2 GiB (task 1002: big.jpg)"));
   facts.lacks_numbers = true;
   EXPECT_THAT(TextOf(facts), HasSubstr("numbers that the tasks had in batch 2 are missing"));
 }
