@@ -1,11 +1,19 @@
-// fanmill cancel: stops batches, and waits for the receipts of the workers.
+// fanmill cancel: stops batches or tasks, and waits for the receipts of the workers.
+#include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
+#include "cli/batch/chosen_tasks.h"
+#include "cli/batch/steering.h"
 #include "lib/client/await.h"
+#include "lib/core/limits.h"
+#include "lib/core/names.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -14,6 +22,11 @@ namespace {
 
 constexpr Duration kSilentMax = Seconds(1);
 constexpr Duration kCancelPatience = Seconds(20);
+
+struct CancelOptions {
+  std::vector<std::string> batches;
+  bool others = false;
+};
 
 int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
   client::Members workers;
@@ -45,19 +58,80 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
   return kExitNoReceipt;
 }
 
+bool IsCancellable(const client::BatchStatus& batch) { return !batch.ended(); }
+
+// The cancel of one batch, or of some of its tasks.
+struct Cancellation {
+  NamedBatch named;
+  std::optional<ChosenTasks> tasks;
+  std::optional<Steering> steering;  // for `tasks`
+  absl::Status accepted;
+};
+
+// Checks all names of tasks before anything is cancelled.
+absl::StatusOr<std::vector<Cancellation>> PlanCancel(client::Cluster& cluster,
+                                                     const CancelOptions& wanted) {
+  const auto batches = FindBatches(cluster, wanted.batches,
+                                   {.others = wanted.others, .changes = true}, IsCancellable);
+  if (!batches.ok()) return batches.status();
+  std::vector<Cancellation> plan;
+  for (const NamedBatch& named : *batches) {
+    Cancellation& cancellation = plan.emplace_back();
+    cancellation.named = named;
+    if (!named.numbers.has_value()) continue;
+    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill cancel BATCH.TASKS");
+    absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, named) : able;
+    if (!tasks.ok()) return tasks.status();
+    cancellation.steering.emplace(cluster, named.batch, pb::SteerBatch::CANCEL_TASKS,
+                                  tasks->positions);
+    cancellation.tasks = *std::move(tasks);
+  }
+  return plan;
+}
+
+absl::Status RequestCancel(client::Cluster& cluster, Cancellation& cancellation) {
+  if (!cancellation.tasks.has_value()) return cluster.Cancel(cancellation.named.batch).status();
+  const ChosenTasks& tasks = *cancellation.tasks;
+  if (!tasks.status.ended()) return cancellation.steering->Request();
+  return absl::FailedPreconditionError(absl::StrCat("batch ", tasks.batch(), " has ended (",
+                                                    std::string(PhaseName(tasks.status.phase)),
+                                                    "): there is nothing to cancel"));
+}
+
+std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
+  const uint64_t named = tasks.positions.size();
+  if (cancelled >= named) {
+    return absl::StrCat(tasks.Text(), named == 1 ? " is" : " are", " cancelled");
+  }
+  return absl::StrCat(cancelled, " of the ", tasks.Text(), cancelled == 1 ? " is" : " are",
+                      " cancelled (", named - cancelled, " had ended)");
+}
+
+int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation) {
+  auto& [named, tasks, steering, accepted] = cancellation;
+  // A range skips a batch that has ended in the meantime.
+  if (named.from_range && absl::IsFailedPrecondition(accepted)) return kExitOk;
+  if (!tasks.has_value()) return AwaitCancel(cluster, named.batch);
+  if (!accepted.ok()) return Complain(accepted);
+  return steering->Await(CancelledText(*tasks, steering->tasks()));
+}
+
 // The exit code is the first that is not 0.
-int Cancel(const ClusterOptions& options, const std::vector<uint32_t>& batches) {
+int Cancel(const ClusterOptions& options, const CancelOptions& wanted) {
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  for (const uint32_t batch : batches) {  // all at once; what each says is heard below
-    const absl::Status asked = (*cluster)->Cancel(batch).status();
-    if (absl::IsUnavailable(asked)) return Complain(asked);
+  absl::StatusOr<std::vector<Cancellation>> plan = PlanCancel(**cluster, wanted);
+  if (!plan.ok()) return Complain(plan.status());
+  // All requests go out before the first wait, and a refusal does not stop the others.
+  for (Cancellation& cancellation : *plan) {
+    const absl::Status& accepted = cancellation.accepted = RequestCancel(**cluster, cancellation);
+    if (absl::IsUnavailable(accepted) || absl::IsCancelled(accepted)) return Complain(accepted);
   }
   int code = kExitOk;
-  for (const uint32_t batch : batches) {
-    const int of_batch = AwaitCancel(**cluster, batch);
-    if (code == kExitOk) code = of_batch;
+  for (Cancellation& cancellation : *plan) {
+    const int awaited = AwaitCancellation(**cluster, cancellation);
+    if (code == kExitOk) code = awaited;
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   }
   return code;
@@ -66,19 +140,24 @@ int Cancel(const ClusterOptions& options, const std::vector<uint32_t>& batches) 
 }  // namespace
 
 void AddCancel(CommandSpec& app, CommandLine& line) {
-  auto batches = std::make_shared<std::vector<uint32_t>>();
+  auto options = std::make_shared<CancelOptions>();
   CommandSpec* cancel = app.AddSubcommand(
       "cancel",
-      "Stop batches.\n\n"
+      "Stop batches, or some of their tasks.\n\n"
       "Running tasks are stopped, and waiting tasks do not start. Existing results stay available "
       "until the sink needs their space. The command returns when every worker has confirmed that "
-      "it no longer runs any of the tasks.");
-  AddBatchNumbers(*cancel, *batches)->Required();
+      "it no longer runs any of the tasks.\n\n"
+      "With BATCH.TASKS, the rest of the batch continues. The cancelled tasks count as failed, so "
+      "fanmill retry runs them again.");
+  AddBatchNames(*cancel, options->batches, {.range = true, .tasks = true})->Required();
+  AddOthersFlag(*cancel, options->others);
   cancel->footer =
-      "  fanmill cancel 3 4\n\n"
-      "Exit codes: 0 cancelled, 2 wrong usage or no such batch, 5 Fanmill itself failed, 6 a "
-      "worker did not confirm, 128+N ended by signal N.";
-  cancel->run = [&line, batches] { return Cancel(line.cluster, *batches); };
+      "  fanmill cancel 3 4\n"
+      "  fanmill cancel 12-20                   # your unfinished batches among these\n"
+      "  fanmill cancel last.5-9,17             # only these tasks\n\n"
+      "Exit codes: 0 cancelled, 2 wrong usage or no such batch or task, 5 it has already ended or "
+      "Fanmill itself failed, 6 a worker did not confirm, 128+N ended by signal N.";
+  cancel->run = [&line, options] { return Cancel(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

@@ -1,6 +1,7 @@
 // fanmill report: shows where the time of a batch went.
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
@@ -22,9 +23,13 @@ int WritePage(client::Cluster& cluster, uint32_t batch, const std::string& path)
   return written.ok() ? kExitOk : Complain(written);
 }
 
-int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::string& html) {
+int Report(const ClusterOptions& options, const std::string& name, bool json,
+           const std::string& html) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
+  const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, name);
+  if (!named.ok()) return Complain(named.status());
+  const uint32_t batch = named->batch;
   absl::StatusOr<pb::BatchReport> report = client::AwaitReport(**cluster, batch);
   if (!report.ok()) return Complain(report.status());
   if (!report->complete()) {
@@ -39,7 +44,7 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::
     if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->progress));
   }
   if (!html.empty()) return WritePage(**cluster, batch, html);
-  const TimingReport timing = MakeTimingReport(*report);
+  const TimingReport timing = AdvisedReport(**cluster, *report);
   return PrintOut(json ? ToJson(timing) : ToText(timing));
 }
 
@@ -47,7 +52,7 @@ int Report(const ClusterOptions& options, uint32_t batch, bool json, const std::
 
 void AddReport(CommandSpec& app, CommandLine& line) {
   struct Options {
-    uint32_t batch = 0;
+    std::string batch;
     bool json = false;
     std::string html;
   };
@@ -57,9 +62,9 @@ void AddReport(CommandSpec& app, CommandLine& line) {
       "Show where the time of a batch went.\n\n"
       "Run time and the causes of lost time add up to the time for which the slots were available. "
       "For a batch that is still running, the report covers the time so far.");
-  AddBatchNumber(*report, options->batch)->Required();
+  AddBatchName(*report, options->batch)->Required();
   report->footer =
-      "  fanmill report 3\n"
+      "  fanmill report last\n"
       "  fanmill report 3 --html report.html\n"
       "  fanmill report 3 --json | jq .efficiency";
   report->option_group = kOutputOptions;

@@ -7,31 +7,37 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
+#include "cli/batch/chosen_tasks.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/outage.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
+#include "lib/core/limits.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr char kAboutResults[] =
-    "Print the outputs of a batch.\n\n"
+    "Print the outputs of a batch, or of some of its tasks.\n\n"
     "Without -k, the outputs appear in the order in which the tasks ended. If tasks are still "
     "running, the command waits for them.";
 
 constexpr char kResultsExamples[] =
     "  fanmill results 3 > all.txt\n"
-    "  fanmill results 3 -k --tag\n"
+    "  fanmill results last -k --tag\n"
+    "  fanmill results 3.5-9,17\n"
+    "  fanmill results 3 --failed --tag\n"
     "  fanmill results 3 --results out --joblog jobs.tsv\n"
     "  fanmill results 3 --output jsonl | jq 'select(.status != \"ok\") | .values'";
 
 struct ResultsOptions {
-  uint32_t batch = 0;
+  std::string batch;
+  bool failed = false;
   bool json = false;
   OutputOptions output;
 };
@@ -58,7 +64,7 @@ class StoredPayloads {
     }
     if (!spec.ok() && !IsMissing(spec.status())) return spec.status();
     all_missing_ = spec.status();
-    TaskWords words = WordsOf(spec.ok() ? RecipeOf(*spec) : Recipe());
+    TaskWords words = spec.ok() ? WordsOf(*spec) : WordsOf(Recipe());
     words.read_payload = [this](uint64_t task) { return Read(task); };
     return words;
   }
@@ -103,10 +109,49 @@ class StoredPayloads {
   std::optional<uint64_t> last_;  // the task that was read last
 };
 
-// Returns false if the controller no longer knows the batch.
-bool IsOfTool(client::Cluster& cluster, uint32_t batch) {
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  return status.ok() && !status->progress.handler().empty() && IsTool(status->progress.handler());
+// The results to print.
+struct ResultChoice {
+  uint32_t batch = 0;
+  std::optional<RangeSet> positions;  // none: all tasks
+  TaskNumbers numbers;
+  bool is_tool = false;
+};
+
+bool IsOfTool(const pb::BatchProgress& batch) {
+  return !batch.handler().empty() && IsTool(batch.handler());
+}
+
+absl::StatusOr<ResultChoice> ChooseResults(client::Cluster& cluster, const ResultsOptions& wanted) {
+  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, wanted.batch);
+  if (!named.ok()) return named.status();
+  if (named->numbers.has_value()) {
+    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results BATCH.TASKS");
+    const absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, *named) : able;
+    if (!tasks.ok()) return tasks.status();
+    return ResultChoice{named->batch, tasks->positions, tasks->numbers,
+                        IsOfTool(tasks->status.progress)};
+  }
+  if (wanted.failed) {
+    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results --failed");
+    if (!able.ok()) return able;
+  }
+  // Follow reports a batch that does not exist, or whose results are deleted.
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(named->batch);
+  if (!status.ok() || status->progress.results_dropped()) {
+    return ResultChoice{named->batch, std::nullopt, {}};
+  }
+  const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, status->progress);
+  if (!numbers.ok()) return numbers.status();
+  return ResultChoice{named->batch, std::nullopt, *numbers, IsOfTool(status->progress)};
+}
+
+// Returns the tasks for which -k has to wait. Returns nothing if that may be any task.
+std::optional<RangeSet> TasksToOrder(client::Cluster& cluster, const ResultChoice& choice,
+                                     bool only_failed) {
+  if (!only_failed) return choice.positions;
+  const RangeSet* only = choice.positions.has_value() ? &*choice.positions : nullptr;
+  const absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, choice.batch, only);
+  return ends.ok() && ends->end.has_value() ? ends->failed : choice.positions;
 }
 
 int Results(const ClusterOptions& options, ResultsOptions wanted) {
@@ -118,12 +163,20 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  StoredPayloads payloads(**cluster, wanted.batch, wanted.output.tag);
+  const absl::StatusOr<ResultChoice> choice = ChooseResults(**cluster, wanted);
+  if (!choice.ok()) return Complain(choice.status());
+  const uint32_t batch = choice->batch;
+  if (wanted.output.keep_order) {
+    wanted.output.only_tasks = TasksToOrder(**cluster, *choice, wanted.failed);
+  }
+  StoredPayloads payloads(**cluster, batch, wanted.output.tag);
   absl::StatusOr<TaskWords> words = reads_values ? payloads.Words() : TaskWords();
   if (!words.ok()) return Complain(words.status());
-  if (!reads_values) words->is_tool = IsOfTool(**cluster, wanted.batch);
+  if (!reads_values) words->is_tool = choice->is_tool;
+  if (!words->number)
+    words->number = [&choice](uint64_t task) { return choice->numbers.NumberOf(task); };
   WorkerHosts hosts;
-  hosts.Use(**cluster, wanted.batch);
+  hosts.Use(**cluster, batch);
   words->host = [&hosts](const client::Result& result) { return hosts.Of(result); };
   auto output = Output::Open(wanted.output, *std::move(words));
   if (!output.ok()) return Complain(output.status());
@@ -133,10 +186,13 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
     warns = false;
     Say("tasks that ran under an older version of Fanmill have no start time; the joblog shows 0");
   };
-  auto followed = Follow(**cluster, wanted.batch, **output,
-                         {.stop = [] { return SignalSeen() != 0; }, .on_result = check_start});
+  auto followed = Follow(**cluster, batch, **output,
+                         {.stop = [] { return SignalSeen() != 0; },
+                          .on_result = check_start,
+                          .only_failed = wanted.failed,
+                          .only_tasks = choice->positions});
   if (!followed.ok()) return Complain(followed.status());
-  if (followed->ended) return Conclude(wanted.batch, *followed);
+  if (followed->ended) return Conclude(batch, *followed);
   return kExitSignalBase + (followed->reader_gone ? SIGPIPE : SignalSeen());
 }
 
@@ -146,8 +202,9 @@ void AddResults(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<ResultsOptions>();
   CommandSpec* results = app.AddSubcommand("results", kAboutResults);
   results->footer = kResultsExamples;
-  AddBatchNumber(*results, options->batch)->Required();
+  AddBatchName(*results, options->batch, {.tasks = true})->Required();
   options->output.AddTo(*results);
+  results->AddFlag("--failed", options->failed, "print only the tasks that failed");
   results
       ->AddFlag("--json", options->json,
                 "print a JSON object for each task; --output jsonl adds its input values. Bytes "

@@ -1,23 +1,27 @@
 // fanmill start: releases a held batch.
+#include <memory>
+#include <string>
 
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 
 namespace fanmill::cli {
 namespace {
 
-int Start(const ClusterOptions& options, uint32_t batch) {
+int Start(const ClusterOptions& options, const std::string& name) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  if (absl::Status started = (*cluster)->Start(batch); !started.ok()) return Complain(started);
-  return kExitOk;
+  const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, name);
+  const absl::Status started = named.ok() ? (*cluster)->Start(named->batch) : named.status();
+  return started.ok() ? kExitOk : Complain(started);
 }
 
 }  // namespace
 
 void AddStart(CommandSpec& app, CommandLine& line) {
-  auto batch = std::make_shared<uint32_t>(0);
+  auto batch = std::make_shared<std::string>();
   CommandSpec* start = app.AddSubcommand("start", "Start a batch that was submitted with --hold.");
-  AddBatchNumber(*start, *batch)->Required();
+  AddBatchName(*start, *batch)->Required();
   start->footer =
       "  batch=$(fanmill submit --hold -a jobs.txt -- ./job {})\n"
       "  fanmill start $batch";

@@ -106,6 +106,10 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
     return {BatchVerdict::kWaits,
             {"", absl::StrCat(name, " is held; to start it: fanmill start ", batch.batch()), ""}};
   }
+  if (batch.paused()) {
+    return {BatchVerdict::kWaits,
+            {"", absl::StrCat(name, " is paused; to resume: fanmill resume ", batch.batch()), ""}};
+  }
   if (facts.slurm.has_value() && client::CostOf(batch) > facts.slurm->job_time &&
       client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {

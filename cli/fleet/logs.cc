@@ -1,8 +1,9 @@
 // This command does not open the cluster's record, so it works while `fanmill up` or `down` waits.
+#include "cli/fleet/logs.h"
+
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,19 +21,12 @@
 #include "cli/fleet/slurm/allocation.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "lib/core/printable.h"
-#include "lib/daemon/flags.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr size_t kLogBytesAtOnce = 1 << 16;
-
-struct LogsOptions {
-  std::string state;
-  std::string name;
-  std::string ssh;
-};
 
 // Returns the files that may hold the log with this name, the most recent one first.
 std::vector<std::string> LogFilesOf(const std::string& state, const std::string& name) {
@@ -86,7 +80,7 @@ int PrintLogFile(const std::string& path) {
       absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno))));
 }
 
-int PrintHostLog(const LogsOptions& options, const fleet::Host& host) {
+int PrintHostLog(const ClusterLog& options, const fleet::Host& host) {
   WatchSignals();
   const fleet::SshOptions ssh = SshOf(options.state, options.ssh);
   if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return Complain(usable);
@@ -97,57 +91,40 @@ int PrintHostLog(const LogsOptions& options, const fleet::Host& host) {
   return PrintOut(*log);
 }
 
-int Logs(const LogsOptions& options) {
-  if (options.name.empty()) return ListLogs(options.state);
-  const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(options.state);
-  if (const fleet::Host* const host = fleet::FindHost(hosts, options.name)) {
-    return PrintHostLog(options, *host);
-  }
-  for (const std::string& file : LogFilesOf(options.state, options.name)) {
+std::optional<std::string> FindLogFile(const ClusterLog& log) {
+  for (const std::string& file : LogFilesOf(log.state, log.name)) {
     std::error_code error;
-    if (std::filesystem::exists(file, error)) return PrintLogFile(file);
+    if (std::filesystem::exists(file, error)) return file;
   }
-  const std::string name = Printable(options.name, kTypedBytesShown);
-  const fleet::HostFailures failures = fleet::ReadHostFailures(options.state);
-  if (const auto failure = failures.find(options.name); failure != failures.end()) {
-    return Complain(absl::UnavailableError(
-        absl::StrCat(name, " has no log, because no worker has started there: ", failure->second)));
-  }
-  return Complain(absl::NotFoundError(absl::StrCat("there is no log of '", name,
-                                                   "'; to list all logs: fanmill logs",
-                                                   StateWords(options.state))));
+  return std::nullopt;
 }
 
 }  // namespace
 
-void AddLogs(CommandSpec& app, CommandLine&) {
-  auto options = std::make_shared<LogsOptions>();
-  CommandSpec* logs = app.AddSubcommand(
-      "logs",
-      "Print the log of a host, a Slurm job or a local process.\n\n"
-      "The command reads the last MiB of a host's log over ssh. The logs of a cluster that fanmill "
-      "up started are still there after fanmill down. Without a name, it lists all logs.");
-  logs->option_group = kGeneralOptions;
-  Option* const name =
-      logs->AddOption("NAME", options->name,
-                      "a host, the id of a Slurm job, or a process such as controller or worker-1")
-          ->Check(NotEmpty)
-          ->ValueName("");
-  logs->AddOption("--host", options->name, "the same as NAME")
-      ->Check(NotEmpty)
-      ->Excludes(name)
-      ->ValueName("NAME");
-  logs->AddOption("--ssh", options->ssh, "ssh command")
-      ->Check(NotEmpty)
-      ->Default("that of fanmill up")
-      ->ValueName("COMMAND");
-  AddStateOption(*logs, options->state);
-  logs->footer =
-      "  fanmill logs --host node3\n"
-      "  fanmill logs 4711_2                    # a Slurm job\n\n"
-      "Exit codes: 0 success, 2 wrong usage or no such log, 5 the log cannot be read, 128+N ended "
-      "by signal N.";
-  logs->run = [options] { return Logs(*options); };
+bool IsKnown(const ClusterLog& log) {
+  const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(log.state);
+  return fleet::FindHost(hosts, log.name) != nullptr || FindLogFile(log).has_value() ||
+         fleet::ReadHostFailures(log.state).contains(log.name);
+}
+
+int PrintClusterLog(const ClusterLog& log) {
+  if (log.name.empty()) return ListLogs(log.state);
+  const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(log.state);
+  if (const fleet::Host* const host = fleet::FindHost(hosts, log.name)) {
+    return PrintHostLog(log, *host);
+  }
+  if (const std::optional<std::string> file = FindLogFile(log)) return PrintLogFile(*file);
+  const std::string name = Printable(log.name, kTypedBytesShown);
+  const fleet::HostFailures failures = fleet::ReadHostFailures(log.state);
+  if (const auto failure = failures.find(log.name); failure != failures.end()) {
+    return Complain(absl::UnavailableError(
+        absl::StrCat(name, " has no log, because no worker has started there: ", failure->second)));
+  }
+  const bool is_number = name.find_first_not_of("0123456789") == std::string::npos;
+  return Complain(absl::NotFoundError(absl::StrCat(
+      "there is no log of '", name, "'; ",
+      is_number ? absl::StrCat("for the output of a task: fanmill logs ", name, ".TASK; ") : "",
+      "to list all logs: fanmill logs", StateWords(log.state))));
 }
 
 }  // namespace fanmill::cli

@@ -67,6 +67,12 @@ TEST_F(DoctorFleet, ReportsABatchWithoutWorkersUnlessItIsHeld) {
   EXPECT_THAT(Judge().ToText(), HasSubstr("note     batches     batch 1 is held"));
 }
 
+TEST_F(DoctorFleet, OnlyNotesAPausedBatch) {
+  batch().set_paused(true);
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("batch 1 is paused; to resume: fanmill resume 1"));
+}
+
 TEST_F(DoctorFleet, ReportsTooFewWorkersUnlessTheBatchStartsWithoutThem) {
   AddReadyWorker();
   batch().set_min_workers(2);

@@ -114,6 +114,14 @@ TEST_F(AllocationTest, RequestsNothingWhileNoTaskWaits) {
   EXPECT_EQ(LookAtQueue().submit, 0u);
 }
 
+TEST_F(AllocationTest, RequestsNothingForAPausedBatch) {  // R155
+  pb::BatchProgress& batch = AddBatch(10, kMinute);
+  batch.set_paused(true);
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  batch.set_paused(false);
+  EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
 TEST_F(AllocationTest, DoublesTheJobsWithTheWorkersThatJoin) {
   AddBatch(100'000, kMinute);
   std::vector<uint32_t> submitted;

@@ -231,6 +231,7 @@ uint64_t Allocation::WantedWorkers(const pb::CommandReply& status, Duration pass
   uint32_t barrier = 0;  // workers without which a batch does not start
   for (const auto& [batch, phase] : client::BatchesOf(status)) {
     if (IsEnd(phase) || client::IsHeld(batch) || phase == pb::DRAINING) continue;
+    if (batch.paused() || batch.has_halted()) continue;
     if (phase == pb::RUNNING && ready_slots_ > 0 && IsBeyondWorkers(batch)) continue;
     if (IsTooLong(batch, passed)) continue;
     const uint64_t tasks = WaitingOf(batch);

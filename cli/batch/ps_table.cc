@@ -1,0 +1,104 @@
+#include "cli/batch/ps_table.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/names.h"
+#include "lib/core/printable.h"
+#include "lib/details/causes.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr size_t kPsHostBytesMax = 64;
+constexpr size_t kPsValueBytesMax = 200;
+
+std::string TaskName(uint32_t batch, uint64_t number) { return absl::StrCat(batch, ".", number); }
+
+Duration TimeOf(const pb::ActiveTask& task) { return Micros(static_cast<int64_t>(task.age_us())); }
+
+std::string ValueCell(const pb::ActiveTask& task) {
+  const std::string values = absl::StrJoin(task.values(), " ");
+  return Printable(task.values_cut() ? values + "..." : values, kPsValueBytesMax);
+}
+
+const char* IdleStateName(const IdleTask& task) {
+  if (task.failure.has_value() && task.failure->status == pb::CANCELLED) return "cancelled";
+  constexpr const char* kNames[] = {"waiting", "ok", "failed", "cancelled"};
+  return kNames[task.state];
+}
+
+std::string IdleStateText(const IdleTask& task) {
+  if (!task.failure.has_value() || task.failure->status == pb::CANCELLED) {
+    return IdleStateName(task);
+  }
+  return "failed: " + WhyFailed(StatusName(task.failure->status), task.failure->code);
+}
+
+void AppendJsonLine(const nlohmann::ordered_json& object, std::string& lines) {
+  lines += object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  lines += '\n';
+}
+
+}  // namespace
+
+std::string TaskTable(const TaskList& list) {
+  int task_width = 6;
+  int host_width = 4;
+  const auto widen = [](int& width, const std::string& cell) {
+    width = std::max(width, static_cast<int>(cell.size()));
+  };
+  for (const pb::ActiveTask& task : list.running) {
+    widen(task_width, TaskName(task.batch(), task.number()));
+    widen(host_width, Printable(task.host(), kPsHostBytesMax));
+  }
+  for (const auto& [position, task] : list.idle) {
+    widen(task_width, TaskName(list.batch, task.number));
+  }
+  std::string table = absl::StrFormat("%*s  %-*s  SLOT      TIME  ATTEMPT  VALUE\n", task_width,
+                                      "TASK", host_width, "HOST");
+  for (const pb::ActiveTask& task : list.running) {
+    absl::StrAppendFormat(&table, "%*s  %-*s  %4u  %8s  %7u  %s\n", task_width,
+                          TaskName(task.batch(), task.number()), host_width,
+                          Printable(task.host(), kPsHostBytesMax), task.slot(),
+                          ClockText(TimeOf(task)), task.attempt(), ValueCell(task));
+  }
+  for (const auto& [position, task] : list.idle) {
+    absl::StrAppendFormat(&table, "%*s  %s\n", task_width, TaskName(list.batch, task.number),
+                          IdleStateText(task));
+  }
+  return table;
+}
+
+std::string TaskJsonLines(const TaskList& list) {
+  std::string lines;
+  for (const pb::ActiveTask& task : list.running) {
+    AppendJsonLine({{"batch", task.batch()},
+                    {"task", task.number()},
+                    {"state", "running"},
+                    {"host", task.host()},
+                    {"worker", task.worker()},
+                    {"slot", task.slot()},
+                    {"run_s", InSeconds(TimeOf(task))},
+                    {"attempt", task.attempt()},
+                    {"values", task.values()},
+                    {"values_cut", task.values_cut()}},
+                   lines);
+  }
+  for (const auto& [position, task] : list.idle) {
+    nlohmann::ordered_json object = {
+        {"batch", list.batch}, {"task", task.number}, {"state", IdleStateName(task)}};
+    if (task.failure.has_value()) {
+      object["status"] = StatusName(task.failure->status);
+      object["code"] = task.failure->code;
+    }
+    AppendJsonLine(object, lines);
+  }
+  return lines;
+}
+
+}  // namespace fanmill::cli

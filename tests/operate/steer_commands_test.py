@@ -1,0 +1,138 @@
+#!/usr/bin/env python3
+"""fanmill cancel, pause, resume and prune, with names of batches and tasks."""
+import os
+import signal
+import unittest
+
+import rig
+
+# The task leaves its process id in N.pid, and runs until the file `go` exists.
+WAITS = "echo $$ > {#}.tmp; mv {#}.tmp {#}.pid; until [ -e go ]; do sleep 0.05; done"
+
+
+class SteerCommandsTest(rig.ClusterTest):
+    def pid_of(self, task):
+        path = self.folder / f"{task}.pid"
+        self.until(path.exists)
+        return int(path.read_text())
+
+    def started(self):
+        return sorted(int(path.stem) for path in self.folder.glob("*.pid"))
+
+    def status_of(self, batch):
+        return next(each for each in self.objects("list", "--json") if each["batch"] == batch)
+
+    def hold(self):
+        return self.submit("--hold", "--array", "1-3", "true")
+
+    def assert_refused(self, code, text, *words):
+        done = self.fanmill(*words, code=code)
+        self.assertIn(text, done.stderr)
+        self.assertEqual((done.stdout, done.stderr.count("\n")), ("", 1), done.stderr)
+
+    def test_cancel_stops_only_the_named_tasks(self):  # R154
+        stubborn = "trap '' TERM INT HUP; setsid sleep 1000 & echo $! > {#}.child; "
+        batch = self.submit("--array", "1-100002", "--grace", "200ms", stubborn + WAITS)
+        first, second = self.pid_of(1), self.pid_of(2)
+        children = [int((self.folder / f"{task}.child").read_text()) for task in (1, 2)]
+        done = self.fanmill("cancel", f"{batch}.1,3-100002")
+        self.assertIn(f"tasks {batch}.1,3-100002 are cancelled", done.stderr)
+        alive = [os.path.exists(f"/proc/{pid}") for pid in (first, second, *children)]
+        self.assertEqual(alive, [False, True, False, True])
+        (self.folder / "go").touch()
+        self.fanmill("wait", batch, code=1)
+        self.assertEqual((self.started(), self.pid_of(2)), ([1, 2], second))
+        status = self.status_of(batch)
+        self.assertEqual((status["ok"], status["failed"]), (1, 100001))
+        states = [task["state"] for task in self.objects("ps", f"{batch}.1-3", "--json")]
+        self.assertEqual(states, ["cancelled", "ok", "cancelled"])
+        self.fanmill("shutdown")
+        self.fanmill("verify", self.folder / "state")
+
+    def test_wrong_names_of_tasks_change_nothing(self):
+        batch = self.submit("--array", "1-3", "[ {} = 1 ] && exit; " + WAITS)
+        self.fanmill("results", f"{batch}.1")
+        self.pid_of(3)
+        self.assert_refused(2, "no task 4", "cancel", f"{batch}.2", f"{batch}.4")
+        self.assert_refused(2, "no batch 99", "cancel", "99.1")
+        self.until(lambda: self.status_of(batch)["ok"] == 1)
+        self.assert_refused(5, "ended", "cancel", f"{batch}.1")
+        self.assertIn("(1 had ended)", self.fanmill("cancel", "last.1-2").stderr)
+        (self.folder / "go").touch()
+        self.fanmill("wait", batch, code=1)
+        self.assertEqual(self.status_of(batch)["ok"], 2)
+        for words in (("cancel", f"{batch}.3"), ("pause", batch), ("resume", batch)):
+            self.assert_refused(5, "has ended (failed)", *words)
+
+    def test_cancel_names_a_silent_worker(self):  # R154
+        batch = self.submit("--array", "1-2", WAITS)
+        self.pid_of(1)
+        family = [self.parts["node1"].pid]
+        with open(f"/proc/{family[0]}/task/{family[0]}/children", encoding="ascii") as children:
+            family += map(int, children.read().split())
+        for pid in family:
+            os.kill(pid, signal.SIGSTOP)
+        try:
+            done = self.fanmill("cancel", f"{batch}.1", code=6)
+        finally:
+            for pid in family:
+                os.kill(pid, signal.SIGCONT)
+        self.assertRegex(done.stderr, "node1.* did NOT confirm")
+
+    def test_a_pause_survives_the_restart_of_each_server(self):  # R155
+        batch = self.submit("--array", "1-20", WAITS)
+        self.until(lambda: len(self.started()) == 2)
+        self.fanmill("pause", "last")
+        self.assertTrue(self.status_of(batch)["paused"])
+        running = self.started()
+        (self.folder / "go").touch()
+        for role in rig.SERVERS:
+            self.restart(role)
+            # The worker has had free slots if another batch has run.
+            self.fanmill("submit", "--wait", "--array", "1-4", "true")
+            self.assertEqual(self.started(), running, role)
+        self.assertIn(f"fanmill resume {batch}", self.fanmill("status", batch).stdout)
+        self.fanmill("resume", batch)
+        self.fanmill("wait", batch)
+        self.assertEqual(self.started(), list(range(1, 21)))
+        [report] = self.objects("report", batch, "--json")
+        self.assertGreater(report["lost"]["paused"], 0)
+        self.assertAlmostEqual(report["run_s"] + sum(report["lost"].values()),
+                               report["capacity_s"], places=4)
+
+    def test_requests_wait_for_a_ventilator_that_restarts(self):
+        batch, other = self.hold(), self.hold()
+        self.kill("ventilator")
+        commands = [self.start("pause", "fanmill", "pause", str(batch)),
+                    self.start("cancel", "fanmill", "cancel", f"{other}.2")]
+        self.until(lambda: "no reply from the" in (self.folder / "pause.log").read_text())
+        self.start_server("ventilator")
+        self.assertEqual([each.wait(rig.PATIENCE_S) for each in commands], [0, 0], self.logs())
+        self.until(lambda: self.status_of(batch)["paused"])
+        self.fanmill("start", "last")
+        results = self.objects("results", other, "-k", "--json", code=1)
+        self.assertEqual([task["status"] for task in results], ["ok", "cancelled", "ok"])
+
+    def test_a_range_skips_the_batches_to_which_it_does_not_apply(self):
+        ended = self.submit("--array", "1-1", "echo")
+        self.fanmill("wait", ended)
+        held = [self.hold(), self.hold()]
+        self.fanmill("pause", "1-9")
+        self.assertEqual([self.status_of(batch)["paused"] for batch in held], [True, True])
+        self.fanmill("resume", "1-9", "--others")
+        self.assertEqual([self.status_of(batch)["paused"] for batch in held], [False, False])
+        self.assertIn("results of 1 batch", self.fanmill("prune", "1-9").stderr)
+        self.fanmill("cancel", "1-9")
+        phases = [self.status_of(batch)["phase"] for batch in (ended, *held)]
+        self.assertEqual(phases, ["done", "cancelled", "cancelled"])
+
+    def test_an_ended_batch_does_not_keep_cancel_from_the_others(self):
+        ended = self.submit("--array", "1-1", "true")
+        self.fanmill("wait", ended)
+        held = self.hold()
+        self.fanmill("cancel", ended, 99, held, code=5)
+        self.assertEqual(self.status_of(held)["phase"], "cancelled")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""fanmill ps, logs and results, for single tasks."""
+import subprocess
+import unittest
+
+import rig
+
+WAIT = "until [ -e go ]; do sleep 0.05; done"
+
+
+class TaskCommandsTest(rig.ClusterTest):
+    def go(self):
+        (self.folder / "go").touch()
+
+    def running(self, count, *name):
+        def listed():
+            done = self.fanmill("ps", *name, code=None)
+            return done.stdout.count("\n") == count + 1 and done.stdout
+        return self.until(listed)
+
+    def follow(self, name):
+        """Starts `logs -f`, which writes to the files out and err."""
+        with open(self.folder / "out", "wb") as out, open(self.folder / "err", "wb") as err:
+            return self.start("logs", "fanmill", "logs", "-f", name, stdout=out, stderr=err)
+
+    def text(self, name):
+        return (self.folder / name).read_text()
+
+    def assert_refused(self, code, text, *words):
+        done = self.fanmill(*words, code=code)
+        self.assertIn(text, done.stderr)
+        self.assertEqual((done.stdout, done.stderr.count("\n")), ("", 1), done.stderr)
+
+    def test_ps_shows_running_tasks_and_the_state_of_named_ones(self):  # R146
+        values = ["ok", "bad", "a\x1b[2J\nb", "x" * 300, "late"]
+        script = f"case $0 in ok) exit;; bad) exit 7;; esac; {WAIT}"
+        batch = self.submit("sh", "-c", script, ":::", *values)
+        self.fanmill("results", f"{batch}.1-2", code=1)
+        table = self.running(2, f"{batch}.3-4") and self.running(2) and self.running(2, "last")
+        self.assertRegex(table, r"^ +TASK +HOST +SLOT +TIME +ATTEMPT +VALUE\n")
+        self.assertRegex(table, rf"{batch}\.3 .* 1  a\\x1b\[2J\\nb\n")
+        self.assertRegex(table, rf"{batch}\.4 .* x{{100,200}}\.\.\.\n")
+        tasks = {each["task"]: each for each in self.objects("ps", f"{batch}.1-5", "--json")}
+        self.assertEqual([tasks[number]["state"] for number in range(1, 6)],
+                         ["ok", "failed", "running", "running", "waiting"])
+        self.assertEqual((tasks[2]["code"], tasks[3]["values"]), (7, [values[2]]))
+        self.assertIn("failed: exit code 7", self.fanmill("ps", f"{batch}.2").stdout)
+        self.assert_refused(2, "no task 6", "ps", f"{batch}.6")
+        self.kill("sink")
+        self.running(2)
+        self.assert_refused(5, "sink", "ps", f"{batch}.1")
+        self.kill("ventilator")
+        self.assert_refused(5, "ventilator", "ps")
+
+    def test_logs_follows_a_task_from_before_its_start(self):  # R157
+        script = f"echo one; echo warning >&2; {WAIT}; echo two; exit 4"
+        batch = self.submit("--hold", script + " #", ":::", "a")
+        self.assertIn("is waiting", self.fanmill("logs", f"{batch}.1").stderr)
+        logs = self.follow(str(batch))
+        self.fanmill("start", batch)
+        self.until(lambda: self.text("out") == "one\n" and "warning\n" in self.text("err"))
+        so_far = self.fanmill("logs", "last.1")
+        self.assertEqual((so_far.stdout, so_far.stderr), ("one\n", "warning\n"))
+        self.restart("ventilator")
+        self.go()
+        self.assertEqual(logs.wait(rig.PATIENCE_S), 1, self.text("err"))
+        self.assertEqual(self.text("out"), "one\ntwo\n")
+        self.assertEqual(self.text("err").splitlines().count("warning"), 1)
+        self.assertIn("task 1: exit code 4", self.text("err"))
+        self.assertEqual(self.fanmill("logs", f"{batch}.1", code=1).stdout, "one\ntwo\n")
+
+    def test_logs_prints_the_same_bytes_as_results(self):  # R157
+        noise = "head -c 5000000 /dev/urandom"
+        batch = self.submit(f"{noise}; {noise} >&2; {WAIT}; {noise}; {noise} >&2 #", ":::", "a")
+        logs = self.follow(f"{batch}.1")
+        self.until(lambda: (self.folder / "err").stat().st_size >= 5000000)
+        self.go()
+        self.assertEqual(logs.wait(rig.PATIENCE_S), 0)
+        results = subprocess.run(["fanmill", "results", str(batch)], env=self.env, check=True,
+                                 capture_output=True, timeout=rig.PATIENCE_S)
+        self.assertEqual(len(results.stdout), 10000000)
+        self.assertTrue((self.folder / "out").read_bytes() == results.stdout)
+        self.assertTrue((self.folder / "err").read_bytes().endswith(results.stderr))
+
+    def test_logs_prints_a_new_attempt_from_its_start(self):
+        script = f"if [ -e go ]; then echo second attempt; else echo first; {WAIT}; exit 1; fi #"
+        batch = self.submit("--retries", "1", script, ":::", "a")
+        logs = self.follow(f"{batch}.1")
+        self.until(lambda: self.text("out") == "first\n")
+        self.go()
+        self.assertEqual(logs.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(self.text("out"), "first\nsecond attempt\n")
+        self.assertRegex(self.text("err"), "has started again|has ended with another output")
+
+    def test_logs_ends_with_the_cancel_of_its_batch(self):
+        batch = self.submit(f"echo one; {WAIT} #", ":::", "a")
+        logs = self.follow(f"{batch}.1")
+        self.until(lambda: self.text("out") == "one\n")
+        self.fanmill("cancel", batch)
+        self.assertEqual(logs.wait(rig.PATIENCE_S), 3, self.text("err"))
+
+    def test_a_log_of_the_cluster_outranks_a_task_of_the_same_name(self):
+        self.env["FANMILL_STATE"] = str(self.folder / "state")
+        (self.folder / "state/log").mkdir()
+        for name in ("127.1", "10.0.0.5", "node1.lan", "12"):
+            (self.folder / f"state/log/{name}.log").write_text(name)
+            self.assertEqual(self.fanmill("logs", name).stdout, name)
+        self.assert_refused(2, "no log of '10.0.0.6'", "logs", "10.0.0.6")
+        self.assert_refused(2, "no log of '1.1'", "logs", "--host", "1.1")
+        self.assert_refused(2, "fanmill logs 13.TASK", "logs", "13")
+        self.assert_refused(2, "no batch 1", "logs", "1.1")
+        self.assert_refused(2, "one task", "logs", "1.1-2")
+        self.assert_refused(2, "-f follows only", "logs", "-f", "sink")
+
+    def test_results_prints_the_chosen_tasks(self):  # R161
+        script = f"echo {{}}; [ {{}} = 9 ] && {WAIT}; [ $(({{#}} % 3)) != 0 ]"
+        batch = self.submit("--array", "1-9", script)
+        self.assertEqual(self.fanmill("results", "-k", "last.2,4-5").stdout, "2\n4\n5\n")
+        self.assertEqual(self.fanmill("results", "--failed", f"{batch}.1-4", code=1).stdout, "3\n")
+        self.go()
+        self.fanmill("wait", batch, code=1)
+        self.assertEqual(self.fanmill("results", "--failed", "-k", "--tag", batch, code=1).stdout,
+                         "3\t3\n6\t6\n9\t9\n")
+        self.assert_refused(2, "no task 10", "results", f"{batch}.10")
+        self.fanmill("prune", "last")
+        for command in ("results", "logs", "ps"):
+            self.assert_refused(5, "were deleted", command, f"{batch}.1")
+
+    def test_tasks_of_a_retry_keep_their_numbers(self):  # R158
+        script = "echo {#}; [ $(({#} % 3)) != 0 ]"
+        self.fanmill("submit", "--wait", "--array", "1-9", script, code=1)
+        retry = int(self.fanmill("retry", "last").stdout)
+        results = self.objects("results", "-k", "--json", retry, code=1)
+        self.assertEqual([task["task"] for task in results], [3, 6, 9])
+        self.assertEqual(self.fanmill("results", f"{retry}.6", code=1).stdout, "6\n")
+        self.assertEqual(self.fanmill("logs", f"{retry}.9", code=1).stdout, "9\n")
+        self.assertEqual(self.objects("ps", f"{retry}.6", "--json")[0]["task"], 6)
+        self.assert_refused(2, "no task 1", "logs", f"{retry}.1")
+        self.kill("ventilator")
+        self.assert_refused(5, "ventilator", "results", retry)
+
+
+if __name__ == "__main__":
+    unittest.main()
