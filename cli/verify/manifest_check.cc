@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/range_set.h"
 #include "lib/core/validate.h"
 
 namespace fanmill::verify {
@@ -26,6 +27,11 @@ const char* WhyUnreadable(const Row& row, pb::ManifestRecord& record) {
       return record.sealed().batch() == row.batch ? nullptr : "the record seals another batch";
     case pb::ManifestRecord::kClosed:
       return record.closed().batch() == row.batch ? nullptr : "the record closes another batch";
+    case pb::ManifestRecord::kSteered:
+      if (record.steered().batch() != row.batch) return "the record steers another batch";
+      return RangeSet::IsValid(record.steered().tasks(), kTasksPerBatchMax)
+                 ? nullptr
+                 : "the record has invalid ranges of tasks";
     case pb::ManifestRecord::FACT_NOT_SET:
       return "this version does not know the type of the record";
     default:
@@ -62,6 +68,9 @@ void ManifestCheck::Apply(const Row& row, Findings& findings) {
       return Append(row, batch, findings);
     case pb::ManifestRecord::kSealed:
       return Seal(row, batch, findings);
+    case pb::ManifestRecord::kSteered:
+    case pb::ManifestRecord::kHalted:
+      return Steer(row, batch, findings);
     case pb::ManifestRecord::kClosed:
       if (batch.closed_row != 0) {
         return findings.Add(
@@ -91,6 +100,19 @@ void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findi
                               " on, but the rows before it end with task ", batch.tasks));
   }
   batch.tasks = append.first() + append.count();
+}
+
+// R154, R155, R156
+void ManifestCheck::Steer(const Row& row, const ManifestBatch& batch, Findings& findings) const {
+  if (batch.closed_row != 0) {
+    return findings.Add(
+        Rule::kAfterClosed, File::kManifest, row,
+        absl::StrCat("this row steers the batch after row ", batch.closed_row, " closed it"));
+  }
+  if (RangeSet::IsValid(record_.steered().tasks(), batch.tasks)) return;
+  findings.Add(Rule::kStray, File::kManifest, row,
+               absl::StrCat("this row cancels a task that does not exist: the rows before it have ",
+                            CountText(batch.tasks, "task")));
 }
 
 // R83

@@ -1,6 +1,6 @@
 // ManifestCheck: the rules of the ventilator's file, and what it says of each batch. A batch is
 // opened, its tasks are appended one behind the other, it is sealed at their number, and closed
-// with the sink's words.
+// with the sink's words. Only an open batch is steered, and only its own tasks are cancelled.
 #ifndef FANMILL_CLI_VERIFY_MANIFEST_CHECK_H_
 #define FANMILL_CLI_VERIFY_MANIFEST_CHECK_H_
 
@@ -39,6 +39,7 @@ class ManifestCheck {
 
   void Apply(const Row& row, Findings& findings);
   void Append(const Row& row, ManifestBatch& batch, Findings& findings) const;
+  void Steer(const Row& row, const ManifestBatch& batch, Findings& findings) const;
   void Seal(const Row& row, ManifestBatch& batch, Findings& findings) const;
 
   const Wanted& wanted_;

@@ -182,6 +182,13 @@ class Facts:
             elif record.sealed.tasks != batch.appended:
                 complain("seals %d tasks of %d" % (record.sealed.tasks, batch.appended))
             batch.sealed = record.sealed.tasks
+        elif fact in ("steered", "halted"):
+            if batch.closed_there is not None:
+                complain("steers the batch after its end")
+            elif fact == "steered" and record.steered.batch != row.batch:
+                complain("steers another batch")
+            elif sum(record.steered.tasks.step) > batch.appended:
+                complain("cancels a task that was not appended")
         elif fact == "closed":
             if batch.closed_there is not None:
                 complain("closes again")

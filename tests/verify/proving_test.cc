@@ -140,6 +140,28 @@ TEST_F(ProvingTest, ABatchIsSealedAtTheNumberOfItsTasks) {
   ExpectOne(Rule::kSealed, File::kManifest, seal_, "at 11 tasks, but the rows before it have 10");
 }
 
+TEST_F(ProvingTest, OnlyAppendedTasksAreCancelled) {  // R154
+  pb::ManifestRecord record;
+  record.set_batch(1);
+  record.mutable_steered()->set_batch(1);
+  pb::Ranges& tasks = *record.mutable_steered()->mutable_tasks();
+  tasks.add_step(8);
+  tasks.add_step(2);
+  Replace(File::kManifest, 5, record);
+  ExpectLine(kProven);
+  tasks.set_step(1, 3);
+  Replace(File::kManifest, 5, record);
+  ExpectOne(Rule::kStray, File::kManifest, 5, "cancels a task that does not exist");
+}
+
+TEST_F(ProvingTest, NoBatchHaltsAfterItsEnd) {  // R156
+  pb::ManifestRecord record;
+  record.set_batch(1);
+  record.mutable_halted();
+  const uint64_t row = journals_.Write(File::kManifest, 1, record.SerializeAsString());
+  ExpectOne(Rule::kAfterClosed, File::kManifest, row, "after row 5 closed it");
+}
+
 TEST_F(ProvingTest, TheManifestKnowsTheSameEnd) {
   pb::ManifestRecord record;
   record.set_batch(1);
