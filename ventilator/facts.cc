@@ -192,6 +192,7 @@ void Facts::Learn(Instant now, Batch& batch, const pb::KnownFacts& known, uint64
     }
   }
   const size_t left = batch.waiting.finalising().size();
+  if (left < finalising) mill_.feed_all = true;  // They may have held the batch back.
   if (left < finalising && batch.waiting.AwaitsEnds()) mill_.facts_news = true;  // R72
   if (all_from < known.answered_through() && !known.has_closed()) {
     RangeSet endless;

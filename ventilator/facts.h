@@ -14,6 +14,7 @@ namespace fanmill::ventilator {
 
 // For each batch. The sink has to process a request faster than the ventilator repeats it. R72
 inline constexpr int kFinalisePerRequestMax = 4096;
+static_assert(kFinalisePerRequestMax < kFinalisingMax, "cancelled tasks must not stop their batch");
 
 class Facts {
  public:

@@ -234,7 +234,7 @@ TEST_F(CancelTasks, EndsTheTaskAgainIfTheSinkLosesItsEnd) {  // R154, R110
 
 TEST_F(CancelTasks, StopsACopyThatNoChunkHolds) {  // R154, R148
   Ready(1, 1);
-  const uint32_t batch = Submit(ExecSpec(), 1);
+  const uint32_t batch = Submit(ExecSpec(), 2);
   const pb::TaskChunk chunk = Chunks().at(0);
   Handle(PeerId{Channel::kNet}, Undeliverable{.to = LeaseOf(1), .unreachable = true});
   Pass(2 * RigOptions().unreachable_after);

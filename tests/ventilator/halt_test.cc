@@ -35,10 +35,11 @@ TEST_F(HaltBatch, WantsTheCancelOnceTheHaltIsDurable) {  // R156
 TEST_F(HaltBatch, LetsRunningTasksEndIfItIsSoon) {  // R156
   const uint32_t batch = Submit(AtFirstFailure(false), 9);
   const auto chunks = Chunks();
+  Finish(1, chunks[0], 1'000'000, 1);
   FailWhole(chunks[0]);
   Finalise(batch);
   EXPECT_EQ(Members(Reply().paused()), List{batch});
-  ReportHolding(1, {.running = {chunks[1]}, .returned = Chunks()});
+  ReportHolding(1, {.running = {chunks[1]}});
   EXPECT_EQ(Progress(batch).waiting(), "--halt: 1 task failed; waiting for the running tasks");
   FailWhole(chunks[1]);
   EXPECT_FALSE(Progress(batch).wants_cancel());
@@ -55,6 +56,17 @@ TEST_F(HaltBatch, HandsOutNothingAfterTheSuccessThatItWaitsFor) {  // R156
   AckWhole({Chunks().at(0).chunk()});
   EXPECT_TRUE(Chunks().empty());
   EXPECT_TRUE(Progress(batch).halted().on_ok());
+}
+
+TEST_F(HaltBatch, GoesOnWhileAFailedTaskHasAnAttemptLeft) {  // R156
+  pb::Spec spec = AtFirstFailure(false);
+  spec.set_retries(1);
+  const uint32_t batch = Submit(spec, 3);
+  const auto chunks = Chunks();
+  Finish(1, chunks[0], 1'000'000, 1);
+  FailWhole(chunks[0]);
+  EXPECT_EQ(Drain(), (List{0, 2}));
+  EXPECT_FALSE(Progress(batch).has_halted());
 }
 
 TEST_F(HaltBatch, CountsNoCancelledTaskAsAFailure) {  // R154, R156

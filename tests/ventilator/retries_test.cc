@@ -1,5 +1,5 @@
 // Failed attempts, and when they are tried again.
-#include "tests/ventilator/rig.h"
+#include "tests/ventilator/steering_rig.h"
 
 namespace fanmill {
 namespace {
@@ -213,6 +213,26 @@ TEST(Retries, TakeAPartialAckForThoseTasksOnly) {  // R67
   EXPECT_EQ(rig.Progress(batch).ok(), ok + 1);
   rig.AckWhole({chunks[0].chunk()});
   EXPECT_EQ(rig.Progress(batch).ok(), ok + count);
+}
+
+TEST(Retries, HandsOutNothingWhileTooManyTasksWaitForTheirEnds) {  // R62
+  SteeringRig rig;
+  rig.Tell();
+  rig.Ready(1, 1);
+  pb::Spec spec = SteeringRig::ExecSpec();
+  spec.set_expected_us(1);
+  const uint32_t batch = rig.Submit(spec, 1'000'000);
+  uint64_t failed = 0;
+  for (auto chunks = rig.Chunks(); !chunks.empty(); chunks = rig.Chunks()) {
+    for (const pb::TaskChunk& chunk : chunks) rig.FailWhole(chunk);
+    failed += Rig::Tasks(chunks).size();
+    ASSERT_LT(failed, 200'000u);
+  }
+  for (; failed >= ventilator::kFinalisingMax; failed -= ventilator::kFinalisePerRequestMax) {
+    EXPECT_TRUE(rig.Chunks().empty());
+    rig.Finalise(batch);
+  }
+  EXPECT_FALSE(rig.Chunks().empty());
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "lib/core/check.h"
+#include "lib/core/halt.h"
 #include "lib/core/outcome_code.h"
 
 namespace fanmill::ventilator {
@@ -69,6 +70,17 @@ void Batch::RestBelowFrontier() {
   fresh.PassCancelled();
 }
 
+std::optional<pb::Halted> Batch::WouldHalt(uint64_t more_ok, uint64_t more_failed) const {
+  const uint64_t cancelled = std::min(states.failed(), states.cancels().failed().size());
+  return CheckHalt(spec.halt(), states.ok() + more_ok, states.failed() - cancelled + more_failed);
+}
+
+bool Batch::MayHaltSoon(uint64_t more_ok, uint64_t more_failed) const {
+  if (!spec.has_halt()) return false;
+  const uint64_t failing = states.cancels().HaveAllEnded() ? waiting.finalising().size() : 0;
+  return WouldHalt(more_ok, more_failed + failing).has_value();
+}
+
 bool Batch::Rewind() {  // R151
   const bool may_have_started = states.held() > 0 || waiting.resting() > 0 || waiting.AwaitsEnds();
   const uint64_t first = states.ended_through();
@@ -83,6 +95,7 @@ bool Batch::Rewind() {  // R151
 
 bool Batch::HasWork() const {
   if (!life.HandsOut() || copies.AwaitsSink()) return false;
+  if (waiting.finalising().size() >= kFinalisingMax || MayHaltSoon(0, 0)) return false;
   return waiting.HasWork() || fresh.HasWork();
 }
 

@@ -46,6 +46,9 @@ inline bool MayLeaveCopy(Loss loss) {
   return loss == Loss::kLost || loss == Loss::kSilent || loss == Loss::kBlamed;
 }
 
+// A batch hands out nothing while this many of its tasks wait for FINAL_FAILED. R62
+inline constexpr size_t kFinalisingMax = 16384;
+
 // The course of --halt in a batch. R156
 struct HaltState {
   std::optional<pb::Halted> reason;
@@ -67,6 +70,11 @@ struct Batch {
     life.Halt();
     halt.reason = reason;
   }
+  // Returns the reason if the batch meets its condition once it has so many further ends. A
+  // cancelled task is no failure. R156
+  std::optional<pb::Halted> WouldHalt(uint64_t more_ok, uint64_t more_failed) const;
+  // Returns true if these ends, and those that the sink is writing, would halt the batch.
+  bool MayHaltSoon(uint64_t more_ok, uint64_t more_failed) const;
   // If no task without an end can have started, makes all of them fresh again, takes the frontier
   // back to the first one, and returns true. A restart then loses none of them. R151
   bool Rewind();

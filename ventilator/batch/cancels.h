@@ -25,6 +25,7 @@ class Cancels {
   void OnClose() { failed_ = Subtract(tasks_, ok_); }
 
   bool empty() const { return tasks_.empty(); }
+  bool HaveAllEnded() const { return ok_.size() + failed_.size() == tasks_.size(); }
   bool Contains(uint64_t task) const { return !empty() && tasks_.Contains(task); }
   // Returns the first cancelled task of [begin, end), or `end`.
   uint64_t First(uint64_t begin, uint64_t end) const {

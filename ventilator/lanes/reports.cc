@@ -259,13 +259,17 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
   if (lane == nullptr) return mill_.Count("unknown_lane");
   lanes_.Heard(now, from, *lane);
   lanes_.Changed(now, *lane);
+  Batch* batch = mill_.Find(finished.batch());
+  // If these ends may halt the batch, their slots stay empty until the sink has acked them. R156
+  const uint64_t ok = finished.tasks() - std::min(finished.failed(), finished.tasks());
+  const bool awaits_ack = batch != nullptr && batch->MayHaltSoon(ok, finished.failed());
   for (const uint64_t id : UnpackDeltas(finished.chunks())) {
     const auto found = lane->chunks.find(id);
-    if (found != lane->chunks.end()) lane->Finish(found->second, now);
+    if (found != lane->chunks.end() && !awaits_ack) lane->Finish(found->second, now);
   }
   lane->counts_failed = lane->counts_failed || finished.failed() > 0;
   lane->windows.OnRan(finished.batch(), finished.tasks(), finished.run_us());
-  if (Batch* batch = mill_.Find(finished.batch())) batch->OnFinished(now, lane->host, finished);
+  if (batch != nullptr) batch->OnFinished(now, lane->host, finished);
   lanes_.MarkHungry(*lane);
 }
 

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "lib/core/halt.h"
 #include "ventilator/batch/range_algebra.h"
 #include "ventilator/steering/holders.h"
 
@@ -218,10 +217,7 @@ void Steering::CheckHalts(Instant now, Outbox& outbox) {
 
 void Steering::HaltIfDue(Instant now, Batch& batch, Outbox& outbox) {
   if (!batch.spec.has_halt() || batch.life.halted() || batch.life.cancelled()) return;
-  const TaskStates& states = batch.states;
-  const uint64_t cancelled = std::min(states.failed(), states.cancels().failed().size());
-  const std::optional<pb::Halted> reason =
-      CheckHalt(batch.spec.halt(), states.ok(), states.failed() - cancelled);
+  const std::optional<pb::Halted> reason = batch.WouldHalt(0, 0);
   if (!reason.has_value()) return;
   mill_.Count("R156");
   batch.Halt(*reason);
