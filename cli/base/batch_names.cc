@@ -218,8 +218,8 @@ absl::StatusOr<TaskNumbers> ReadTaskNumbers(client::Cluster& cluster,
   const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch.batch()).ReadSpec();
   if (spec.ok()) return TaskNumbers(spec->numbers());
   if (absl::IsCancelled(spec.status())) return spec.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "cannot read the task numbers of batch ", batch.batch(), ": ", spec.status().message()));
+  return absl::FailedPreconditionError(absl::StrCat("cannot read the task numbers of batch ",
+                                                    batch.batch(), ": ", spec.status().message()));
 }
 
 absl::StatusOr<RangeSet> PositionsOf(const RangeSet& named, const pb::BatchProgress& batch,

@@ -15,8 +15,8 @@ namespace {
 
 constexpr const char* kNoBatch = "missing batch id";
 constexpr const char* kTooMuch = "batch details too large";
-constexpr uint64_t kNumberLimit = uint64_t{1} << 32;                       // of batches
-constexpr int kWishesPerCommandMax = 4096;                                 // for single workers
+constexpr uint64_t kNumberLimit = uint64_t{1} << 32;  // of batches
+constexpr int kWishesPerCommandMax = 4096;            // for single workers
 
 bool IsName(const std::string& text) { return text.size() <= kNameBytesMax; }
 

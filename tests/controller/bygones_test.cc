@@ -13,13 +13,13 @@ class BygonesTest : public ControllerTest {
     Give(2, Hello(pb::SINK, 1));
   }
   // A batch from its start to its report.
-  void RunToItsReport(uint32_t batch) {
+  void RunToItsReport(uint32_t batch, uint64_t failed = 0) {
     Tell(Progress(batch));
     pb::BatchProgress closed = Progress(batch);
     closed.set_started(true);
     closed.set_closed(true);
     Tell(closed);
-    Summary(Closed(batch, 1));
+    Summary(Closed(batch, 1, failed));
     Give(101, Account(101, batch));
     ASSERT_EQ(PhaseOf(batch), "absent");
   }
@@ -74,6 +74,22 @@ TEST_F(BygonesTest, ABatchWhoseReportWentIsKnownToHaveEndedAllTheSame) {
   EXPECT_EQ(Ask(pb::Command::REPORT, 12).report().batch(), 12u);
   Tell(Progress(1));
   EXPECT_EQ(PhaseOf(1), "absent") << "an ended batch does not run again";
+}
+
+TEST_F(BygonesTest, TheEndOfABatchOutlivesItsReportAndARestart) {  // R159
+  options_.reports_max = 1;
+  ControllerTest::Boot();
+  Assemble(1);
+  RunToItsReport(1);
+  RunToItsReport(2, 1);
+  RunToItsReport(3);
+  Boot();
+  EXPECT_EQ(Ask(pb::Command::STATUS, 1).states(0).phase(), pb::DONE);
+  const pb::CommandReply failed = Ask(pb::Command::STATUS, 2);
+  EXPECT_EQ(failed.states(0).phase(), pb::BATCH_FAILED);
+  EXPECT_TRUE(failed.batches(0).only_phase());
+  EXPECT_NE(failed.error(), "") << "an older client would take the zero counts for a success";
+  EXPECT_FALSE(Ask(pb::Command::STATUS, 3).batches(0).only_phase());
 }
 
 }  // namespace

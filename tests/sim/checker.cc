@@ -29,6 +29,7 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
   if (plan_.batches[plan_index].no_rerun && !seen.ran.insert(task).second) {  // R151
     Fail(Text(plan_index, "task " + std::to_string(task) + " started twice despite no_rerun"));
   }
+  CheckSteeredStart(plan_index, seen, task);
   if (!started_.contains(batch)) Fail(Text(plan_index, "a task ran before START was durable"));
   if (plan_.batches[plan_index].hold && !seen.start_asked) {
     Fail(Text(plan_index, "a task of a held batch ran, though nobody asked for its start"));
@@ -109,6 +110,7 @@ void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
     Fail(Text(plan_index, "one token got two batches"));
   }
   seen.batch = batch;
+  if (plan_.batches[plan_index].MayHalt()) seen.cancel_asked = true;
   const auto [entry, fresh] = plan_of_.emplace(batch, plan_index);
   const bool lost = plan_.batches[plan_index].may_be_lost;  // its number is given again
   if (!fresh && entry->second != plan_index && !lost)
@@ -185,6 +187,9 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
       !seen.attempts.contains(
           {row.task(), row.host(), row.slot(), static_cast<int64_t>(row.start_unix_us())})) {
     Fail(Text(plan_index, task + " had no attempt with this host, slot and start"));  // R133
+  }
+  if (row.status() == v1::CANCELLED && seen.cancels_asked.Contains(row.task())) {
+    return coverage_.Count("seen.cancelled_task");
   }
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
@@ -307,6 +312,7 @@ void Checker::OnReport(uint32_t plan_index, const v1::BatchReport& report) {
   if (summary.ok() != seen.closed->ok() || summary.failed() != seen.closed->failed()) {
     Fail(Text(plan_index, "its report counts otherwise than its end"));
   }
+  CheckHalted(plan_index, report);
   uint64_t tasks = 0;
   for (const v1::WorkerReport& worker : report.workers()) {
     tasks += worker.tasks();
@@ -324,6 +330,8 @@ void Checker::CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker) 
   const uint64_t parts = a.run_us() + a.retrying_us() + a.other_us() + a.starting_us() +
                          a.transferring_us() + a.waiting_us() + a.tail_us() + a.draining_us() +
                          a.stopped_us() + a.backing_off_us();
+  if (a.paused_us() > a.waiting_us()) Fail(Text(plan_index, "a pause is longer than the waits"));
+  if (a.paused_us() > 0) coverage_.Count("seen.paused_slots");
   if (parts == a.slots() * a.window_us()) return;
   Fail(Text(plan_index, "the parts of worker " + std::to_string(worker.number()) +
                             "'s slot account are " + std::to_string(parts) + " us, not " +

@@ -57,6 +57,12 @@ class Checker {
   void OnForgotten(uint32_t plan_index, bool while_read);
   void OnReport(uint32_t plan_index, const v1::BatchReport& report);
 
+  // ---- what the user who steers a batch asks and is told: steering.cc --------------------------
+  std::optional<uint32_t> BatchOf(uint32_t plan_index) { return seen_[plan_index].batch; }
+  bool HasClosed(uint32_t plan_index) { return seen_[plan_index].closed.has_value(); }
+  void OnSteerAsked(uint32_t plan_index, const SteerStep& step);
+  void OnSteered(uint32_t plan_index, const SteerStep& step);  // it is complete
+
   void Fail(const std::string& what);
 
   // ---- what must hold in the end --------------------------------------------------------------
@@ -70,7 +76,10 @@ class Checker {
     std::optional<uint32_t> batch;
     uint64_t accepted = 0;
     bool start_asked = false;
-    bool cancel_asked = false;
+    bool cancel_asked = false;  // by its client, or by a condition that may halt it
+    bool paused = false;
+    RangeSet cancels_asked;  // tasks
+    RangeSet cancels_complete;
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
     std::map<uint64_t, uint32_t> starts;                 // task -> times
@@ -91,6 +100,8 @@ class Checker {
     std::optional<v1::BatchClosed> closed;
     std::optional<v1::BatchReport> report;
   };
+  void CheckSteeredStart(uint32_t plan_index, const Seen& seen, uint64_t task);
+  void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);
   void CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);

@@ -107,6 +107,7 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_min_workers(plan_.min_workers);
   spec.set_start_timeout_us(5'000'000);
   spec.set_hold(plan_.hold);
+  if (plan_.MayHalt()) *spec.mutable_halt() = plan_.halt;
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
 
@@ -141,7 +142,7 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
       append.add_payload_size(static_cast<uint32_t>(payload.size()));
       append.mutable_payloads()->append(payload);
     }
-    if (plan_.costs) append.add_cost_us(static_cast<uint32_t>(plan_.Run(task).count()));
+    if (plan_.costs) append.add_cost_us(static_cast<uint64_t>(plan_.Run(task).count()));
   }
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
@@ -295,7 +296,7 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
   if (!appended.error().empty()) {
     disowned_ = plan_.may_be_lost;
     if (disowned_) return;
-    if (!plan_.cancel_after.has_value() && !plan_.clumsy) {
+    if (!plan_.cancel_after.has_value() && !plan_.MayHalt() && !plan_.clumsy) {
       checker_.Fail("append was refused: " + appended.error());
     }
     return;

@@ -46,6 +46,7 @@ class Cluster {
     for (const BatchPlan& plan : run_.plan.batches) {
       clients_.push_back(Add(ClientSetup(plan, checker_)));
       StartAfter(plan.opens, clients_.back());
+      if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
     }
     if (run_.plan.impostors) AddImpostors();
     if (run_.has_doctor) {

@@ -50,7 +50,11 @@ void Executor::Deliver(const Message& message) {
                    TellStopped(stop.batch);
                  },
                  [&](const StopAttempt& stop) { StopCopy(stop); },
-                 [&](const DrainSlots&) { Drain(); },
+                 [&](const DrainSlots&) {
+                   for (const auto& [slot_number, slot] : slots_) Clear({slot_number});
+                 },
+                 [&](const ClearSlot& clear) { Clear(clear); },
+                 [&](const PeekOutput& peek) { Peek(peek); },
                  [&](const ReadOutput& read) { Read(read); },
                  [&](const OutputDone& done) {
                    if (spills_.erase(done.handle) == 0) {
@@ -236,14 +240,29 @@ void Executor::Stopped(uint32_t slot_number) {
   seams_.reply(std::move(ran));
 }
 
-void Executor::Drain() {
-  for (auto& [slot_number, slot] : slots_) {
-    const size_t begun = slot.busy ? RunningEnd(slot) : 0;
-    if (!slot.busy || slot.stopping || begun == slot.work.tasks.size()) continue;
-    TasksRan ran = RanIn(slot_number, slot.began, slot.began);
-    GiveBack(slot, begun, ran);
+// A plain span runs as one, so it ends by itself.
+void Executor::Clear(const ClearSlot& clear) {
+  Slot& slot = slots_[clear.slot];
+  if (!slot.busy || slot.stopping || PlanOf(*slot.work.spec).plain) return;
+  if (RunningEnd(slot) < slot.work.tasks.size()) {
+    TasksRan ran = RanIn(clear.slot, slot.began, slot.began);
+    GiveBack(slot, RunningEnd(slot), ran);
     seams_.reply(std::move(ran));
   }
+  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
+}
+
+void Executor::Peek(const PeekOutput& peek) {
+  const Slot& slot = slots_[peek.slot];
+  OutputPeeked peeked;
+  peeked.reply.set_request(peek.request.request());
+  if (slot.busy && slot.work.batch == peek.request.batch() &&
+      slot.work.tasks[slot.next].task == peek.request.task()) {
+    peeked.reply.set_state(v1::OutputReply::RUNNING);
+    peeked.reply.set_chunk(slot.work.tasks[slot.next].chunk);
+    peeked.reply.set_stdout_bytes(std::string(slot.work.tasks[slot.next].payload));
+  }
+  seams_.reply(std::move(peeked));
 }
 
 // All from `first` on.

@@ -55,7 +55,8 @@ class Executor {
   void StopCopy(const StopAttempt& stop);
   void StopSlot(uint32_t slot, bool now);
   void Stopped(uint32_t slot);
-  void Drain();
+  void Clear(const ClearSlot& clear);
+  void Peek(const PeekOutput& peek);
   void GiveBack(Slot& slot, size_t first, TasksRan& ran) const;
   void TellStopped(uint32_t batch);
   void Read(const ReadOutput& read);

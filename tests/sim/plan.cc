@@ -44,6 +44,32 @@ void DrawLongOrOnce(BatchPlan& plan) {
   plan.fails_percent = plan.poison = 0;
 }
 
+RangeSet DrawTasks(uint64_t tasks, Random& random) {
+  RangeSet drawn;
+  for (uint64_t ranges = 1 + random.Uniform(3); ranges > 0; --ranges) {
+    const uint64_t begin = random.Uniform(tasks);
+    drawn.Add(begin, begin + 1 + random.Uniform(OneIn(random, 2) ? 1 : tasks - begin));
+  }
+  return drawn;
+}
+
+void DrawSteering(BatchPlan& plan) {
+  Random random(plan.seed ^ 4);
+  if (OneIn(random, 8)) {
+    plan.halt.set_now(OneIn(random, 2));
+    plan.halt.set_on_ok(plan.fails_percent == 0);
+    plan.halt.set_count(1 + random.Uniform(plan.halt.on_ok() ? plan.tasks + 1 : 3));
+  }
+  if (plan.tasks == 0 || !OneIn(random, 3)) return;
+  for (uint64_t steps = 1 + random.Uniform(4); steps > 0; --steps) {
+    SteerStep& step = plan.steps.emplace_back();
+    step.delay = DrawMillis(random, OneIn(random, 2) ? 300 : 3'000);
+    step.action = static_cast<v1::SteerBatch::Action>(random.Uniform(3));
+    if (step.action == v1::SteerBatch::CANCEL_TASKS) step.tasks = DrawTasks(plan.tasks, random);
+  }
+  plan.steps.push_back({DrawMillis(random, 3'000), v1::SteerBatch::RESUME});
+}
+
 WorkerPlan DrawWorker(uint32_t index, Random& random) {
   WorkerPlan worker;
   worker.slots = 1 + static_cast<uint32_t>(random.Uniform(4));
@@ -125,6 +151,7 @@ BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
   plan.clumsy = OneIn(random, 3);
   plan.opens = DrawMillis(random, 2'000);
   if (OneIn(random, 6)) plan.cancel_after = DrawMillis(random, 3'000);
+  DrawSteering(plan);
   return plan;
 }
 
@@ -136,6 +163,7 @@ void ClusterPlan::Forgetful() {
     batch.may_be_lost = true;
     batch.opens += Seconds(2 * batch.index);
     batch.clumsy = batch.no_rerun = false;
+    batch.steps.clear();
   }
 }
 

@@ -10,11 +10,18 @@
 
 #include "lib/core/instant.h"
 #include "lib/core/random.h"
+#include "lib/core/range_set.h"
 #include "worker/departure.h"
 
 namespace fanmill::sim {
 
 enum class Fate : uint8_t { kOk, kFails, kFlaky, kPoison };
+
+struct SteerStep {
+  Duration delay{0};  // after the step before
+  v1::SteerBatch::Action action = v1::SteerBatch::RESUME;
+  RangeSet tasks = {};
+};
 
 struct BatchPlan {
   uint32_t index = 0;
@@ -42,6 +49,8 @@ struct BatchPlan {
   bool clumsy = false;       // its client repeats itself, at wrong offsets too
   Duration opens{0};         // when it is submitted
   std::optional<Duration> cancel_after;
+  std::vector<SteerStep> steps;
+  v1::Halt halt;  // by a count
 
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : "exec"; }
@@ -53,6 +62,7 @@ struct BatchPlan {
   uint64_t LargeBytes(uint64_t task) const;  // 0: small
   bool CanStartOn(uint32_t machine) const { return (lacking >> machine & 1) == 0; }
   bool LosesOutputOn(uint32_t machine, uint64_t task) const;
+  bool MayHalt() const { return halt.count() > 0; }
   bool IsLong() const { return run_min >= Seconds(1); }  // its tasks outlast a lease
 
   static BatchPlan Draw(uint32_t index, Random& random);

@@ -3,6 +3,7 @@
 #include "controller/controller.h"
 #include "sink/ledger.h"
 #include "tests/sim/client.h"
+#include "tests/sim/steering.h"
 #include "ventilator/dispatcher.h"
 #include "worker/session.h"
 
@@ -145,6 +146,16 @@ Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker) {
   setup.make = [&plan, &checker](uint64_t epoch, uint64_t seed) {
     return std::make_unique<Client>(
         ClientOptions{plan, checker, epoch, seed, ControllerEndpoint()});
+  };
+  return setup;
+}
+
+Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker) {
+  Process::Setup setup{kFirstSteererHost + plan.index, "steerer-" + std::to_string(plan.index),
+                       pb::CLIENT};
+  setup.make = [&plan, &checker](uint64_t epoch, uint64_t) {
+    return std::make_unique<Steerer>(plan, checker, epoch,
+                                     Process::Endpoint(kVentilatorHost, Channel::kIntake));
   };
   return setup;
 }

@@ -13,6 +13,7 @@ inline constexpr HostId kImpostorVentilatorHost = 3;
 inline constexpr HostId kImpostorSinkHost = 4;
 inline constexpr HostId kFirstWorkerHost = 10;
 inline constexpr HostId kFirstClientHost = 1000;
+inline constexpr HostId kFirstSteererHost = 1500;
 inline constexpr HostId kOperatorHost = 2000;
 inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
@@ -22,6 +23,7 @@ Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults& faults);
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
+Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup OperatorSetup(bool kill);
 // `times`: 1, or 2 for a person who does not wait for the running tasks any more.
 Process::Setup DrainerSetup(uint32_t worker, int times);

@@ -1,0 +1,125 @@
+#include "tests/sim/steering.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "lib/core/halt.h"
+
+namespace fanmill::sim {
+namespace {
+
+constexpr Duration kSteerEvery = Millis(100);
+constexpr Duration kSteerSilence = Seconds(3);
+
+}  // namespace
+
+Steerer::Steerer(const BatchPlan& plan, Checker& checker, uint64_t epoch, std::string intake)
+    : plan_(plan),
+      checker_(checker),
+      intake_(std::move(intake)),
+      self_{pb::CLIENT, epoch, 0},
+      random_(plan.seed) {}
+
+void Steerer::Start(Instant now, Outbox& outbox) {
+  outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kIntake, intake_});
+  heard_ = now;
+  next_ = now + plan_.steps.front().delay;
+}
+
+void Steerer::Tick(Instant now, Outbox& outbox) {
+  if (now < next_) return;
+  const bool is_over = checker_.HasClosed(plan_.index);
+  next_ = is_over ? kNever : now + (step_ < plan_.steps.size() ? kSteerEvery : kSteerSilence / 2);
+  const std::optional<uint32_t> batch = checker_.BatchOf(plan_.index);
+  if (is_over || !batch.has_value()) return;
+  if (now - heard_ > kSteerSilence) {
+    heard_ = now;
+    outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kIntake, intake_});
+  }
+  Steer(*batch, outbox);
+  if (plan_.tasks > 0) Peek(*batch, outbox);
+}
+
+// After the last step it keeps resuming, because a pause that an old socket delayed may arrive
+// late.
+void Steerer::Steer(uint32_t batch, Outbox& outbox) {
+  const SteerStep step = step_ < plan_.steps.size() ? plan_.steps[step_] : SteerStep{};
+  pb::Envelope envelope = NewEnvelope(self_);
+  pb::SteerBatch& steer = *envelope.mutable_steer();
+  steer.set_batch(batch);
+  steer.set_request(step_);
+  steer.set_action(step.action);
+  if (step.action == pb::SteerBatch::CANCEL_TASKS) *steer.mutable_tasks() = step.tasks.Pack();
+  checker_.OnSteerAsked(plan_.index, step);
+  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+}
+
+void Steerer::Peek(uint32_t batch, Outbox& outbox) {
+  pb::Envelope envelope = NewEnvelope(self_);
+  pb::OutputRequest& request = *envelope.mutable_output_request();
+  request.set_batch(batch);
+  request.set_task(random_.Uniform(plan_.tasks));
+  request.set_request(request.task());
+  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+}
+
+void Steerer::Handle(Instant now, PeerId, const Message& message, Outbox&) {
+  const auto* wire = std::get_if<Wire>(&message);
+  if (wire == nullptr) return;
+  heard_ = now;
+  if (wire->envelope->has_steered()) OnSteered(now, wire->envelope->steered());
+  if (wire->envelope->has_output_reply()) OnOutput(wire->envelope->output_reply());
+}
+
+void Steerer::OnSteered(Instant now, const pb::Steered& steered) {
+  if (steered.request() != step_ || step_ == plan_.steps.size()) return;
+  if (steered.error().empty() && !steered.complete()) return;
+  if (steered.error().empty()) checker_.OnSteered(plan_.index, plan_.steps[step_]);
+  if (++step_ < plan_.steps.size()) next_ = now + plan_.steps[step_].delay;
+}
+
+// A simulated task prints its payload.
+void Steerer::OnOutput(const pb::OutputReply& reply) {
+  if (reply.state() != pb::OutputReply::RUNNING) return;
+  ++counters_["live_output"];
+  if (reply.stdout_bytes() != plan_.Payload(reply.request())) {
+    checker_.Fail("the live output of a task is that of another one");
+  }
+}
+
+// ---- The checks
+// ----------------------------------------------------------------------------------
+
+void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
+  Seen& seen = seen_[plan_index];
+  if (step.action == pb::SteerBatch::RESUME) seen.paused = false;
+  for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_asked.Add(begin, end);
+}
+
+void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
+  Seen& seen = seen_[plan_index];
+  coverage_.Count("seen.complete_" + pb::SteerBatch_Action_Name(step.action));
+  if (step.action == pb::SteerBatch::PAUSE) seen.paused = true;
+  for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_complete.Add(begin, end);
+}
+
+void Checker::CheckSteeredStart(uint32_t plan_index, const Seen& seen, uint64_t task) {
+  const std::string text = "plan " + std::to_string(plan_index) + ": task " + std::to_string(task);
+  if (seen.paused) Fail(text + " started during a pause");
+  if (seen.cancels_complete.Contains(task)) Fail(text + " started after its cancel was complete");
+}
+
+// R156
+void Checker::CheckHalted(uint32_t plan_index, const v1::BatchReport& report) {
+  const BatchPlan& plan = plan_.batches[plan_index];
+  const std::string text = "plan " + std::to_string(plan_index);
+  const v1::BatchSummary& summary = report.summary();
+  if (!report.has_halted()) return;
+  coverage_.Count("seen.halted");
+  if (!CheckHalt(plan.halt, summary.ok(), summary.failed()).has_value()) {
+    Fail(text + " was halted before its condition was met");
+  }
+}
+
+}  // namespace fanmill::sim
