@@ -155,10 +155,7 @@ void BatchFold::TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_
   failure.set_host_error(HostErrorAt(chunk, index));
   if (failure.status() == pb::OK) {
     if (!failed_.Test(task)) return;  // late in a cancelled batch: neither
-    FailedAttempts::Key key;
-    const FailedAttempt* known = attempts_.FirstOf(task, &key);
-    failure.set_status(known == nullptr ? pb::LOST : known->status);
-    failure.set_code(known == nullptr ? 0 : known->code);
+    failure.set_status(pb::FAILED);   // R61: the task has failed before this OK
   }
   applied.failed.push_back(std::move(failure));
 }

@@ -48,8 +48,6 @@ class FailedAttempts {
   }
   // Null when that attempt is not known.
   const FailedAttempt* Find(const Key& key) const;
-  // The first known attempt of the task; null when none is.
-  const FailedAttempt* FirstOf(uint64_t task, Key* key) const;
   void Erase(uint64_t begin, uint64_t end);  // all attempts of tasks [begin, end)
   void KeepOnly(const Key& key);             // of key.task, every attempt but this one goes
 

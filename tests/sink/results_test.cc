@@ -141,7 +141,7 @@ TEST(Ledger, AcksAnOkOfAFailedTaskAsFailed) {  // R61 R62
   rig.Say(Channel::kResults, Oks(4, 1, ChunkId(1, 2)));
   rig.Sync();
   EXPECT_THAT(rig.Sent(), ElementsAre(HasSubstr("failed { batch: 3 task: 4 epoch: 1 attempt: 1 "
-                                                "status: FAILED code: 9 }")));
+                                                "status: FAILED }")));
   EXPECT_EQ(rig.Summary().failed(), 1u);
   EXPECT_EQ(rig.Summary().ok(), 0u);
 }
