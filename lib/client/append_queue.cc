@@ -1,7 +1,6 @@
 #include "lib/client/append_queue.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "lib/core/check.h"
@@ -22,8 +21,7 @@ void AppendQueue::Add(std::string_view payload, std::optional<Duration> cost) {
   append.add_payload_size(static_cast<uint32_t>(payload.size()));
   append.mutable_payloads()->append(payload);
   if (cost.has_value()) {
-    constexpr int64_t kMost = std::numeric_limits<uint32_t>::max();
-    append.add_cost_us(static_cast<uint32_t>(std::clamp<int64_t>(cost->count(), 0, kMost)));
+    append.add_cost_us(std::clamp<int64_t>(cost->count(), 0, kDurationMax));
   }
   ++added_;
   if (append.payloads().size() >= kAppendBytesAim ||

@@ -27,7 +27,8 @@ constexpr Duration kPumpEvery = Millis(100);
 // Longer than the ventilator is silent to a submitter who adds nothing: then it may be a new one,
 // which does not know yet that there is one.  R112
 constexpr Duration kSpeakAfter = Seconds(6);
-constexpr Duration kFullAfter = Seconds(1);  // without room, until it is told
+constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
+constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
 constexpr size_t kUserEntryBytesMax = 16 << 10;
 constexpr size_t kOwnerBytesMax = 64;
 
@@ -44,11 +45,12 @@ std::string LoginName() {
 }  // namespace
 
 struct BatchWriter::State {
-  State(Connection& connection, uint32_t batch, uint64_t room_bytes, uint64_t durable)
-      : connection(connection), batch(batch), queue(batch, room_bytes, durable) {}
+  State(Cluster& cluster, uint32_t batch, uint64_t room_bytes, uint64_t durable)
+      : cluster(cluster), batch(batch), queue(batch, room_bytes, durable) {}
   ~State() { connection.CloseInbox(batch); }
 
-  Connection& connection;
+  Cluster& cluster;
+  Connection& connection = cluster.connection();
   uint32_t batch;
   std::deque<v1::Appended>& inbox = connection.OpenInbox(batch);
   AppendQueue queue;
@@ -64,6 +66,16 @@ struct BatchWriter::State {
   absl::Status refused;       // the batch takes no more
   std::function<void(const std::string&)> on_full;
   std::function<void(bool)> on_outage;
+
+  std::optional<bool> has_wide_costs;  // the cluster; it is asked when a cost needs 33 bits
+
+  Duration Readable(Duration cost) {
+    if (cost <= kNarrowCostMax) return cost;
+    if (!has_wide_costs.has_value()) {
+      has_wide_costs = cluster.Require(kRevisionSteering, "costs above 71 minutes").ok();
+    }
+    return *has_wide_costs ? cost : kNarrowCostMax;
+  }
 
   bool waits() const { return !queue.all_durable() || (sealing && !sealed); }
 
@@ -198,6 +210,7 @@ void BatchWriter::OnFull(std::function<void(const std::string&)> tell) {
 }
 void BatchWriter::OnOutage(std::function<void(bool)> tell) { state_->on_outage = std::move(tell); }
 uint64_t BatchWriter::added() const { return state_->queue.added(); }
+bool BatchWriter::has_cut_costs() const { return !state_->has_wide_costs.value_or(true); }
 
 v1::Spec NewSpec(const std::string& handler) {
   v1::Spec spec;
@@ -211,7 +224,10 @@ v1::Spec NewSpec(const std::string& handler) {
 
 BatchToken BatchToken::New() { return {RandomId(), RandomId()}; }
 
-std::string OwnName() { return Printable(LoginName(), kOwnerBytesMax); }
+std::string OwnName() {
+  static const std::string name = Printable(LoginName(), kOwnerBytesMax);
+  return name;
+}
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -250,7 +266,7 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
         opened.batch(), ", then run fanmill down and fanmill up"));
   }
   return std::unique_ptr<BatchWriter>(new BatchWriter(
-      std::make_unique<State>(connection, opened.batch(), opened.room_bytes(), durable)));
+      std::make_unique<State>(cluster, opened.batch(), opened.room_bytes(), durable)));
 }
 
 absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> cost) {
@@ -260,6 +276,7 @@ absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> 
         "the value of task ", queue.added() + 1, " has ", payload.size(), " bytes; the limit is ",
         kTaskPayloadBytesMax, ". Put it into a file and pass the file's name"));
   }
+  if (cost.has_value()) cost = state_->Readable(*cost);
   if (queue.all_durable()) state_->OnHeard();  // there was nothing to hear
   if (!queue.filling()) state_->filling_since = Now();
   queue.Add(payload, cost);

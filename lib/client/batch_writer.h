@@ -49,6 +49,9 @@ class BatchWriter {
   void OnOutage(std::function<void(bool silent)> tell);
   uint64_t added() const;  // tasks given to Add so far, and those that were there before
 
+  // Returns true if Add has cut a cost to 71 minutes, the most that an older cluster can read.
+  bool has_cut_costs() const;
+
   // Adds the next task. Blocks while the ventilator has no room. The payload is at most 1 MiB.
   absl::Status Add(std::string_view payload, std::optional<Duration> cost = {});
   // Adds `count` tasks whose payloads are the numbers start, start + step, ... No memory per task.

@@ -73,6 +73,18 @@ void ValueReader::Forget(uint64_t task) {
   if (block != blocks_.end() && --block->second->left == 0) blocks_.erase(block);
 }
 
+void ValueReader::SkipTo(uint64_t task) {
+  skipped_ = task;
+  blocks_.erase(blocks_.begin(), blocks_.upper_bound(task));
+}
+
+std::optional<Duration> ValueReader::CostOf(uint64_t task) {
+  const v1::AppendTasks& tasks = Find(task)->second->tasks;
+  const uint64_t index = task - tasks.first();
+  if (index >= static_cast<uint64_t>(tasks.cost_us_size())) return std::nullopt;
+  return Micros(static_cast<int64_t>(tasks.cost_us(static_cast<int>(index))));
+}
+
 absl::Status ValueReader::Fetch() {
   Connection& connection = cluster_.connection();
   if (asked_ == 0) asked_ = connection.NextRequest();
@@ -91,7 +103,7 @@ absl::Status ValueReader::Fetch() {
   if (reply.has_spec()) spec_ = reply.spec();
   for (v1::AppendTasks& append : *reply.mutable_tasks()) {
     read_ = append.first() + append.count();
-    blocks_[read_] = std::make_unique<Block>(std::move(append));
+    if (read_ > skipped_) blocks_[read_] = std::make_unique<Block>(std::move(append));
   }
   if (reply.last()) read_ = UINT64_MAX;
   cursor_ = reply.next();

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
 #include "lib/command/placeholders.h"
+#include "lib/core/instant.h"
 
 namespace fanmill::client {
 
@@ -30,6 +31,10 @@ class ValueReader {
   absl::StatusOr<std::string> Of(uint64_t task);
   // Frees memory. Call it at most once for each task, after Of.
   void Forget(uint64_t task);
+  // Forgets all tasks below this one, also those that have not been read yet.
+  void SkipTo(uint64_t task);
+  // Returns the cost that was declared for this task alone. REQUIRES: Of has returned its payload.
+  std::optional<Duration> CostOf(uint64_t task);
 
  private:
   struct Block;                                               // the tasks of one append
@@ -42,8 +47,9 @@ class ValueReader {
   uint32_t batch_;
   std::optional<pb::Spec> spec_;
   uint64_t cursor_ = 0;
-  uint64_t asked_ = 0;  // the request that has no reply yet; 0: none
-  uint64_t read_ = 0;   // all tasks below it were read
+  uint64_t asked_ = 0;    // the request that has no reply yet; 0: none
+  uint64_t read_ = 0;     // all tasks below it were read
+  uint64_t skipped_ = 0;  // all tasks below it are forgotten
   Blocks blocks_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <limits>
 #include <string>
 #include <vector>
 
@@ -85,7 +84,7 @@ TEST(AppendQueue, CutsWhereDeclaredCostsBeginOrEnd) {
   AppendQueue queue(kBatch, kMuchRoom);
   queue.Add("a", {});
   queue.Add("b", Millis(5));
-  queue.Add("c", Seconds(100'000));  // more than the column holds
+  queue.Add("c", Seconds(100'000));  // more than 32 bits of microseconds
   queue.Add("d", {});
   queue.Close();
   const auto taken = TakeAll(queue);
@@ -94,7 +93,7 @@ TEST(AppendQueue, CutsWhereDeclaredCostsBeginOrEnd) {
   ASSERT_EQ(taken[1].cost_us_size(), 2);
   EXPECT_EQ(taken[1].first(), 1u);
   EXPECT_EQ(taken[1].cost_us(0), 5'000u);
-  EXPECT_EQ(taken[1].cost_us(1), std::numeric_limits<uint32_t>::max());
+  EXPECT_EQ(taken[1].cost_us(1), 100'000'000'000u);
   EXPECT_EQ(taken[2].first(), 3u);
 }
 
