@@ -263,9 +263,19 @@ void BatchOptions::AddTo(CommandSpec& app) {
   app.AddFlag("--shell", shell,
               "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
   AddSettingsTo(app);
-  app.FindOption("--expect")->text =
+  AddHaltTo(app);
+  Option* const declared = app.FindOption("--expect");
+  declared->text =
       "expected run time of a task, such as 50ms, or the placeholder of the value that contains "
-      "it, such as {cost}. Long tasks start first, and the report shows the total";
+      "it, such as {cost}. Long tasks start first, and the report shows the total. With the word "
+      "size, tasks with large files start first";
+  app.AddOption("--expect-from", expect_from,
+                "expect the run times that the same tasks had in an earlier batch or in a joblog; "
+                "a new task gets the median")
+      ->Check(NotEmpty)
+      ->Excludes(declared)
+      ->ValueName("BATCH|JOBLOG")
+      ->Group(kTimeOptions);
   app.option_group = kExecutionOptions;
   AddHandlerOptions(app, *this);
 }
@@ -305,9 +315,11 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
                             "header below a title");
   auto* json = app.AddFlag("--jsonl", jsonl,
                            "lines are JSON: an object with {KEY}, or an array with {1}, {2} ...");
-  auto* from_array = app.AddOption("--array", array, "the values are the numbers FIRST-LAST[:STEP]")
-                         ->Check(NotEmpty)
-                         ->ValueName("RANGE");
+  auto* from_array =
+      app.AddOption("--array", array,
+                    "the values are the numbers FIRST-LAST[:STEP], or a list such as 2,7,20-30")
+          ->Check(NotEmpty)
+          ->ValueName("RANGE");
   auto* together = app.AddOption("-n,--max-args", per_task, "give each task N values: {1}, {2} ...")
                        ->Check(WhyNotWithoutValues)
                        ->Range(1, kValuesPerTaskMax)
@@ -401,7 +413,9 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (absl::Status is = CheckHandlerWith(*this, words->command); !is.ok()) return is;
   pb::Spec spec = client::NewSpec(handler);
   if (!words->command.empty()) spec.set_name(Printable(words->command[0], kTypedBytesShown));
-  const absl::Status settings = ExpectColumn() ? AddSettings(*this, spec) : WriteSettings(spec);
+  spec.set_costs_only_rank(ExpectsSize());
+  const bool expects_by_task = ExpectColumn().has_value() || ExpectsSize();
+  const absl::Status settings = expects_by_task ? AddSettings(*this, spec) : WriteSettings(spec);
   if (!settings.ok()) return settings;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
   if (!HasCommand(handler)) return spec;
@@ -417,6 +431,12 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
 absl::Status BatchOptions::WriteSettings(pb::Spec& spec) const {
   const absl::Status added = AddSettings(*this, spec);
   return added.ok() ? AddExpected(*this, spec) : added;
+}
+
+bool BatchOptions::ReadsStdin() const {
+  const bool listed =
+      std::ranges::any_of(command, [](const std::string& word) { return word.starts_with(":::"); });
+  return array.empty() && !listed && (file.empty() || file == "-");
 }
 
 std::optional<std::string> BatchOptions::ExpectColumn() const {

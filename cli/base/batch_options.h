@@ -72,6 +72,8 @@ struct BatchOptions {
   absl::Status WriteSettings(pb::Spec& spec) const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;
+  bool ExpectsSize() const { return expect == "size"; }
+  bool ReadsStdin() const;  // for values
 
  private:
   void AddInputTo(CommandSpec& app);

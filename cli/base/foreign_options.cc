@@ -77,8 +77,7 @@ constexpr struct {
     {"--mem", "use fewer slots, or limit each task: --shell 'ulimit -v 4000000; COMMAND'"},
     {"--cpus-per-task",
      "each task takes one slot: use fewer slots (-j, or fanmill-worker --slots)"},
-    {"--delay --halt --halt-on-error --progress --bar --eta --line-buffer --lb -u --ungroup "
-     "--report",
+    {"--delay --line-buffer --lb -u --ungroup --report",
      "only fanmill run on this machine has this option"},
     {"--nice", "use: nice fanmill run COMMAND"},
     {"--time", "--timeout 10m stops an attempt that takes longer"},
@@ -91,7 +90,9 @@ constexpr struct {
     {"--dependency",
      "wait for the other batch first: fanmill wait BATCH && fanmill submit COMMAND"},
     {"--resume", "fanmill continue resumes a run, without a log"},
-    {"--resume-failed --retry-failed", "fanmill continue --failed runs the failed tasks again"},
+    {"--resume-failed --retry-failed",
+     "fanmill continue --failed runs the failed tasks again, and fanmill retry does so on a "
+     "cluster"},
     // Output.
     {"-p --interactive -t --verbose -v",
      "--dry-run prints the commands, and --joblog FILE records them"},

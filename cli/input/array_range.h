@@ -1,9 +1,12 @@
-// "A-B" or "A-B:STEP", as --array takes it: the numbers A, A+STEP, ... up to B.
+// The numbers of --array, in the syntax of Slurm: a list of "N", "A-B" and "A-B:STEP", separated by
+// commas. The last form has the numbers A, A+STEP, ... up to B.
 #ifndef FANMILL_CLI_INPUT_ARRAY_RANGE_H_
 #define FANMILL_CLI_INPUT_ARRAY_RANGE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -15,8 +18,21 @@ struct ArrayRange {
   uint64_t count = 0;
 };
 
-// An error says what is wrong with the text.
-absl::StatusOr<ArrayRange> ParseArray(const std::string& text);
+// Returns the parts of the list, of which none is empty. An error names what is wrong with the
+// text.
+absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text);
+
+// Returns the numbers of all parts in ascending order, and each number only once, as Slurm does.
+class ArrayNumbers {
+ public:
+  explicit ArrayNumbers(std::vector<ArrayRange> parts);
+
+  // Returns nullopt after the last number.
+  std::optional<int64_t> Next();
+
+ private:
+  std::vector<ArrayRange> heap_;  // the rest of each part; the front has the least number
+};
 
 }  // namespace fanmill::cli
 

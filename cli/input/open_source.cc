@@ -49,23 +49,22 @@ class LineSource : public ValueSource {
   LineReader lines_;
 };
 
-// NumberSource: the numbers of a range, one by one, where they cannot go as a range.
+// NumberSource: the numbers of --array, one by one, where they cannot go as a range.
 class NumberSource : public ValueSource {
  public:
-  explicit NumberSource(const ArrayRange& range) : range_(range) {}
+  explicit NumberSource(std::vector<ArrayRange> parts) : numbers_(std::move(parts)) {}
 
   absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override {
-    if (given_ == range_.count) return Got::kEnd;
-    text_ = std::to_string(range_.first + static_cast<int64_t>(given_) * range_.step);
-    ++given_;
+    const std::optional<int64_t> number = numbers_.Next();
+    if (!number.has_value()) return Got::kEnd;
+    text_ = std::to_string(*number);
     values.assign(1, text_);
     return Got::kOne;
   }
   std::string Where() const override { return "number " + text_ + " of --array"; }
 
  private:
-  ArrayRange range_;
-  uint64_t given_ = 0;
+  ArrayNumbers numbers_;
   std::string text_;
 };
 
@@ -333,12 +332,13 @@ size_t RoomForValues(const pb::Spec& spec) {
 }
 
 absl::StatusOr<OpenedSource> OpenArray(const std::string& text) {
-  absl::StatusOr<ArrayRange> range = ParseArray(text);
-  if (!range.ok()) return range.status();
+  absl::StatusOr<std::vector<ArrayRange>> parts = ParseArray(text);
+  if (!parts.ok()) return parts.status();
   OpenedSource opened;
-  opened.range = *range;
+  if (parts->size() == 1) opened.range = parts->front();
+  opened.first_number = std::ranges::min(*parts, {}, &ArrayRange::first).first;
   opened.width = 1;
-  opened.source = std::make_unique<NumberSource>(*range);
+  opened.source = std::make_unique<NumberSource>(*std::move(parts));
   return opened;
 }
 
@@ -374,6 +374,7 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
                                                    RoomForValues(spec));
   opened->width = options.per_task;
   opened->range.reset();
+  opened->first_number.reset();
   return opened;
 }
 

@@ -19,14 +19,15 @@ namespace fanmill::cli {
 
 struct OpenedSource {
   std::unique_ptr<ValueSource> source;
-  FileDescriptor file;                // what the source reads, unless that is stdin
-  size_t width = 0;                   // how many values each task has; 0: who knows
-  std::vector<std::string> names;     // of values on the command line, with --header
-  std::optional<ArrayRange> range;    // the source has nothing but these numbers
-  bool reads_text = false;            // of stdin or a file, whose first line may be names
-  std::string if_empty;               // "stdin has no lines", when there is nothing in it
-  std::string name;                   // "stdin", or that of the file
-  std::vector<std::string> findings;  // how a table is read, beyond what the options ask for
+  FileDescriptor file;                  // what the source reads, unless that is stdin
+  size_t width = 0;                     // how many values each task has; 0: who knows
+  std::vector<std::string> names;       // of values on the command line, with --header
+  std::optional<ArrayRange> range;      // the source has nothing but these numbers
+  std::optional<int64_t> first_number;  // of --array, if each task has one of its numbers
+  bool reads_text = false;              // of stdin or a file, whose first line may be names
+  std::string if_empty;                 // "stdin has no lines", when there is nothing in it
+  std::string name;                     // "stdin", or that of the file
+  std::vector<std::string> findings;    // how a table is read, beyond what the options ask for
 };
 
 // Decides, too, whether tasks have several values, and which names of them COMMAND takes of JSON:

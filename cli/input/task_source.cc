@@ -1,6 +1,8 @@
 #include "cli/input/task_source.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,17 +30,32 @@ constexpr Duration kLookAgain = Seconds(1);
 constexpr size_t kValueShownBytesMax = 40;
 constexpr size_t kCommandShownBytesMax = 200;
 constexpr size_t kMicrosDigitsMax = 15;
+// The search for a task that has a run time ends at the first of these limits.
+constexpr size_t kReadAheadTasksMax = 1'000'000;
+constexpr size_t kReadAheadBytesMax = 64 << 20;
 
 std::string Quoted(std::string_view text) {
   return absl::StrCat("'", Printable(text, kValueShownBytesMax), "'");
 }
 
 // The user of --array may not expect a further argument: `hostname 1` renames the host.
-void ShowAddedNumber(const Template& command, const ArrayRange& range) {
-  Say(absl::StrCat(
-      "COMMAND has no {}, so each task gets its number as the last argument: ",
-      Printable(command.CommandLine(absl::StrCat(range.first), 1), kCommandShownBytesMax),
-      ". To add nothing, use -I {}"));
+void ShowAddedNumber(const Template& command, int64_t first) {
+  Say(absl::StrCat("COMMAND has no {}, so each task gets its number as the last argument: ",
+                   Printable(command.CommandLine(absl::StrCat(first), 1), kCommandShownBytesMax),
+                   ". To add nothing, use -I {}"));
+}
+
+absl::Status OfExpectFrom(const absl::Status& why) {
+  return {why.code(), absl::StrCat("--expect-from: ", why.message())};
+}
+
+// The file may be missing.
+bool IsSamePath(const std::string& one, const std::string& other) {
+  std::error_code error;
+  const auto resolved = [&error](const std::string& path) {
+    return std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  };
+  return !other.empty() && resolved(one) == resolved(other) && !error;
 }
 
 // Of a task that has one value: {3} alone may be meant as it stands, as in grep -E 'a{3}'; beside
@@ -128,16 +145,19 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
   }
   if (width > 0) source.values_needed_ = 0;  // -n: the last task may have fewer
   if (absl::Status cost = source.TakeCost(options, recipe); !cost.ok()) return cost;
-  const bool values_are_payloads = !spec.packed() && !source.cost_index_.has_value();
+  if (options.ExpectsSize()) source.files_in_ = spec.cwd();
+  const bool values_are_payloads =
+      !spec.packed() && !source.cost_index_.has_value() && !options.ExpectsSize();
   source.may_be_quoted_ = !options.csv && (options.colsep == "\\t" || options.colsep == "\t");
   source.commands_ = checks && RunsEachValue(recipe.words, spec.replace());
   source.plain_ = values_are_payloads && !source.sleep_ && !source.commands_;
-  if (values_are_payloads) source.range_ = opened->range;
+  if (values_are_payloads && options.expect_from.empty()) source.range_ = opened->range;
   if (checks && opened->reads_text) {
     if (absl::Status fits = source.CheckFirst(options, recipe); !fits.ok()) return fits;
   }
-  if (opened->range.has_value() && !recipe.words.empty() && command.appends() && !options.dry_run) {
-    ShowAddedNumber(command, *opened->range);
+  if (opened->first_number.has_value() && !recipe.words.empty() && command.appends() &&
+      !options.dry_run) {
+    ShowAddedNumber(command, *opened->first_number);
   }
   if (recipe.is_tool && recipe.packed) {
     if (absl::Status keys = CheckKeys(recipe.names); !keys.ok()) return keys;
@@ -198,7 +218,56 @@ absl::Status TaskSource::TakeCost(const BatchOptions& options, const Recipe& rec
   return CheckName("--expect", *column, recipe.names);
 }
 
+absl::Status TaskSource::Expect(RunTimes times) {
+  Task task;
+  for (size_t bytes = 0; read_ahead_.size() < kReadAheadTasksMax && bytes < kReadAheadBytesMax;) {
+    const absl::StatusOr<Got> got = Read(kLookAgain, task);
+    if (!got.ok()) return got.status();
+    if (*got == Got::kEnd) break;
+    if (*got == Got::kNothingYet) continue;
+    bytes += read_ahead_.emplace_back(task.payload).size();
+    if (times.Find(task.payload, read_ahead_.size()).has_value()) {
+      times_ = std::move(times);
+      return absl::OkStatus();
+    }
+    if (times.empty()) break;
+  }
+  return read_ahead_.empty() ? absl::OkStatus() : OfExpectFrom(times.NoMatch(read_ahead_.front()));
+}
+
+absl::Status TaskSource::ExpectJoblog(const std::string& path, const std::string& new_joblog,
+                                      const pb::Spec& spec) {
+  absl::StatusOr<RunTimes> times = RunTimes::FromJoblog(path, spec);
+  const bool has_none = times.ok() ? times->empty() : absl::IsNotFound(times.status());
+  if (has_none && IsSamePath(path, new_joblog)) {
+    Say(absl::StrCat("--expect-from: ", Quoted(path),
+                     " has no run times yet, so the tasks start in the order of the input"));
+    return absl::OkStatus();
+  }
+  return times.ok() ? Expect(*std::move(times)) : OfExpectFrom(times.status());
+}
+
+void TaskSource::ExpectJoblogAgain(const std::string& path, const pb::Spec& spec) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error)) return;  // A pipe has been read already.
+  absl::StatusOr<RunTimes> times = RunTimes::FromJoblog(path, spec);
+  if (times.ok() && !times->empty()) times_ = *std::move(times);
+}
+
 absl::StatusOr<Got> TaskSource::Next(Duration timeout, Task& task) {
+  if (!times_.has_value()) return Read(timeout, task);
+  if (read_ahead_.empty()) {
+    const absl::StatusOr<Got> got = Read(timeout, task);
+    if (!got.ok() || *got != Got::kOne) return got;
+  } else {
+    task.payload = payload_ = std::move(read_ahead_.front());
+    read_ahead_.pop_front();
+  }
+  task.cost = times_->Find(task.payload, ++returned_).value_or(times_->median());
+  return Got::kOne;
+}
+
+absl::StatusOr<Got> TaskSource::Read(Duration timeout, Task& task) {
   const absl::StatusOr<Got> got =
       std::exchange(looked_ahead_, false) ? Got::kOne : source_->Next(timeout, values_);
   if (!got.ok() || *got != Got::kOne) return got;
@@ -215,7 +284,7 @@ absl::StatusOr<Got> TaskSource::Next(Duration timeout, Task& task) {
 absl::Status TaskSource::MakeTask(Task& task) {
   absl::StatusOr<std::optional<Duration>> cost = TakeCostOfTask();
   if (!cost.ok()) return cost.status();
-  task.cost = *cost;
+  task.cost = files_in_.has_value() ? SizeOfFiles() : *cost;
   if (values_needed_ > values_.size()) {
     return absl::InvalidArgumentError(absl::StrCat("COMMAND contains {", values_needed_,
                                                    "}, but this task has ",
@@ -237,6 +306,26 @@ absl::Status TaskSource::MakeTask(Task& task) {
   }
   task.payload = payload_;
   return absl::OkStatus();
+}
+
+// Returns a microsecond for each byte in the files that the values name, and one more, because a
+// cost of 0 is none.
+Duration TaskSource::SizeOfFiles() {
+  const std::filesystem::path directory = files_in_.value_or("");
+  uint64_t bytes = 0;
+  bool has_file = false;
+  for (const std::string_view value : values_) {
+    std::error_code error;
+    const uint64_t size = std::filesystem::file_size(directory / value, error);
+    if (!error) bytes = std::min(bytes + size, kDurationMax - 1);
+    has_file = has_file || !error;
+  }
+  if (!has_file && !std::exchange(lacked_file_, true)) {
+    Say(absl::StrCat("--expect size: ", source_->Where(), " names no file",
+                     values_.size() == 1 ? absl::StrCat(" (", Quoted(values_[0]), ")") : "",
+                     "; such tasks start last"));
+  }
+  return Micros(static_cast<int64_t>(bytes) + 1);
 }
 
 void TaskSource::NoteQuotes() {

@@ -4,6 +4,7 @@
 #define FANMILL_CLI_INPUT_TASK_SOURCE_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/input/array_range.h"
 #include "cli/input/input_rules.h"
+#include "cli/input/run_times.h"
 #include "cli/input/task_values.h"
 #include "cli/input/value_source.h"
 #include "lib/client/batch_writer.h"
@@ -44,6 +46,18 @@ class TaskSource {
   static absl::StatusOr<TaskSource> Open(const BatchOptions& options, pb::Spec& spec,
                                          InputRules rules = kNewestRules, bool is_quiet = false);
 
+  // Gives each task its time in `times` as its cost, and a new task the median. It reads the input
+  // up to the first task that has a time, and returns an error if no task has one.
+  absl::Status Expect(RunTimes times);
+  // The same for the joblog at `path`. `new_joblog` is the file of --joblog, which the caller must
+  // not have emptied yet. If both are the same file, it may be missing or empty, so that the same
+  // command line serves for the first run.
+  absl::Status ExpectJoblog(const std::string& path, const std::string& new_joblog,
+                            const pb::Spec& spec);
+  // The same for a run that is resumed. The run may have rewritten the joblog, so nothing is an
+  // error.
+  void ExpectJoblogAgain(const std::string& path, const pb::Spec& spec);
+
   // Adds every task to the batch as fast as both sides go; of a range those that it does not have
   // yet. kCancelled once `interrupted`.
   absl::Status AddTo(client::BatchWriter& writer, const std::function<bool()>& interrupted,
@@ -70,7 +84,9 @@ class TaskSource {
   absl::Status TakeNames(std::vector<std::string>& names);  // reads them, if there are none yet
   absl::Status CheckFirst(const BatchOptions& options, const Recipe& recipe);
   absl::Status TakeCost(const BatchOptions& options, const Recipe& recipe);
+  absl::StatusOr<Got> Read(Duration timeout, Task& task);
   absl::Status MakeTask(Task& task);
+  Duration SizeOfFiles();
   void NoteQuotes();
   absl::StatusOr<std::optional<Duration>> TakeCostOfTask();
 
@@ -84,8 +100,13 @@ class TaskSource {
   bool packed_ = false;
   std::optional<std::vector<std::string>> json_keys_;  // for a tool; empty: it gets an array
   bool may_be_quoted_ = false;                         // spreadsheets put some columns into quotes
-  size_t values_needed_ = 0;          // by COMMAND, where that can only be told from the values
-  std::optional<size_t> cost_index_;  // which value is the task's cost; kLastValue: and no more
+  size_t values_needed_ = 0;             // by COMMAND, where that can only be told from the values
+  std::optional<size_t> cost_index_;     // which value is the task's cost; kLastValue: and no more
+  std::optional<std::string> files_in_;  // with --expect size: the directory of the tasks
+  bool lacked_file_ = false;             // a task has named no file, and a notice was printed
+  std::optional<RunTimes> times_;
+  std::deque<std::string> read_ahead_;  // payloads that Expect has read, and Next returns first
+  uint64_t returned_ = 0;               // tasks, counted only with `times_`
   std::vector<std::string_view> values_;
   bool looked_ahead_ = false;  // they are those of the next task
   std::string payload_;

@@ -71,6 +71,11 @@ bool MayDiffer(const RunOrder& order) {
 absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, pb::Spec& spec) {
   absl::StatusOr<TaskSource> source = TaskSource::Open(options.batch, spec);
   if (!source.ok()) return source.status();
+  if (!options.batch.expect_from.empty()) {
+    absl::Status read =
+        source->ExpectJoblog(options.batch.expect_from, options.output.joblog, spec);
+    if (!read.ok()) return read;
+  }
   RunInput input;
   input.source_ = *std::move(source);
   return input;
@@ -148,6 +153,8 @@ absl::Status RunInput::OpenSource(const RunOrder& order, pb::Spec& spec) {
   absl::StatusOr<TaskSource> source =
       TaskSource::Open(options.batch, spec, order.facts.rules, /*is_quiet=*/true);
   if (!source.ok()) return source.status();
+  if (!options.batch.expect_from.empty())
+    source->ExpectJoblogAgain(options.batch.expect_from, spec);
   source_ = *std::move(source);
   return absl::OkStatus();
 }

@@ -12,7 +12,7 @@
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/base/foreign_options.h"
-#include "cli/local/halt.h"
+#include "cli/input/run_times.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -24,11 +24,6 @@
 
 namespace fanmill::cli {
 namespace {
-
-std::string WhyNoHalt(const std::string& text) {
-  const absl::StatusOr<Halt> halt = Halt::Parse(text);
-  return halt.ok() ? "" : std::string(halt.status().message());
-}
 
 // Replaces a text that is relative to the number of CPUs with the number.
 std::string ReadSlots(std::string& text) {
@@ -99,13 +94,6 @@ void RunOptions::AddTo(CommandSpec& app) {
                 "write the report to FILE, as JSON unless --report names another format")
       ->Check(NamesFile)
       ->ValueName("FILE");
-  app.option_group = kFailureOptions;
-  app.AddOption("--halt", halt,
-                "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
-                "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work "
-                "too")
-      ->Check(WhyNoHalt)
-      ->ValueName("WHEN,WHY=N");
   app.option_group = kTimeOptions;
   app.AddOption("--delay", delay,
                 "start tasks at least this far apart, such as 100ms for 10 tasks per second")
@@ -141,12 +129,6 @@ absl::StatusOr<RunOptions> RunOptions::FromWords(std::vector<std::string> words)
 
 Duration RunOptions::StartGap() const { return ParseDuration(delay).value_or(Duration{0}); }
 
-bool RunOptions::ReadsStdin() const {
-  const bool listed = std::any_of(batch.command.begin(), batch.command.end(),
-                                  [](const std::string& word) { return word.starts_with(":::"); });
-  return batch.array.empty() && !listed && (batch.file.empty() || batch.file == "-");
-}
-
 bool RunOptions::PrintsToStdout() const {
   return direct() || batch.dry_run || output.prints_text() || output.prints_json();
 }
@@ -157,6 +139,11 @@ absl::Status RunOptions::Check() const {
     return absl::InvalidArgumentError(
         "--hold, --min-workers and --start-timeout work only on a cluster: add --controller, or "
         "remove them");
+  }
+  if (NamesBatch(batch.expect_from)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--expect-from ", Printable(batch.expect_from, kTypedBytesShown),
+        ": only a cluster has batches. Name the file of an earlier --joblog, or add --controller"));
   }
   if (const auto gap = DurationOption("--delay", delay); !gap.ok()) return gap.status();
   if (report == "html" && report_file.empty()) {
@@ -192,14 +179,11 @@ absl::Status RunOptions::CheckStdout() const {
 
 absl::Status RunOptions::CheckForCluster() const {
   if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
-  const bool here_alone = direct() || progress || halt != "never" || !delay.empty() ||
-                          !report.empty() || !report_file.empty();
+  const bool here_alone = direct() || !delay.empty() || !report.empty() || !report_file.empty();
   if (!here_alone) return output.Check();
   return absl::InvalidArgumentError(
-      "-u, --line-buffer, --progress, --halt, --delay, --report and --report-file work only on "
-      "this machine: remove them, or --controller. For the report of a batch on a cluster, use "
-      "fanmill "
-      "report");
+      "-u, --line-buffer, --delay, --report and --report-file work only on this machine: remove "
+      "them, or --controller. For the report of a batch on a cluster, use fanmill report");
 }
 
 }  // namespace fanmill::cli

@@ -28,7 +28,6 @@ struct RunOptions {
   uint32_t slots = 1;
   bool ungrouped = false;
   bool line_buffer = false;
-  std::string halt = "never";
   std::string delay;  // least time between the starts of two tasks; empty: none
   bool progress = false;
   std::string report;       // "text", "json", "html"; empty: none
@@ -45,7 +44,7 @@ struct RunOptions {
   // Likewise, where --controller names a cluster.
   absl::Status CheckForCluster() const;
   Duration StartGap() const;  // REQUIRES: Check() was ok
-  bool ReadsStdin() const;    // for values
+  bool ReadsStdin() const { return batch.ReadsStdin(); }
   bool PrintsToStdout() const;
   bool direct() const { return ungrouped || line_buffer; }  // outputs do not pass through results
 };

@@ -119,6 +119,7 @@ absl::Status Running::LookAtInput() {
         "one, or choose one with --cwd");
   }
   spec_ = *std::move(spec);
+  spec_.clear_halt();  // Tally halts the worker instead, so that the batch can be resumed.
   absl::StatusOr<RunInput> input = goes_on()
                                        ? RunInput::GoOn(order_, progress_->last(), spec_, values_)
                                        : RunInput::Begin(options_, spec_);
@@ -276,7 +277,7 @@ EmbeddedOptions Running::ClusterOptions() {
 int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   const bool ends_are_final = spec_.handler() == "exec" && spec_.retries() == 0;
   tally_.emplace(
-      *Halt::Parse(options_.halt), ends_are_final, cluster.epoch(),
+      *Halt::Parse(options_.batch.halt), ends_are_final, cluster.epoch(),
       [this] { events_.Tell(Events::kHalted); }, cluster, table_.slots());
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
   const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;

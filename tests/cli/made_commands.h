@@ -34,6 +34,10 @@ inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
   absl::StatusOr<TaskSource> source = TaskSource::Open(options, *spec, rules);
   made.error = std::string(source.status().message());
   if (!source.ok()) return;
+  if (!options.expect_from.empty()) {
+    made.error = std::string(source->ExpectJoblog(options.expect_from, "", *spec).message());
+    if (!made.error.empty()) return;
+  }
   made.spec = *spec;
   made.range = source->range();
   const Template command(RecipeOf(*spec));
