@@ -1,5 +1,347 @@
+// fanmill retry: submits tasks of a batch again, as a new batch in which they keep their numbers.
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
+#include "cli/base/batch_options.h"
 #include "cli/base/command.h"
+#include "cli/base/handler_options.h"
+#include "cli/base/stdout.h"
+#include "cli/batch/measured_times.h"
+#include "cli/batch/send_batch.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/result_reader.h"
+#include "lib/client/value_reader.h"
+#include "lib/command/template.h"
+#include "lib/core/count_text.h"
+#include "lib/core/handlers.h"
+#include "lib/core/limits.h"
+#include "lib/core/range_set.h"
+#include "lib/core/task_numbers.h"
 
 namespace fanmill::cli {
-void AddRetry(CommandSpec& app, CommandLine&) { app.AddSubcommand("retry", "Not written yet.")->run = [] { return 5; }; }
+namespace {
+
+constexpr char kAboutRetry[] =
+    "Run the failed tasks of a batch again.\n\n"
+    "The tasks form a new batch, in which they keep their numbers and values. The command prints "
+    "the number of that batch, or with --wait its outputs. BATCH.TASKS repeats these tasks, "
+    "however "
+    "they ended. The new batch has the options of the old one, except --hold and those that you "
+    "give here. The old batch may still be running.";
+
+constexpr char kRetryExamples[] =
+    "  fanmill retry 12\n"
+    "  fanmill retry --wait --timeout 2h last\n"
+    "  fanmill retry --cancelled 12     # finishes a cancelled or halted batch\n"
+    "  fanmill retry 12.5-9,17\n\n"
+    "Without tasks to repeat, the command opens no batch and exits with 0.";
+
+// The owner and the time of the submit need this much room in the spec.
+constexpr size_t kOwnerRoomBytes = 1024;
+
+struct RetryOptions {
+  std::string batch;
+  bool failed = false;
+  bool cancelled = false;
+  BatchOptions settings;
+  WaitOptions waiting;
+};
+
+// The batch whose tasks are repeated.
+struct EarlierBatch {
+  uint32_t batch = 0;
+  client::BatchStatus status;
+  client::TaskEnds ends;
+  pb::Spec spec;
+  TaskNumbers numbers;
+};
+
+RangeSet SetWithout(RangeSet set, const RangeSet& other) {
+  for (const auto& [begin, end] : other.ranges()) set.Remove(begin, end);
+  return set;
 }
+
+RangeSet CommonPart(const RangeSet& set, const RangeSet& other) {
+  return SetWithout(set, SetWithout(set, other));
+}
+
+absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch,
+                                              client::ValueReader& values) {
+  absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok()) return status.status();
+  absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+  if (!ends.ok()) return ends.status();
+  const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
+  if (!spec.ok()) return spec.status();
+  // The controller's count may be late, or it may have forgotten the count.
+  uint64_t tasks = status->progress.tasks();
+  if (const auto& end = ends->end) tasks = end->ok + end->failed + end->cancelled_tasks;
+  for (const RangeSet* ended : {&ends->ok, &ends->failed}) {
+    if (!ended->empty()) tasks = std::max(tasks, ended->ranges().rbegin()->second);
+  }
+  status->progress.set_tasks(tasks);
+  if (status->progress.only_phase()) status->progress.set_sealed(true);  // It probably was.
+  status->progress.set_only_phase(false);
+  return EarlierBatch{batch, *std::move(status), *std::move(ends), *spec,
+                      TaskNumbers(spec->numbers())};
+}
+
+// Returns the positions of the tasks to repeat.
+absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBatch& named,
+                                     const RetryOptions& options) {
+  const client::TaskEnds& ends = earlier.ends;
+  RangeSet chosen;
+  if (named.numbers.has_value()) {
+    auto positions = PositionsOf(*named.numbers, earlier.status.progress, earlier.numbers);
+    if (!positions.ok()) return positions.status();
+    chosen = *std::move(positions);
+  } else if (earlier.status.progress.tasks() > 0) {
+    chosen.Add(0, earlier.status.progress.tasks());
+  }
+  if (options.cancelled && ends.end.has_value()) return SetWithout(chosen, ends.ok);
+  if (options.cancelled && earlier.status.is_cancelled()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("batch ", earlier.batch,
+                     " is still being cancelled; wait for it first: fanmill wait ", earlier.batch));
+  }
+  if (options.cancelled || options.failed || !named.numbers.has_value()) {
+    return CommonPart(ends.failed, chosen);
+  }
+  const RangeSet open = SetWithout(SetWithout(chosen, ends.ok), ends.failed);
+  if (open.empty() || ends.end.has_value()) return chosen;
+  const bool is_one = open.size() == 1;
+  return absl::InvalidArgumentError(absl::StrCat(
+      is_one ? "task " : "tasks ", earlier.batch, ".", NumbersText(earlier.numbers.NumbersOf(open)),
+      is_one ? " has not ended; wait for it, or cancel it first"
+             : " have not ended; wait for them, or cancel them first"));
+}
+
+// Returns why a retry of the whole batch does not complete it, or "".
+std::string WhyIncomplete(const EarlierBatch& earlier, const RetryOptions& options) {
+  const std::optional<client::BatchEnd>& end = earlier.ends.end;
+  const pb::BatchProgress& progress = earlier.status.progress;
+  if (!end.has_value()) return "it has not ended, so more tasks may fail";
+  if (end->cancelled_tasks > 0 && !options.cancelled) {
+    return absl::StrCat("it has ", CountText(end->cancelled_tasks, "cancelled task"),
+                        ", which only --cancelled repeats");
+  }
+  if (!end->cancelled || progress.sealed()) return "";
+  return absl::StrCat("it was stopped after ", CountText(progress.tasks(), "task"),
+                      " had been sent, so it lacks the rest of its input");
+}
+
+void PrintRetryNotice(const EarlierBatch& earlier, const NamedBatch& named,
+                      const RetryOptions& options, const RangeSet& chosen) {
+  const bool is_whole = !named.numbers.has_value();
+  std::string notice = is_whole ? WhyIncomplete(earlier, options) : "";
+  if (chosen.empty()) {
+    notice = absl::StrCat(is_whole ? "no task" : "none of these tasks", " has failed",
+                          options.cancelled ? " or was cancelled" : "", notice.empty() ? "" : "; ",
+                          notice);
+  }
+  if (!notice.empty()) Say(absl::StrCat("batch ", earlier.batch, ": ", notice));
+}
+
+void ReplaceVariables(const pb::Spec& given, pb::Spec& spec) {
+  for (const std::string& variable : given.env()) {
+    const std::string name = variable.substr(0, variable.find('=') + 1);
+    auto& all = *spec.mutable_env();
+    const auto has_name = [&name](const std::string& each) { return each.starts_with(name); };
+    all.erase(std::remove_if(all.begin(), all.end(), has_name), all.end());
+    spec.add_env(variable);
+  }
+}
+
+// Replaces the settings whose options were typed.
+absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, pb::Spec& spec) {
+  settings.handler = spec.handler();
+  if (!HasCommand(spec.handler())) {
+    if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
+  }
+  pb::Spec given = client::NewSpec(spec.handler());
+  if (absl::Status written = settings.WriteSettings(given); !written.ok()) return written;
+  const auto has = [&command](const char* option) { return command.FindOption(option)->is_given; };
+  spec.set_hold(given.hold());
+  ReplaceVariables(given, spec);
+  if (has("--cwd")) spec.set_cwd(given.cwd());
+  if (has("--name")) spec.set_name(given.name());
+  if (has("--min-workers")) spec.set_min_workers(given.min_workers());
+  if (has("--start-timeout")) spec.set_start_timeout_us(given.start_timeout_us());
+  if (has("--grace")) spec.set_grace_us(given.grace_us());
+  if (has("--retries") || given.no_rerun()) spec.set_retries(given.retries());
+  if (given.retries() > 0 || given.no_rerun()) spec.set_no_rerun(given.no_rerun());
+  if (has("--retry-on")) spec.clear_retry_on();
+  if (given.has_retry_on()) *spec.mutable_retry_on() = given.retry_on();
+  if (has("--halt")) spec.clear_halt();
+  if (given.has_halt()) *spec.mutable_halt() = given.halt();
+  if (has("--retry-delay")) {
+    spec.set_retry_delay_us(given.retry_delay_us());
+    spec.set_retry_delay_max_us(given.retry_delay_max_us());
+  }
+  if (has("--timeout")) {
+    spec.set_timeout_us(given.timeout_us());
+    spec.set_timeout_percent(given.timeout_percent());
+  }
+  if (has("--expect")) {
+    spec.set_expected_us(given.expected_us());
+    spec.set_costs_only_rank(false);
+  }
+  return has("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
+}
+
+// The numbers travel in the spec, whose size is limited. R158
+absl::Status AddNumbers(const RangeSet& numbers, const RetryOptions& options, pb::Spec& spec) {
+  spec.clear_numbers();
+  const size_t room =
+      kSpecBytesMax - std::min(kSpecBytesMax, spec.ByteSizeLong() + kOwnerRoomBytes);
+  *spec.mutable_numbers() = numbers.Pack();
+  size_t fitting = numbers.range_count();
+  while (fitting > 1 && numbers.Pack(fitting).ByteSizeLong() > room) fitting -= (fitting + 9) / 10;
+  if (fitting == numbers.range_count()) return absl::OkStatus();
+  const auto first = numbers.ranges().begin();
+  const auto last = std::next(first, static_cast<ptrdiff_t>(fitting) - 1);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the tasks form ", numbers.range_count(),
+      " separate ranges, too many for one batch. Retry them in parts, first: fanmill retry ",
+      options.cancelled ? "--cancelled " : "--failed ", spec.retry_of(), ".", first->first, "-",
+      last->second - 1));
+}
+
+// Decides the costs of the repeated tasks. The run time of a success replaces its declared cost.
+// That of a failure does not, because the task may have stopped early.
+class RetryCosts {
+ public:
+  static absl::StatusOr<RetryCosts> Read(client::Cluster& cluster, const EarlierBatch& earlier,
+                                         const RangeSet& chosen) {
+    RetryCosts costs;
+    const RangeSet ok = CommonPart(chosen, earlier.ends.ok);
+    if (ok.empty() || ok.size() > kRunTimesMax || earlier.spec.costs_only_rank()) return costs;
+    auto measured = ReadMeasuredTimes(cluster, earlier.batch, ok);
+    if (!measured.ok()) return measured.status();
+    if (measured->empty()) return costs;
+    costs.measured_ = *measured;
+    const auto middle = measured->begin() + std::ssize(*measured) / 2;
+    std::ranges::nth_element(*measured, middle, {}, &MeasuredTime::run);
+    const auto expected = Micros(static_cast<int64_t>(earlier.spec.expected_us()));
+    costs.usual_ = expected > Duration{0} ? expected : middle->run;
+    return costs;
+  }
+
+  std::optional<Duration> Of(uint64_t task, std::optional<Duration> declared) const {
+    const auto found = std::ranges::lower_bound(measured_, task, {}, &MeasuredTime::task);
+    if (found != measured_.end() && found->task == task) return found->run;
+    return declared.has_value() ? declared : usual_;
+  }
+
+ private:
+  std::vector<MeasuredTime> measured_;
+  std::optional<Duration> usual_;  // for the other tasks, if some have a measured time
+};
+
+// Calls `take` with the position and the payload of each task, and stops at its first error.
+absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
+                            absl::FunctionRef<absl::Status(uint64_t, const std::string&)> take) {
+  for (const auto& [begin, end] : tasks.ranges()) {
+    for (uint64_t task = begin; task < end; ++task) {
+      values.SkipTo(task);
+      const absl::StatusOr<std::string> payload = values.Of(task);
+      if (!payload.ok()) return payload.status();
+      if (absl::Status taken = take(task, *payload); !taken.ok()) return taken;
+    }
+  }
+  return absl::OkStatus();
+}
+
+int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
+                       client::ValueReader& values) {
+  const Template command(RecipeOf(earlier.spec));
+  std::signal(SIGPIPE, SIG_IGN);
+  absl::Status printed =
+      ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+        const uint64_t number = earlier.numbers.NumberOf(task);
+        const bool is_tool = IsTool(earlier.spec.handler());
+        return WriteStdout((is_tool ? payload : command.CommandLine(payload, number)) + "\n");
+      });
+  if (printed.ok()) printed = FlushStdout();
+  if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;
+  return printed.ok() ? kExitOk : Complain(printed);
+}
+
+int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
+          const RetryOptions& options) {
+  if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
+  const auto connected = Connect(cluster_options);
+  if (!connected.ok()) return Complain(connected.status());
+  client::Cluster& cluster = **connected;
+  const absl::Status knows = cluster.Require(kRevisionSteering, "fanmill retry");
+  if (!knows.ok()) return Complain(knows);
+  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, options.batch);
+  if (!named.ok()) return Complain(named.status());
+  client::ValueReader values(cluster, named->batch);
+  const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named->batch, values);
+  if (!earlier.ok()) return Complain(earlier.status());
+  pb::Spec spec = earlier->spec;
+  spec.set_retry_of(named->batch);
+  const absl::Status replaced = ReplaceSettings(command, options.settings, spec);
+  if (!replaced.ok()) return Complain(replaced);
+  const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
+  if (!chosen.ok()) return Complain(chosen.status());
+  const absl::Status fits = AddNumbers(earlier->numbers.NumbersOf(*chosen), options, spec);
+  if (!fits.ok()) return Complain(fits);
+  PrintRetryNotice(*earlier, *named, options, *chosen);
+  if (chosen->empty()) return kExitOk;
+  if (options.settings.dry_run) return PrintRetryCommands(*earlier, *chosen, values);
+  const bool has_new_cost = !options.settings.expect.empty();
+  const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, *earlier, *chosen);
+  if (!costs.ok()) return Complain(costs.status());
+  NewTasks tasks;
+  tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
+                  TaskValues* in_flight) {
+    return ForEachPayload(*chosen, values, [&](uint64_t task, const std::string& payload) {
+      if (interrupted()) return absl::CancelledError("interrupted");
+      if (in_flight != nullptr) in_flight->Add(writer.added(), payload);
+      return writer.Add(payload,
+                        has_new_cost ? std::nullopt : costs->Of(task, values.CostOf(task)));
+    });
+  };
+  return SendBatch(cluster_options, spec, tasks, options.waiting);
+}
+
+}  // namespace
+
+void AddRetry(CommandSpec& app, CommandLine& line) {
+  auto options = std::make_shared<RetryOptions>();
+  CommandSpec* retry = app.AddSubcommand("retry", kAboutRetry);
+  retry->footer = kRetryExamples;
+  AddBatchName(*retry, options->batch, {.tasks = true})->Required();
+  const size_t own_options = retry->options.size();
+  options->settings.AddSettingsTo(*retry);
+  options->settings.AddHaltTo(*retry);
+  // The old batch has the defaults, and may have the --retries that other options need.
+  for (size_t i = own_options; i < retry->options.size(); ++i) {
+    retry->options[i]->default_text.clear();
+    retry->options[i]->needed.clear();
+  }
+  retry->option_group = kInputOptions;
+  retry->AddFlag("--cancelled", options->cancelled,
+                 "repeat the failed tasks, and also those that a cancel or --halt left undone");
+  retry->AddFlag("--failed", options->failed, "with BATCH.TASKS, repeat only those that failed");
+  options->waiting.AddTo(*retry);
+  retry->run = [&line, options, retry] { return Retry(line.cluster, *retry, *options); };
+}
+
+}  // namespace fanmill::cli

@@ -10,7 +10,7 @@ namespace fanmill::cli {
 
 // Sends the batch, stays to its end, and prints its outputs. Returns the exit code.
 int SubmitAndWait(const ClusterOptions& cluster, const BatchOptions& batch,
-                  const OutputOptions& output);
+                  const OutputOptions& output, bool progress);
 
 }  // namespace fanmill::cli
 

@@ -82,7 +82,7 @@ int RunOnCluster(const CommandLine& line, const RunOptions& options, bool names_
                                    "(fanmill-worker --slots): drop either -j or --controller"));
   }
   if (absl::Status fits = options.CheckForCluster(); !fits.ok()) return Complain(fits);
-  return SubmitAndWait(line.cluster, options.batch, options.output);
+  return SubmitAndWait(line.cluster, options.batch, options.output, options.progress);
 }
 
 // The option of all commands, with a text and a default of its own.

@@ -1,0 +1,235 @@
+#include "cli/batch/send_batch.h"
+
+#include <csignal>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/stdout.h"
+#include "cli/batch/batch_progress.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/following.h"
+#include "cli/output/output.h"
+#include "cli/output/worker_hosts.h"
+#include "lib/client/await.h"
+#include "lib/client/connection.h"
+#include "lib/core/handlers.h"
+
+namespace fanmill::cli {
+namespace {
+
+int Detached(uint32_t batch, int signal) {
+  Say(absl::StrCat("stopped waiting; batch ", batch, " continues. To wait again: fanmill wait ",
+                   batch, "; to print its outputs: fanmill results ", batch,
+                   "; to stop it: fanmill cancel ", batch));
+  return kExitSignalBase + signal;
+}
+
+int ConcludeWait(uint32_t batch, Following& follow) {
+  const absl::StatusOr<Followed>& followed = follow.Result();
+  if (!followed.ok()) {
+    const int code = Complain(followed.status());
+    if (absl::IsUnavailable(followed.status())) {
+      Say(absl::StrCat("batch ", batch, " may still be running; see: fanmill status ", batch));
+    }
+    return code;
+  }
+  if (followed->ended) {
+    follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
+    const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
+    if (status.ok()) SaySetAside(status->progress);
+    return Conclude(batch, *followed);
+  }
+  return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
+}
+
+// Whether the ventilator takes no more tasks because somebody has cancelled the batch.
+bool CancelledMeanwhile(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
+  if (!absl::IsFailedPrecondition(why)) return false;
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  return status.ok() && status->is_cancelled();
+}
+
+absl::Status CancelNew(client::Cluster& cluster, uint32_t batch) {
+  if (absl::Status known = client::AwaitKnown(cluster, batch); !known.ok()) return known;
+  return cluster.Cancel(batch).status();
+}
+
+// A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
+// heard whether the cluster was shut down.
+int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t batch,
+            const absl::Status& why) {
+  absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options, OnSignal::kGoOn);
+  if (cluster.ok() && sender.ShutdownHeard()) (*cluster)->SetPatience(client::kLeavingPatience);
+  if (cluster.ok() && CancelledMeanwhile(**cluster, batch, why)) {
+    Say(absl::StrCat("batch ", batch, " was cancelled while its tasks were being sent"));
+    return kExitCancelled;
+  }
+  const int code = Complain(why);
+  if (cluster.ok() && CancelNew(**cluster, batch).ok()) {
+    Say(absl::StrCat("batch ", batch, " was cancelled because not all of its tasks were sent"));
+  } else {
+    Say(absl::StrCat("batch ", batch,
+                     " is incomplete and will not finish; cancel it with: fanmill cancel ", batch));
+  }
+  return code;
+}
+
+// Not all tasks could be sent; it may be that the batch ended meanwhile, by somebody's cancel.
+int ConcludeUnsent(const ClusterOptions& options, client::Cluster& sender, uint32_t batch,
+                   const absl::Status& why, std::optional<Following>& follow) {
+  if (!follow.has_value() || !follow->over()) return Abandon(options, sender, batch, why);
+  const absl::StatusOr<Followed>& followed = follow->Result();
+  if (!followed.ok()) return Abandon(options, sender, batch, followed.status());
+  if (followed->ended) return Conclude(batch, *followed);
+  return Abandon(options, sender, batch, followed->reader_gone ? NobodyReads() : why);
+}
+
+// Tasks wait here because the batch does not run: whoever is to start it needs its id now, and not
+// when all of them are sent. Or for a reason of the ventilator's own.
+void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why) {
+  if (!why.empty()) {
+    return Say(absl::StrCat("batch ", batch, ": cannot send more tasks yet: ", why));
+  }
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok() || status->phase != pb::FORMING) return;
+  Say(absl::StrCat("batch ", batch,
+                   " has not started yet, and the cluster has no space for more of ",
+                   "its tasks until then: ", status->progress.waiting()));
+}
+
+void SayIntakeOutage(uint32_t batch, bool silent) {
+  Say(absl::StrCat("batch ", batch, ": the ventilator ",
+                   silent ? "does not answer; the remaining tasks are sent when it answers again "
+                            "(Ctrl-C cancels the batch). To find the cause: fanmill doctor"
+                          : "answers again"));
+}
+
+// The name of a worker's tool may be misspelt.
+void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
+  if (!client::AwaitKnown(cluster, batch).ok()) return;
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok() || !client::LacksWorkers(client::WaitKindOf(status->progress))) return;
+  Say(absl::StrCat("batch ", batch, ": ", status->progress.waiting()));
+}
+
+// The batch goes on where its id found no taker, so that it is said elsewhere.
+int PrintId(uint32_t batch) {
+  const int code = PrintOut(absl::StrCat(batch, "\n"));
+  if (code != kExitOk) Say(absl::StrCat("batch ", batch, " continues: fanmill status ", batch));
+  return code;
+}
+
+// Returns the reason if the ventilator takes no more tasks because --halt has stopped the batch.
+std::optional<std::string> WhyHalted(const ClusterOptions& options, const pb::Spec& spec,
+                                     uint32_t batch, const absl::Status& sent) {
+  if (!spec.has_halt() || !absl::IsFailedPrecondition(sent)) return std::nullopt;
+  const auto cluster = Connect(options);
+  if (!cluster.ok()) return std::nullopt;
+  const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
+  if (!status.ok() || !status->progress.has_halted()) return std::nullopt;
+  return status->progress.halted().why();
+}
+
+absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
+                        const std::function<bool()>& over, TaskValues* values) {
+  const absl::Status added = tasks.add(
+      writer, [&over] { return SignalSeen() != 0 || over(); }, values);
+  if (writer.has_cut_costs()) {
+    Say("the expected run times are cut to 71 minutes, the limit of an older cluster; update it");
+  }
+  return added.ok() ? writer.Seal() : added;
+}
+
+Watch WatchOfNewBatch(const ClusterOptions& options) {
+  const auto stop = [slurm = std::make_shared<SlurmNotices>(options.controller)] {
+    slurm->Update();
+    return SignalSeen() != 0;
+  };
+  return {
+      .stop = stop, .reword = std::bind_front(WaitingInFleet, options.controller), .is_new = true};
+}
+
+}  // namespace
+
+void WaitOptions::AddTo(CommandSpec& command) {
+  command.option_group = kOutputOptions;
+  command.AddFlag("--wait", wait,
+                  "wait for the batch and print the outputs; the options below need this one. "
+                  "Ctrl-C stops only the waiting");
+  output.AddTo(command);
+  AddProgressFlag(command, progress)->Group(kOutputOptions);
+}
+
+absl::Status WaitOptions::Check() const {
+  if (wait) return absl::OkStatus();
+  if (output.any()) {
+    return absl::InvalidArgumentError(
+        "-k, --tag, --output, --results and --joblog need --wait; to print the outputs later, use "
+        "fanmill results");
+  }
+  if (!progress) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "--progress needs --wait; to see the progress later, use fanmill wait");
+}
+
+absl::Status CheckDirectory(const pb::Spec& spec) {
+  // Without a directory, each worker would take its own.
+  if (!HasCommand(spec.handler()) || !spec.cwd().empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the current directory no longer exists, and the tasks would run there: choose another one "
+      "with --cwd");
+}
+
+int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
+              const WaitOptions& wanted) {
+  TaskValues values;
+  WorkerHosts hosts;
+  TaskWords words = WordsOf(spec, &values);
+  words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
+  auto output =
+      wanted.wait ? Output::Open(wanted.output, std::move(words)) : std::make_unique<Output>();
+  if (!output.ok()) return Complain(output.status());
+  WatchSignals();
+  std::optional<Following> follow;
+  const auto over = [&follow] { return follow.has_value() && follow->over(); };
+  auto cluster = Connect(options, OnSignal::kStopWaiting, over);
+  if (!cluster.ok()) return Complain(cluster.status());
+  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  auto writer = client::BatchWriter::Open(**cluster, spec);
+  if (!writer.ok()) return Complain(writer.status());
+  const uint32_t batch = (*writer)->batch();
+  (*writer)->OnFull([&](const std::string& why) { SayWhyFull(**cluster, batch, why); });
+  (*writer)->OnOutage([batch](bool silent) { SayIntakeOutage(batch, silent); });
+  std::optional<BatchProgressLine> line;
+  if (wanted.wait) {
+    auto second = Connect(options);
+    if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
+    hosts.Use(**second, batch);
+    follow.emplace(*std::move(second), batch, **output, WatchOfNewBatch(options));
+    if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
+  }
+  const absl::Status sent = AddAndSeal(tasks, **writer, over, wanted.wait ? &values : nullptr);
+  const std::optional<std::string> halted = WhyHalted(options, spec, batch, sent);
+  if (!sent.ok() && !halted.has_value()) {
+    line.reset();
+    return ConcludeUnsent(options, **cluster, batch, sent, follow);
+  }
+  if (follow.has_value()) {
+    if (tasks.are_typed) line.emplace(options, batch, wanted.progress);
+    follow->Result().IgnoreError();
+    line.reset();
+    return ConcludeWait(batch, *follow);
+  }
+  if (halted.has_value()) {
+    Say(absl::StrCat("batch ", batch, " was halted before all of its tasks were sent: ", *halted));
+  } else if (IsWorkersTool(spec.handler())) {
+    SayIfNotOffered(**cluster, batch);
+  }
+  return PrintId(batch);
+}
+
+}  // namespace fanmill::cli

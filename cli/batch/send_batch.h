@@ -1,0 +1,44 @@
+// Sends a new batch to a cluster, for `submit` and `retry`. It decides what the user sees
+// meanwhile, and cancels a batch whose tasks could not all be sent.
+#ifndef FANMILL_CLI_BATCH_SEND_BATCH_H_
+#define FANMILL_CLI_BATCH_SEND_BATCH_H_
+
+#include <functional>
+
+#include "absl/status/status.h"
+#include "cli/base/command.h"
+#include "cli/input/task_values.h"
+#include "cli/output/output_options.h"
+#include "lib/client/batch_writer.h"
+
+namespace fanmill::cli {
+
+// --wait, and the options that need it.
+struct WaitOptions {
+  bool wait = false;
+  bool progress = false;
+  OutputOptions output;
+
+  void AddTo(CommandSpec& command);
+  absl::Status Check() const;
+};
+
+struct NewTasks {
+  // Adds all tasks to the writer, and before that to `values` unless it is null. Returns kCancelled
+  // once `interrupted` returns true.
+  std::function<absl::Status(client::BatchWriter& writer, const std::function<bool()>& interrupted,
+                             TaskValues* values)>
+      add;
+  bool are_typed = false;  // on the terminal, so the progress line has to wait for the last one
+};
+
+// Returns an error if the tasks would run in a directory that is gone.
+absl::Status CheckDirectory(const pb::Spec& spec);
+
+// Prints the number of the batch, or with --wait its outputs. Returns the exit code.
+int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
+              const WaitOptions& wanted);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_SEND_BATCH_H_
