@@ -100,6 +100,7 @@ absl::Status RequestCancel(client::Cluster& cluster, Cancellation& cancellation)
 
 std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
   const uint64_t named = tasks.positions.size();
+  if (cancelled == 0) return tasks.Text() + " ended before the cancel took effect";
   if (cancelled >= named) {
     return absl::StrCat(tasks.Text(), named == 1 ? " is" : " are", " cancelled");
   }
@@ -108,12 +109,14 @@ std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
 }
 
 int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation) {
-  auto& [named, tasks, steering, accepted] = cancellation;
+  const NamedBatch& named = cancellation.named;
+  const absl::Status& accepted = cancellation.accepted;
   // A range skips a batch that has ended in the meantime.
   if (named.from_range && absl::IsFailedPrecondition(accepted)) return kExitOk;
-  if (!tasks.has_value()) return AwaitCancel(cluster, named.batch);
+  if (!cancellation.tasks.has_value()) return AwaitCancel(cluster, named.batch);
   if (!accepted.ok()) return Complain(accepted);
-  return steering->Await(CancelledText(*tasks, steering->tasks()));
+  Steering& steering = *cancellation.steering;
+  return steering.Await([&] { return CancelledText(*cancellation.tasks, steering.tasks()); });
 }
 
 // The exit code is the first that is not 0.

@@ -81,7 +81,8 @@ int PauseOrResume(const ClusterOptions& options, const PauseOptions& wanted) {
     }
   }
   for (Steering& steering : accepted) {
-    const int awaited = steering.Await(PauseOutcome(steering.batch(), wanted.pause));
+    const int awaited =
+        steering.Await([&] { return PauseOutcome(steering.batch(), wanted.pause); });
     if (code == kExitOk) code = awaited;
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   }

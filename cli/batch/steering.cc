@@ -61,11 +61,18 @@ absl::Status Steering::Request() {
   }
   if (!reply.ok()) return reply.status();
   outage.OnAnswer();
-  reply_ = reply->steered();
-  return reply_.error().empty() ? absl::OkStatus() : absl::FailedPreconditionError(reply_.error());
+  const pb::Steered& steered = reply->steered();
+  if (steered.error().empty()) {
+    reply_ = steered;
+  } else if (steered.not_found() && reply_.request() != 0) {
+    reply_.set_complete(true);  // the batch or the tasks have ended since the first request
+  } else {
+    return absl::FailedPreconditionError(steered.error());
+  }
+  return absl::OkStatus();
 }
 
-int Steering::Await(const std::string& outcome) {
+int Steering::Await(absl::FunctionRef<std::string()> outcome) {
   const Instant begun = Now();
   bool explained = false;
   for (client::EverLonger pause; !reply_.complete() && !IsStuck();) {
@@ -74,17 +81,15 @@ int Steering::Await(const std::string& outcome) {
     }
     WaitFor(pause.Next());
     const absl::Status repeated = Request();
-    if (reply_.not_found()) break;  // the batch has ended since the first request
     if (absl::IsUnavailable(repeated)) {
-      Say(outcome + ", but the workers' confirmation is missing; repeat the command to get it");
+      Say(outcome() + ", but the workers' confirmation is missing; repeat the command to get it");
       Complain(repeated);
       return kExitNoReceipt;
     }
     if (!repeated.ok()) return Complain(repeated);
   }
-  const bool is_complete = reply_.complete() || reply_.not_found();
-  Say(is_complete ? outcome : outcome + ", but some workers did not confirm it");
-  if (is_complete) return kExitOk;
+  Say(outcome() + (reply_.complete() ? "" : ", but some workers did not confirm it"));
+  if (reply_.complete()) return kExitOk;
   for (const pb::Holder& holder : reply_.holders()) Say(HolderText(holder));
   return kExitNoReceipt;
 }
@@ -94,7 +99,7 @@ bool Steering::IsStuck() const {
 }
 
 std::string Steering::WaitText() const {
-  if (reply_.holders().empty()) return "waiting for the workers to confirm";
+  if (reply_.holders().empty()) return "waiting for the cluster to confirm";
   return absl::StrCat("waiting for worker ", reply_.holders(0).name(),
                       reply_.holders_size() > 1 ? " and others" : "", " to confirm");
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "lib/client/cluster.h"
 #include "lib/core/range_set.h"
@@ -20,12 +21,13 @@ class Steering {
 
   // Returns when the change is durable. Returns kFailedPrecondition if the ventilator refuses it.
   absl::Status Request();
-  // Waits until the change is complete, prints `outcome`, and names the workers that did not
+  // Waits until the change is complete, prints the outcome, and names the workers that did not
   // confirm. Returns the exit code. REQUIRES: Request has succeeded.
-  int Await(const std::string& outcome);
+  int Await(absl::FunctionRef<std::string()> outcome);
 
   uint32_t batch() const { return request_.batch(); }
-  // Returns how many of the requested tasks are cancelled.
+  // Returns how many of the requested tasks are cancelled. A task that succeeds before its worker
+  // stops it no longer counts.
   uint64_t tasks() const { return reply_.tasks(); }
 
  private:
@@ -35,7 +37,7 @@ class Steering {
 
   client::Cluster& cluster_;
   pb::SteerBatch request_;
-  pb::Steered reply_;
+  pb::Steered reply_;  // the last one without an error
 };
 
 }  // namespace fanmill::cli

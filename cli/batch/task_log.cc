@@ -29,6 +29,7 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kStoredWait = Millis(100);
+constexpr Duration kBusyPatience = Seconds(3);
 // A task that starts or ends just now is neither at its worker nor at the sink.
 constexpr int kLooksWithoutFollow = 3;
 
@@ -89,13 +90,17 @@ class TaskLog {
         if (absl::Status printed = PrintLive(*live); !printed.ok()) return printed;
         if (live->more()) continue;
         if (!follow_) return kExitOk;
-      } else if (state != pb::OutputReply::BUSY) {
+      } else {
         const absl::StatusOr<std::optional<int>> code = PrintStored();
         if (!code.ok()) return code.status();
         if (code->has_value()) return **code;
         if (!live.ok() && !follow_) return live.status();
-        if (absl::Status shown = ExplainNoLiveOutput(state); !shown.ok()) return shown;
-        ++looks;
+        if (state == pb::OutputReply::NOT_RUNNING) {
+          ++looks;
+          live_at_ = Now();
+        } else if (absl::Status goes_on = OnNoLiveOutput(state); !goes_on.ok()) {
+          return goes_on;
+        }
       }
       WaitFor(pause_.Next());
     }
@@ -135,6 +140,7 @@ class TaskLog {
       out_ = err_ = {};
     }
     chunk_ = live.chunk();
+    live_at_ = Now();
     client::Result result;
     result.out = live.stdout_bytes();
     result.err = live.stderr_bytes();
@@ -146,16 +152,17 @@ class TaskLog {
     return printed.ok() ? FlushStdout() : printed;
   }
 
-  absl::Status ExplainNoLiveOutput(pb::OutputReply::State state) {
-    if (state == pb::OutputReply::NOT_RUNNING || std::exchange(explained_, true)) {
-      return absl::OkStatus();
-    }
-    const std::string why = absl::StrCat(task_.Text(), " runs, but ",
-                                         state == pb::OutputReply::WORKER_TOO_OLD
-                                             ? "its worker is too old for live output"
-                                             : "its handler has no live output");
-    if (!follow_) return absl::FailedPreconditionError(why + "; to wait for its end, add -f");
-    Say(why + "; waiting for its end");
+  // Returns an error if the command should not wait for the task.
+  absl::Status OnNoLiveOutput(pb::OutputReply::State state) {
+    const bool is_busy = state == pb::OutputReply::BUSY;
+    if (is_busy && Now() - live_at_ < kBusyPatience) return absl::OkStatus();
+    if (std::exchange(explained_, true)) return absl::OkStatus();
+    const char* cause = "its handler has no live output";
+    if (is_busy) cause = "its worker does not reply, or too many commands read output";
+    if (state == pb::OutputReply::WORKER_TOO_OLD) cause = "its worker is too old for live output";
+    const std::string why = absl::StrCat(task_.Text(), " runs, but ", cause);
+    if (!follow_) return absl::FailedPreconditionError(why + "; to wait, add -f");
+    Say(why + (is_busy ? "; retrying" : "; waiting for its end"));
     return absl::OkStatus();
   }
 
@@ -247,8 +254,9 @@ class TaskLog {
   client::EverLonger pause_;
   client::WaitingReasons reasons_;
   std::optional<client::BatchFollower> stored_;
-  uint64_t asked_ = 0;  // the request that has no reply yet; 0: none
-  uint64_t chunk_ = 0;  // identifies the attempt whose output was printed; 0: none
+  uint64_t asked_ = 0;       // the request that has no reply yet; 0: none
+  uint64_t chunk_ = 0;       // identifies the attempt whose output was printed; 0: none
+  Instant live_at_ = Now();  // the last time at which the ventilator was not BUSY
   PrintedStream out_;
   PrintedStream err_;
   bool explained_ = false;  // a notice has reported that there is no live output

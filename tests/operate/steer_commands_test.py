@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """fanmill cancel, pause, resume and prune, with names of batches and tasks."""
+import json
 import os
 import signal
 import unittest
@@ -7,7 +8,7 @@ import unittest
 import rig
 
 # The task leaves its process id in N.pid, and runs until the file `go` exists.
-WAITS = "echo $$ > {#}.tmp; mv {#}.tmp {#}.pid; until [ -e go ]; do sleep 0.05; done"
+WAITS = "echo $$ > {#}.tmp; mv {#}.tmp {#}.pid; until [ -e go ]; do sleep 0.05; done #"
 
 
 class SteerCommandsTest(rig.ClusterTest):
@@ -32,7 +33,7 @@ class SteerCommandsTest(rig.ClusterTest):
 
     def test_cancel_stops_only_the_named_tasks(self):  # R154
         stubborn = "trap '' TERM INT HUP; setsid sleep 1000 & echo $! > {#}.child; "
-        batch = self.submit("--array", "1-100002", "--grace", "200ms", stubborn + WAITS)
+        batch = self.submit("--array", "1-100002", "--grace", "200ms", "--shell", stubborn + WAITS)
         first, second = self.pid_of(1), self.pid_of(2)
         children = [int((self.folder / f"{task}.child").read_text()) for task in (1, 2)]
         done = self.fanmill("cancel", f"{batch}.1,3-100002")
@@ -46,11 +47,10 @@ class SteerCommandsTest(rig.ClusterTest):
         self.assertEqual((status["ok"], status["failed"]), (1, 100001))
         states = [task["state"] for task in self.objects("ps", f"{batch}.1-3", "--json")]
         self.assertEqual(states, ["cancelled", "ok", "cancelled"])
-        self.fanmill("shutdown")
-        self.fanmill("verify", self.folder / "state")
+        self.fanmill("verify", batch, "--state", self.folder / "state")
 
     def test_wrong_names_of_tasks_change_nothing(self):
-        batch = self.submit("--array", "1-3", "[ {} = 1 ] && exit; " + WAITS)
+        batch = self.submit("--array", "1-3", "--shell", "[ {} = 1 ] && exit; " + WAITS)
         self.fanmill("results", f"{batch}.1")
         self.pid_of(3)
         self.assert_refused(2, "no task 4", "cancel", f"{batch}.2", f"{batch}.4")
@@ -65,22 +65,19 @@ class SteerCommandsTest(rig.ClusterTest):
             self.assert_refused(5, "has ended (failed)", *words)
 
     def test_cancel_names_a_silent_worker(self):  # R154
-        batch = self.submit("--array", "1-2", WAITS)
+        batch = self.submit("--array", "1-2", "--shell", WAITS)
         self.pid_of(1)
-        family = [self.parts["node1"].pid]
-        with open(f"/proc/{family[0]}/task/{family[0]}/children", encoding="ascii") as children:
-            family += map(int, children.read().split())
-        for pid in family:
-            os.kill(pid, signal.SIGSTOP)
+        members = self.objects("status", "--json")[0]["members"]
+        [worker] = [member["pid"] for member in members if member["role"] == "worker"]
+        os.kill(worker, signal.SIGSTOP)
         try:
             done = self.fanmill("cancel", f"{batch}.1", code=6)
         finally:
-            for pid in family:
-                os.kill(pid, signal.SIGCONT)
+            os.kill(worker, signal.SIGCONT)
         self.assertRegex(done.stderr, "node1.* did NOT confirm")
 
     def test_a_pause_survives_the_restart_of_each_server(self):  # R155
-        batch = self.submit("--array", "1-20", WAITS)
+        batch = self.submit("--array", "1-20", "--shell", WAITS)
         self.until(lambda: len(self.started()) == 2)
         self.fanmill("pause", "last")
         self.assertTrue(self.status_of(batch)["paused"])
@@ -95,7 +92,7 @@ class SteerCommandsTest(rig.ClusterTest):
         self.fanmill("resume", batch)
         self.fanmill("wait", batch)
         self.assertEqual(self.started(), list(range(1, 21)))
-        [report] = self.objects("report", batch, "--json")
+        report = json.loads(self.fanmill("report", batch, "--json").stdout)
         self.assertGreater(report["lost"]["paused"], 0)
         self.assertAlmostEqual(report["run_s"] + sum(report["lost"].values()),
                                report["capacity_s"], places=4)

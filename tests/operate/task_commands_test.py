@@ -12,6 +12,9 @@ class TaskCommandsTest(rig.ClusterTest):
     def go(self):
         (self.folder / "go").touch()
 
+    def one_task(self, script, *options):
+        return self.submit(*options, "sh", "-c", script, ":::", "a")
+
     def running(self, count, *name):
         def listed():
             done = self.fanmill("ps", *name, code=None)
@@ -54,7 +57,7 @@ class TaskCommandsTest(rig.ClusterTest):
 
     def test_logs_follows_a_task_from_before_its_start(self):  # R157
         script = f"echo one; echo warning >&2; {WAIT}; echo two; exit 4"
-        batch = self.submit("--hold", script + " #", ":::", "a")
+        batch = self.one_task(script, "--hold")
         self.assertIn("is waiting", self.fanmill("logs", f"{batch}.1").stderr)
         logs = self.follow(str(batch))
         self.fanmill("start", batch)
@@ -71,7 +74,7 @@ class TaskCommandsTest(rig.ClusterTest):
 
     def test_logs_prints_the_same_bytes_as_results(self):  # R157
         noise = "head -c 5000000 /dev/urandom"
-        batch = self.submit(f"{noise}; {noise} >&2; {WAIT}; {noise}; {noise} >&2 #", ":::", "a")
+        batch = self.one_task(f"{noise}; {noise} >&2; {WAIT}; {noise}; {noise} >&2")
         logs = self.follow(f"{batch}.1")
         self.until(lambda: (self.folder / "err").stat().st_size >= 5000000)
         self.go()
@@ -83,8 +86,8 @@ class TaskCommandsTest(rig.ClusterTest):
         self.assertTrue((self.folder / "err").read_bytes().endswith(results.stderr))
 
     def test_logs_prints_a_new_attempt_from_its_start(self):
-        script = f"if [ -e go ]; then echo second attempt; else echo first; {WAIT}; exit 1; fi #"
-        batch = self.submit("--retries", "1", script, ":::", "a")
+        script = f"if [ -e go ]; then echo second attempt; else echo first; {WAIT}; exit 1; fi"
+        batch = self.one_task(script, "--retries", "1")
         logs = self.follow(f"{batch}.1")
         self.until(lambda: self.text("out") == "first\n")
         self.go()
@@ -93,7 +96,7 @@ class TaskCommandsTest(rig.ClusterTest):
         self.assertRegex(self.text("err"), "has started again|has ended with another output")
 
     def test_logs_ends_with_the_cancel_of_its_batch(self):
-        batch = self.submit(f"echo one; {WAIT} #", ":::", "a")
+        batch = self.one_task(f"echo one; {WAIT}")
         logs = self.follow(f"{batch}.1")
         self.until(lambda: self.text("out") == "one\n")
         self.fanmill("cancel", batch)
@@ -101,7 +104,7 @@ class TaskCommandsTest(rig.ClusterTest):
 
     def test_a_log_of_the_cluster_outranks_a_task_of_the_same_name(self):
         self.env["FANMILL_STATE"] = str(self.folder / "state")
-        (self.folder / "state/log").mkdir()
+        (self.folder / "state/log").mkdir(parents=True)
         for name in ("127.1", "10.0.0.5", "node1.lan", "12"):
             (self.folder / f"state/log/{name}.log").write_text(name)
             self.assertEqual(self.fanmill("logs", name).stdout, name)
@@ -113,8 +116,8 @@ class TaskCommandsTest(rig.ClusterTest):
         self.assert_refused(2, "-f follows only", "logs", "-f", "sink")
 
     def test_results_prints_the_chosen_tasks(self):  # R161
-        script = f"echo {{}}; [ {{}} = 9 ] && {WAIT}; [ $(({{#}} % 3)) != 0 ]"
-        batch = self.submit("--array", "1-9", script)
+        script = f"echo $0; [ $0 = 9 ] && {WAIT}; [ $(($0 % 3)) != 0 ]"
+        batch = self.submit("--array", "1-9", "sh", "-c", script)
         self.assertEqual(self.fanmill("results", "-k", "last.2,4-5").stdout, "2\n4\n5\n")
         self.assertEqual(self.fanmill("results", "--failed", f"{batch}.1-4", code=1).stdout, "3\n")
         self.go()
@@ -127,8 +130,8 @@ class TaskCommandsTest(rig.ClusterTest):
             self.assert_refused(5, "were deleted", command, f"{batch}.1")
 
     def test_tasks_of_a_retry_keep_their_numbers(self):  # R158
-        script = "echo {#}; [ $(({#} % 3)) != 0 ]"
-        self.fanmill("submit", "--wait", "--array", "1-9", script, code=1)
+        script = "echo $FANMILL_TASK_ID; [ $(($0 % 3)) != 0 ]"
+        self.fanmill("submit", "--wait", "--array", "1-9", "sh", "-c", script, code=1)
         retry = int(self.fanmill("retry", "last").stdout)
         results = self.objects("results", "-k", "--json", retry, code=1)
         self.assertEqual([task["task"] for task in results], [3, 6, 9])
