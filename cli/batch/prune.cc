@@ -80,6 +80,7 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
       "  fanmill prune 3 4 10-20\n"
       "  fanmill prune --keep 10";
   Option* batches = AddBatchNames(*prune, options->batches, {.range = true});
+  prune->option_group = kGeneralOptions;
   AddOthersFlag(*prune, options->others);
   prune->option_group = kOutputOptions;
   prune->AddOption("--keep", options->keep, "delete the results of all but the newest N batches")

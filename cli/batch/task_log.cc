@@ -1,6 +1,7 @@
 #include "cli/batch/task_log.h"
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -271,6 +272,7 @@ int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow)
   }
   if (absl::Status listens = cluster.Listen(); !listens.ok()) return Complain(listens);
   const absl::StatusOr<int> code = TaskLog(cluster, task, follow).Print();
+  if (absl::IsAborted(code.status())) return kExitSignalBase + SIGPIPE;  // as `results | head`
   return code.ok() ? *code : Complain(code.status());
 }
 

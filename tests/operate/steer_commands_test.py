@@ -66,9 +66,8 @@ class SteerCommandsTest(rig.ClusterTest):
 
     def test_cancel_names_a_silent_worker(self):  # R154
         batch = self.submit("--array", "1-2", "--shell", WAITS)
-        self.pid_of(1)
-        members = self.objects("status", "--json")[0]["members"]
-        [worker] = [member["pid"] for member in members if member["role"] == "worker"]
+        with open(f"/proc/{self.pid_of(1)}/stat", encoding="ascii") as stat:
+            worker = int(stat.read().split()[3])  # the parent of the task
         os.kill(worker, signal.SIGSTOP)
         try:
             done = self.fanmill("cancel", f"{batch}.1", code=6)
