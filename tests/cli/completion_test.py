@@ -78,7 +78,8 @@ class BashTest(unittest.TestCase):
 
     def test_options_behind_others(self):
         self.assertEqual(self.complete("fanmill run --ke"), {"--keep-order", "--key"})
-        self.assertEqual(self.complete("fanmill run -k --retries 2 -j8 --tag --jo"), {"--joblog"})
+        self.assertEqual(self.complete("fanmill run -k --retries 2 -j8 --tag --jo"),
+                         {"--joblog", "--joblog-usage"})
         self.assertEqual(self.complete("fanmill run -ka jobs.csv --report-f"), {"--report-file"})
         self.assertEqual(self.complete("fanmill submit --expect={cost} --wai"), {"--wait"})
         self.assertEqual(self.complete("fanmill --key k cancel 3 --insec"), {"--insecure-network"})

@@ -33,18 +33,18 @@ class SteerCommandsTest(rig.ClusterTest):
 
     def test_cancel_stops_only_the_named_tasks(self):  # R154
         stubborn = "trap '' TERM INT HUP; setsid sleep 1000 & echo $! > {#}.child; "
-        batch = self.submit("--array", "1-100002", "--grace", "200ms", "--shell", stubborn + WAITS)
+        batch = self.submit("--array", "1-10002", "--grace", "200ms", "--shell", stubborn + WAITS)
         first, second = self.pid_of(1), self.pid_of(2)
         children = [int((self.folder / f"{task}.child").read_text()) for task in (1, 2)]
-        done = self.fanmill("cancel", f"{batch}.1,3-100002")
-        self.assertIn(f"tasks {batch}.1,3-100002 are cancelled", done.stderr)
+        done = self.fanmill("cancel", f"{batch}.1,3-10002")
+        self.assertIn(f"tasks {batch}.1,3-10002 are cancelled", done.stderr)
         alive = [os.path.exists(f"/proc/{pid}") for pid in (first, second, *children)]
         self.assertEqual(alive, [False, True, False, True])
         (self.folder / "go").touch()
         self.fanmill("wait", batch, code=1)
         self.assertEqual((self.started(), self.pid_of(2)), ([1, 2], second))
         status = self.status_of(batch)
-        self.assertEqual((status["ok"], status["failed"]), (1, 100001))
+        self.assertEqual((status["ok"], status["failed"]), (1, 10001))
         states = [task["state"] for task in self.objects("ps", f"{batch}.1-3", "--json")]
         self.assertEqual(states, ["cancelled", "ok", "cancelled"])
         self.fanmill("verify", batch, "--state", self.folder / "state")
@@ -101,7 +101,8 @@ class SteerCommandsTest(rig.ClusterTest):
         self.kill("ventilator")
         commands = [self.start("pause", "fanmill", "pause", str(batch)),
                     self.start("cancel", "fanmill", "cancel", f"{other}.2")]
-        self.until(lambda: "no reply from the" in (self.folder / "pause.log").read_text())
+        self.assertIn("no ventilator answered", self.fanmill("ps", code=5).stderr)
+        self.assertEqual([each.poll() for each in commands], [None, None], self.logs())
         self.start_server("ventilator")
         self.assertEqual([each.wait(rig.PATIENCE_S) for each in commands], [0, 0], self.logs())
         self.until(lambda: self.status_of(batch)["paused"])

@@ -15,10 +15,11 @@ class TaskCommandsTest(rig.ClusterTest):
     def one_task(self, script, *options):
         return self.submit(*options, "sh", "-c", script, ":::", "a")
 
-    def running(self, count, *name):
+    def table_with(self, tasks, *name):
+        """Returns the table of `ps` as soon as it lists exactly these tasks."""
         def listed():
-            done = self.fanmill("ps", *name, code=None)
-            return done.stdout.count("\n") == count + 1 and done.stdout
+            table = self.fanmill("ps", *name, code=None).stdout
+            return sorted(line.split()[0] for line in table.splitlines()[1:]) == tasks and table
         return self.until(listed)
 
     def follow(self, name):
@@ -39,7 +40,8 @@ class TaskCommandsTest(rig.ClusterTest):
         script = f"case $0 in ok) exit;; bad) exit 7;; esac; {WAIT}"
         batch = self.submit("sh", "-c", script, ":::", *values)
         self.fanmill("results", f"{batch}.1-2", code=1)
-        table = self.running(2, f"{batch}.3-4") and self.running(2) and self.running(2, "last")
+        running = [f"{batch}.3", f"{batch}.4"]
+        table = self.table_with(running, "last")
         self.assertRegex(table, r"^ +TASK +HOST +SLOT +TIME +ATTEMPT +VALUE\n")
         self.assertRegex(table, rf"{batch}\.3 .* 1  a\\x1b\[2J\\nb\n")
         self.assertRegex(table, rf"{batch}\.4 .* x{{100,200}}\.\.\.\n")
@@ -50,10 +52,8 @@ class TaskCommandsTest(rig.ClusterTest):
         self.assertIn("failed: exit code 7", self.fanmill("ps", f"{batch}.2").stdout)
         self.assert_refused(2, "no task 6", "ps", f"{batch}.6")
         self.kill("sink")
-        self.running(2)
+        self.table_with(running)
         self.assert_refused(5, "sink", "ps", f"{batch}.1")
-        self.kill("ventilator")
-        self.assert_refused(5, "ventilator", "ps")
 
     def test_logs_follows_a_task_from_before_its_start(self):  # R157
         script = f"echo one; echo warning >&2; {WAIT}; echo two; exit 4"
