@@ -70,7 +70,9 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   };
   add("submitted:", SubmittedText(batch));
   add("command:", TypedCommand(spec));
-  if (!spec.argv().empty()) add("directory:", spec.cwd());
+  std::string directory = spec.argv().empty() ? "" : spec.cwd();
+  if (directory.size() > 1 && directory.back() == '/') directory.pop_back();
+  add("directory:", directory);
   add("limits:", TypedLimits(spec));
   return lines;
 }

@@ -9,7 +9,8 @@ namespace {
 constexpr size_t kUsePointsMin = 20;  // a young batch keeps so many, and an older one half its life
 constexpr size_t kUsePointsMax = 600;
 constexpr double kUseWindowMin = 0.5;
-constexpr double kReportDelay = 0.05;  // by which a reading may lack the newest tasks
+constexpr double kReportDelay = 0.05;   // by which a reading may lack the newest tasks
+constexpr double kAssumedChange = 0.4;  // of the slot time, while the past has no two halves
 
 }  // namespace
 
@@ -40,7 +41,8 @@ void SlotUse::Add(const Reading& reading) {
   const Point& middle = points_[points_.size() / 2];
   const double extra = Extra(first, point);
   const bool has_halves = first.worked < middle.worked && middle.worked < point.worked;
-  const double change = has_halves ? Extra(first, middle) - Extra(middle, point) : extra;
+  const double change = has_halves ? Extra(first, middle) - Extra(middle, point)
+                                   : std::min(extra, kAssumedChange * (1 + extra));
   const double taken = point.others_worked - first.others_worked;
   estimate_.extra = extra;
   estimate_.error = std::hypot(change / 2, (1 + extra) * kReportDelay / window);
