@@ -45,8 +45,8 @@ pb::CommandReply StatusOfOnly(const pb::CommandReply& status,
 // The ventilator does not list tasks that began after a worker's report, so it misses most short
 // ones. The run times in the sink show them.
 uint64_t BusySlots(const pb::BatchActivity& batch, const dashboard::RecentPace& pace) {
-  constexpr double kShortTaskSeconds = 1;
-  if (pace.tasks_per_s * kShortTaskSeconds <= pace.busy) return batch.busy();
+  constexpr double kFreshSecondsMax = 2;
+  if (pace.busy <= 0 || pace.seconds > kFreshSecondsMax) return batch.busy();
   const auto recent = static_cast<uint64_t>(std::max(1.0, std::round(pace.busy)));
   return std::max(batch.busy(), std::min(batch.slots(), recent));
 }
