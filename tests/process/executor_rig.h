@@ -81,6 +81,19 @@ class Rig {
 
   void Stop(uint32_t batch, bool now) { executor->Deliver(StopTasks{batch, now}); }
 
+  void Clear(uint32_t slot, const std::vector<uint32_t>& stop) {
+    ClearSlot clear{slot};
+    for (const uint32_t index : stop) clear.stop.Add(index);
+    executor->Deliver(std::move(clear));
+  }
+
+  pb::OutputReply Peek(uint32_t slot, const pb::OutputRequest& request) {
+    peeked.reset();
+    executor->Deliver(PeekOutput{slot, request});
+    EXPECT_TRUE(Await([this] { return peeked.has_value(); }));
+    return peeked.value_or(pb::OutputReply());
+  }
+
   // Until all slots are idle, or patience is over.
   bool AwaitIdle() {
     return Await([this] { return busy == 0; });
@@ -125,6 +138,7 @@ class Rig {
   std::vector<TasksRan> told;             // as they came
   std::map<uint32_t, TaskOutcome> ended;  // by index, whatever the form they were told in
   std::vector<OutputRead> parts;
+  std::optional<pb::OutputReply> peeked;
   std::vector<uint32_t> stopped;  // batches told to be, as they came
 
  private:
@@ -133,6 +147,7 @@ class Rig {
     executor->Collect(messages);
     for (Message& message : messages) {
       if (auto* part = std::get_if<OutputRead>(&message)) parts.push_back(std::move(*part));
+      if (auto* live = std::get_if<OutputPeeked>(&message)) peeked = std::move(live->reply);
       if (auto* ran = std::get_if<TasksRan>(&message)) OnRan(std::move(*ran));
       if (auto* quiet = std::get_if<TasksStopped>(&message)) stopped.push_back(quiet->batch);
     }

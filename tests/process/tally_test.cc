@@ -25,5 +25,24 @@ TEST(TallyOfASlot, GivesALongTaskAStartAndARunTimeOfItsOwn) {  // R133
   EXPECT_EQ(spans, "2 at 1;1 at 23;1 at 524;");
 }
 
+TEST(TallyOfASlot, AddsUpCpuTimesAndKeepsATaskWithAPeakApart) {  // R160
+  Mailbox<Message> answers;
+  Tally tally(answers, 0, Instant{});
+  uint32_t index = 0;
+  for (const uint64_t peak_kib : {0, 0, 900, 0}) {
+    TaskOutcome outcome{};
+    outcome.cpu = Micros(5);
+    outcome.peak_kib = peak_kib;
+    tally.AddOk({1, index++, 0, 1, {}}, outcome, Instant{});
+  }
+  tally.Tell(true);
+  std::string spans;
+  for (const Message& answer : answers.Take()) {
+    const auto& ran = std::get<TasksRan>(answer);
+    spans += std::to_string(ran.ok_cpu.count()) + "," + std::to_string(ran.ok_peak_kib) + ";";
+  }
+  EXPECT_EQ(spans, "10,0;5,900;5,0;");
+}
+
 }  // namespace
 }  // namespace fanmill

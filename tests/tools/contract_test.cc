@@ -253,5 +253,48 @@ TEST_F(ToolContract, ADrainFinishesTheRunningTaskAndGivesBackTheRest) {
   EXPECT_THAT(Ends(), ElementsAre("1", "CANCELLED 0", "CANCELLED 0", "CANCELLED 0"));
 }
 
+TEST_F(ToolContract, ACancelOfTheRunningTaskGivesBackTheOthersUnstarted) {  // R154
+  Give({"1", "hang 'runs'", "touch 'third'"});
+  Give({"await 'go'; 4"}, 1);
+  ASSERT_TRUE(Appears("runs"));
+  rig_->Clear(0, {1});
+  ASSERT_TRUE(rig_->Await([this] { return rig_->busy == 1; }));
+  EXPECT_TRUE(rig_->ended.at(1).begun);
+  EXPECT_FALSE(rig_->ended.at(2).begun);
+  WriteFile(folder_ / "go", "");
+  EXPECT_THAT(Ends(), ElementsAre("1", "CANCELLED 0", "CANCELLED 0", "4"));
+  EXPECT_FALSE(std::filesystem::exists(folder_ / "third"));
+}
+
+TEST_F(ToolContract, ACancelOfALaterTaskStopsTheToolOnlyWhenItGetsThere) {  // R154
+  times_.drain = Duration{0};
+  Give({"touch 'runs'; await 'go'; 1", "2", "hang", "4"});
+  ASSERT_TRUE(Appears("runs"));
+  rig_->Clear(0, {2});
+  WriteFile(folder_ / "go", "");
+  EXPECT_THAT(Ends(), ElementsAre("1", "2", "CANCELLED 0", "CANCELLED 0"));
+}
+
+TEST_F(ToolContract, APauseStopsTheToolAfterAnAnswer) {  // R155
+  times_.drain = Duration{0};
+  Give({"touch 'runs'; await 'go'; 1", "hang"});
+  ASSERT_TRUE(Appears("runs"));
+  rig_->Clear(0, {});
+  rig_->Peek(0, {});  // the executor has followed the order before it
+  WriteFile(folder_ / "go", "");
+  EXPECT_THAT(Ends(), ElementsAre("1", "CANCELLED 0"));
+  EXPECT_THAT(Of({"3"}), ElementsAre("3"));
+}
+
+TEST_F(ToolContract, APauseKeepsTasksFromAToolThatStillStarts) {  // R155
+  Begin("touch 'loads'; await 'go'; $n = 5");
+  Give({"1", "2"});
+  ASSERT_TRUE(Appears("loads"));
+  rig_->Clear(0, {});
+  EXPECT_THAT(Ends(), ElementsAre("CANCELLED 0", "CANCELLED 0"));
+  WriteFile(folder_ / "go", "");
+  EXPECT_THAT(Of({"$n . -s 'loads'"}), ElementsAre("51")) << "the same process goes on";
+}
+
 }  // namespace
 }  // namespace fanmill

@@ -70,6 +70,23 @@ TEST(SlotAccount, TellsWaitingToTryAgainFromWaitingAndFromTheTail) {  // R108
   EXPECT_EQ(Sum(account), 2 * account.window_us());
 }
 
+TEST(SlotAccount, CountsAPauseAsWaitingAndAgainAsPaused) {  // R155
+  SlotAccounts accounts(2, At(0));
+  accounts.BecomeReady(At(0));
+  accounts.BatchStarted(At(0), 1, At(0));
+  accounts.Hand(At(10), 0, 1, false);  // waiting: 2 x 10
+  accounts.SetPaused(At(50), Set(1));  // waiting: slot 1 from 10 to 50
+  accounts.SetWaitingHere(At(60), 1, true);
+  accounts.Ran(At(110), 0, At(10), At(110), true);
+  accounts.SetWaitingHere(At(200), 1, false);
+  accounts.SetPaused(At(300), {});                  // paused: slot 0 from 110, slot 1 from 50
+  accounts.BatchEnded(At(400), 1, At(0), At(400));  // waiting: 2 x 100
+  const pb::SlotAccount account = accounts.Account(At(400), 1);
+  EXPECT_EQ(account.paused_us(), 190u + 250u);
+  EXPECT_EQ(account.waiting_us(), 20u + 40u + 200u + account.paused_us());
+  EXPECT_EQ(Sum(account), 2 * account.window_us());
+}
+
 TEST(SlotAccount, TellsWhatWasStoppedFromWhatRan) {
   SlotAccounts accounts(1, At(0));
   accounts.BecomeReady(At(0));
