@@ -1,6 +1,8 @@
 #include "worker/process/tree_usage.h"
 
 #include <fcntl.h>
+#include <linux/kcmp.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <charconv>
@@ -52,6 +54,13 @@ uint64_t ProportionalKib(pid_t pid) {
   return pss.has_value() ? *pss : ResidentKib(ReadMemoryFile(pid, "statm"));
 }
 
+// A child uses the memory of its parent between vfork and exec. If kcmp is refused, as in many
+// containers, the state of the parent has to do: it waits uninterruptibly meanwhile.
+bool HasMemoryOfParent(const Kin& kin) {
+  const long order = syscall(SYS_kcmp, kin.pid, kin.parent, KCMP_VM, 0, 0);
+  return order >= 0 ? order == 0 : StatOf(kin.parent).state == 'D';
+}
+
 }  // namespace
 
 AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
@@ -63,9 +72,9 @@ AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
   WalkKin(child, [&](const Kin& kin) {
     ticks += StatOf(kin.pid).cpu_ticks;
     std::string statm = ReadMemoryFile(kin.pid, "statm");
-    // Between vfork and exec, a child shows the memory of its parent.
     const auto parent = statms.find(kin.parent);
-    if (parent == statms.end() || parent->second != statm) statms[kin.pid] = std::move(statm);
+    if (parent != statms.end() && parent->second == statm && HasMemoryOfParent(kin)) return;
+    statms[kin.pid] = std::move(statm);
   });
   uint64_t sum = 0;
   uint64_t largest = 0;
