@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <string>
 
+#include "lib/os/process_stat.h"
 #include "tests/os/temp_dir.h"
 #include "tests/process/executor_rig.h"
 #include "worker/exec/usage_meter.h"
@@ -77,6 +78,23 @@ TEST_F(UsageTest, AddsUpTheProcessesOfATask) {  // R160
 TEST_F(UsageTest, CountsSharedPagesOnce) {  // R160
   if (!std::filesystem::exists("/proc/self/smaps_rollup")) GTEST_SKIP();
   const pid_t pid = Start("hold 200; fork; fork; stay $$", 4);
+  EXPECT_NEAR(SampleTree(pid).peak_kib, kHeldKib, kHeldKib / 10);
+}
+
+TEST_F(UsageTest, CountsNoMemoryForAChildBeforeItsExec) {  // R160
+  // The child of posix_spawn blocks on the FIFO while it has the memory of its parent.
+  pb::Spec spec = ExecSpec({"python3", "-c",
+                            "import os; held = b'x' * (200 << 20); os.mkfifo('fifo'); "
+                            "os.posix_spawn('/bin/true', ['true'], dict(), file_actions="
+                            "[(os.POSIX_SPAWN_OPEN, 0, 'fifo', os.O_RDONLY, 0)])"});
+  spec.set_cwd(folder_ / "");
+  rig_.Run(0, 1, spec);
+  pid_t pid = 0;
+  ASSERT_TRUE(WaitUntil([&] {
+    pid = rig_.table.slot(0).Get().pid;
+    return pid > 0 && !Descendants(pid).empty() && StandsStill(pid) &&
+           StatOf(Descendants(pid).at(0)).state == 'S';
+  }));
   EXPECT_NEAR(SampleTree(pid).peak_kib, kHeldKib, kHeldKib / 10);
 }
 
