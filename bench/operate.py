@@ -4,12 +4,14 @@
   fleet       fanmill up and fanmill down, with a worker on this machine and with mock hosts
   doctor      fanmill doctor on an idle cluster, with two workers and with many
   supervisor  the time from kill -9 of all three servers until a new task has its result
+  exec        fanmill exec true beside fanmill status, in turns, on a new and on a much used cluster
 
 The mock hosts run on this machine without a login, and share one home that already has the
 worker program.
 """
 import argparse
 import os
+import resource
 import signal
 import statistics
 import subprocess
@@ -18,6 +20,8 @@ import time
 
 import ring
 import rows
+
+TURNS_PER_RUN = 20
 
 
 def seconds(*command: str, codes: tuple[int, ...] = (0,)) -> float:
@@ -75,13 +79,49 @@ def supervisor(args: argparse.Namespace) -> None:
               statistics.median(times))
 
 
+def wall_and_cpu(command: list[str]) -> tuple[float, float]:
+    def cpu() -> float:
+        usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return usage.ru_utime + usage.ru_stime
+
+    before = cpu()
+    return seconds(*command), cpu() - before
+
+
+def exec_cost(args: argparse.Namespace) -> None:
+    fanmill = args.bin + "/fanmill"
+
+    def show(cluster: str) -> None:
+        commands = {"status": [fanmill, "status"], "exec true": [fanmill, "exec", "true"],
+                    "submit --wait true ::: 1": [fanmill, "submit", "--wait", "true", ":::", "1"]}
+        turns = [[wall_and_cpu(command) for command in commands.values()]
+                 for _ in range(TURNS_PER_RUN * args.runs)]
+        medians = [[statistics.median(each) for each in zip(*times)] for times in zip(*turns)]
+        for name, (wall, cpu) in zip(commands, medians):
+            rows.show(["command", "ms", "CPU of the command, ms", "times `status`"],
+                      f"`{name}`, {cluster}", 1000 * wall, 1000 * cpu, wall / medians[0][0])
+
+    with tempfile.TemporaryDirectory() as folder:
+        os.environ["FANMILL_STATE"] = folder + "/state"
+        try:
+            seconds(fanmill, "up", "--listen", "127.0.0.1:0")
+            show("new cluster")
+            seconds(fanmill, "run", "-j", "8", "-I", "NONE", "--array", f"1-{args.batches}",
+                    fanmill, "exec", "true")
+            show(f"after {args.batches:,} batches")
+        finally:
+            seconds(fanmill, "down")
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (fleet, doctor, supervisor)}
+    parts = {part.__name__: part for part in (fleet, doctor, supervisor)} | {"exec": exec_cost}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=parts)
     parser.add_argument("--workers", type=int, default=100,
                         help="workers of the large cluster (default: 100)")
+    parser.add_argument("--batches", type=int, default=5000,
+                        help="batches of the much used cluster (default: 5000)")
     parser.add_argument("--runs", type=int, default=3, help="runs of each command (default: 3)")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the programs")
     args = parser.parse_args()
