@@ -65,7 +65,7 @@ constexpr size_t kExecNameBytesMax = 80;
 constexpr size_t kExecReasonBytesMax = 1000;
 // The owner and the time of the submit are added to the spec later.
 constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
-constexpr Duration kExecWaitSlice = Millis(200);
+constexpr Duration kExecWaitSlice = Millis(400);
 // The receipt may take this much longer than the grace period.
 constexpr Duration kExecReceiptPatience = Seconds(20);
 
@@ -136,6 +136,7 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
 
 // Returns the exit code for a failure of Fanmill or for a signal, after any message.
 int ExecFailed(const absl::Status& why) {
+  if (absl::IsAborted(why)) return kExitSignalBase + SIGPIPE;  // as silently as a local command
   const int code = Complain(why);
   return code > kExitSignalBase ? code : kExitExecFailed;
 }
@@ -197,8 +198,10 @@ class Execution {
     if (!writer.ok()) return writer.status();
     batch_ = (*writer)->batch();
     (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
-    const absl::Status added = (*writer)->Add(payload);
-    return added.ok() ? (*writer)->Seal() : added;
+    absl::Status added = (*writer)->Add(payload);
+    if (added.ok()) added = (*writer)->Seal();
+    // The ventilator refuses only if the batch has ended, and its results then show how.
+    return absl::IsFailedPrecondition(added) ? absl::OkStatus() : added;
   }
 
   // The caller may use the number at once, so the controller has to know it first.
