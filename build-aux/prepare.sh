@@ -7,7 +7,7 @@ build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-d
   cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev
   libmicrohttpd-dev python3-zmq python3-protobuf"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
-  busybox-static nodejs git libfaketime nftables procps mold curl"
+  busybox-static nodejs git libfaketime nftables procps mold curl make"
 package_packages="dpkg-dev file patchelf"
 
 # This suffix selects the version of clang. The default of Debian 12 is too old for this code.
