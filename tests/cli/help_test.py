@@ -29,7 +29,10 @@ VALUES = {
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
-ALSO_NEEDED = {"--retry-on": "--retries", "--retry-delay": "--retries"}
+ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
+               "--joblog-usage": ["--joblog", VALUES["FILE"]], "--word": ["09"]}
+# The test of run and submit passes the first two itself, and the third needs an earlier run.
+NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 
 
 def run(*words):
@@ -109,7 +112,7 @@ def typed(listed, which=-1):
     words = {names[-1]: [names[which], *([VALUES.get(value, value.split("|")[0])] if value else [])]
              for names, value in listed}
     for name in words.keys() & ALSO_NEEDED.keys():
-        words.setdefault(ALSO_NEEDED[name], [ALSO_NEEDED[name], "1"])
+        words.setdefault(ALSO_NEEDED[name][0], ALSO_NEEDED[name])
     return sum(words.values(), [])
 
 
@@ -150,7 +153,7 @@ class HelpTest(unittest.TestCase):
     def test_run_and_submit_accept_each_option_that_they_list(self):
         for command in (["fanmill", "run"], ["fanmill", "submit", "--wait"]):
             for listed in together(command[:2]):
-                listed = [each for each in listed if each[0][-1] not in ("--wait", "--dry-run")]
+                listed = [each for each in listed if each[0][-1] not in NOT_IN_DRY_RUN]
                 with self.subTest(command=command):
                     self.assertEqual(refused([*command, "--dry-run"], listed), [])
 
