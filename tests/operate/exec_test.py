@@ -94,6 +94,12 @@ class ExecTest(rig.ClusterTest):
         self.assertIn("was cancelled", (self.folder / "exec.log").read_text())
         self.assertEqual(cancel.wait(rig.PATIENCE_S), 0)
 
+    def test_ps_shows_the_command_and_a_cancel_of_its_task_ends_it(self):
+        command, _ = self.start_slow_command()
+        self.until(lambda: "trap 'sleep" in self.fanmill("ps").stdout)
+        self.fanmill("cancel", "1.1")
+        self.assertEqual(command.wait(rig.PATIENCE_S), 143)
+
     def test_a_detached_command_has_its_name_and_its_results(self):
         batch = int(self.exec("--detach", "/bin/echo", "a", "{}").stdout)
         self.assertIn("echo a {}", self.fanmill("status", batch).stdout)
