@@ -384,6 +384,7 @@ Instant Dispatcher::NextDeadline() const {
 }
 
 void Dispatcher::CheckInvariants() const {
+  if (!intake_.recovered()) return;  // Recovery places the tasks after its last page.
   for (const auto& [id, batch] : mill_.batches) batch->CheckInvariants();
   lanes_.CheckInvariants();
   intake_.CheckInvariants();

@@ -241,8 +241,9 @@ TEST_F(CancelTasks, StopsACopyThatNoChunkHolds) {  // R154, R148
   Cancel(batch, 0, 1);
   EXPECT_EQ(FinaliseCancelled(batch), List{0});
   EXPECT_FALSE(Cancel(batch, 0, 1).complete());
+  Sent(pb::Envelope::kLeaseReply);
   ReportHolding(1, {.running = {chunk}});
-  EXPECT_EQ(Reply().stop_size(), 1);
+  EXPECT_EQ(Sent(pb::Envelope::kLeaseReply).at(0).lease_reply().stop_size(), 1);
   EXPECT_FALSE(Cancel(batch, 0, 1).complete());
   ReportHolding(1, {});
   EXPECT_TRUE(Cancel(batch, 0, 1).complete());
