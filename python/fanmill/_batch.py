@@ -93,6 +93,9 @@ def cancel(connection: Connection, batch: int, timeout: float | None) -> bool:  
         if reply.done or any(state.phase in ENDS for state in reply.states):
             break
         if reply.error:
+            status = connection.command(pb.Command.STATUS, batch)
+            if any(progress.only_phase for progress in status.batches):  # R159
+                return False
             raise Error(printable(reply.error))
         if timeout is not None and waited > timeout:
             raise Timeout(f"the cancellation of batch {batch} is unconfirmed after {timeout:g} s: "

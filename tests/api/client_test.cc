@@ -255,6 +255,13 @@ TEST_F(Client, AForkedChildNeedsItsOwnClusterAndLeavesTheParentsAlone) {
   EXPECT_EQ(ByTask(batch)[0].value, "parent");
 }
 
+TEST_F(Client, NamesTheReasonOfAHalt) {  // R156
+  servers.Fanmill(
+      {"submit", "--halt", "now,fail=1", "sh", "-c", "{}", ":::", "false", "sleep 600"});
+  ExpectError(kCancelled, "batch 1 was stopped by --halt (1 task failed)",
+              [&] { ByTask(cluster.Attach(1)); });
+}
+
 TEST_F(Client, RefusesBadArgumentsBeforeItOpensABatch) {
   const std::string largest(1 << 20, 'x');
   const std::pair<Job, const char*> jobs[] = {
