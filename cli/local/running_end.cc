@@ -23,6 +23,11 @@ void SayStopped(uint64_t ended, uint64_t read) {
                    " left to run"));
 }
 
+std::string HaltedText(const pb::BatchReport& report, bool on_ok) {
+  return on_ok ? CountText(report.summary().ok(), "task") + " succeeded"
+               : CountText(report.summary().failed(), "task") + " failed";
+}
+
 }  // namespace
 
 int Running::End(const Course& course, client::Cluster& control, Output& output) {
@@ -134,6 +139,7 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
   facts.stopped = !ended;
   facts.resumed = resumed_;
   facts.is_local = true;
+  if (events_.Happened(Events::kHalted)) facts.halted = HaltedText(*report, tally_->halts_on_ok());
   facts.joblog = options_.output.joblog;
   absl::StatusOr<std::string> said;
   if (options_.report == "html") {

@@ -75,6 +75,7 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
   absl::StatusOr<v1::BatchReport> report = cluster.ReportOf(batch);
   if (!report.ok()) return report.status();
   facts.report = *std::move(report);
+  if (!facts.halted.empty()) facts.report.mutable_halted()->set_why(facts.halted);
   absl::StatusOr<v1::BatchDetails> details =
       client::ReadDetails(cluster, batch, v1::DetailsRequest::ALL);
   if (absl::IsCancelled(details.status())) return details.status();
@@ -92,6 +93,7 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
 TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& report,
                            page::PageFacts facts) {
   TimingReport timing = MakeTimingReport(report);
+  if (!facts.halted.empty()) timing.halted = facts.halted;
   if (timing.memory.has_value()) {
     const uint64_t task = report.summary().largest_peak_task();
     if (report.retry_of() == 0) {

@@ -31,6 +31,7 @@ struct PageFacts {
   bool costs_only_rank = false;  // as in Spec
   bool is_local = false;         // it ran in `fanmill run`, so no later command can name the batch
   std::string joblog;            // the path that `fanmill run --joblog` wrote; empty: none
+  std::string halted;  // the reason if `fanmill run` halted it; the controller does not know that
 };
 
 // Returns the few tasks whose input values the page can show.
