@@ -40,7 +40,8 @@ void Fold(const LedgerRow& row, BatchFold& fold) {
   } else if (row.record->has_sealed()) {
     fold.Seal(row.record->sealed().tasks());
   } else if (row.record->has_final_failed()) {
-    fold.ApplyFinalFailed(row.sequence, row.record->final_failed(), row.arrived);
+    fold.ApplyFinalFailed(row.sequence, row.record->final_failed(), row.arrived,
+                          row.record->attempt().row());
   } else if (row.record->has_closed()) {
     fold.ApplyClosed(row.record->closed(), row.arrived);
   }

@@ -82,7 +82,7 @@ class RetryTest(rig.ClusterTest):
         (self.folder / "tool.py").write_text(
             "import fanmill, os\n"
             "def work(value):\n"
-            "    assert value != os.environ['BAD']\n"
+            "    assert value.decode() != os.environ['BAD']\n"
             "    return value.upper()\n"
             "fanmill.serve(work)\n")
         self.fanmill("submit", "--wait", "--env=BAD=b", f"--env=PYTHONPATH={rig.BUILD}/python",

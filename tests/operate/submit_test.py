@@ -92,19 +92,24 @@ class SubmitTest(rig.ClusterTest):
 
     @unittest.skipUnless(shutil.which("parallel"), "needs GNU parallel")
     def test_the_joblog_of_gnu_parallel_matches(self):
-        values = ["a b", "it's", "two\nlines"]
-        subprocess.run(["parallel", "--will-cite", "--joblog", "log", "echo x{} | cat", ":::",
-                        *values], cwd=self.folder, env=self.env, check=True, capture_output=True)
+        values = ["a b", "it's"]
+        script = "echo x{} |\ncat"
+        subprocess.run(["parallel", "--will-cite", "--joblog", "log", script, ":::", *values],
+                       cwd=self.folder, env=self.env, check=True, capture_output=True)
         for value in values:
-            self.fanmill("run", "--expect-from=log", "--shell", "echo x{} | cat", ":::", value)
+            self.fanmill("run", "--expect-from=log", "--shell", script, ":::", value)
 
-    def test_a_run_continues_without_its_joblog(self):
-        self.write_joblog({f"sh -c 'echo {n}; test {n} != 3'": n for n in (1, 2, 3)})
-        self.assertEqual(self.printed("run", "-j1", "--halt=soon,fail=1", "--expect-from=log",
-                                      "--array=1-3", "--shell", "echo {}; test {} != 3", code=3),
-                         ["3"])
+    def test_a_run_continues_with_its_rewritten_joblog_and_without_one(self):
+        rows = self.folder / "rows"
+        self.write_joblog({"echo a 1": 1, "echo c 3": 3})
+        rows.write_text("a,1\nwrong\n")
+        self.assertEqual(self.printed("run", "--expect-from=log", "--joblog=log", "--csv", "-a",
+                                      rows, "echo", code=2), ["a", "1"])
+        rows.write_text("a,1\nb,2\nwrong\n")
+        self.assertEqual(self.printed("continue", code=2), ["b", "2"])
+        rows.write_text("a,1\nb,2\nc,3\n")
         (self.folder / "log").unlink()
-        self.assertEqual(self.printed("continue", code=1), ["2", "1"])
+        self.assertEqual(self.printed("continue"), ["c", "3"])
 
     def test_large_files_start_first(self):
         for name, size in (("a", 5), ("b", 900), ("c", 70)):
