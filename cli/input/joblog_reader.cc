@@ -34,8 +34,12 @@ std::string JoblogCell(absl::string_view cell) {
   absl::string_view inside = cell;
   const bool is_quoted = absl::ConsumePrefix(&inside, "\"") && absl::ConsumeSuffix(&inside, "\"") &&
                          !absl::StrContains(absl::StrReplaceAll(inside, {{"\"\"", ""}}), '"');
-  return is_quoted ? absl::StrReplaceAll(inside, {{"\"\"", "\""}}) : std::string(cell);
+  if (!is_quoted) return std::string(cell);
+  return absl::StrReplaceAll(absl::StripAsciiWhitespace(inside), {{"\"\"", "\""}});
 }
+
+// A spreadsheet may write 0.0.
+bool IsZeroCell(const std::string& cell) { return cell.find_first_not_of("0.") == cell.npos; }
 
 // The last of `count` cells takes the rest of the line, because a command may contain tabs.
 std::vector<std::string> JoblogCells(absl::string_view line, size_t count) {
@@ -123,7 +127,7 @@ class JoblogLines {
                           "' (expected seconds, such as 1.5)");
     }
     task.run = *run;
-    task.ok = cells[columns.exitval] == "0" && cells[columns.signal] == "0";
+    task.ok = IsZeroCell(cells[columns.exitval]) && IsZeroCell(cells[columns.signal]);
     task.command = std::move(cells[columns.command]);
     std::ranges::replace(task.command, '\0', '\n');  // GNU parallel logs a newline as NUL.
     return "";
@@ -162,6 +166,7 @@ absl::Status ReadJoblog(int fd, const std::string& name,
   JoblogLines lines(name, on_task);
   std::string piece(kJoblogReadBytes, '\0');
   std::string line;
+  char line_end = '\n';
   for (bool is_first = true;;) {
     const ssize_t got = read(fd, piece.data(), piece.size());
     if (got < 0 && errno == EINTR) continue;
@@ -172,8 +177,9 @@ absl::Status ReadJoblog(int fd, const std::string& name,
     std::string_view text(piece.data(), static_cast<size_t>(got));
     if (std::exchange(is_first, false)) {
       if (absl::Status plain = CheckIsText(text, name, false); !plain.ok()) return plain;
+      if (text.find('\n') == text.npos && text.find('\r') != text.npos) line_end = '\r';
     }
-    for (size_t end = 0; (end = text.find('\n')) != text.npos; text.remove_prefix(end + 1)) {
+    for (size_t end = 0; (end = text.find(line_end)) != text.npos; text.remove_prefix(end + 1)) {
       line += text.substr(0, end);
       if (absl::Status taken = lines.Take(line, true); !taken.ok()) return taken;
       line.clear();

@@ -85,6 +85,14 @@ TEST(RunTimes, FindTheColumnsByEachHeaderAndSkipATornLastLine) {
               ElementsAre(Seconds(1), Seconds(2)));
 }
 
+TEST(RunTimes, ReadALogThatASpreadsheetHasSaved) {
+  const std::string log =
+      "\"JobRuntime\"\tExitval\tSignal\tCommand\r\" 1\"\t0.0\t0\t\"job \"\"a\"\"\"\r2\t0\t0\tjob "
+      "b\r";
+  EXPECT_THAT(MakeFromLog(log, {"job", ":::", "a", "b"}).costs,
+              ElementsAre(Seconds(1), Seconds(2)));
+}
+
 TEST(RunTimes, RefuseWhatIsNoJoblogOfTheseTasks) {
   const auto error = [](const std::string& log) {
     return MakeFromLog(log, {"job", ":::", "a", "b"}).error;
