@@ -22,8 +22,6 @@ namespace {
 // A host short of processes or descriptors is asked again, for five seconds in all.
 constexpr Duration kTryAgainAfter = Millis(100);
 constexpr int kTriesMax = 50;
-constexpr Duration kReapAdoptedEvery = Seconds(1);  // while there are any, else ever more rarely
-constexpr Duration kReapAdoptedEveryMax = Seconds(10);
 // The end of a task that was not its slot's last may wait so long for others: a word for each would
 // cost as much as a short task does.
 constexpr Duration kTellEvery = Millis(20);
@@ -155,17 +153,6 @@ void ExecLoop::OnRun(RunTasks& work) {
   slot.tries = 0;
   slot.tally.emplace(tools_.answers, slot_number, Now());
   Advance(slot_number);
-}
-
-void ExecLoop::OnClear(const ClearSlot& clear) {  // R154, R155
-  Slot& slot = slots_[clear.slot];
-  if (slot.phase == Phase::kWaiting) {
-    timers_.Set(clear.slot, kNever);
-    return GiveBackRest(clear.slot);
-  }
-  if (!slot.Runs()) return;
-  slot.tally->GiveBackAfter(slot.next, slot.work, slot.began);
-  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
 }
 
 std::shared_ptr<CommandMaker> ExecLoop::MakerOf(const RunTasks& work) {
@@ -404,17 +391,6 @@ void ExecLoop::BecomeIdle(uint32_t slot_number) {
   slot.tally.reset();
   slot.maker.reset();
   slot.rest = {};
-}
-
-// Processes that tasks left behind and that died since, adopted by us as their subreaper.
-void ExecLoop::ReapAdoptedSometimes() {
-  const bool some = ReapAdopted([this](pid_t pid) {
-    return tool_slots_.IsParentOf(pid) ||
-           std::any_of(slots_.begin(), slots_.end(),
-                       [pid](const Slot& slot) { return slot.child.pid == pid; });
-  });
-  reap_wait_ = some ? kReapAdoptedEvery : std::min(reap_wait_ * 2, kReapAdoptedEveryMax);
-  reap_at_ = HasChildren() ? After(Now(), reap_wait_) : kNever;
 }
 
 }  // namespace fanmill

@@ -80,6 +80,9 @@ class ExecLoop {
   static constexpr uint32_t kRoomForLines = 3;
   static constexpr uint32_t kTool = 4;
   static constexpr int kWhatBits = 3;
+  // Adopted processes are reaped this often while there are any, and otherwise ever more rarely.
+  static constexpr Duration kReapAdoptedEvery = Seconds(1);
+  static constexpr Duration kReapAdoptedEveryMax = Seconds(10);
   enum class Phase {
     kIdle,
     kWaiting,

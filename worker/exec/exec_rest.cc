@@ -86,4 +86,15 @@ void ExecLoop::KillRest(const Slot& slot) {
   if (IsLeftOf(slot.rest.first.group)) kill(-slot.rest.first.group, SIGKILL);
 }
 
+// Processes that tasks left behind and that died since, adopted by us as their subreaper.
+void ExecLoop::ReapAdoptedSometimes() {
+  const bool some = ReapAdopted([this](pid_t pid) {
+    return tool_slots_.IsParentOf(pid) ||
+           std::any_of(slots_.begin(), slots_.end(),
+                       [pid](const Slot& slot) { return slot.child.pid == pid; });
+  });
+  reap_wait_ = some ? kReapAdoptedEvery : std::min(reap_wait_ * 2, kReapAdoptedEveryMax);
+  reap_at_ = HasChildren() ? After(Now(), reap_wait_) : kNever;
+}
+
 }  // namespace fanmill

@@ -35,6 +35,17 @@ void ExecLoop::OnStop(const StopTasks& stop) {
   }
 }
 
+void ExecLoop::OnClear(const ClearSlot& clear) {  // R154, R155
+  Slot& slot = slots_[clear.slot];
+  if (slot.phase == Phase::kWaiting) {
+    timers_.Set(clear.slot, kNever);
+    return GiveBackRest(clear.slot);
+  }
+  if (!slot.Runs()) return;
+  slot.tally->GiveBackAfter(slot.next, slot.work, slot.began);
+  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
+}
+
 void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
   switch (slot.phase) {
