@@ -65,6 +65,7 @@ constexpr size_t kExecNameBytesMax = 80;
 constexpr size_t kExecReasonBytesMax = 1000;
 // The owner and the time of the submit are added to the spec later.
 constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
+constexpr Duration kExecFirstWait = Millis(50);
 constexpr Duration kExecWaitSlice = Millis(400);
 // The receipt may take this much longer than the grace period.
 constexpr Duration kExecReceiptPatience = Seconds(20);
@@ -221,8 +222,8 @@ class Execution {
                                    .on_outage = std::bind_front(&Execution::OnOutage, this)},
                                   {.is_new = true});
     std::optional<client::Result> last;
-    while (true) {
-      absl::StatusOr<std::optional<client::Result>> next = results.Next(kExecWaitSlice);
+    for (Duration wait = kExecFirstWait;; wait = kExecWaitSlice) {
+      absl::StatusOr<std::optional<client::Result>> next = results.Next(wait);
       if (!next.ok()) return next.status();
       if (next->has_value()) {
         has_ended_ = !last.emplace(**std::move(next)).part;
@@ -254,6 +255,7 @@ class Execution {
   // controller and the sink are silent before it exists, the cluster is gone.
   absl::Status OnLongWait(const client::BatchFollower& results) {
     slurm_.Update();
+    if (!results.caught_up()) cluster_->SetPatience(client::Options().patience);
     const absl::Status listens = cluster_->Listen();
     return absl::IsUnavailable(listens) && results.caught_up() ? absl::OkStatus() : listens;
   }

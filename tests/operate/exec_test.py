@@ -44,8 +44,7 @@ class ExecTest(rig.ClusterTest):
                              ("kill -KILL $$", 137)):
             self.assertEqual(self.exec("sh", "-c", script, code=code).stderr, "")
         self.assertIn("--timeout", self.exec("--timeout", "50ms", "sleep", 600, code=124).stderr)
-        (self.folder / "text").write_text("")
-        self.assertIn("./text", self.exec("./text", code=127).stderr)
+        self.assertIn("./missing", self.exec("./missing", code=127).stderr)
 
     def test_wrong_usage_has_its_own_code_and_opens_no_batch(self):
         for words, text in (([], "COMMAND is missing"), ([""], "empty word"),
