@@ -29,8 +29,8 @@ Duration DurationOfLeft(double seconds) {
 
 ProgressFacts FactsOfBatch(const pb::BatchProgress& batch, const Outlook& outlook) {
   ProgressFacts facts;
-  facts.done = batch.ok() + batch.failed();
-  facts.failed = batch.failed();
+  facts.failed = std::max(batch.failed(), outlook.failed);
+  facts.done = std::max(batch.ok(), outlook.ok) + facts.failed;
   if (batch.sealed()) facts.total = batch.tasks();
   facts.running = static_cast<uint32_t>(outlook.slots.value_or(0));
   facts.tasks_per_s = outlook.tasks_per_s;

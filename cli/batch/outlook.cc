@@ -110,6 +110,8 @@ Outlooks Forecasts::Update(client::Cluster& cluster, const pb::CommandReply& sta
     if (!sample.details.contains(active.batch())) continue;
     const dashboard::WatchedBatch& batch = watch_.view().batches.at(active.batch());
     outlook.left = batch.left;
+    outlook.ok = batch.ok();
+    outlook.failed = batch.failed();
     if (batch.progress.paused()) continue;
     outlook.slots = BusySlots(active, batch.forecaster.pace());
     outlook.tasks_per_s = batch.forecaster.pace().tasks_per_s;

@@ -22,6 +22,9 @@ struct Outlook {
   std::optional<uint64_t> slots;  // that run its tasks
   std::optional<dashboard::TimeLeft> left;
   double tasks_per_s = 0;  // 0: not known
+  // The sink counts these earlier than the controller.
+  uint64_t ok = 0;
+  uint64_t failed = 0;
 };
 
 struct Outlooks {
