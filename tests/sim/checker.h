@@ -60,6 +60,7 @@ class Checker {
   // ---- what the user who steers a batch asks and is told: steering.cc --------------------------
   std::optional<uint32_t> BatchOf(uint32_t plan_index) { return seen_[plan_index].batch; }
   bool HasClosed(uint32_t plan_index) { return seen_[plan_index].closed.has_value(); }
+  bool WasCancelAsked(uint32_t batch, uint64_t task);
   void OnSteerAsked(uint32_t plan_index, const SteerStep& step);
   void OnSteered(uint32_t plan_index, const SteerStep& step);  // it is complete
 

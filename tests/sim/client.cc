@@ -238,7 +238,8 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
     if (state.batch() != batch_ || batch_ == 0) continue;
     checker_.OnState(plan_.index, state);
     started_ = started_ || state.started();
-    cancelled_ = cancelled_ || state.generation() > 0;
+    // A controller that has lost its book needs the cancel again.
+    cancelled_ = state.generation() > 0 || (cancelled_ && IsEnd(state.phase()));
     if (plan_.may_be_lost && IsEnd(state.phase())) OnEnded(now);
   }
   if (reply.request() == pb::Command::STATUS || reply.request() == pb::Command::REPORT) {

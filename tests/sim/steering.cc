@@ -91,6 +91,11 @@ void Steerer::OnOutput(const pb::OutputReply& reply) {
 // ---- The checks
 // ----------------------------------------------------------------------------------
 
+bool Checker::WasCancelAsked(uint32_t batch, uint64_t task) {
+  const auto plan = plan_of_.find(batch);
+  return plan != plan_of_.end() && seen_[plan->second].cancels_asked.Contains(task);
+}
+
 void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
   Seen& seen = seen_[plan_index];
   if (step.action == pb::SteerBatch::RESUME) seen.paused = false;
