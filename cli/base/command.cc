@@ -25,12 +25,6 @@ static_assert(std::atomic<int>::is_always_lock_free);
 
 void OnStopSignal(int number) { signal_seen = number; }
 
-std::string ReadBatchNumber(std::string& text) {
-  if (ReadNumber(text, 1, UINT32_MAX)) return std::string();
-  return absl::StrCat("'", Printable(text, kTypedBytesShown),
-                      "' is not the number of a batch; fanmill list shows the numbers");
-}
-
 }  // namespace
 
 bool CommandLine::Names(const std::string& option) const {
@@ -49,19 +43,6 @@ void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster) {
   app.AddFlag("--insecure-network", cluster.insecure_network,
               "connect to another machine without a key; any host on that network can then run "
               "code on the cluster");
-}
-
-Option* AddBatchNumber(CommandSpec& command, uint32_t& batch) {
-  return command.AddOption("BATCH", batch, "number of the batch, as submit and list print it")
-      ->Check(ReadBatchNumber)
-      ->ValueName("");
-}
-
-Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches) {
-  return command
-      .AddOption("BATCH", batches, "numbers of the batches, as submit and list print them")
-      ->Check(ReadBatchNumber)
-      ->ValueName("");
 }
 
 Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what) {

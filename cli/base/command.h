@@ -69,9 +69,6 @@ void AddKeygen(CommandSpec& app, CommandLine& line);
 void AddVerify(CommandSpec& app, CommandLine& line);
 void AddDemo(CommandSpec& app, CommandLine& line);
 
-// The positional BATCH: the number of one.
-Option* AddBatchNumber(CommandSpec& command, uint32_t& batch);
-Option* AddBatchNumbers(CommandSpec& command, std::vector<uint32_t>& batches);
 // --timeout, a duration.
 Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what);
 // --state, with its variable. The default is the present value of `state`.

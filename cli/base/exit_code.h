@@ -1,4 +1,4 @@
-// One exit code table for every command; docs/REFERENCE.md lists it, and tests check it.
+// The exit codes of every command but exec; docs/REFERENCE.md lists them, and tests check them.
 #ifndef FANMILL_CLI_BASE_EXIT_CODE_H_
 #define FANMILL_CLI_BASE_EXIT_CODE_H_
 

@@ -11,7 +11,7 @@
 #include "cli/base/stdout.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/ps_table.h"
-#include "lib/client/connection.h"
+#include "lib/client/activity_reader.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
@@ -34,21 +34,15 @@ struct PsOptions {
 // R146
 absl::Status ListRunning(client::Cluster& cluster, uint32_t batch, const RangeSet* only,
                          TaskList& list) {
-  pb::Envelope envelope;
-  pb::ActivityRequest& request = *envelope.mutable_activity_request();
-  const uint64_t id = cluster.connection().NextRequest();
-  request.set_request(id);
+  pb::ActivityRequest request;
   request.set_batch(batch);
   request.set_describe(true);
   if (only != nullptr) *request.mutable_tasks() = only->Pack();
   cluster.SetPatience(kPsPatience);
-  absl::StatusOr<pb::Envelope> reply =
-      cluster.connection().Ask(Channel::kIntake, envelope, [id](const pb::Envelope& each) {
-        return each.has_activity_reply() && each.activity_reply().request() == id;
-      });
+  absl::StatusOr<pb::ActivityReply> reply = client::ReadActivity(cluster, std::move(request));
   if (!reply.ok()) return reply.status();
-  list.running.Swap(reply->mutable_activity_reply()->mutable_tasks());
-  list.omitted = reply->activity_reply().tasks_omitted();
+  list.running.Swap(reply->mutable_tasks());
+  list.omitted = reply->tasks_omitted();
   return absl::OkStatus();
 }
 

@@ -29,10 +29,10 @@ struct ResultHead {
   Duration start{0};  // since 1970, by the worker's clock
   Duration began{0};  // the same, since the batch's START
   Duration run{0};
-  Duration expected{0};  // declared cost; 0: none
-  Duration cpu{0};  // 0: not known
+  Duration expected{0};     // declared cost; 0: none
+  Duration cpu{0};          // 0: not known
   uint64_t peak_bytes = 0;  // of memory; 0: not known
-  uint64_t dropped = 0;  // bytes of output beyond the limit, not kept
+  uint64_t dropped = 0;     // bytes of output beyond the limit, not kept
 
   bool ok() const { return status == pb::OK; }
 };

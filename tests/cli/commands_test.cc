@@ -316,10 +316,12 @@ TEST_F(Commands, ResultsAsJsonTellEachTask) {
               MatchesRegex(
                   "\\{\"task\":1,\"status\":\"ok\",\"code\":0,\"run_s\":0\\.[0-9]+,\"worker\":[12],"
                   "\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
-                  "\"began_s\":[0-9.e-]+,\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
+                  "\"began_s\":[0-9.e-]+,\"cpu_s\":[0-9.e-]+,"
+                  "\"stdout\":\"0\\\\n\",\"stderr\":\"err\\\\n\"\\}\n"
                   "\\{\"task\":2,\"status\":\"failed\",\"code\":7,\"run_s\":0\\.[0-9]+,\"worker\":"
                   "[12],\"host\":\"[^\"]+\",\"attempt\":1,\"slot\":[12],\"start_unix_s\":[0-9.]+,"
-                  "\"began_s\":[0-9.e-]+,\"error_line\":\"err\",\"error_pattern\":\"err\","
+                  "\"began_s\":[0-9.e-]+,\"cpu_s\":[0-9.e-]+,"
+                  "\"error_line\":\"err\",\"error_pattern\":\"err\","
                   "\"stdout\":\"7\\\\n\",\"stderr\":\"err\\\\n\"\\}"
                   "\n"));
 }

@@ -1,0 +1,53 @@
+#!/usr/bin/python3
+"""The names of batches, their owners, and the ends of batches whose reports are gone."""
+import subprocess
+import unittest
+
+import rig
+
+PYTHON = "/usr/bin/python3"  # Debian's interpreter has zmq and protobuf
+
+
+class NamesTest(rig.ClusterTest):
+    def python(self, code):
+        env = {**self.env, "PYTHONPATH": str(rig.BUILD / "python")}
+        subprocess.run([PYTHON, "-c", "import fanmill\ncluster = fanmill.connect()\n" + code],
+                       env=env, cwd=self.folder, check=True, timeout=rig.PATIENCE_S)
+
+    def phases(self):
+        return [batch["phase"] for batch in self.objects("list", "--json")]
+
+    def test_last_and_ranges_skip_the_batches_of_other_owners(self):
+        self.assertIn("no batch of", self.fanmill("status", "last", code=2).stderr)
+        self.submit("sleep", ":::", "600")
+        self.python("fanmill._spec._owner = lambda: 'alice'\n"
+                    "for _ in range(2): cluster.submit(['sleep', '{}'], ['600'])")
+        self.until(lambda: self.phases() == ["running"] * 3)
+        self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 1)
+        self.assertEqual(len(self.objects("list", "--mine", "--json")), 1)
+        self.assertIn("skipping 2 batches", self.fanmill("cancel", "1-3").stderr)
+        self.assertEqual(self.phases(), ["cancelled", "running", "running"])
+        self.assertIn("batch 2 belongs to alice", self.fanmill("cancel", "2").stderr)
+        self.fanmill("cancel", "--others", "1-3")
+        self.assertEqual(self.phases(), ["cancelled"] * 3)
+
+    def test_a_wrong_name_gets_one_line(self):
+        for words in (["wait", "0"], ["wait", "3-2"], ["wait", "1.2"], ["status", "1-2"],
+                      ["cancel", "1."], ["cancel", "1.0"], ["cancel", "1-2.3"], ["wait", "7-9"],
+                      ["cancel", "1.2,,3"], ["wait", "4294967296"], ["wait", "+1"]):
+            self.assertEqual(self.fanmill(*words, code=2).stderr.count("\n"), 1, words)
+
+    def test_wait_knows_the_end_of_a_batch_whose_report_is_gone(self):  # R159
+        self.fanmill("submit", "--wait", "true", ":::", "a")
+        self.fanmill("submit", "--wait", "false", ":::", "a", code=1)
+        self.fanmill("cancel", self.submit("--hold", "true", ":::", "a"))
+        self.python("for _ in range(1010): list(cluster.map(['true'], ['a']))")
+        self.until(lambda: self.objects("status", "3", "--json")[0]["tasks"] is None)
+        self.restart("controller")
+        for batch, code in ((1, 0), (2, 1), (3, 3), ("4-1013", 0)):
+            self.fanmill("wait", batch, code=code)
+        self.assertEqual(self.fanmill("status", "--word", 2).stdout, "failed\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
