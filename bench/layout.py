@@ -85,6 +85,7 @@ TABLES = {
                 "build/bin/scale_sim --workers 4096 --tasks 1000 --only '1 s, declared'", 15,
                 simulated("4,096"))],
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
+    "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "restart": [
         Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
                 recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",
