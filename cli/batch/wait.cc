@@ -19,7 +19,7 @@
 namespace fanmill::cli {
 namespace {
 
-struct WaitOptions {
+struct WaitCommand {
   std::vector<std::string> batches;
   bool others = false;
   bool progress = false;
@@ -67,7 +67,7 @@ int ConcludeByPhase(uint32_t batch, pb::BatchPhase phase) {  // R159
 // Waits for one batch after the other, by the controller's replies alone.
 class BatchWaiter {
  public:
-  BatchWaiter(const ClusterOptions& options, const WaitOptions& wait, client::Cluster& cluster,
+  BatchWaiter(const ClusterOptions& options, const WaitCommand& wait, client::Cluster& cluster,
               Instant deadline)
       : options_(options), wait_(wait), cluster_(cluster), deadline_(deadline) {}
 
@@ -101,14 +101,14 @@ class BatchWaiter {
   }
 
   const ClusterOptions& options_;
-  const WaitOptions& wait_;
+  const WaitCommand& wait_;
   client::Cluster& cluster_;
   const Instant deadline_;
   SlurmNotices slurm_{options_.controller};
 };
 
 // The exit code is the first that is not 0.
-int Wait(const ClusterOptions& options, const WaitOptions& wait) {
+int Wait(const ClusterOptions& options, const WaitCommand& wait) {
   const absl::StatusOr<Duration> timeout = DurationOption("--timeout", wait.timeout);
   if (!timeout.ok()) return Complain(timeout.status());
   WatchSignals();
@@ -132,7 +132,7 @@ int Wait(const ClusterOptions& options, const WaitOptions& wait) {
 }  // namespace
 
 void AddWait(CommandSpec& app, CommandLine& line) {
-  auto options = std::make_shared<WaitOptions>();
+  auto options = std::make_shared<WaitCommand>();
   CommandSpec* wait = app.AddSubcommand(
       "wait",
       "Wait until batches end.\n\n"
