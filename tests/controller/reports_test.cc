@@ -277,7 +277,7 @@ TEST_F(ReportsTest, KeepsTheNewestReportsAndRemembersThatTheOthersEnded) {
 }
 
 TEST(Reports, AreBoundedInBytesToo) {
-  control::Reports reports(1000, 300);
+  control::Reports reports(1000, 300, 100);
   for (uint32_t batch = 1; batch <= 5; ++batch) {
     pb::BatchReport report;
     report.set_batch(batch);
