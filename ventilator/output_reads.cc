@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "lib/core/limits.h"
+#include "lib/core/range_algebra.h"
 #include "lib/core/task_set.h"
-#include "ventilator/batch/range_algebra.h"
 
 namespace fanmill::ventilator {
 namespace {

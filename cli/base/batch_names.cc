@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -12,6 +13,7 @@
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::cli {
 namespace {
@@ -92,11 +94,15 @@ class ListedBatches {
       return absl::NotFoundError(
           absl::StrCat("there is no batch in ", text, "; to see all batches: fanmill list"));
     }
+    if (of_others > 0 && found.size() == before) {
+      return absl::NotFoundError(
+          absl::StrCat("the batches in ", text, " belong to other owners; --others includes them"));
+    }
     if (of_others > 0) {
       Say(absl::StrCat("skipping ", of_others, of_others == 1 ? " batch" : " batches", " in ", text,
                        " of other owners; --others includes them"));
     } else if (found.size() == before) {
-      Say(absl::StrCat("the command applies to no batch in ", text));
+      Say(absl::StrCat("there is nothing to do for the batches in ", text));
     }
     return absl::OkStatus();
   }
@@ -142,19 +148,25 @@ absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms form
         absl::StrCat("'", Printable(word, kTypedBytesShown), "' ", why));
   };
   const size_t dot = forms.tasks ? word.find('.') : std::string::npos;
-  const std::string batches = word.substr(0, dot);
+  std::string batches(absl::StripAsciiWhitespace(word.substr(0, dot)));
+  if (batches.starts_with('+')) batches.erase(0, 1);
   BatchName name;
   if (batches != "last") {
     const std::optional<NumberRange> range = ParseNumberRange(batches, UINT32_MAX);
     name.is_range = batches.find('-') != std::string::npos;
-    if (!range.has_value() || (name.is_range && !forms.range)) {
-      return refuse("is not the number of a batch; fanmill list shows the numbers");
+    if (range.has_value() && name.is_range && !forms.range) {
+      return refuse("is a range, and this command takes one batch");
+    }
+    if (!range.has_value()) {
+      return refuse(absl::StrCat("is not the number of a batch",
+                                 forms.range && name.is_range ? ", or a range such as 12-20" : "",
+                                 "; fanmill list shows the numbers"));
     }
     name.first = static_cast<uint32_t>(range->first);
     name.last = static_cast<uint32_t>(range->last);
   }
   if (dot == std::string::npos) return name;
-  if (name.is_range) return refuse("names tasks of several batches; write a word for each batch");
+  if (name.is_range) return refuse("names tasks of several batches; name them for each batch");
   RangeSet& numbers = name.numbers.emplace();
   for (const absl::string_view part : absl::StrSplit(word.c_str() + dot + 1, ',')) {
     const std::optional<NumberRange> range = ParseNumberRange(part, kTasksPerBatchMax);
@@ -175,7 +187,8 @@ Option* AddBatchNames(CommandSpec& command, std::vector<std::string>& words, Nam
 }
 
 void AddOthersFlag(CommandSpec& command, bool& others) {
-  command.AddFlag("--others", others, "a range of batches includes those of other owners");
+  command.AddFlag("--others", others, "a range of batches includes those of other owners")
+      ->Group(kGeneralOptions);
 }
 
 absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word) {
@@ -213,8 +226,9 @@ absl::StatusOr<std::vector<NamedBatch>> FindBatches(
 
 absl::StatusOr<TaskNumbers> ReadTaskNumbers(client::Cluster& cluster,
                                             const pb::BatchProgress& batch) {
-  // The status of a very old batch no longer shows whether it is a retry.
-  if (batch.retry_of() == 0 && !batch.only_phase()) return TaskNumbers();
+  // Neither a very old batch nor one that the controller has just recovered shows its origin.
+  const bool is_unknown = batch.only_phase() || (batch.handler().empty() && !batch.closed());
+  if (batch.retry_of() == 0 && !is_unknown) return TaskNumbers();
   const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch.batch()).ReadSpec();
   if (spec.ok()) return TaskNumbers(spec->numbers());
   if (absl::IsCancelled(spec.status())) return spec.status();
@@ -227,9 +241,7 @@ absl::StatusOr<RangeSet> PositionsOf(const RangeSet& named, const pb::BatchProgr
   RangeSet positions = numbers.PositionsOf(named);
   if (!batch.only_phase()) positions.Remove(batch.tasks(), UINT64_MAX);
   if (positions.size() == named.size()) return positions;
-  RangeSet missing = named;
-  const RangeSet present = numbers.NumbersOf(positions);
-  for (const auto& [begin, end] : present.ranges()) missing.Remove(begin, end);
+  const RangeSet missing = Subtract(named, numbers.NumbersOf(positions));
   RangeSet all;
   all.Add(0, batch.tasks());
   return absl::NotFoundError(absl::StrCat(

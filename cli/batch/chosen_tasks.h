@@ -24,6 +24,10 @@ struct ChosenTasks {
   std::string Text() const;
 };
 
+// Returns the batch's status. It waits a moment for the seal, or until the batch has `tasks` tasks.
+absl::StatusOr<client::BatchStatus> StatusWithSize(client::Cluster& cluster, uint32_t batch,
+                                                   uint64_t tasks = UINT64_MAX);
+
 // Returns kNotFound if the batch lacks one of the tasks. REQUIRES: `named` has numbers.
 absl::StatusOr<ChosenTasks> ChooseTasks(client::Cluster& cluster, const NamedBatch& named);
 

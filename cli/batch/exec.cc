@@ -257,7 +257,15 @@ class Execution {
     slurm_.Update();
     if (!results.caught_up()) cluster_->SetPatience(client::Options().patience);
     const absl::Status listens = cluster_->Listen();
+    if (cluster_->ShutdownHeard() && IsWaiting()) {  // It would run at the cluster's next start.
+      return absl::UnavailableError("the cluster is shutting down, so the command will not run");
+    }
     return absl::IsUnavailable(listens) && results.caught_up() ? absl::OkStatus() : listens;
+  }
+
+  bool IsWaiting() {
+    const absl::StatusOr<client::BatchStatus> status = cluster_->StatusOf(batch_);
+    return status.ok() && status->progress.outstanding() + client::EndedOf(status->progress) == 0;
   }
 
   void OnStill(const pb::BatchProgress& batch) {
@@ -269,7 +277,7 @@ class Execution {
     SayWaiting(batch_, client::OutageText(server, silent));
   }
 
-  // Cancels the batch, and waits until every worker has confirmed. It prints only a failure.
+  // Cancels the batch, and waits until every worker has confirmed. A quick stop prints nothing.
   void Stop() {
     may_stop_ = false;
     cluster_->SetPatience(client::Options().patience);
@@ -280,7 +288,12 @@ class Execution {
       reply = cluster_->Cancel(batch_);
     }
     if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C ends the wait
+    Instant notice_at = Now() + Seconds(1);
     for (client::EverLonger pause; reply.ok() && !reply->done() && Now() < deadline;) {
+      if (Now() >= notice_at) {
+        notice_at = kNever;
+        Say("waiting for the command to stop; it is killed when its --grace is over");
+      }
       WaitFor(pause.Next());
       reply = cluster_->Cancel(batch_);
     }

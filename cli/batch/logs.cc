@@ -39,12 +39,13 @@ absl::StatusOr<ChosenTasks> ChooseLoggedTask(client::Cluster& cluster, const std
   absl::StatusOr<NamedBatch> named = FindBatch(cluster, name);
   if (!named.ok()) return named.status();
   if (named->numbers.has_value()) return ChooseTasks(cluster, *named);
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(named->batch);
+  const absl::StatusOr<client::BatchStatus> status = StatusWithSize(cluster, named->batch);
   if (!status.ok()) return status.status();
-  if (status->progress.tasks() > 1) {
+  if (status->progress.tasks() > 1 || !status->progress.sealed()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "batch ", named->batch, " has several tasks; name one as BATCH.TASK. To list the running ",
-        "ones: fanmill ps ", named->batch));
+        "batch ", named->batch, status->progress.tasks() > 1 ? " has" : " may have",
+        " several tasks; name one as BATCH.TASK. To list the running ones: fanmill ps ",
+        named->batch));
   }
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, status->progress);
   if (!numbers.ok()) return numbers.status();
@@ -101,7 +102,8 @@ void AddLogs(CommandSpec& app, CommandLine& line) {
                            ->Check(NotEmpty)
                            ->ValueName("");
   Option* const host =
-      logs->AddOption("--host", options->log.name, "the same as NAME, but never a task")
+      logs->AddOption("--host", options->log.name,
+                      "print the log of this host, also if its name looks like a task")
           ->Check(NotEmpty)
           ->Excludes(name)
           ->ValueName("NAME");

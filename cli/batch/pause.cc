@@ -97,7 +97,6 @@ void AddPauseOptions(CommandSpec& command, CommandLine& line, bool pause) {
   auto options = std::make_shared<PauseOptions>();
   options->pause = pause;
   AddBatchNames(command, options->batches, {.range = true})->Required();
-  command.option_group = kGeneralOptions;
   AddOthersFlag(command, options->others);
   command.run = [&line, options] { return PauseOrResume(line.cluster, *options); };
 }

@@ -93,7 +93,8 @@ absl::Status ListIdle(client::Cluster& cluster, const ChosenTasks& chosen, TaskL
     for (uint64_t task = begin; task < end; ++task) {
       IdleTask& row = list.idle[task];
       row.number = chosen.numbers.NumberOf(task);
-      if (chosen.status.is_cancelled()) row.state = IdleTask::kCancelled;
+      if (chosen.status.phase == pb::DRAINING) row.state = IdleTask::kStopping;
+      if (chosen.status.phase == pb::BATCH_CANCELLED) row.state = IdleTask::kCancelled;
       if (ends->ok.Contains(task)) row.state = IdleTask::kOk;
       if (ends->failed.Contains(task)) row.state = IdleTask::kFailed;
     }
@@ -164,7 +165,7 @@ void AddPs(CommandSpec& app, CommandLine& line) {
   ps->option_group = kOutputOptions;
   ps->AddFlag("--json", options->json, "print a JSON object for each task");
   ps->footer =
-      "  fanmill ps                             # of all batches\n"
+      "  fanmill ps\n"
       "  fanmill ps last\n"
       "  fanmill ps 12.5-9,17 --json | jq .state";
   ps->run = [&line, options] { return Ps(line.cluster, *options); };

@@ -28,7 +28,7 @@ std::string ValueCell(const pb::ActiveTask& task) {
 
 const char* IdleStateName(const IdleTask& task) {
   if (task.failure.has_value() && task.failure->status == pb::CANCELLED) return "cancelled";
-  constexpr const char* kNames[] = {"waiting", "ok", "failed", "cancelled"};
+  constexpr const char* kNames[] = {"waiting", "ok", "failed", "cancelled", "stopping"};
   return kNames[task.state];
 }
 

@@ -14,7 +14,7 @@ namespace fanmill::cli {
 
 // A named task that does not run.
 struct IdleTask {
-  enum State { kWaiting, kOk, kFailed, kCancelled };
+  enum State { kWaiting, kOk, kFailed, kCancelled, kStopping };
   struct Failure {
     pb::Status status;
     int32_t code;

@@ -13,6 +13,7 @@
 #include "cli/batch/chosen_tasks.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
+#include "lib/client/await.h"
 #include "lib/client/outage.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
@@ -136,11 +137,17 @@ absl::StatusOr<ResultChoice> ChooseResults(client::Cluster& cluster, const Resul
     if (!able.ok()) return able;
   }
   // Follow reports a batch that does not exist, or whose results are deleted.
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(named->batch);
+  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(cluster, named->batch);
+  if (absl::IsUnavailable(status.status())) return status.status();
   if (!status.ok() || status->progress.results_dropped()) {
     return ResultChoice{named->batch, std::nullopt, {}};
   }
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, status->progress);
+  if (absl::IsFailedPrecondition(numbers.status()) && status->progress.retry_of() == 0) {
+    Say(absl::StrCat("batch ", named->batch,
+                     ": the ventilator cannot supply its task numbers, so the tasks count from 1"));
+    return ResultChoice{named->batch, std::nullopt, {}};
+  }
   if (!numbers.ok()) return numbers.status();
   return ResultChoice{named->batch, std::nullopt, *numbers, IsOfTool(status->progress)};
 }

@@ -22,6 +22,8 @@
 #include "cli/base/stdout.h"
 #include "cli/batch/measured_times.h"
 #include "cli/batch/send_batch.h"
+#include "cli/output/follow.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
@@ -29,6 +31,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
+#include "lib/core/range_algebra.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_numbers.h"
 
@@ -39,8 +42,8 @@ constexpr char kAboutRetry[] =
     "Run the failed tasks of a batch again.\n\n"
     "The tasks form a new batch, in which they keep their numbers and values. The command prints "
     "the number of that batch, or with --wait its outputs. BATCH.TASKS repeats these tasks, "
-    "however "
-    "they ended. The new batch has the options of the old one, except --hold and those that you "
+    "however they ended. The new batch has the options of the old one, except --hold and those "
+    "that you "
     "give here. The old batch may still be running.";
 
 constexpr char kRetryExamples[] =
@@ -70,13 +73,16 @@ struct EarlierBatch {
   TaskNumbers numbers;
 };
 
-RangeSet SetWithout(RangeSet set, const RangeSet& other) {
-  for (const auto& [begin, end] : other.ranges()) set.Remove(begin, end);
-  return set;
-}
-
-RangeSet CommonPart(const RangeSet& set, const RangeSet& other) {
-  return SetWithout(set, SetWithout(set, other));
+// The sink closes a cancelled batch while its tasks may still use their grace period.
+absl::Status AwaitStop(client::Cluster& cluster, uint32_t batch) {
+  client::WaitingReasons reasons;
+  const auto print_reason = [&reasons](const pb::BatchProgress& now) {
+    if (reasons.IsNew(now.waiting())) SayWaiting(now.batch(), now.waiting());
+  };
+  const client::WaitObserver observer{print_reason, std::bind_front(SayOutage, batch)};
+  absl::Status stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; }).status();
+  cluster.SetPatience(client::Options().patience);
+  return stopped;
 }
 
 absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch,
@@ -84,6 +90,16 @@ absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t
   absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (!status.ok()) return status.status();
   absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+  const bool is_cancelled =
+      status->is_cancelled() || (ends.ok() && ends->end.value_or(client::BatchEnd()).cancelled);
+  if (is_cancelled && !status->ended()) {
+    if (absl::Status stopped = AwaitStop(cluster, batch); !stopped.ok()) return stopped;
+    status = cluster.StatusOf(batch);
+    if (!status.ok()) return status.status();
+    ends = client::ReadEnds(cluster, batch);
+  }
+  // The sink does not know a batch before its start.
+  if (absl::IsNotFound(ends.status()) && !status->ended()) ends = client::TaskEnds();
   if (!ends.ok()) return ends.status();
   const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
   if (!spec.ok()) return spec.status();
@@ -112,16 +128,11 @@ absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBat
   } else if (earlier.status.progress.tasks() > 0) {
     chosen.Add(0, earlier.status.progress.tasks());
   }
-  if (options.cancelled && ends.end.has_value()) return SetWithout(chosen, ends.ok);
-  if (options.cancelled && earlier.status.is_cancelled()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("batch ", earlier.batch,
-                     " is still being cancelled; wait for it first: fanmill wait ", earlier.batch));
-  }
+  if (options.cancelled && ends.end.has_value()) return Subtract(chosen, ends.ok);
   if (options.cancelled || options.failed || !named.numbers.has_value()) {
-    return CommonPart(ends.failed, chosen);
+    return Intersect(ends.failed, chosen);
   }
-  const RangeSet open = SetWithout(SetWithout(chosen, ends.ok), ends.failed);
+  const RangeSet open = Subtract(Subtract(chosen, ends.ok), ends.failed);
   if (open.empty() || ends.end.has_value()) return chosen;
   const bool is_one = open.size() == 1;
   return absl::InvalidArgumentError(absl::StrCat(
@@ -228,7 +239,7 @@ class RetryCosts {
   static absl::StatusOr<RetryCosts> Read(client::Cluster& cluster, const EarlierBatch& earlier,
                                          const RangeSet& chosen) {
     RetryCosts costs;
-    const RangeSet ok = CommonPart(chosen, earlier.ends.ok);
+    const RangeSet ok = Intersect(chosen, earlier.ends.ok);
     if (ok.empty() || ok.size() > kRunTimesMax || earlier.spec.costs_only_rank()) return costs;
     auto measured = ReadMeasuredTimes(cluster, earlier.batch, ok);
     if (!measured.ok()) return measured.status();

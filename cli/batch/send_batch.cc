@@ -229,6 +229,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   } else if (IsWorkersTool(spec.handler())) {
     SayIfNotOffered(**cluster, batch);
   }
+  client::AwaitKnown(**cluster, batch).IgnoreError();  // The next command may name it as `last`.
   return PrintId(batch);
 }
 

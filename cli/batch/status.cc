@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
@@ -22,6 +23,7 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
+#include "lib/command/values.h"
 #include "lib/flags/checks.h"
 
 namespace fanmill::cli {
@@ -141,9 +143,20 @@ class BatchInquiry {
   // Returns an empty spec if it cannot be read.
   pb::Spec ReadSpec() {
     if (batch_.only_phase() || outlooks_.silent.contains(pb::VENTILATOR)) return {};
-    const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster_, batch_.batch()).ReadSpec();
+    client::ValueReader reader(cluster_, batch_.batch());
+    absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
     if (absl::IsUnavailable(spec.status())) outlooks_.silent.insert(pb::VENTILATOR);
-    return spec.value_or(pb::Spec());
+    if (!spec.ok()) return {};
+    // The one task of `fanmill exec` has the command as its values.
+    if (batch_.tasks() == 1 && spec->packed() && absl::StrJoin(spec->argv(), " ") == "{}") {
+      const std::string payload = reader.Of(0).value_or("");
+      spec->clear_argv();
+      for (const std::string_view word :
+           UnpackValues(payload).value_or(std::vector<std::string_view>())) {
+        spec->add_argv(std::string(word));
+      }
+    }
+    return *std::move(spec);
   }
 
   // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.

@@ -307,7 +307,7 @@
   }
   byId('pause').addEventListener('click', () => {
     isPaused = !isPaused;
-    into('pause', isPaused ? 'Resume' : 'Pause');
+    into('pause', isPaused ? 'Unfreeze' : 'Freeze');
   });
   loop();
 })();

@@ -22,8 +22,13 @@ double RunTimeBetween(double from, double to, const std::vector<Observation>& at
 }
 
 // Returns the mean run time that the newest tasks needed, with their repeated attempts.
-double RunTimePerTask(const std::vector<Observation>& ended, size_t newest) {
+// While few have ended, the running ones count too, because short tasks end first.
+double RunTimePerTask(const std::vector<Observation>& ended,
+                      const std::vector<Observation>& running, size_t newest) {
   double run = 0;
+  if (ended.size() <= running.size()) {
+    for (const Observation& task : running) run += task.run;
+  }
   double tasks = 0;
   for (size_t i = ended.size() - std::min(ended.size(), newest); i < ended.size(); ++i) {
     run += ended[i].tasks * ended[i].run;
@@ -55,7 +60,7 @@ RecentPace MeasurePace(const pb::BatchDetails& details, const std::vector<Observ
   if (seconds <= 0 || to <= from) return {};
   const double busy =
       (RunTimeBetween(from, to, ended) + RunTimeBetween(from, to, running)) / (to - from);
-  const double each = RunTimePerTask(ended, std::max(newest, kRateAttemptsMin));
+  const double each = RunTimePerTask(ended, running, std::max(newest, kRateAttemptsMin));
   return {seconds, busy, each > 0 ? busy / each : 0};
 }
 

@@ -156,6 +156,8 @@ void Watch::UpdateForecasts(const Sample& sample) {
       if (!progress.paused()) input.others_work_left += other->second.forecaster.WorkLeft(progress);
     }
     batch.left = batch.forecaster.Update(input);
+    // The forecast does not know the delays, and they are all that is left.
+    if (batch.progress.wait_kind() == pb::WAIT_BACK_OFF) batch.left.reset();
   }
 }
 

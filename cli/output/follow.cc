@@ -166,13 +166,12 @@ class Follower {
 
 // Adds the facts that the sink lacks. The controller learns of the last tasks after the reader, and
 // the last task may be the one that halts the batch.
-void AskAboutEnd(client::Cluster& cluster, uint32_t batch, bool is_whole, Followed& followed) {
+void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   const Instant deadline = Now() + kControllerLagMax;
   for (client::EverLonger pause;; WaitFor(pause.Next())) {
     const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
     followed.can_retry = true;
-    if (!is_whole) return;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
     if (progress.has_halted()) followed.halted = progress.halted();
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
@@ -225,8 +224,8 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   }
   const bool is_whole = !watch.only_tasks.has_value();  // the causes cover all tasks
   const bool is_local = cluster.connection().options().inside != nullptr;
-  if (!is_local && (followed.end.failed > 0 || followed.end.cancelled)) {
-    AskAboutEnd(cluster, batch, is_whole, followed);
+  if (is_whole && !is_local && (followed.end.failed > 0 || followed.end.cancelled)) {
+    AskAboutEnd(cluster, batch, followed);
   }
   if (followed.over && is_whole &&
       std::max(followed.failed, followed.end.failed) > kFailuresShownMax) {

@@ -147,8 +147,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
 void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progress,
                    uint64_t generation, std::vector<pb::Member> unconfirmed) {
   const uint32_t batch = report.batch();
-  // The reason of a halt is not kept, so a batch that has reached its goal counts as done.
-  ends_.Add(batch, report.halted().on_ok() ? pb::DONE : report.phase());
+  ends_.Add(batch, report.phase());
   Ended entry{report, FinalProgress(progress, report), generation, std::move(unconfirmed), 0};
   entry.bytes = entry.report.ByteSizeLong() + entry.progress.ByteSizeLong();
   for (const pb::Member& lacking : entry.unconfirmed) entry.bytes += lacking.ByteSizeLong();

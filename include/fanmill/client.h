@@ -163,7 +163,7 @@ class Batch {
   // Fills Result::input from now on, with the values that the cluster has stored.
   void IncludeInputs();
 
-  // Both throw kNotFound for an old batch whose report the controller has deleted.
+  // Both throw for an old batch whose report the controller has deleted.
   BatchProgress Progress();
   BatchReport Report();
   // Stops the tasks and waits for the workers. Returns true if no task runs any more, or false if a

@@ -79,7 +79,7 @@ test('the page shows the owner and a paused batch', async () => {
 
 test('the keyboard pauses the page', async () => {
   await tab.press('Tab');
-  assert.equal(await tab.evaluate('document.activeElement.textContent'), 'Pause');
+  assert.equal(await tab.evaluate('document.activeElement.textContent'), 'Freeze');
   await tab.evaluate('document.activeElement.click()');
   const paused = await tab.evaluate(textOf('now'));
   // A later state exists, and the page does not show it.

@@ -95,14 +95,14 @@ class ExecTest(rig.ClusterTest):
 
     def test_ps_shows_the_command_and_a_cancel_of_its_task_ends_it(self):
         command, _ = self.start_slow_command()
-        self.until(lambda: "trap 'sleep" in self.fanmill("ps").stdout)
+        self.until(lambda: "trap 'sleep" in self.fanmill("ps", code=None).stdout)
         self.fanmill("cancel", "1.1")
         self.assertEqual(command.wait(rig.PATIENCE_S), 143)
 
     def test_a_detached_command_has_its_name_and_its_results(self):
         batch = int(self.exec("--detach", "/bin/echo", "a", "{}").stdout)
-        self.assertIn("echo a {}", self.fanmill("status", batch).stdout)
         self.fanmill("wait", batch)
+        self.assertIn("command:   /bin/echo a {}", self.fanmill("status", batch).stdout)
         self.assertEqual(self.fanmill("results", batch).stdout, "a {}\n")
         self.exec("sh", "-c", ": \x1b")
         self.assertIn(" : \\x1b\n", self.fanmill("list").stdout)
@@ -119,6 +119,15 @@ class ExecTest(rig.ClusterTest):
         command, _ = self.start_slow_command()
         self.fanmill("shutdown", "--now")
         self.assertEqual(command.wait(rig.PATIENCE_S), 125, self.logs())
+
+    def test_a_waiting_command_is_cancelled_when_the_cluster_drains(self):
+        self.submit("--shell", "touch began{}; until [ -e go ]; do sleep 0.02; done", ":::", 1, 2)
+        self.until(lambda: len(list(self.folder.glob("began*"))) == 2)
+        command = self.start("exec", "fanmill", "exec", "--min-workers", "2", "touch", "late")
+        self.until(lambda: "ready" in (self.folder / "exec.log").read_text())
+        self.start("shutdown", "fanmill", "shutdown")
+        self.assertEqual(command.wait(rig.PATIENCE_S), 125, self.logs())
+        self.assertEqual(self.objects("status", 2, "--json")[0]["phase"], "cancelled")
 
 
 class WithoutWorkersTest(rig.ClusterTest):

@@ -21,10 +21,11 @@ class NamesTest(rig.ClusterTest):
         self.assertIn("no batch of", self.fanmill("status", "last", code=2).stderr)
         self.submit("sleep", ":::", "600")
         self.python("fanmill._spec._owner = lambda: 'alice'\n"
-                    "for _ in range(2): cluster.submit(['sleep', '{}'], ['600'])")
+                    "for _ in range(2): cluster.submit(fanmill.Command('sleep'), ['600'])")
         self.until(lambda: self.phases() == ["running"] * 3)
         self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 1)
         self.assertEqual(len(self.objects("list", "--mine", "--json")), 1)
+        self.assertIn("other owners", self.fanmill("wait", "2-3", code=2).stderr)
         self.assertIn("skipping 2 batches", self.fanmill("cancel", "1-3").stderr)
         self.assertEqual(self.phases(), ["cancelled", "running", "running"])
         self.assertIn("batch 2 belongs to alice", self.fanmill("cancel", "2").stderr)
@@ -34,17 +35,17 @@ class NamesTest(rig.ClusterTest):
     def test_a_wrong_name_gets_one_line(self):
         for words in (["wait", "0"], ["wait", "3-2"], ["wait", "1.2"], ["status", "1-2"],
                       ["cancel", "1."], ["cancel", "1.0"], ["cancel", "1-2.3"], ["wait", "7-9"],
-                      ["cancel", "1.2,,3"], ["wait", "4294967296"], ["wait", "+1"]):
+                      ["cancel", "1.2,,3"], ["wait", "4294967296"]):
             self.assertEqual(self.fanmill(*words, code=2).stderr.count("\n"), 1, words)
 
     def test_wait_knows_the_end_of_a_batch_whose_report_is_gone(self):  # R159
         self.fanmill("submit", "--wait", "true", ":::", "a")
         self.fanmill("submit", "--wait", "false", ":::", "a", code=1)
         self.fanmill("cancel", self.submit("--hold", "true", ":::", "a"))
-        self.python("for _ in range(1010): list(cluster.map(['true'], ['a']))")
+        self.python("for _ in range(1010): list(cluster.map('noop', [b'a']))")
         self.until(lambda: self.objects("status", "3", "--json")[0]["tasks"] is None)
         self.restart("controller")
-        for batch, code in ((1, 0), (2, 1), (3, 3), ("4-1013", 0)):
+        for batch, code in (("1\n", 0), (2, 1), (3, 3), ("4-1013", 0)):
             self.fanmill("wait", batch, code=code)
         self.assertEqual(self.fanmill("status", "--word", 2).stdout, "failed\n")
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """How far a batch is: status, list, wait and the progress line."""
-import getpass
 import os
 import pty
+import pwd
+import re
 import select
 import signal
 import time
@@ -10,6 +11,7 @@ import unittest
 
 import rig
 
+OWNER = pwd.getpwuid(os.geteuid()).pw_name
 NARROW = "BATCH PHASE TASKS OK FAILED OUT AGE HANDLER NAME".split()
 WIDE = NARROW[:-1] + ["SLOTS", "LEFT", "OWNER", "NAME"]
 
@@ -68,13 +70,13 @@ class ProgressTest(rig.ClusterTest):
         self.until(lambda: " min " in self.fanmill("list", "--wide").stdout)
         screen = self.on_terminal("status")
         self.until(lambda: "long" in screen())
-        self.assertRegex(screen(), rf"SLOTS +LEFT +OWNER +NAME\s+.* {getpass.getuser()} +long")
+        self.assertRegex(screen(), rf"SLOTS +LEFT +OWNER +NAME\s+.* {OWNER} +long")
 
     def test_status_describes_a_batch(self):
         batch = self.start_long_batch("--timeout", "10m", "--retries", "2", "--env", "KEY=secret")
         text = self.until(lambda: "tasks/s" in (out := self.fanmill("status", batch).stdout)
                           and " left (" in out and out)
-        self.assertRegex(text, rf"submitted: \d+-\d+-\d+ [\d:]+ by {getpass.getuser()}\n")
+        self.assertRegex(text, rf"submitted: \d+-\d+-\d+ [\d:]+ by {OWNER}\n")
         self.assertIn("command:   --shell 'sleep 0.2 # {}'\n", text)
         self.assertIn(f"directory: {self.folder}\n", text)
         self.assertIn("limits:    --timeout 10m --retries 2\n", text)
@@ -93,11 +95,17 @@ class ProgressTest(rig.ClusterTest):
             self.assertEqual((state["phase"], state["left_s"]), ("running", None))
             self.parts[role].send_signal(signal.SIGCONT)
 
+    def test_a_batch_that_only_waits_to_retry_has_no_time_left(self):
+        batch = self.submit("--retries", "1", "--retry-delay", "1h", "false", ":::", "a")
+        state = self.until(lambda: [each for each in self.objects("status", batch, "--json")
+                                    if each["waiting_kind"] == "back_off"])[0]
+        self.assertIsNone(state["left_s"])
+
     def test_wait_draws_a_line_and_erases_it(self):
         batch = self.start_long_batch()
         screen = self.on_terminal("wait", batch)
-        self.until(lambda: "ETA" in screen())
-        self.assertRegex(screen(), r"\r\d+/9000  \d+%  \d running  [\d.]+/s  ETA \d+:\d\d")
+        line = r"\r\d+/9000  \d+%  \d running  [\d.]+/s  ETA \d+:\d\d"
+        self.until(lambda: re.search(line, screen()))
         self.fanmill("cancel", batch)
         self.assertEqual(self.parts["wait"].wait(rig.PATIENCE_S), 3)
         self.until(lambda: "not done" in screen())

@@ -104,6 +104,19 @@ class RetryTest(rig.ClusterTest):
         self.assertEqual(self.ran("retry", "--wait", "--cancelled", 1), ["1", "2", "3", "4"])
         self.assertEqual(self.ran("retry", "--wait", "2.1"), ["1"])  # It does not copy --hold.
 
+    def test_a_cancelled_task_has_stopped_before_its_retry_starts(self):
+        script = ("test -e began && exec test -e stopped; trap 'touch term' TERM; touch began; "
+                  "until [ -e go ]; do sleep 0.02; done; touch stopped # {}")
+        self.submit("--grace", "10m", "--shell", script, ":::", 1)
+        self.until((self.folder / "began").exists)
+        self.start("cancel", "fanmill", "cancel", "1")
+        self.until((self.folder / "term").exists)
+        self.assertEqual(self.objects("ps", "1.1", "--json")[0]["state"], "stopping")
+        retry = self.start("retry", "fanmill", "retry", "--wait", "--cancelled", "1")
+        self.until(lambda: "to confirm" in (self.folder / "retry.log").read_text())
+        (self.folder / "go").touch()
+        self.assertEqual(retry.wait(rig.PATIENCE_S), 0, self.logs())
+
     def test_options_stay_unless_they_are_typed(self):
         self.fanmill("submit", "--wait", "--timeout=50ms", "--retries=1", "--retry-delay=0",
                      "--shell", "test -e go || sleep 60; exit {}", ":::", 7, code=1)

@@ -98,6 +98,7 @@ class SteerCommandsTest(rig.ClusterTest):
 
     def test_requests_wait_for_a_ventilator_that_restarts(self):
         batch, other = self.hold(), self.hold()
+        self.until(lambda: all(each["sealed"] for each in self.objects("list", "--json")))
         self.kill("ventilator")
         commands = [self.start("pause", "fanmill", "pause", str(batch)),
                     self.start("cancel", "fanmill", "cancel", f"{other}.2")]

@@ -54,7 +54,7 @@ class RunTest(PageTest):
                      "-j", "1", "--halt", "soon,fail=1", "--shell", FAILS_ON_BAD,
                      ":::", "good", "bad-one", "last", code=3)
         # The run may halt before it has read its last value.
-        self.assertRegex(self.text(), "Stopped after .*: 1 of [23] tasks succeeded")
+        self.assertRegex(self.text(), "Halted after .*: 1 of [23] tasks succeeded")
         self.fanmill("continue", code=1)
         self.assertIn("This run was resumed", self.text())
         self.assertNotIn("id=plot", self.page.read_text())

@@ -29,7 +29,7 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
   if (plan_.batches[plan_index].no_rerun && !seen.ran.insert(task).second) {  // R151
     Fail(Text(plan_index, "task " + std::to_string(task) + " started twice despite no_rerun"));
   }
-  CheckSteeredStart(plan_index, seen, task);
+  CheckSteeredStart(incarnation, plan_index, task);
   if (!started_.contains(batch)) Fail(Text(plan_index, "a task ran before START was durable"));
   if (plan_.batches[plan_index].hold && !seen.start_asked) {
     Fail(Text(plan_index, "a task of a held batch ran, though nobody asked for its start"));

@@ -61,8 +61,9 @@ class Checker {
   std::optional<uint32_t> BatchOf(uint32_t plan_index) { return seen_[plan_index].batch; }
   bool HasClosed(uint32_t plan_index) { return seen_[plan_index].closed.has_value(); }
   bool WasCancelAsked(uint32_t batch, uint64_t task);
-  void OnSteerAsked(uint32_t plan_index, const SteerStep& step);
-  void OnSteered(uint32_t plan_index, const SteerStep& step);  // it is complete
+  void OnSteerAsked(uint32_t plan_index, const SteerStep& step);  // for the first time
+  void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
+  void OnSteered(uint32_t plan_index, const SteerStep& step);     // it is complete
 
   void Fail(const std::string& what);
 
@@ -79,7 +80,8 @@ class Checker {
     bool start_asked = false;
     bool cancel_asked = false;  // by its client, or by a condition that may halt it
     bool paused = false;
-    RangeSet cancels_asked;  // tasks
+    std::set<uint64_t> informed;  // workers that have had a LeaseReply since the last request
+    RangeSet cancels_asked;       // tasks
     RangeSet cancels_complete;
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
@@ -101,7 +103,7 @@ class Checker {
     std::optional<v1::BatchClosed> closed;
     std::optional<v1::BatchReport> report;
   };
-  void CheckSteeredStart(uint32_t plan_index, const Seen& seen, uint64_t task);
+  void CheckSteeredStart(uint64_t incarnation, uint32_t plan_index, uint64_t task);
   void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);

@@ -284,6 +284,7 @@ void Process::Arrive(PeerId from, const Message& message) {
   if (noting()) Note("<- " + std::string(ChannelName(from.channel)) + " " + Describe(message));
   if (const auto* wire = std::get_if<Wire>(&message)) {
     ++world_.bodies[wire->envelope->body_case()];
+    if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
   }
   Step([&](Instant now, Outbox& outbox) { node_->Handle(now, from, message, outbox); });

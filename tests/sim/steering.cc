@@ -51,7 +51,7 @@ void Steerer::Steer(uint32_t batch, Outbox& outbox) {
   steer.set_request(step_);
   steer.set_action(step.action);
   if (step.action == pb::SteerBatch::CANCEL_TASKS) *steer.mutable_tasks() = step.tasks.Pack();
-  checker_.OnSteerAsked(plan_.index, step);
+  if (std::exchange(steps_asked_, step_ + 1) == step_) checker_.OnSteerAsked(plan_.index, step);
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
 
@@ -98,6 +98,7 @@ bool Checker::WasCancelAsked(uint32_t batch, uint64_t task) {
 
 void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
   Seen& seen = seen_[plan_index];
+  if (!seen.paused) seen.informed.clear();
   if (step.action == pb::SteerBatch::RESUME) seen.paused = false;
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_asked.Add(begin, end);
 }
@@ -109,10 +110,16 @@ void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_complete.Add(begin, end);
 }
 
-void Checker::CheckSteeredStart(uint32_t plan_index, const Seen& seen, uint64_t task) {
+void Checker::OnLeaseReply(uint64_t incarnation) {
+  for (auto& [plan_index, seen] : seen_) seen.informed.insert(incarnation);
+}
+
+void Checker::CheckSteeredStart(uint64_t incarnation, uint32_t plan_index, uint64_t task) {
+  const Seen& seen = seen_[plan_index];
+  if (!seen.paused && !seen.cancels_complete.Contains(task)) return;
+  if (!seen.informed.contains(incarnation)) return coverage_.Count("seen.start_while_cut_off");
   const std::string text = "plan " + std::to_string(plan_index) + ": task " + std::to_string(task);
-  if (seen.paused) Fail(text + " started during a pause");
-  if (seen.cancels_complete.Contains(task)) Fail(text + " started after its cancel was complete");
+  Fail(text + (seen.paused ? " started during a pause" : " started after its cancel was complete"));
 }
 
 // R156

@@ -40,6 +40,7 @@ class Steerer final : public Node {
   const Identity self_;
   Random random_;
   size_t step_ = 0;
+  size_t steps_asked_ = 0;
   Instant next_{};
   Instant heard_{};
   std::map<std::string, uint64_t> counters_;

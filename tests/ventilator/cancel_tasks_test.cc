@@ -179,7 +179,7 @@ TEST_F(CancelTasks, RefusesTasksThatHaveEndedOrNeverExisted) {  // R154, R158
   EXPECT_EQ(journal.size(), rows);
   EXPECT_EQ(Cancel(batch, 0, 3).tasks(), 1u);
   CancelBatch(batch);
-  EXPECT_EQ(refusal(Cancel(batch, 0, 1)), "batch 1 has been cancelled");
+  EXPECT_EQ(refusal(Cancel(batch, 0, 1)), "batch 1 was already cancelled");
 }
 
 TEST_F(CancelTasks, RefusesWhatExceedsALimitOrTheDisk) {  // R154

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "lib/core/range_algebra.h"
 #include "lib/core/range_set.h"
-#include "ventilator/batch/range_algebra.h"
 
 namespace fanmill::ventilator {
 

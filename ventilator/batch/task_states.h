@@ -23,7 +23,10 @@ class TaskStates {
   uint64_t FreeEnd(uint64_t begin, uint64_t end) const {
     return held_.FirstSet(begin, terminal_.FirstSet(begin, cancels_.First(begin, end)));
   }
-  RangeSet WithoutEnded(const RangeSet& tasks) const { return Without(terminal_, tasks); }
+  RangeSet WithoutEnded(RangeSet tasks) const {
+    tasks.Remove(0, ended_through_);
+    return Without(terminal_, tasks);
+  }
   RangeSet WithoutHeld(const RangeSet& tasks) const { return Without(held_, tasks); }
 
   void Cancel(const RangeSet& tasks) {  // R154

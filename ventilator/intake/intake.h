@@ -38,7 +38,7 @@ class Intake {
   void OnDurable(Instant now, const JournalDurable& durable, Outbox& outbox);
   void WriteStarted(uint32_t batch, Outbox& outbox);
   void WriteClosed(const pb::BatchClosed& closed, Outbox& outbox);
-  // Writes a row that takes no effect here. Returns its sequence, to be compared with durable().
+  // Writes a row that needs no reply. Returns its sequence, to be compared with durable().
   uint64_t WriteRow(pb::ManifestRecord record, Outbox& outbox);
   uint64_t durable() const { return durable_; }
   uint32_t batches_through() const;  // the highest batch id that has been given

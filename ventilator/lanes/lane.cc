@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "lib/core/check.h"
-#include "ventilator/batch/range_algebra.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::ventilator {
 

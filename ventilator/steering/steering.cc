@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "ventilator/batch/range_algebra.h"
+#include "lib/core/range_algebra.h"
 #include "ventilator/steering/holders.h"
 
 namespace fanmill::ventilator {
@@ -26,7 +26,7 @@ std::string BatchText(uint32_t batch) { return "batch " + std::to_string(batch);
 
 pb::Steered NotLive(const Batch& batch) {
   return NotFound(BatchText(batch.id) +
-                  (batch.life.cancelled() ? " has been cancelled" : " has already ended"));
+                  (batch.life.cancelled() ? " was already cancelled" : " has already ended"));
 }
 
 pb::Steered AllEnded(const Batch& batch, const RangeSet& tasks) {
@@ -145,7 +145,8 @@ pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::Ste
     return HoldsAny(lane, batch.id, cancelled) || (has_copies && lane.awaited_report != 0);
   };
   // The user's next command should find the ends, so the request waits for a sink that works.
-  const bool awaits_ends = batch.life.IsRunning() && !mill_.SinkIsSilent(now) &&
+  const bool sink_works = !mill_.SinkIsSilent(now) && mill_.sink_room > 0;
+  const bool awaits_ends = batch.life.IsRunning() && sink_works &&
                            !Subtract(Subtract(cancelled, cancels.failed()), cancels.ok()).empty();
   reply.set_complete(ListHolders(now, lanes_, holds, reply) && !awaits_ends &&
                      !batch.waiting.IsAnyResting(cancelled));

@@ -1,6 +1,6 @@
-// The operations on RangeSets that only the ventilator needs.
-#ifndef FANMILL_VENTILATOR_BATCH_RANGE_ALGEBRA_H_
-#define FANMILL_VENTILATOR_BATCH_RANGE_ALGEBRA_H_
+// Operations on whole RangeSets.
+#ifndef FANMILL_LIB_CORE_RANGE_ALGEBRA_H_
+#define FANMILL_LIB_CORE_RANGE_ALGEBRA_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 #include "lib/core/range_set.h"
 
-namespace fanmill::ventilator {
+namespace fanmill {
 
 // Returns the first range that ends after `number`.
 inline auto RangeFrom(const RangeSet& set, uint64_t number) {
@@ -41,6 +41,6 @@ inline RangeSet Subtract(RangeSet from, const RangeSet& others) {
   return from;
 }
 
-}  // namespace fanmill::ventilator
+}  // namespace fanmill
 
-#endif  // FANMILL_VENTILATOR_BATCH_RANGE_ALGEBRA_H_
+#endif  // FANMILL_LIB_CORE_RANGE_ALGEBRA_H_
