@@ -118,7 +118,7 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
   } else if (batch.life.live()) {
     // Each cancelled task needs a row in the ledger. R65, R154
-    if (mill_.sink_room > 0) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax);
+    if (mill_.sink_full.empty()) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax);
     const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;
     for (const auto& [task, failure] : batch.waiting.finalising()) {
       if (!may_finalise || facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;

@@ -221,6 +221,17 @@ TEST_F(CancelTasks, SurvivesARestartOfTheVentilator) {  // R154
   EXPECT_EQ(reply.tasks(), 1998u);
 }
 
+TEST_F(CancelTasks, AsksAFullSinkForNoEnds) {  // R154, R65
+  const uint32_t batch = Submit(ExecSpec(), 3);
+  sink_full = "no space left";
+  Finalise(batch);
+  EXPECT_TRUE(Cancel(batch, 2, 3).complete());
+  sink_full.clear();
+  EXPECT_EQ(FinaliseCancelled(batch), List{});
+  Pass(RigOptions().facts_every);
+  EXPECT_EQ(FinaliseCancelled(batch), List{2});
+}
+
 TEST_F(CancelTasks, EndsTheTaskAgainIfTheSinkLosesItsEnd) {  // R154, R110
   const uint32_t batch = Submit(ExecSpec(), 3);
   Cancel(batch, 2, 3);
