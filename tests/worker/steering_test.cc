@@ -78,6 +78,7 @@ TEST_F(SessionSteering, GivesTasksTheNumbersOfTheSpec) {  // R158
   Begin("exec", {2, 7, 8, 20, 30, 31});
   const RunTasks run = stage_.SaidLocal<RunTasks>().at(0);
   std::vector<uint64_t> numbers;
+  numbers.reserve(run.tasks.size());
   for (const TaskToRun& task : run.tasks) numbers.push_back(task.number);
   EXPECT_THAT(numbers, testing::ElementsAre(7, 8, 20, 30, 31));
   EXPECT_EQ(run.tasks[0].task, 1u) << "results name the position";
