@@ -103,6 +103,7 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
     change_row_ = intake_.WriteRow(std::move(record), outbox);
     return false;
   }
+  if (reply.complete()) mill_.member.News(now);  // The user's next `status` shows the counts.
   reply.set_batch(steer.batch());
   reply.set_request(steer.request());
   pb::Envelope envelope = mill_.NewEnvelope();
