@@ -278,13 +278,19 @@ class Disks(DiskTest):
         await self.await_ok(batch, 5)
         for role in JOURNALS:
             self.fill(role)
-        other = asyncio.create_task(self.submit(2))
-        full = "state directory is full; free some space in "
-        self.assertTrue(await until(lambda: full in self.submits()))
+        others = []
+
+        def is_told():
+            # The journal measures its room after a commit, so the first batch may still get in.
+            if not others or others[-1].done():
+                others.append(asyncio.create_task(self.submit(2 + len(others))))
+            return "state directory is full; free some space in " in self.submits()
+        self.assertTrue(await until(is_told), self.submits())
         for role in JOURNALS:
             os.unlink(self.state(role) + "/ballast")
         await self.expect_whole(batch)
-        await self.expect_whole(await other)
+        for other in others:
+            await self.expect_whole(await other)
         self.assertEqual(self.cluster.ends, [])
 
     async def test_a_start_on_a_full_or_unwritable_disk_says_so(self):

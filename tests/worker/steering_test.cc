@@ -133,17 +133,17 @@ TEST_F(SessionSteering, AsksTheSlotOfATaskForItsOutput) {  // R157
   peeked.reply.set_request(8);
   peeked.reply.set_state(pb::OutputReply::RUNNING);
   peeked.reply.set_stdout_bytes("abc");
-  EXPECT_EQ(stage_.Hear(Channel::kExecutor, peeked), Lines{"Peeked state=RUNNING bytes=3"});
+  EXPECT_EQ(stage_.Hear(Channel::kExecutor, peeked), Lines{"OutputReply state=RUNNING bytes=3"});
   EXPECT_EQ(stage_.Said(pb::Envelope::kPeeked).peeked().host(), "host");
   for (const auto& [batch, task] : {std::pair{1, 0}, {1, 6}, {1, 99}, {2, 1}}) {
-    EXPECT_EQ(Peek(batch, task), Lines{"Peeked state=NOT_RUNNING bytes=0"});
+    EXPECT_EQ(Peek(batch, task), Lines{"OutputReply state=NOT_RUNNING bytes=0"});
     EXPECT_EQ(stage_.Said(pb::Envelope::kPeeked).peeked().request(), 8u);
   }
 }
 
 TEST_F(SessionSteering, HasNoLiveOutputOfATool) {  // R157
   Begin("resize");
-  EXPECT_EQ(Peek(1, 1), Lines{"Peeked state=NO_LIVE_OUTPUT bytes=0"});
+  EXPECT_EQ(Peek(1, 1), Lines{"OutputReply state=NO_LIVE_OUTPUT bytes=0"});
 }
 
 TEST_F(SessionSteering, LimitsThePeeksThatWaitForTheExecutor) {  // R157
@@ -151,7 +151,7 @@ TEST_F(SessionSteering, LimitsThePeeksThatWaitForTheExecutor) {  // R157
   for (uint32_t i = 0; i < worker::LiveOutput::kOpenPeeksMax; ++i) {
     EXPECT_EQ(Peek(1, 1), Lines{"PeekOutput slot=0"});
   }
-  EXPECT_EQ(Peek(1, 1), Lines{"Peeked state=BUSY bytes=0"});
+  EXPECT_EQ(Peek(1, 1), Lines{"OutputReply state=BUSY bytes=0"});
   stage_.Hear(Channel::kExecutor, OutputPeeked{});
   EXPECT_EQ(Peek(1, 1), Lines{"PeekOutput slot=0"});
 }
