@@ -153,7 +153,6 @@ void AddCancel(CommandSpec& app, CommandLine& line) {
       "With BATCH.TASKS, the rest of the batch continues. The cancelled tasks count as failed, so "
       "fanmill retry runs them again.");
   AddBatchNames(*cancel, options->batches, {.range = true, .tasks = true})->Required();
-  cancel->option_group = kGeneralOptions;
   AddOthersFlag(*cancel, options->others);
   cancel->footer =
       "  fanmill cancel 3 4\n"

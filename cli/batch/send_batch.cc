@@ -110,7 +110,6 @@ void SayIntakeOutage(uint32_t batch, bool silent) {
 
 // The name of a worker's tool may be misspelt.
 void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
-  if (!client::AwaitKnown(cluster, batch).ok()) return;
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (!status.ok() || !client::LacksWorkers(client::WaitKindOf(status->progress))) return;
   Say(absl::StrCat("batch ", batch, ": ", status->progress.waiting()));
@@ -224,12 +223,13 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     line.reset();
     return ConcludeWait(batch, *follow);
   }
+  // The next command may name the batch as `last`.
+  const bool is_known = client::AwaitKnown(**cluster, batch).ok();
   if (halted.has_value()) {
     Say(absl::StrCat("batch ", batch, " was halted before all of its tasks were sent: ", *halted));
-  } else if (IsWorkersTool(spec.handler())) {
+  } else if (is_known && IsWorkersTool(spec.handler())) {
     SayIfNotOffered(**cluster, batch);
   }
-  client::AwaitKnown(**cluster, batch).IgnoreError();  // The next command may name it as `last`.
   return PrintId(batch);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::cli {
 namespace {
@@ -128,10 +129,8 @@ std::string InOrder::WhyFull(const TaskWords& words) const {
 
 // The turn goes to the first task from this one on that will arrive.
 void InOrder::GiveTurn(uint64_t task) {
-  turn_ = task;
-  if (only_.empty() || only_.Contains(task)) return;
-  const auto next = only_.ranges().upper_bound(task);
-  if (next != only_.ranges().end()) turn_ = next->first;
+  const auto next = RangeFrom(only_, task);
+  turn_ = next == only_.ranges().end() ? task : std::max(task, next->first);
 }
 
 void InOrder::LimitDisk() {

@@ -68,6 +68,11 @@ class ClusterTest(unittest.TestCase):
             self.assertEqual(done.returncode, code, f"{words}\n{done.stderr}{self.logs()}")
         return done
 
+    def assert_refused(self, code, text, *words):
+        done = self.fanmill(*words, code=code)
+        self.assertIn(text, done.stderr)
+        self.assertEqual((done.stdout, done.stderr.count("\n")), ("", 1), done.stderr)
+
     def submit(self, *words, stdin=""):
         """Returns the number of the new batch."""
         return int(self.fanmill("submit", *words, stdin=stdin).stdout)

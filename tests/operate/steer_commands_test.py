@@ -26,11 +26,6 @@ class SteerCommandsTest(rig.ClusterTest):
     def hold(self):
         return self.submit("--hold", "--array", "1-3", "true")
 
-    def assert_refused(self, code, text, *words):
-        done = self.fanmill(*words, code=code)
-        self.assertIn(text, done.stderr)
-        self.assertEqual((done.stdout, done.stderr.count("\n")), ("", 1), done.stderr)
-
     def test_cancel_stops_only_the_named_tasks(self):  # R154
         stubborn = "trap '' TERM INT HUP; setsid sleep 1000 & echo $! > {#}.child; "
         batch = self.submit("--array", "1-10002", "--grace", "200ms", "--shell", stubborn + WAITS)

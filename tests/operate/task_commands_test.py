@@ -30,11 +30,6 @@ class TaskCommandsTest(rig.ClusterTest):
     def text(self, name):
         return (self.folder / name).read_text()
 
-    def assert_refused(self, code, text, *words):
-        done = self.fanmill(*words, code=code)
-        self.assertIn(text, done.stderr)
-        self.assertEqual((done.stdout, done.stderr.count("\n")), ("", 1), done.stderr)
-
     def test_ps_shows_running_tasks_and_the_state_of_named_ones(self):  # R146
         values = ["ok", "bad", "a\x1b[2J\nb", "x" * 300, "late"]
         script = f"case $0 in ok) exit;; bad) exit 7;; esac; {WAIT}"
