@@ -29,8 +29,8 @@ class Releases {
   void BelongTo(uint64_t connection) { connection_ = connection; }
   bool BelongsTo(uint64_t connection) const { return connection_ == connection; }
 
-  // Of the answer that is being made: the reader has all items of the row, or the part of an
-  // output that stands in `row`, of `bytes`.
+  // These two record what the current answer contains: all items of a row, or the part of an
+  // output that `row` stores in `bytes` bytes.
   void Passed(const LedgerRow& row, const BatchFold& fold);
   void PartUsed(uint64_t row, uint64_t bytes);
   // The answer goes out, and ends before `cursor`.

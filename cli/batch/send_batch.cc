@@ -46,7 +46,7 @@ int ConcludeWait(uint32_t batch, Following& follow) {
   return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
 }
 
-// Whether the ventilator takes no more tasks because somebody has cancelled the batch.
+// Returns true if the ventilator takes no more tasks because the batch is cancelled.
 bool CancelledMeanwhile(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
   if (!absl::IsFailedPrecondition(why)) return false;
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
@@ -78,7 +78,7 @@ int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t bat
   return code;
 }
 
-// Not all tasks could be sent; it may be that the batch ended meanwhile, by somebody's cancel.
+// Returns the exit code if not all tasks were sent. A cancel may have ended the batch meanwhile.
 int ConcludeUnsent(const ClusterOptions& options, client::Cluster& sender, uint32_t batch,
                    const absl::Status& why, std::optional<Following>& follow) {
   if (!follow.has_value() || !follow->over()) return Abandon(options, sender, batch, why);
@@ -88,8 +88,8 @@ int ConcludeUnsent(const ClusterOptions& options, client::Cluster& sender, uint3
   return Abandon(options, sender, batch, followed->reader_gone ? NobodyReads() : why);
 }
 
-// Tasks wait here because the batch does not run: whoever is to start it needs its id now, and not
-// when all of them are sent. Or for a reason of the ventilator's own.
+// Prints why the ventilator takes no more tasks yet. If the batch has not started, the user needs
+// its number now to start it.
 void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why) {
   if (!why.empty()) {
     return Say(absl::StrCat("batch ", batch, ": cannot send more tasks yet: ", why));

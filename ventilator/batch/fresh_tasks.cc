@@ -28,7 +28,7 @@ void FreshTasks::FillLookAhead() {
 
 const LookAhead::Entry* FreshTasks::PeekLongest() {
   FillLookAhead();
-  // What came to its end, or was adopted or cancelled, while it waited here.
+  // A task may have ended, or been adopted or cancelled, while it waited here.
   while (!ahead_.empty() && !states_.IsFree(ahead_.Longest().task)) ahead_.Pop();
   return ahead_.empty() ? nullptr : &ahead_.Longest();
 }
