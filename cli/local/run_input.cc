@@ -239,14 +239,13 @@ absl::Status RunInput::AddTo(client::BatchWriter& writer, const std::function<bo
     // A range that is there is remembered as such.
     const bool remembers = values != nullptr && (writer.added() == 0 || !source_->range());
     const auto remember = remembers ? Remembering(*source_, *values) : nullptr;
-    absl::Status added = source_->AddTo(writer, interrupted, [&](uint64_t task, auto payload) {
+    return source_->AddTo(writer, interrupted, [&](uint64_t task, auto payload) {
       while (remember && values->full() && !interrupted()) WaitFor(kLookForRoomEvery);
       if (remember) remember(task, payload);
       read = task + 1;
     });
-    if (!added.ok()) return added;
   }
-  return writer.Seal();
+  return absl::OkStatus();
 }
 
 }  // namespace fanmill::cli

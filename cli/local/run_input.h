@@ -39,7 +39,7 @@ class RunInput {
   TaskSource& source() { return *source_; }  // REQUIRES: of one that begins
   // The tasks of a round above the first.
   const std::optional<std::vector<FailedTask>>& again() const { return again_; }
-  // Adds the tasks that are not there yet, and seals the batch. kCancelled once `interrupted`.
+  // Adds the tasks that the batch lacks, but not the seal. Returns kCancelled once `interrupted`.
   // What tasks are made of goes into `values`, unless that is null; how many there are into `read`.
   absl::Status AddTo(client::BatchWriter& writer, const std::function<bool()>& interrupted,
                      TaskValues* values, std::atomic<uint64_t>& read);

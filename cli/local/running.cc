@@ -43,6 +43,8 @@ constexpr Duration kFinalsPatience = Seconds(1);
 constexpr Duration kUnknownPatience = Millis(100);
 // How long a run that was asked to stop may take to write down what it has read.
 constexpr Duration kLastWordsMax = Seconds(2);
+// A stopped run whose tasks have all ended waits this long for the end of its batch.
+constexpr Duration kEndPatience = Seconds(10);
 constexpr size_t kPathShownBytes = 300;
 
 // Better now than once for each task.
@@ -317,6 +319,7 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   Following reader(*std::move(reader_side), batch_, output, Watching(output, input.over()),
                    [this] { events_.Tell(Events::kReadOver); });
   const absl::Status sent = Add(writer->get(), input, adding.interrupted);
+  is_adding_ = false;
   if (sent.ok() || cut_) tally_->OnSealed(read_);
   if (absl::Status told = cut_ ? OnWrongValue(sent) : absl::OkStatus(); !told.ok()) {
     return Complain(told);
@@ -364,6 +367,7 @@ absl::Status Running::Add(client::BatchWriter* writer, RunInput& input,
   if (writer == nullptr) return absl::OkStatus();
   const bool told_of = options_.batch.handler != "noop" || options_.output.any();
   absl::Status sent = input.AddTo(*writer, interrupted, told_of ? &values_ : nullptr, read_);
+  if (sent.ok() && !sealed_) sent = Seal(*writer);
   // What was read from a pipe is nowhere else.
   if (absl::IsCancelled(sent) && stopping_.signal() != 0 && order_.kept.has_value()) {
     last_words_ = After(Now(), kLastWordsMax);
@@ -374,6 +378,22 @@ absl::Status Running::Add(client::BatchWriter* writer, RunInput& input,
   sealed_ = sealed_ || sent.ok();
   cut_ = !sent.ok() && !absl::IsCancelled(sent) && writer->AwaitDurable().ok();
   return sent;
+}
+
+// Tasks start before the seal, so the last one may halt the run first. The batch must still end.
+absl::Status Running::Seal(client::BatchWriter& writer) {
+  absl::Status sealed = writer.Seal();
+  if (!absl::IsCancelled(sealed) || !events_.Happened(Events::kHalted)) return sealed;
+  last_words_ = After(Now(), kLastWordsMax);
+  sealed = writer.Seal();
+  last_words_ = Now();
+  return sealed;
+}
+
+// Returns true if the batch may still end, although its worker has left.
+bool Running::MayEndWithoutWorker() {
+  if (is_adding_ && events_.Happened(Events::kHalted)) return true;
+  return sealed_ && tally_->Facts().done >= read_;
 }
 
 // Said now, for the tasks before it may take hours. Its file has to be mended: from then on it may
@@ -406,6 +426,7 @@ Watch Running::Watching(Output& output, bool over) {
     if (over || (cut_ && tally_->Facts().done >= read_)) return true;
     if (!events_.Happened(Events::kWorkerLeft)) return false;
     left = std::min(left, Now());
+    if (MayEndWithoutWorker()) return Now() - left >= kEndPatience;
     const std::optional<bool> all = tally_->HasReadAllEnds();
     const Duration patience = all.has_value() ? kFinalsPatience : kUnknownPatience;
     return all.value_or(false) || Now() - left >= patience;

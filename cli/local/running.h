@@ -56,6 +56,8 @@ class Running {
                                                                  const RunInput& input);
   absl::Status Add(client::BatchWriter* writer, RunInput& input,
                    const std::function<bool()>& interrupted);
+  absl::Status Seal(client::BatchWriter& writer);
+  bool MayEndWithoutWorker();
   absl::Status OnWrongValue(const absl::Status& why);
   Watch Watching(Output& output, bool over);
   void KeepFailed(const client::Result& result, const Output& output);
@@ -106,6 +108,8 @@ class Running {
   std::atomic<bool> sealed_{false};  // and these are all
   std::atomic<bool> cut_{false};     // what follows them is wrong
   int cut_code_ = kExitUsage;        // with which the run ends then
+  // Add has not returned yet, so `read_` and `sealed_` may still change.
+  std::atomic<bool> is_adding_{true};
   // At the last MarkOutput, by who follows the batch:
   uint64_t marked_size_ = 0;   // of stdout, if it is a file
   uint64_t marked_bytes_ = 0;  // StdoutBytes()

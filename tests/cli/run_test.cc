@@ -106,6 +106,21 @@ TEST_F(Run, BeginsNothingAfterTheFailureAtWhichItHalts) {
   }
 }
 
+// The halt races with the seal of the batch. Many runs at once give both orders.
+TEST_F(Run, EndsItsBatchIfTheLastTaskHaltsIt) {
+  for (int round = 0; round < 5; ++round) {
+    std::vector<RunningCommand> runs;
+    for (int run = 0; run < 12; ++run) {
+      runs.push_back(Start({"-j1", "--halt", "soon,fail=1", "false", ":::", "a"}));
+    }
+    for (RunningCommand& run : runs) {
+      const Finished halted = run.Wait();
+      EXPECT_EQ(halted.exit_code, 3);
+      EXPECT_THAT(halted.err, AllOf(HasSubstr("to run the failed"), Not(HasSubstr("stopped"))));
+    }
+  }
+}
+
 TEST_F(Run, KillsWhatRunsAtTheFirstSuccessWhenToldSo) {
   const Finished run =
       Of({"-j2", "--halt", "now,success=1", "--shell",
