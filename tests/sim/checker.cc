@@ -104,6 +104,11 @@ void Checker::OnDropped(uint32_t batch) {
 
 void Checker::OnStartDurable(uint32_t batch) { started_.insert(batch); }
 
+// R91: Until a task runs, the book may be the only record of a start.
+void Checker::OnBookLost() {
+  for (auto& [plan_index, seen] : seen_) seen.started = seen.started && !seen.starts.empty();
+}
+
 void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
   Seen& seen = seen_[plan_index];
   if (seen.batch.has_value() && *seen.batch != batch) {

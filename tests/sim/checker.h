@@ -35,6 +35,7 @@ class Checker {
 
   // ---- what the controller writes -------------------------------------------------------------
   void OnStartDurable(uint32_t batch);
+  void OnBookLost();
 
   // ---- what the sink does ---------------------------------------------------------------------
   void OnReadToEnd(uint32_t batch);

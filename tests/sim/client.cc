@@ -237,8 +237,8 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
   for (const pb::BatchState& state : reply.states()) {
     if (state.batch() != batch_ || batch_ == 0) continue;
     checker_.OnState(plan_.index, state);
-    started_ = started_ || state.started();
-    // A controller that has lost its book needs the cancel again.
+    // A controller that has lost its book needs the start and the cancel again.
+    started_ = state.started() || (started_ && IsEnd(state.phase()));
     cancelled_ = state.generation() > 0 || (cancelled_ && IsEnd(state.phase()));
     if (plan_.may_be_lost && IsEnd(state.phase())) OnEnded(now);
   }

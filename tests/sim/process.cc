@@ -221,6 +221,7 @@ void Process::Crash(const std::string& why) {
   }
   if (world_.plan.loses_book && setup_.role == pb::CONTROLLER) {
     world_.coverage.Count("fault.book_lost");
+    world_.checker.OnBookLost();
     disk_ = {};
   }
   if (setup_.role == pb::CONTROLLER) WatchBook(durable, disk_.durable());

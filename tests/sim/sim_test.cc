@@ -327,6 +327,21 @@ TEST_F(Checks, FailAStartBeforeSTARTWasDurable) {
   EXPECT_EQ(Failure(), "plan 0: a task ran before START was durable");
 }
 
+TEST_F(Checks, FailAStartThatIsLostWithTheBookOnlyIfATaskRan) {  // R91
+  v1::BatchState started;
+  started.set_started(true);
+  checker_.OnState(0, started);
+  checker_.OnBookLost();
+  checker_.OnState(0, v1::BatchState());
+  EXPECT_EQ(Failure(), "");
+
+  checker_.OnState(0, started);
+  checker_.OnTaskStarts(9, 1, 0, 1);
+  checker_.OnBookLost();
+  checker_.OnState(0, v1::BatchState());
+  EXPECT_EQ(Failure(), "plan 0: a started batch is not any more");
+}
+
 TEST_F(Checks, FailAStartAfterTheReceipt) {
   checker_.OnReceipt(9, 1);
   checker_.OnTaskStarts(9, 1, 0, 1);
