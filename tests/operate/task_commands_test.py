@@ -137,6 +137,21 @@ class TaskCommandsTest(rig.ClusterTest):
         self.kill("ventilator")
         self.assert_refused(5, "ventilator", "results", retry)
 
+    def test_a_retry_keeps_its_numbers_after_a_restart_of_the_controller(self):  # R158
+        script = f"[ $0 = 1 ] && exit; [ -e again ] || exit 1; {WAIT}; echo $0"
+        self.fanmill("submit", "--wait", "--array", "1-3", "sh", "-c", script, code=1)
+        (self.folder / "again").touch()
+        retry = int(self.fanmill("retry", "last").stdout)
+        self.table_with([f"{retry}.2", f"{retry}.3"])
+        # The book does not record that the batch is a retry; only the ventilator knows that.
+        self.kill("ventilator")
+        self.restart("controller")
+        self.assert_refused(5, "cannot read the task numbers", "cancel", f"{retry}.2")
+        self.start_server("ventilator")
+        self.until(lambda: self.fanmill("cancel", f"{retry}.2", code=None).returncode == 0)
+        self.go()
+        self.assertEqual(self.fanmill("results", retry, code=1).stdout, "3\n")
+
 
 if __name__ == "__main__":
     unittest.main()
