@@ -218,8 +218,8 @@ check "and is named" says 'no-key: it does not accept a login without a password
 check "nor is one with an unknown key" code_of 6 fanmill add new-key
 check "which is named too" says 'new-key: its host key is not known here'
 
-# h2 is switched off and on again.
-inside 2 | xargs kill -9
+# h2 is switched off and on again. A process may end or start between the listing and the kill.
+while [ -n "$(inside 2)" ]; do inside 2 | xargs -r kill -9 2>/dev/null || :; done
 rm "$work/sshd2.pid"
 start_sshd 2
 await_sshd 2
