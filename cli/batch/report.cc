@@ -8,6 +8,7 @@
 #include "cli/output/text_file.h"
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"
+#include "lib/client/outage.h"
 #include "lib/flags/checks.h"
 #include "lib/report/timing_report.h"
 
@@ -44,6 +45,8 @@ int Report(const ClusterOptions& options, const std::string& name, bool json,
     if (waits) SayWaiting(batch, WaitingInFleet(options.controller, status->progress));
   }
   if (!html.empty()) return WritePage(**cluster, batch, html);
+  // The report is of use without the advice, so a silent sink or ventilator delays it only briefly.
+  (*cluster)->SetPatience(client::kRetryPatience);
   const TimingReport timing = AdvisedReport(**cluster, *report);
   return PrintOut(json ? ToJson(timing) : ToText(timing));
 }

@@ -83,17 +83,22 @@ Html EstimateRow(const BatchView& batch, const Html& text, const Estimate& estim
       Span(estimate.seconds), std::min(100.0, 100 * estimate.seconds / batch.elapsed_s));
 }
 
-Html HowToStartLongestFirst(const std::optional<OrderAdvice>& advice) {
+Html HowToStartLongestFirst(const BatchView& batch) {
+  const std::optional<OrderAdvice> advice = AdviseOrder(batch);
   if (!advice.has_value()) return {};
   const auto code = [](const std::string& option) {
     return Fill("<code>{}</code>", UserText(option, kOptionBytesMax));
   };
+  const char* const instead = batch.timing.expected_us.has_value()
+                                  ? " in place of the old <code>--expect</code> option"
+                                  : "";
   if (advice->first_option.empty()) {
-    return Fill("<p>To start the longest tasks first next time, add {}.</p>", code(advice->option));
+    return Fill("<p>To start the longest tasks first next time, add {}{}.</p>",
+                code(advice->option), instead);
   }
   return Fill(
-      "<p>To start the longest tasks first, run the tasks once with {}. After that, add {}.</p>",
-      code(advice->first_option), code(advice->option));
+      "<p>To start the longest tasks first, run the tasks once with {}. After that, add {}{}.</p>",
+      code(advice->first_option), code(advice->option), instead);
 }
 
 }  // namespace
@@ -133,7 +138,7 @@ Section ReplaySection(const BatchView& batch) {
       "<div class=ideas>{}{}</div>{}{}<p class=cap>These estimates assume that each "
       "task takes as long as it did.{}</p>",
       EstimateRow(batch, "The replay without a change", as_it_was), rows,
-      HowToStartLongestFirst(AdviseOrder(batch)),
+      HowToStartLongestFirst(batch),
       useless.empty() ? ""
                       : Fill("<p class=cap>Almost nothing would have changed {}.</p>", useless),
       Uncertainty(batch));

@@ -107,7 +107,7 @@ TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& repo
       timing.memory->largest_number = TaskNumbers(spec->numbers()).NumberOf(task);
     }
   }
-  if (!page::MayAdviseOrder(timing)) return timing;
+  if (report.summary().cancelled() || !page::MayAdviseOrder(timing)) return timing;
   absl::StatusOr<v1::BatchDetails> details =
       client::ReadDetails(cluster, report.batch(), v1::DetailsRequest::ALL);
   if (!details.ok()) return timing;

@@ -123,7 +123,8 @@ struct BatchProgress {
   std::string waiting;  // why the batch makes no progress, such as a pause; empty if it does
 };
 
-// The timing report, as `fanmill report` prints it.
+// The timing report of `fanmill report`. It lacks the advice on the order of the tasks, and for a
+// batch of `fanmill retry` the number of the task with the largest memory.
 struct BatchReport {
   bool complete = false;  // false: the batch still runs, or the times of a worker are missing
   std::string text;

@@ -124,10 +124,14 @@ std::string AdviceLines(const TimingReport& report) {
   std::string text =
       absl::StrCat("\nWith the longest tasks first, it would\nhave taken ",
                    LongTime(advice.elapsed_us), " instead of ", LongTime(report.elapsed_us), ".\n");
-  if (advice.first_option.empty())
-    return absl::StrCat(text, "Next time, add: ", advice.option, "\n");
-  return absl::StrCat(text, "Run it once with: ", advice.first_option,
-                      "\nAfter that, add: ", advice.option, "\n");
+  if (advice.first_option.empty()) {
+    absl::StrAppend(&text, "Next time, add: ", advice.option, "\n");
+  } else {
+    absl::StrAppend(&text, "Run it once with: ", advice.first_option,
+                    "\nAfter that, add: ", advice.option, "\n");
+  }
+  if (report.expected_us.has_value()) text += "Remove the old --expect option then.\n";
+  return text;
 }
 
 }  // namespace fanmill

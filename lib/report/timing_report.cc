@@ -33,7 +33,7 @@ struct Sources {
   uint64_t failed_us = 0;  // attempts that failed and were repeated, likewise
 };
 
-void AddAccount(const pb::WorkerReport& worker, Sources& sources) {
+void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources) {
   const pb::SlotAccount& account = worker.account();
   sources.name = worker.name();
   sources.slots = std::max(sources.slots, account.slots());
@@ -43,7 +43,8 @@ void AddAccount(const pb::WorkerReport& worker, Sources& sources) {
   Lost(sources.accounted_us, Cause::kStopped) += account.stopped_us();
   Lost(sources.accounted_us, Cause::kStarting) += account.starting_us();
   const uint64_t paused_us = std::min(account.paused_us(), account.waiting_us());  // R155
-  Lost(sources.accounted_us, Cause::kPaused) += paused_us;
+  // R156: A worker takes a halt for a pause, but no further task is to come.
+  Lost(sources.accounted_us, is_halted ? Cause::kTail : Cause::kPaused) += paused_us;
   Lost(sources.accounted_us, Cause::kWaiting) += account.waiting_us() - paused_us;
   Lost(sources.accounted_us, Cause::kBackingOff) += account.backing_off_us();
   Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us();
@@ -56,7 +57,7 @@ void AddAccount(const pb::WorkerReport& worker, Sources& sources) {
 std::map<uint32_t, Sources> Gather(const pb::BatchReport& report) {
   std::map<uint32_t, Sources> by_number;
   for (const pb::WorkerReport& worker : report.workers()) {
-    AddAccount(worker, by_number[worker.number()]);
+    AddAccount(worker, report.has_halted(), by_number[worker.number()]);
   }
   for (const pb::WorkerTasks& tasks : report.summary().workers()) {
     Sources& sources = by_number[tasks.number()];

@@ -61,6 +61,8 @@ TEST(OrderAdvice, IsSilentIfTheCostsWereRightApartFromAFactor) {
   EXPECT_EQ(OptionOf(MakeBatch(plan)), "");
   plan.cost_us = [](uint64_t) { return 100'000; };
   EXPECT_EQ(OptionOf(MakeBatch(plan)), "--expect-from 3");
+  EXPECT_NE(ReportPage(MakeBatch(plan)).find("in place of the old <code>--expect</code>"),
+            std::string::npos);
 }
 
 TEST(OrderAdvice, IsSilentIfEqualTasksLeaveATail) {

@@ -135,6 +135,18 @@ TEST(Lost, APauseIsTakenOutOfTheWaitingTime) {  // R155
   EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kPaused), 500'000u);
 }
 
+TEST(Lost, TheIdleTimeAfterAHaltIsTailAndNoPause) {  // R156
+  Schedule schedule;
+  const uint64_t tail_us = Lost(MakeTimingReport(schedule.report), Cause::kTail);
+  schedule.account(0).set_waiting_us(400'000);
+  schedule.account(0).set_paused_us(400'000);
+  schedule.report.mutable_halted()->set_why("1 task failed");
+  const TimingReport timing = MakeTimingReport(schedule.report);
+  ExpectAddsUp(timing);
+  EXPECT_EQ(Lost(timing, Cause::kPaused), 0u);
+  EXPECT_EQ(Lost(timing, Cause::kTail), tail_us + 400'000);
+}
+
 TEST(Durability, IsToldToProgramsAlwaysAndToPeopleWhenACrashWouldLoseSomething) {
   Schedule schedule;
   const auto text_and_json = [&](pb::Durability durability) {

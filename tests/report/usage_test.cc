@@ -87,6 +87,14 @@ TEST(Usage, FitsFortyColumnsInARunWithTheAdvice) {
   for (std::string line; std::getline(lines, line);) EXPECT_LE(line.size(), 40u) << line;
 }
 
+TEST(Usage, AdvisesToRemoveDeclaredCostsWhichExpectFromExcludes) {
+  TimingReport timing = MakeTimingReport(MeasuredBatch());
+  timing.advice = OrderAdvice{660'000'000, "--expect-from 3", ""};
+  EXPECT_THAT(ToText(timing), Not(HasSubstr("Remove")));
+  timing.expected_us = 1'000'000;
+  EXPECT_THAT(ToText(timing), HasSubstr("add: --expect-from 3\nRemove the old --expect option"));
+}
+
 TEST(Text, EscapesTheOwnerAndTheReasonOfAHalt) {  // R156
   pb::BatchReport report;
   report.set_owner("alice\x1b");
