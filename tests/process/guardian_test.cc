@@ -69,6 +69,7 @@ class GuardianTest : public testing::Test {
     guardian_ = fork();
     if (guardian_ != 0) return;
     setpgid(0, 0);
+    if (before_guard_) before_guard_();
     const auto marked_main = [&](int signals_fd) {
       seen_->inner = getppid();
       seen_->child = getpid();
@@ -110,6 +111,7 @@ class GuardianTest : public testing::Test {
 
   Mark mark_;
   GuardianHooks hooks_;
+  std::function<void()> before_guard_;  // runs in the process that becomes the outer guardian
   Seen* seen_;
   pid_t guardian_ = INT32_MAX;
 };
@@ -149,6 +151,47 @@ TEST_F(GuardianTest, AnOrderlyEndLeavesNoDescendant) {
   EXPECT_EQ(GuardianCode(), 0);
   EXPECT_TRUE(mark_.Bearers().empty());
   EXPECT_EQ(seen_->deaths, 0);
+}
+
+// A shell leaves such children behind when it runs `fanmill run > >(gzip)`.
+class InheritingGuardianTest : public GuardianTest {
+ protected:
+  InheritingGuardianTest() {
+    before_guard_ = [this] {
+      if (fork() == 0) {
+        const std::string entry = inherited_.entry();
+        const char* const environment[] = {entry.c_str(), nullptr};
+        execle("/bin/sh", "sh", "-c", "sleep 1000; :", nullptr, environment);
+        _exit(1);
+      }
+      WaitUntil([this] { return inherited_.Bearers().size() == 2; });
+    };
+  }
+  ~InheritingGuardianTest() override {
+    for (const pid_t pid : inherited_.Bearers()) kill(pid, SIGKILL);
+  }
+
+  Mark inherited_;
+};
+
+TEST_F(InheritingGuardianTest, SparesItsOlderChildrenAtAnOrderlyEnd) {
+  hooks_.on_leftovers = [&](const std::vector<Leftover>&) { ++seen_->left_at_death; };
+  Start([](int) { return 3; });
+  EXPECT_EQ(GuardianCode(), 3);
+  EXPECT_EQ(inherited_.Bearers().size(), 2u);
+  EXPECT_EQ(seen_->left_at_death, 0);
+}
+
+TEST_F(InheritingGuardianTest, SparesItsOlderChildrenButNoTaskIfBothOthersAreKilled) {
+  StartWithTree();
+  kill(child(), SIGSTOP);  // so that it cannot end the tasks itself
+  kill(guardian(), SIGSTOP);
+  kill(inner(), SIGKILL);
+  kill(child(), SIGKILL);
+  kill(guardian(), SIGCONT);
+  EXPECT_EQ(GuardianCode(), 128 + SIGKILL);
+  EXPECT_TRUE(mark_.Bearers().empty());
+  EXPECT_EQ(inherited_.Bearers().size(), 2u);
 }
 
 TEST_F(GuardianTest, TellsWhatItKillsAfterAnOrderlyEndButNotRunningTasks) {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <set>
 #include <string>
 
 #include "lib/core/check.h"
@@ -70,12 +71,19 @@ std::vector<pid_t> Descendants(pid_t root) {
 }
 
 int KillAllDescendants(const std::function<void(pid_t, int)>& reaped,
-                       const std::function<void()>& before) {
+                       const std::function<void()>& before, const std::vector<pid_t>& spared) {
   const auto give_up = Clock::now() + kKillTimeMax;
   for (bool first = true; ReapDead(reaped); first = false) {  // without any, /proc need not be read
     if (first && before) before();
-    WalkKin(getpid(), KillKin);
-    if (Clock::now() > give_up) return static_cast<int>(Descendants(getpid()).size());
+    std::set<pid_t> others(spared.begin(), spared.end());
+    int killed = 0;
+    WalkKin(getpid(), [&](const Kin& kin) {
+      if (others.contains(kin.parent)) others.insert(kin.pid);
+      if (others.contains(kin.pid)) return;
+      ++killed;
+      KillKin(kin);
+    });
+    if ((killed == 0 && !spared.empty()) || Clock::now() > give_up) return killed;
     WaitAMillisecond();
   }
   return 0;

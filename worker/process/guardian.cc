@@ -60,6 +60,8 @@ struct Guarded {
   std::atomic<bool>& reported;         // the working child has told of a guardian's death
   std::atomic<pid_t>& working_child;   // 0: there is none yet
   std::atomic<uint64_t>& child_began;  // its ProcessStat::began, set first
+  // These descendants are older than the guardians, such as the gzip of `fanmill run > >(gzip)`.
+  std::vector<pid_t> inherited;
 };
 
 // It tells of that itself: a guardian that is left may be killed before it comes to it.
@@ -241,12 +243,13 @@ Died AwaitDeath(int changes, const SignalSource& signals, const Below& child,
   }
 }
 
-Death ReapAll(pid_t child, const std::function<void()>& before_kill) {
+Death ReapAll(pid_t child, const std::vector<pid_t>& spared,
+              const std::function<void()>& before_kill) {
   Death death;
   const auto on_reaped = [&](pid_t pid, int status) {
     if (pid == child) death.status = status;
   };
-  death.left_over = KillAllDescendants(on_reaped, before_kill);
+  death.left_over = KillAllDescendants(on_reaped, before_kill, spared);
   if (death.left_over > 0) {
     std::fprintf(
         stderr,
@@ -280,6 +283,10 @@ void AwaitOwnEnd(const Guarded& guarded, int changes) {
   }
 }
 
+int ExitCodeOf(int status) {
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
 int BeGuardian(const Below& child, const Guarded& guarded, const SignalSource& signals,
                PauseRelay pauses, const std::atomic<bool>& returned) {
   const FileDescriptor changes =
@@ -287,16 +294,21 @@ int BeGuardian(const Below& child, const Guarded& guarded, const SignalSource& s
   const Died died = AwaitDeath(changes.get(), signals, child, guarded.hooks, pauses);
   close(child.words);  // whoever is below sees it
   const bool orderly = died == Died::kChild && returned.load();
+  const bool is_outer = signals.is_kernel;
+  if (orderly && is_outer) {  // The inner guardian has ended all processes of the tasks.
+    int status = 0;
+    waitpid(child.pid, &status, 0);
+    return ExitCodeOf(status);
+  }
   if (!orderly) AwaitOwnEnd(guarded, changes.get());
-  const Death death = ReapAll(child.pid, [&] {
+  const Death death = ReapAll(child.pid, is_outer ? guarded.inherited : std::vector<pid_t>(), [&] {
     if (!orderly || !guarded.hooks.on_leftovers) return;
     const std::vector<Leftover> leftovers = FindLeftovers();
     if (!leftovers.empty()) guarded.hooks.on_leftovers(leftovers);
   });
   const bool untold = !returned.load() && !guarded.reported.load();
   if (untold && guarded.hooks.on_child_death) guarded.hooks.on_child_death(death);
-  if (died == Died::kGuardianAbove) return kGuardianDiedCode;
-  return WIFEXITED(death.status) ? WEXITSTATUS(death.status) : 128 + WTERMSIG(death.status);
+  return died == Died::kGuardianAbove ? kGuardianDiedCode : ExitCodeOf(death.status);
 }
 
 // Of this process, in memory shared with the guardian above it: it ended in order.
@@ -350,7 +362,8 @@ int RunGuarded(const std::function<int(int)>& child_main, const GuardianHooks& h
   const sigset_t stop = BlockStopSignals({SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
   const int signal_fd = signalfd(-1, &stop, SFD_CLOEXEC | SFD_NONBLOCK);
   FANMILL_CHECK(signal_fd >= 0);
-  const Guarded guarded{hooks, MakeShared<bool>(), MakeShared<pid_t>(), MakeShared<uint64_t>()};
+  const Guarded guarded{hooks, MakeShared<bool>(), MakeShared<pid_t>(), MakeShared<uint64_t>(),
+                        HasChildren() ? Descendants(getpid()) : std::vector<pid_t>()};
   const auto work = [&](Above guardian) { return BeWorkingChild(child_main, guarded, guardian); };
   const auto guard_work = [&](Above guardian) {
     return Guard(work, guarded, {guardian.words, false}, guardian.still);

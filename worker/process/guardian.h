@@ -57,7 +57,7 @@ struct GuardianHooks {
 // with TakeSignals. When the guardians die, the child's descendants are killed and it ends by
 // itself, whatever its loop is doing, without child_main being told.
 // Returns only in the outer guardian, when no descendant is left: the working child's exit code,
-// or 128 + N when signal N ended it.
+// or 128 + N when signal N ended it. Children that the caller already had keep running.
 int RunGuarded(const std::function<int(int signals_fd)>& child_main, const GuardianHooks& hooks);
 
 // For whoever called RunGuarded, after it: the first signal by which this process was asked to
