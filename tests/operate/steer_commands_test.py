@@ -106,6 +106,17 @@ class SteerCommandsTest(rig.ClusterTest):
         results = self.objects("results", other, "-k", "--json", code=1)
         self.assertEqual([task["status"] for task in results], ["ok", "cancelled", "ok"])
 
+    def test_last_and_ranges_are_refused_while_the_list_of_batches_is_incomplete(self):
+        self.fanmill("submit", "--wait", "--array", "1-1", "true")
+        newest = self.hold()
+        self.kill("ventilator")
+        self.restart("controller")
+        self.until(lambda: "incomplete" in self.fanmill("status", "last", code=5).stderr)
+        self.assert_refused(5, "incomplete", "cancel", "1-9")
+        self.start_server("ventilator")
+        listed = self.until(lambda: self.objects("status", "last", "--json", code=None))
+        self.assertEqual(listed[0]["batch"], newest)
+
     def test_a_range_skips_the_batches_to_which_it_does_not_apply(self):
         ended = self.submit("--array", "1-1", "echo")
         self.fanmill("wait", ended)
