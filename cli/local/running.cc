@@ -384,7 +384,7 @@ absl::Status Running::Add(client::BatchWriter* writer, RunInput& input,
 absl::Status Running::Seal(client::BatchWriter& writer) {
   absl::Status sealed = writer.Seal();
   if (!absl::IsCancelled(sealed) || !events_.Happened(Events::kHalted)) return sealed;
-  last_words_ = After(Now(), kLastWordsMax);
+  last_words_ = After(Now(), tally_->Ended() >= writer.added() ? kEndPatience : kLastWordsMax);
   sealed = writer.Seal();
   last_words_ = Now();
   return sealed;
@@ -393,7 +393,7 @@ absl::Status Running::Seal(client::BatchWriter& writer) {
 // Returns true if the batch may still end, although its worker has left.
 bool Running::MayEndWithoutWorker() {
   if (is_adding_ && events_.Happened(Events::kHalted)) return true;
-  return sealed_ && tally_->Facts().done >= read_;
+  return sealed_ && tally_->Ended() >= read_;
 }
 
 // Said now, for the tasks before it may take hours. Its file has to be mended: from then on it may

@@ -18,14 +18,9 @@
 namespace fanmill::cli {
 namespace {
 
-void SayStopped(uint64_t ended, uint64_t read) {
+void SayStopped(uint64_t ended, uint64_t read, bool is_all_read) {
   Say(absl::StrCat("stopped: ", CountText(ended, "task"), " done, ", read - std::min(ended, read),
-                   " left to run"));
-}
-
-std::string HaltedText(const pb::BatchReport& report, bool on_ok) {
-  return on_ok ? CountText(report.summary().ok(), "task") + " succeeded"
-               : CountText(report.summary().failed(), "task") + " failed";
+                   " left to run", is_all_read ? "" : "; the input was not read to its end"));
 }
 
 }  // namespace
@@ -38,7 +33,7 @@ int Running::End(const Course& course, client::Cluster& control, Output& output)
     return Complain(followed.status());
   }
   if (followed->reader_gone) {
-    if (course.signal != 0) SayStopped(tally_->Facts().done, read_);
+    if (course.signal != 0) SayStopped(tally_->Facts().done, read_, sealed_);
     return kGoneCode;
   }
   const bool may_go_on = order_.kept.has_value() && !HasWhatItWants();
@@ -111,7 +106,7 @@ int Running::Conclude(const Course& course) {
                      " are lost: data on the disk is damaged. Run these tasks again")));
   }
   if (!followed.ended && read_ > 0 && (!HasWhatItWants() || CanRedraw())) {
-    SayStopped(facts.done, read_);
+    SayStopped(facts.done, read_, sealed_);
   } else if (course.summary && failed == 0 && followed.ended) {
     Say(absl::StrCat(CountText(end.ok, "task"), " in ", ClockText(facts.elapsed)));
   }
@@ -139,7 +134,7 @@ int Running::Report(client::Cluster& control, bool ended, bool over) {
   facts.stopped = !ended;
   facts.resumed = resumed_;
   facts.is_local = true;
-  if (events_.Happened(Events::kHalted)) facts.halted = HaltedText(*report, tally_->halts_on_ok());
+  facts.halted = tally_->WhyHalted();
   facts.joblog = options_.output.joblog;
   absl::StatusOr<std::string> said;
   if (options_.report == "html") {

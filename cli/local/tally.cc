@@ -33,6 +33,16 @@ std::optional<bool> Tally::HasReadAllEnds() {
   return some_failed_ ? std::nullopt : std::optional(true);
 }
 
+uint64_t Tally::Ended() {
+  const std::lock_guard lock(mutex_);
+  return facts_.done + unread_;
+}
+
+std::string Tally::WhyHalted() {
+  const std::lock_guard lock(mutex_);
+  return halt_.Why();
+}
+
 void Tally::OnResult(const client::Result& result) {
   if (result.part) return;
   Count(result);

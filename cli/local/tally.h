@@ -39,6 +39,10 @@ class Tally {
   // Whether the results of all tasks that ended were read. Nothing: it is not known, for some have
   // failed, and may be tried again.
   std::optional<bool> HasReadAllEnds();
+  // Returns the number of tasks that are known to have ended, whether or not their results are
+  // read.
+  uint64_t Ended();
+  std::string WhyHalted();
   // That it has begun to halt, and why, once. Not by OnEnd: whoever starts tasks must not wait for
   // who reads stderr.
   void SayHalt();
