@@ -300,7 +300,9 @@ class Execution {
     if (absl::IsFailedPrecondition(reply.status())) return;  // the task has ended by itself
     if (reply.ok() && reply->done()) {
       Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch_));
-    } else if (!cluster_->ShutdownHeard()) {
+    } else if (cluster_->ShutdownHeard()) {
+      Say("the command may not have been cancelled, and then runs when the cluster starts again");
+    } else {
       Say(absl::StrCat("the command may still be running; to stop it: fanmill cancel ", batch_));
     }
   }

@@ -182,8 +182,8 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
 int ConcludeHalt(uint32_t batch, const pb::Halted& halted, const client::BatchEnd& end) {
   if (!halted.on_ok() || CanRedraw()) {
     Say(absl::StrCat("batch ", batch, " was stopped by --halt, because ",
-                     Printable(halted.why(), kHaltReasonBytesMax), ": ", CountText(end.ok, "task"),
-                     " done, ", end.cancelled_tasks, " not done"));
+                     Printable(halted.why(), kHaltReasonBytesMax), ": ", end.ok, " ok, ",
+                     end.failed, " failed, ", end.cancelled_tasks, " not done"));
   }
   return halted.on_ok() ? kExitOk : kExitCancelled;
 }
