@@ -104,9 +104,12 @@ void Checker::OnDropped(uint32_t batch) {
 
 void Checker::OnStartDurable(uint32_t batch) { started_.insert(batch); }
 
-// R91: Until a task runs, the book may be the only record of a start.
+// R91: Until a task runs, the book may be the only record of a start. The new controller does not
+// start a batch that it cancels.
 void Checker::OnBookLost() {
-  for (auto& [plan_index, seen] : seen_) seen.started = seen.started && !seen.starts.empty();
+  for (auto& [plan_index, seen] : seen_) {
+    if (seen.starts.empty() || seen.cancel_asked) seen.started = false;
+  }
 }
 
 void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
