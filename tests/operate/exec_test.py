@@ -83,7 +83,9 @@ class ExecTest(rig.ClusterTest):
             command.send_signal(number)
             self.assertEqual(command.wait(rig.PATIENCE_S), code)
             self.assertRaises(ProcessLookupError, os.kill, task, 0)
-        self.assertEqual((self.folder / "exec.log").read_text(), "")
+        lines = (self.folder / "exec.log").read_text().splitlines()
+        # Only a stop that takes more than a second prints this notice.
+        self.assertEqual([line for line in lines if "waiting for the command" not in line], [])
 
     def test_a_cancel_by_the_link_ends_the_command_after_its_task(self):
         command, task = self.start_slow_command()

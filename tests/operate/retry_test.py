@@ -111,7 +111,7 @@ class RetryTest(rig.ClusterTest):
         self.until((self.folder / "began").exists)
         self.start("cancel", "fanmill", "cancel", "1")
         self.until((self.folder / "term").exists)
-        self.assertEqual(self.objects("ps", "1.1", "--json")[0]["state"], "stopping")
+        self.until(lambda: '"stopping"' in self.fanmill("ps", "1.1", "--json", code=None).stdout)
         retry = self.start("retry", "fanmill", "retry", "--wait", "--cancelled", "1")
         self.until(lambda: "to confirm" in (self.folder / "retry.log").read_text())
         (self.folder / "go").touch()

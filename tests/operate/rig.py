@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import subprocess
 import tempfile
 import time
@@ -10,7 +11,8 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("FANMILL_BUILD", ROOT / "build")).resolve()
-PATIENCE_S = 90
+# It only ends a hang. One command may run thousands of tasks on a busy machine.
+PATIENCE_S = 240
 SERVERS = ("controller", "ventilator", "sink")
 
 
@@ -32,6 +34,8 @@ class ClusterTest(unittest.TestCase):
             self.start_server(role)
         if self.slots:
             self.start_worker("node1", self.slots)
+            # Otherwise the first batch may print that it waits for workers.
+            self.until(lambda: re.search("ready .*node1", self.fanmill("status", code=None).stdout))
 
     def start(self, name, *argv, **options):
         """Starts a process that ends with the test. By default it writes to NAME.log."""

@@ -69,7 +69,7 @@ TEST_F(ClearSlotTest, GivesBackQueuedTasksWhileTheRunningOneGoesOn) {  // R154, 
 }
 
 TEST_F(ClearSlotTest, SendsOneTermAndDiscardsTheOutput) {  // R154
-  Run(0, {std::string("trap 'echo >> terms' TERM; echo out; ") + kWaits}, mark_);
+  Run(0, {std::string("trap 'echo >> terms' TERM; echo out; ") + kWaits + "; exit 0"}, mark_);
   ASSERT_TRUE(Appears("waits"));
   rig_.Clear(0, {0});
   ASSERT_TRUE(Appears("terms"));
