@@ -116,13 +116,13 @@ class ListedBatches {
     if (is_read_) return absl::OkStatus();
     // A restarted controller lacks batches and owners until the ventilator has reported them. It
     // denies that a batch exists only after that report.
-    const absl::Status unused = cluster_.Status(UINT32_MAX).status();
-    if (absl::IsFailedPrecondition(unused)) {
+    absl::Status probe = cluster_.Status(UINT32_MAX).status();
+    if (absl::IsFailedPrecondition(probe)) {
       return absl::FailedPreconditionError(
           "the list of batches is incomplete, because no ventilator has reported yet; try again "
           "when one runs, or name the batch by its number");
     }
-    if (!unused.ok() && !absl::IsNotFound(unused)) return unused;
+    if (!probe.ok() && !absl::IsNotFound(probe)) return probe;
     const absl::StatusOr<pb::CommandReply> reply = cluster_.Status();
     if (!reply.ok()) return reply.status();
     for (client::BatchStatus& batch : client::BatchesOf(*reply)) {
