@@ -49,7 +49,7 @@ class SubmitTest(rig.ClusterTest):
         self.fanmill("retry", "--wait", "--halt=now,success=1", "1.1,3")
 
     def test_a_batch_halts_while_its_tasks_are_being_sent(self):  # R156
-        for words, code, text in ((["--wait", "--halt=now,fail=1", "false"], 3, "1 task failed"),
+        for words, code, text in ((["--wait", "--halt=now,fail=1", "false"], 3, "by --halt"),
                                   (["--wait", "--halt=soon,success=1", "true"], 0, ""),
                                   (["--halt=soon,fail=1", "false"], 0, "halted before all")):
             endless = self.start("yes", "yes", stdout=subprocess.PIPE)
