@@ -59,6 +59,15 @@ bool RemoveUnlessHeld(const std::string& path) {
   return !error;
 }
 
+// A new run writes its pid only when it holds the lock, so a lock file without one proves nothing.
+// The pid is read twice, because a run may end meanwhile and a new one take its number.
+bool DiedBeforeItBegan(const std::string& path) {
+  std::error_code error;
+  if (fs::exists(path + "/" + kRunFactsFile, error)) return false;
+  const pid_t holder = HolderOf(path);
+  return holder > 0 && !StateDirectory::IsHeld(path) && HolderOf(path) == holder;
+}
+
 bool IsOld(const std::string& path) {
   std::error_code error;
   const fs::file_time_type changed = fs::last_write_time(path, error);
@@ -195,11 +204,7 @@ void KeptRun::Prune(const std::string& state) {
   std::vector<uint64_t> numbers = Numbers(state);
   std::erase_if(numbers, [&state](uint64_t number) {
     const std::string path = PathOf(state, number);
-    std::error_code error;
-    // One that is just being made has no lock yet.
-    const bool never_began =
-        !fs::exists(path + "/" + kRunFactsFile, error) && fs::exists(path + "/lock", error);
-    return never_began && RemoveUnlessHeld(path);
+    return DiedBeforeItBegan(path) && RemoveUnlessHeld(path);
   });
   size_t left = numbers.size();
   for (const uint64_t number : numbers) {

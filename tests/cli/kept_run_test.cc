@@ -259,5 +259,18 @@ TEST(KeptRun, StaysAsLongAsItIsHeldOrAmongTheNewest) {
   EXPECT_EQ(numbers[1], kKeptRunsMax + 2 - kKeptRunsMin + 2);
 }
 
+TEST(KeptRun, IsNotPrunedBetweenTheCreationOfItsLockFileAndTheLock) {
+  const TempDir directory;
+  const std::string path = KeptRun::PathOf(directory / "", 1);
+  std::filesystem::create_directories(path);
+  std::ofstream(path + "/lock").close();
+  KeptRun::Prune(directory / "");
+  EXPECT_TRUE(std::filesystem::exists(path));
+
+  ASSERT_TRUE(StateDirectory::Open(path).ok());  // It takes the lock, and releases it again.
+  KeptRun::Prune(directory / "");
+  EXPECT_FALSE(std::filesystem::exists(path));
+}
+
 }  // namespace
 }  // namespace fanmill::cli
