@@ -31,9 +31,9 @@ std::vector<pid_t> Descendants(pid_t root);
 
 // SIGKILLs all descendants and reaps them until none is left. `reaped` hears the wait status of
 // each direct child. `before` is called before the first kill, if any child is left. Returns how
-// many were left after kKillTimeMax: 0 but for the unkillable. Steals the exit statuses of children
-// from everybody else in the process: for the end only. The processes in `spared` and their
-// descendants keep running.
+// many were left after kKillTimeMax: 0 but for the unkillable. It takes the exit status of every
+// child, so call it only when the process ends. It does not kill the processes in `spared`, or
+// their descendants.
 int KillAllDescendants(const std::function<void(pid_t, int status)>& reaped = {},
                        const std::function<void()>& before = {},
                        const std::vector<pid_t>& spared = {});
