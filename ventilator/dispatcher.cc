@@ -175,7 +175,7 @@ void Dispatcher::ForgetOldest(Outbox& outbox) {
       continue;
     }
     intake_.SettleBatch(*it->second, outbox);
-    it = mill_.batches.erase(it);
+    mill_.Erase((it++)->first);
     --closed;
   }
 }

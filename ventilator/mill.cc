@@ -24,6 +24,18 @@ std::string Mill::DiskFullText() const {
          (options.folder.empty() ? "there" : "in " + Printable(options.folder, kFolderShownMax));
 }
 
+void Mill::Add(uint32_t batch, const pb::OpenBatch& open, Instant now) {
+  batches[batch] = std::make_unique<Batch>(batch, open, options, now, ready_hosts);
+  Activate(*batches[batch]);
+}
+
+void Mill::Erase(uint32_t batch) {
+  active.erase(batch);
+  batches.erase(batch);
+}
+
+void Mill::Activate(Batch& batch) { active[batch.id] = &batch; }
+
 bool Mill::IsLeaving(uint32_t worker) const {
   if (IsShuttingDown()) return true;
   for (const pb::WorkerWish& wish : member.state().workers()) {

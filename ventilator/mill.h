@@ -26,6 +26,9 @@ struct Mill {
   Member member;
   ReadyHosts ready_hosts;  // the batches look at it
   std::map<uint32_t, std::unique_ptr<Batch>> batches;
+  // The batches that may change by themselves: all but those that are sealed and wait for their
+  // start, and those that are settled. Code that runs for each message loops only over these. R172
+  std::map<uint32_t, Batch*> active;
   std::map<std::string, uint64_t> counters;
   std::vector<std::string> notices;
 
@@ -43,6 +46,10 @@ struct Mill {
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;
 
+  void Add(uint32_t batch, const pb::OpenBatch& open, Instant now);
+  void Erase(uint32_t batch);
+  // Call this before a change to a batch that may not be active.
+  void Activate(Batch& batch);
   Batch* Find(uint32_t batch) {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();

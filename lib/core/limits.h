@@ -12,7 +12,8 @@ inline constexpr uint32_t kProtocolVersion = 1;
 
 // A revision names additions to the protocol that an older process would ignore. R153
 inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
-inline constexpr uint32_t kRevision = kRevisionSteering;
+inline constexpr uint32_t kRevisionSharing = 2;   // R162 to R174
+inline constexpr uint32_t kRevision = kRevisionSharing;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
@@ -54,6 +55,21 @@ inline constexpr uint32_t kSignalNumberMax = 64;
 inline constexpr size_t kSpecBytesMax = 1 << 20;
 inline constexpr int kNamesPerSpecMax = 4096;
 inline constexpr uint32_t kTimeoutPercentMax = 1'000'000;
+
+// Needs, offers and order.
+inline constexpr uint64_t kMemoryBytesMax = uint64_t{1} << 50;
+inline constexpr size_t kResourcesMax = 16;  // kinds of items, of a worker or a task
+inline constexpr uint32_t kItemsMax = 4096;  // of one kind
+inline constexpr size_t kResourceNameBytesMax = 32;
+inline constexpr size_t kItemBytesMax = 64;
+inline constexpr size_t kTagsMax = 256;             // of a worker, or in all of --on and --not-on
+inline constexpr size_t kTagsBytesMax = 4096;       // likewise, in sum
+inline constexpr int32_t kPriorityMax = 1'000'000;  // and its negative
+inline constexpr size_t kEarlierBatchesMax = 1024;  // in all of an Order
+
+// Unfinished batches.
+inline constexpr uint32_t kBatchesPerOwnerMax = 10'000;
+inline constexpr uint32_t kBatchesMax = 20'000;
 
 // A BatchProgress, or a SlotAccount, with what later versions may add: the controller keeps them.
 inline constexpr size_t kProgressBytesMax = 16 << 10;

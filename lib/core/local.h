@@ -4,6 +4,7 @@
 #define FANMILL_LIB_CORE_LOCAL_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -163,6 +164,15 @@ struct TaskToRun {
   std::string_view payload;
   uint64_t number = task + 1;  // as users see it. R158
 };
+// The resources that the tasks in a slot hold. R165
+struct Grant {
+  uint32_t cpus = 0;
+  uint64_t memory_bytes = 0;  // The executor kills a task that uses more. R166
+  // For each resource, such as "gpu", the names of the items.
+  std::map<std::string, std::vector<std::string>> items;
+
+  bool operator==(const Grant&) const = default;
+};
 // Session -> executor: run these in this slot, one after the other. `owner` keeps payloads alive.
 struct RunTasks {
   uint32_t slot;
@@ -170,6 +180,7 @@ struct RunTasks {
   std::shared_ptr<const pb::Spec> spec;
   std::vector<TaskToRun> tasks;
   std::shared_ptr<const void> owner;
+  std::shared_ptr<const Grant> grant = {};  // null: the batch has no needs
 };
 // Large output that waits in the executor's spill; `handle` is good until OutputDone.
 struct SpilledOutput {

@@ -67,6 +67,7 @@ Member::Event Member::OnWelcome(Instant now, const pb::Welcome& welcome, Outbox&
   if (joined_ && welcome.cluster() == identity_.cluster) return Event::kNothing;  // said twice
   joined_ = true;
   refusals_ = 0;
+  controller_revision_ = welcome.revision();
   identity_.cluster = welcome.cluster();
   if (welcome.number() != 0) options_.hello.set_number(welcome.number());  // R15
   BeatEvery(welcome.heartbeat_us());

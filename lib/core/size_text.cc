@@ -1,6 +1,12 @@
 #include "lib/core/size_text.h"
 
+#include <algorithm>
+#include <cmath>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "lib/core/count_text.h"
+#include "lib/core/limits.h"
 
 namespace fanmill {
 
@@ -12,6 +18,28 @@ std::string SizeText(uint64_t bytes) {
   const uint64_t tenths = mib % 1024 * 10 / 1024;
   const std::string whole = std::to_string(mib / 1024);
   return whole + (tenths == 0 ? "" : "." + std::to_string(tenths)) + " GiB";
+}
+
+std::optional<uint64_t> ParseSize(std::string_view text) {
+  const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
+  const std::string unit = absl::AsciiStrToUpper(std::string(text.substr(digits)));
+  const size_t step = unit.empty() ? std::string::npos : std::string_view("KMGT").find(unit[0]);
+  double number = 0;
+  if (step == std::string::npos ||
+      !absl::SimpleAtod(std::string(text.substr(0, digits)), &number)) {
+    return std::nullopt;
+  }
+  if (unit.size() > 1 && unit.substr(1) != "B" && unit.substr(1) != "IB") return std::nullopt;
+  const double kib = std::ldexp(number, 10 * static_cast<int>(step));
+  if (kib < 1 || kib > static_cast<double>(kMemoryBytesMax >> 10)) return std::nullopt;
+  return static_cast<uint64_t>(std::ceil(kib)) << 10;
+}
+
+std::string FormatSize(uint64_t bytes) {
+  uint64_t number = bytes / 1024 + (bytes % 1024 == 0 ? 0 : 1);
+  const char* unit = "KMGT";
+  for (; unit[1] != 0 && number != 0 && number % 1024 == 0; ++unit) number /= 1024;
+  return std::to_string(number) + *unit;
 }
 
 }  // namespace fanmill

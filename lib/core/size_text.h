@@ -3,12 +3,19 @@
 #define FANMILL_LIB_CORE_SIZE_TEXT_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace fanmill {
 
 // Rounded down: "17 bytes", "512 KiB", "1.5 GiB"; tenths from GiB on.
 std::string SizeText(uint64_t bytes);
+// Parses a size with a unit, in steps of 1024: "512M", "1.5G", "8GB", "2TiB". Returns nullopt for
+// a bare number, for less than 1 KiB, and above kMemoryBytesMax.
+std::optional<uint64_t> ParseSize(std::string_view text);
+// Returns the size as an option takes it, with the largest unit that is exact: "8G", "1536M".
+std::string FormatSize(uint64_t bytes);
 
 }  // namespace fanmill
 

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "lib/core/limits.h"
+#include "lib/core/needs.h"
 #include "lib/core/range_set.h"
 #include "lib/core/retry_on.h"
 #include "lib/core/routes.h"
@@ -56,6 +57,15 @@ const char* WhyInvalid(const v1::Endpoints& endpoints) {
   return fine ? nullptr : "endpoint too long";
 }
 
+// A Spec, a BatchProgress and a BatchReport have these fields.
+template <class Batch>
+const char* WhyInvalidTerms(const Batch& batch) {
+  if (batch.priority() < -kPriorityMax || batch.priority() > kPriorityMax)
+    return "invalid priority";
+  const char* why = WhyInvalid(batch.needs());
+  return why != nullptr ? why : WhyInvalid(batch.order());
+}
+
 // Only what would overflow: a spec that asks too much is refused with a sentence, not dropped.
 const char* WhyInvalid(const v1::Spec& spec) {
   const bool fine = spec.timeout_us() <= kDurationMax && spec.grace_us() <= kDurationMax &&
@@ -74,6 +84,7 @@ const char* WhyInvalid(const v1::Spec& spec) {
       (!spec.numbers().step().empty() && spec.numbers().step(0) == 0)) {
     return "invalid task numbers";
   }
+  if (const char* why = WhyInvalidTerms(spec)) return why;
   if (spec.halt().percent() > 100) return "halt percentage too high";
   return spec.timeout_percent() <= kTimeoutPercentMax ? nullptr : "timeout percentage too high";
 }
@@ -106,6 +117,7 @@ const char* WhyInvalid(const v1::BatchProgress& progress) {
   if (progress.batch() == 0) return kNoBatch;
   if (progress.tasks() > kTasksPerBatchMax) return "too many tasks";
   if (progress.start_timeout_us() > kDurationMax) return "duration above 10 years";
+  if (const char* why = WhyInvalidTerms(progress)) return why;
   return progress.ByteSizeLong() > kProgressBytesMax ? kTooMuch : nullptr;
 }
 
@@ -125,6 +137,7 @@ const char* WhyInvalid(const v1::BatchSummary& summary) {
 
 const char* WhyInvalid(const v1::BatchReport& report) {
   if (!v1::BatchPhase_IsValid(report.phase())) return "unknown batch phase";
+  if (const char* why = WhyInvalidTerms(report)) return why;
   return WhyInvalid(report.summary());
 }
 
@@ -138,6 +151,7 @@ const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
   if (hello.slots() > kSlotsPerWorkerMax) return "too many slots";
   if (role == v1::WORKER && hello.slots() == 0) return "worker without slots";
   if (!AreHandlers(hello.handlers())) return "too many handlers, or a handler name too long";
+  if (const char* why = WhyInvalid(hello.offer())) return why;
   return WhyInvalid(hello.endpoints());
 }
 
@@ -152,12 +166,16 @@ const char* WhyInvalid(const v1::Welcome& welcome) {
 
 const char* WhyInvalid(const v1::HeartbeatReply& reply) {
   if (reply.heartbeat_us() > kDurationMax) return "invalid heartbeat interval";
+  if (!RangeSet::IsValid(reply.missing(), kNumberLimit)) return "invalid batch ranges";
   return WhyInvalid(reply.state());
 }
 
 const char* WhyInvalid(const v1::Heartbeat& heartbeat, v1::Role role) {
   if (role == v1::GUARDIAN && !heartbeat.leaving()) return "guardian heartbeat without a death";
-  if (heartbeat.running() > kSlotsPerWorkerMax) return "too many running tasks";
+  if (heartbeat.running() > kSlotsPerWorkerMax || heartbeat.busy_slots() > kSlotsPerWorkerMax) {
+    return "too many running tasks";
+  }
+  if (!RangeSet::IsValid(heartbeat.quiet(), kNumberLimit)) return "invalid batch ranges";
   if (heartbeat.health().size() > kHealthBytesMax) return "health report too large";
   if (heartbeat.next_us() > kDurationMax) return "duration above 10 years";
   if (const char* why = WhyAnyInvalid(heartbeat.accounts())) return why;
@@ -196,7 +214,10 @@ const char* WhyInvalid(const v1::LeaseHello& hello) {
   if (!AreHandlers(hello.handlers())) return "too many handlers, or a handler name too long";
   for (const v1::HeldChunk& held : hello.held()) {
     if (!held.has_tasks()) return "held chunk without tasks";
+    if (held.memory_bytes() > kMemoryBytesMax) return "too much memory";
   }
+  if (hello.time_left_us() > kDurationMax) return "duration above 10 years";
+  if (const char* why = WhyInvalid(hello.offer())) return why;
   return WhyAnyInvalid(hello.held());
 }
 
@@ -224,8 +245,13 @@ const char* WhyInvalid(const v1::LeaseReport& report) {
 const char* WhyInvalid(const v1::LeaseReply& reply) {
   if (!RangeSet::IsValid(reply.dry(), kNumberLimit) ||
       !RangeSet::IsValid(reply.backing_off(), kNumberLimit) ||
-      !RangeSet::IsValid(reply.paused(), kNumberLimit)) {
+      !RangeSet::IsValid(reply.paused(), kNumberLimit) ||
+      !RangeSet::IsValid(reply.halted(), kNumberLimit)) {
     return "invalid batch ranges";
+  }
+  for (const v1::IdleCause& cause : reply.idle()) {
+    if (!RangeSet::IsValid(cause.batches(), kNumberLimit)) return "invalid batch ranges";
+    if (!IsName(cause.scarce())) return "name too long";
   }
   for (const v1::CancelledTasks& cancelled : reply.cancelled()) {
     if (!RangeSet::IsValid(cancelled.indexes(), kTasksPerChunkMax)) {

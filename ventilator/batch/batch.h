@@ -115,7 +115,7 @@ struct Batch {
 
   const uint32_t id;
   const pb::Spec spec;
-  const Needs needs{spec.handler(), HasNumbers() ? kRevisionSteering : 0};
+  const Needs needs = NeedsOf(spec);
   const TaskNumbers numbers{spec.numbers()};
   const uint64_t tasks_max;  // The spec's `numbers` may lower the general limit. R158
   const Instant opened;

@@ -116,8 +116,7 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   const uint32_t batch = last_batch_;
   tokens_[token] = batch;
   token_of_[batch] = token;
-  mill_.batches[batch] =
-      std::make_unique<Batch>(batch, open, mill_.options, now, mill_.ready_hosts);
+  mill_.Add(batch, open, now);
   Record record;
   record.set_batch(batch);
   record.mutable_opened()->set_token_high(open.token_high());

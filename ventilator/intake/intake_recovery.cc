@@ -63,7 +63,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
     if (record.has_forgotten()) {
       forgotten_[id] = row;
     } else {
-      mill_.batches[id] = std::make_unique<Batch>(id, open, mill_.options, now, mill_.ready_hosts);
+      mill_.Add(id, open, now);
     }
     return;
   }
@@ -112,7 +112,7 @@ void Intake::DropBroken(Outbox& outbox) {
     mill_.notices.push_back("gave up batch " + std::to_string(id) +
                             ": some of its tasks, or the end of its task list, are missing from "
                             "the manifest");
-    mill_.batches.erase(found);
+    mill_.Erase(id);
     ForgetToken(id);
     stored_.Delete(id, outbox);
   }

@@ -30,7 +30,7 @@ void Intake::SettleBatch(Batch& batch, Outbox& outbox) {
 }
 
 void Intake::RecoverSettled(uint32_t batch) {
-  mill_.batches.erase(batch);
+  mill_.Erase(batch);
   if (!forgotten_.contains(batch)) ForgetToken(batch);
   stored_.Settle(batch);
 }
