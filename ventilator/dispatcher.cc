@@ -143,7 +143,7 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   Batch* batch = mill_.Find(closed.batch());
   if (batch == nullptr || batch->life.closed()) return;
   mill_.Count(closed.cancelled() ? "R74" : "R73");
-  batch->Close(closed);
+  mill_.Close(*batch, closed);
   lanes_.Forget(closed.batch());
   facts_.Forget(closed.batch());
   steering_.HaltIfDue(now, *batch, outbox);  // Its last tasks may have met the condition.

@@ -1,5 +1,7 @@
 #include "ventilator/mill.h"
 
+#include <algorithm>
+
 #include "lib/core/printable.h"
 #include "lib/core/task_set.h"
 
@@ -15,6 +17,10 @@ MemberOptions AsMember(const DispatcherOptions& options) {
   return member;
 }
 
+void CountDown(std::map<std::string, uint32_t>& counts, const std::string& key) {
+  if (--counts.at(key) == 0) counts.erase(key);
+}
+
 }  // namespace
 
 Mill::Mill(const DispatcherOptions& o) : options(o), member(AsMember(o)) {}
@@ -25,16 +31,48 @@ std::string Mill::DiskFullText() const {
 }
 
 void Mill::Add(uint32_t batch, const pb::OpenBatch& open, Instant now) {
+  Erase(batch);
   batches[batch] = std::make_unique<Batch>(batch, open, options, now, ready_hosts);
+  ++unfinished[open.spec().owner()];
   Activate(*batches[batch]);
 }
 
 void Mill::Erase(uint32_t batch) {
+  Batch* const known = Find(batch);
+  if (known == nullptr) return;
+  if (known->life.closed()) {
+    closed.erase(std::ranges::find(closed, batch));
+  } else {
+    CountDown(unfinished, known->spec.owner());
+  }
+  Activate(*known);
   active.erase(batch);
   batches.erase(batch);
 }
 
-void Mill::Activate(Batch& batch) { active[batch.id] = &batch; }
+void Mill::Activate(Batch& batch) {
+  calming.erase(batch.id);
+  active[batch.id] = &batch;
+  if (!quiet.Contains(batch.id)) return;
+  quiet.Remove(batch.id);
+  quiet_bytes -= batch.blocks.bytes();
+}
+
+void Mill::Quieten(Batch& batch) {
+  calming.erase(batch.id);
+  active.erase(batch.id);
+  quiet.Add(batch.id);
+  quiet_bytes += batch.blocks.bytes();
+}
+
+void Mill::Close(Batch& batch, const pb::BatchClosed& end) {
+  Activate(batch);
+  if (!batch.life.closed()) {
+    CountDown(unfinished, batch.spec.owner());
+    closed.push_back(batch.id);
+  }
+  batch.Close(end);
+}
 
 bool Mill::IsLeaving(uint32_t worker) const {
   if (IsShuttingDown()) return true;

@@ -4,6 +4,7 @@
 #define FANMILL_VENTILATOR_MILL_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -29,6 +30,12 @@ struct Mill {
   // The batches that may change by themselves: all but those that are sealed and wait for their
   // start, and those that are settled. Code that runs for each message loops only over these. R172
   std::map<uint32_t, Batch*> active;
+  RangeSet quiet;            // all other batches
+  uint64_t quiet_bytes = 0;  // of their tasks
+  // The active batches that may become quiet, with the first heartbeat that listed them so.
+  std::map<uint32_t, uint64_t> calming;
+  std::deque<uint32_t> closed;                 // in the order of their ends
+  std::map<std::string, uint32_t> unfinished;  // the number of the other batches, by owner
   std::map<std::string, uint64_t> counters;
   std::vector<std::string> notices;
 
@@ -50,6 +57,8 @@ struct Mill {
   void Erase(uint32_t batch);
   // Call this before a change to a batch that may not be active.
   void Activate(Batch& batch);
+  void Quieten(Batch& batch);
+  void Close(Batch& batch, const pb::BatchClosed& end);
   Batch* Find(uint32_t batch) {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "lib/core/instant.h"
+#include "lib/core/limits.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -54,7 +55,9 @@ struct DispatcherOptions {
   uint64_t intake_client_bytes_max = uint64_t{4} << 20;  // unanswered, of one client
   uint64_t checkpoint_bytes = uint64_t{64} << 20;        // R135
   uint32_t intake_waiters_max = 1024;
-  uint32_t batches_live_max = 1024;
+  uint32_t batches_live_max = kBatchesMax;
+  uint32_t batches_of_owner_max = kBatchesPerOwnerMax;
+  uint64_t heartbeat_bytes_max = kControlFrameBytesMax / 2;  // for its batches. R172
   uint32_t closed_kept_max = 256;  // ended batches that are still reported
 };
 

@@ -269,7 +269,7 @@ class Execution {
   }
 
   void OnStill(const pb::BatchProgress& batch) {
-    if (batch.passing() || !reasons_.IsNew(batch.waiting())) return;
+    if (batch.passing() || !reasons_.IsNew(batch)) return;
     SayWaiting(batch_, WaitingInFleet(options_.controller, batch));
   }
 

@@ -77,7 +77,7 @@ struct EarlierBatch {
 absl::Status AwaitStop(client::Cluster& cluster, uint32_t batch) {
   client::WaitingReasons reasons;
   const auto print_reason = [&reasons](const pb::BatchProgress& now) {
-    if (reasons.IsNew(now.waiting())) SayWaiting(now.batch(), now.waiting());
+    if (reasons.IsNew(now)) SayWaiting(now.batch(), now.waiting());
   };
   const client::WaitObserver observer{print_reason, std::bind_front(SayOutage, batch)};
   absl::Status stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; }).status();

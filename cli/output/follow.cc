@@ -126,7 +126,7 @@ class Follower {
       watch_.on_pause(batch.waiting(), client::WaitKindOf(batch));
     }
     const bool is_trouble = !output_.HoldsBack() && !batch.passing();
-    if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch.waiting())) {
+    if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch)) {
       SayWaiting(batch_, watch_.reword(batch));
     }
   }
@@ -173,6 +173,7 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
     followed.can_retry = true;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
+    followed.cancel_reason = progress.cancel_reason();
     if (progress.has_halted()) followed.halted = progress.halted();
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
   }
@@ -192,8 +193,9 @@ int ConcludeEnd(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
   if (followed.halted.has_value()) return ConcludeHalt(batch, *followed.halted, end);
   if (!end.cancelled) return end.failed > 0 ? kExitTaskFailed : kExitOk;
-  Say(absl::StrCat("batch ", batch, " was cancelled: ", CountText(end.ok, "task"), " done, ",
-                   end.cancelled_tasks, " not done"));
+  const std::string why = Printable(followed.cancel_reason, kHaltReasonBytesMax);
+  Say(absl::StrCat("batch ", batch, " was cancelled", why.empty() ? "" : ", because ", why, ": ",
+                   CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
   return kExitCancelled;
 }
 

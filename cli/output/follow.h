@@ -55,6 +55,7 @@ struct Followed {
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
   std::optional<pb::Halted> halted;  // by --halt
+  std::string cancel_reason;         // as in BatchProgress
   bool can_retry = false;            // `fanmill retry` works for this batch
 };
 

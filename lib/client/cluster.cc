@@ -29,7 +29,26 @@ absl::Status Cluster::Require(uint32_t revision, const std::string& what) {
 }
 
 absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch) {
-  return connection_->Command(v1::Command::STATUS, batch);
+  absl::StatusOr<v1::CommandReply> all = connection_->Command(v1::Command::STATUS, batch);
+  while (all.ok() && all->batches_next() != 0) {  // R174
+    v1::Command command;
+    command.set_verb(v1::Command::STATUS);
+    command.set_batches_from(all->batches_next());
+    const absl::StatusOr<v1::CommandReply> page = connection_->Command(std::move(command));
+    if (!page.ok()) return page.status();
+    all->mutable_batches()->MergeFrom(page->batches());
+    all->mutable_states()->MergeFrom(page->states());
+    all->set_knows_all_batches(all->knows_all_batches() && page->knows_all_batches());
+    all->set_batches_next(page->batches_next() > all->batches_next() ? page->batches_next() : 0);
+  }
+  return all;
+}
+
+absl::StatusOr<v1::CommandReply> Cluster::BriefStatus() {
+  v1::Command command;
+  command.set_verb(v1::Command::STATUS);
+  command.set_brief(true);
+  return connection_->Command(std::move(command));
 }
 
 absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {

@@ -45,6 +45,8 @@ class Cluster {
 
   // batch 0: everything.
   absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0);
+  // Like Status(0), but among very many batches it only counts most of those that wait. R174
+  absl::StatusOr<pb::CommandReply> BriefStatus();
   absl::StatusOr<BatchStatus> StatusOf(uint32_t batch);
   // Releases a held batch. Repeating it is harmless.
   absl::Status Start(uint32_t batch);

@@ -91,4 +91,10 @@ bool WaitingReasons::IsNew(std::string reason) {
   return true;
 }
 
+bool WaitingReasons::IsNew(const pb::BatchProgress& batch) {
+  if (batch.wait_kind() == pb::WAIT_TURN) return !std::exchange(has_awaited_turn_, true);
+  if (batch.wait_kind() == pb::WAIT_EARLIER_BATCH) return !std::exchange(has_awaited_batch_, true);
+  return IsNew(batch.waiting());
+}
+
 }  // namespace fanmill::client

@@ -60,9 +60,13 @@ class WaitingReasons {
  public:
   // Returns true if the reason differs from the previous one in more than its counts and times.
   bool IsNew(std::string reason);
+  // A wait for a turn or for an earlier batch is new only once, however its words change.
+  bool IsNew(const pb::BatchProgress& batch);
 
  private:
   std::string previous_;
+  bool has_awaited_turn_ = false;
+  bool has_awaited_batch_ = false;
 };
 
 }  // namespace fanmill::client

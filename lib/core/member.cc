@@ -14,6 +14,15 @@ constexpr int kRefusalsBelieved = 2;
 constexpr Duration kHeartbeatEveryMin = Millis(10);
 constexpr Duration kHeartbeatEveryMax = Seconds(60);
 
+// Each start and each end of a batch is news, and a heartbeat costs time for each running batch.
+Duration NewsGap(const pb::ClusterState& state) {
+  constexpr int64_t kFewBatches = 16;
+  const int64_t started = std::ranges::count_if(state.batches(), [](const pb::BatchState& batch) {
+    return batch.phase() != pb::FORMING;
+  });
+  return std::clamp(Micros(100) * (started - kFewBatches), Duration{0}, Millis(50));
+}
+
 }  // namespace
 
 void Member::Start(Instant now, Outbox& outbox) {
@@ -123,6 +132,7 @@ void Member::Tick(Instant now, Outbox& outbox, Fill fill) {
   outbox.Send(PeerId{Channel::kControl}, std::move(envelope));
   unanswered_ = std::min(unanswered_, now);
   due_ = now + next;
+  next_news_ = now + NewsGap(state_);
 }
 
 std::string Member::TakeWarning() {  // R18

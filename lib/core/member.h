@@ -82,8 +82,8 @@ class Member {
   bool FarewellAnswered() const { return farewell_ != 0 && answered_ >= farewell_; }
 
   // There is news (R13: a signal came, or the role has something to tell): heartbeat at once,
-  // which is to say at the next Tick, due now.
-  void News(Instant now) { due_ = std::min(due_, now); }
+  // which is to say at the next Tick. Among many running batches, news is gathered first. R172
+  void News(Instant now) { due_ = std::min(due_, std::max(now, next_news_)); }
   // A signal came, whatever it says: that is news, and its channel works.
   void OnSignal(Instant now) {
     watch_.Heard();
@@ -131,6 +131,7 @@ class Member {
   uint64_t answered_ = 0;  // the newest that was answered
   uint64_t farewell_ = 0;  // the first that said `leaving`; 0: none did
   Instant due_ = kNever;
+  Instant next_news_{};
   Instant unanswered_ = kNever;  // since when the controller owes a word
 };
 

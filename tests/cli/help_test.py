@@ -12,7 +12,8 @@ BUILD = sys.argv[1]
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
            "fanmill-relay"]
 COLUMNS = 80
-GROUPS = ["Input", "Execution", "Output", "Failures", "Time", "Cluster", "General"]
+GROUPS = ["Input", "Execution", "Resources", "Order", "Output", "Failures", "Time", "Cluster",
+          "General"]
 OPTION = re.compile(r" {2,6}((?:-\S+, )*-\S+)(?: (\S+))?(?: {2,}(.*))?$")  # names, value, text
 ENDS_AT_ONCE = {"--help", "--version", "--completion"}
 UNKNOWN = "--no-such-option"

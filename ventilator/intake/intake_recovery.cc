@@ -83,7 +83,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
     case Record::kStarted:
       return batch->life.Start();
     case Record::kClosed:
-      return batch->Close(record.closed());
+      return mill_.Close(*batch, record.closed());
     case Record::kBlamed:
       return batch->troubles.Blame(record.blamed().task(), record.blamed().death());
     case Record::kSteered:
