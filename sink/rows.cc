@@ -86,7 +86,10 @@ void Ledger::Open(uint32_t number, Instant now, Outbox& outbox) {
 }
 
 void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox) {
-  Batch* batch = BatchFor(facts.batch(), now, outbox);
+  // A mere question about a batch leaves no entry. R75, R170
+  const bool only_asks =
+      !facts.started() && !facts.sealed() && !facts.cancelled() && facts.finalise().empty();
+  Batch* batch = only_asks ? batches_.Find(facts.batch()) : BatchFor(facts.batch(), now, outbox);
   if (batch == nullptr) return;
   if (batch->fold.closed()) return;
   if (facts.started()) Open(facts.batch(), now, outbox);

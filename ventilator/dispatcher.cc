@@ -124,6 +124,7 @@ void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
   if (batch.life.started()) return;
   mill_.Count("R91");
   batch.life.Start();
+  mill_.has_halts |= batch.spec.has_halt();
   intake_.WriteStarted(batch.id, outbox);
   facts_.OpenBatch(batch.id, outbox);
   mill_.facts_news = true;
@@ -146,6 +147,7 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   mill_.Close(*batch, closed);
   lanes_.Forget(closed.batch());
   facts_.Forget(closed.batch());
+  earlier_.OnClosed(*batch, closed);
   steering_.HaltIfDue(now, *batch, outbox);  // Its last tasks may have met the condition.
   if (mill_.stopped.Contains(batch->id)) steering_.ListStopped(outbox);
   intake_.WriteClosed(closed, outbox);
@@ -292,6 +294,7 @@ void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& 
 
 void Dispatcher::OnRows(const JournalRows& rows, Outbox& outbox) {
   value_reads_.OnRows(rows, outbox);
+  earlier_.OnRows(rows);
   if (!refill_.OnRows(rows)) RestartWithAllRows(outbox);
 }
 
@@ -316,11 +319,14 @@ void Dispatcher::OnStopAsked() {
 // What every step ends with.
 void Dispatcher::Settle(Instant now, Outbox& outbox) {
   if (intake_.recovered()) {
+    earlier_.Settle(outbox);
+    if (facts_.AllAnswered()) followers_.Settle(outbox);
     steering_.Settle(now, workers_may_return_, outbox);
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
-      intake_.MoveFrontiers([&](const Batch& batch) { return feeder_.IdleSlots(now, batch); },
-                            outbox);
+      const auto idle_slots = [&](const Batch& batch) { return feeder_.IdleSlots(now, batch); };
+      intake_.MoveFrontiers(idle_slots, outbox);
+      followers_.MoveFrontiers(idle_slots, outbox);
       intake_.TellRoom(outbox);
     }
     reports_.CheckCopies(now, workers_may_return_, outbox);

@@ -11,6 +11,7 @@
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
 //   Steering which tasks are cancelled, and which batches stop          R154-R156
+//   EarlierBatches, Followers  when a task may follow an earlier one    R170
 //   OutputReads                the output of running tasks              R157
 //   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
 //   Visitors, RoundTrips       the probes of a doctor                   R137, R138
@@ -33,6 +34,7 @@
 #include "ventilator/lanes/opening.h"
 #include "ventilator/mill.h"
 #include "ventilator/options.h"
+#include "ventilator/order/followers.h"
 #include "ventilator/output_reads.h"
 #include "ventilator/round_trips.h"
 #include "ventilator/schedule/feeder.h"
@@ -89,7 +91,9 @@ class Dispatcher final : public Node {
   ventilator::StoredValues stored_{mill_};
   ventilator::ValueReads value_reads_{mill_, stored_};
   ventilator::Intake intake_{mill_, stored_};
-  ventilator::Facts facts_{mill_, lanes_};
+  ventilator::EarlierBatches earlier_{mill_};
+  ventilator::Followers followers_{mill_, intake_, earlier_};
+  ventilator::Facts facts_{mill_, lanes_, earlier_};
   ventilator::Feeder feeder_{mill_, lanes_, leases_};
   ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_};
   ventilator::OutputReads output_reads_{mill_, lanes_};

@@ -17,7 +17,7 @@ constexpr Duration kNewsGapMin = Millis(1);
 
 void Facts::AskAll() {
   pages_since_ = sequence_;
-  for (const auto& [id, batch] : mill_.batches) {
+  for (const auto& [id, batch] : mill_.active) {
     if (!batch->life.closed()) asking_from_[id] = 0;
   }
 }
@@ -59,12 +59,14 @@ bool Facts::Wants(const Batch& batch) const {
 }
 
 Duration Facts::Every() const {
-  for (const auto& [id, batch] : mill_.batches) {
+  const Duration soon = std::min(soon_, mill_.options.facts_every);
+  if (earlier_.IsAsking()) return soon;
+  for (const auto& [id, batch] : mill_.active) {
     const bool ends = batch->life.cancelled() ||
                       (batch->HasAllEnds() && batch->copies.stage() == Copies::Stage::kNone);
     const bool owed = !batch->waiting.finalising().empty() || batch->copies.AwaitsSink() ||
                       (ends && !batch->life.closed());
-    if (owed || asking_from_.contains(id)) return std::min(soon_, mill_.options.facts_every);
+    if (owed || asking_from_.contains(id)) return soon;
   }
   return mill_.options.facts_every;
 }
@@ -89,9 +91,14 @@ void Facts::Request(Instant now, Outbox& outbox) {
   pb::Envelope envelope = mill_.NewEnvelope();
   pb::FactsRequest& request = *envelope.mutable_facts_request();
   int64_t budget = kItemsPerRequestMax;
-  for (const auto& [id, batch] : mill_.batches) {
-    if (Wants(*batch)) Fill(now, *batch, budget, *request.add_batches());
+  int unstarted = 0;
+  for (const auto& [id, batch] : mill_.active) {
+    if (!Wants(*batch)) continue;
+    if (!batch->life.started() && ++unstarted > kUnstartedAskedMax) continue;
+    Fill(now, *batch, budget, *request.add_batches());
   }
+  has_unasked_ = unstarted > kUnstartedAskedMax;
+  earlier_.Ask(sequence_ + 1, request);
   const bool quiet = now - asked_ > mill_.options.facts_soon;
   news_gap_ = quiet ? kNewsGapMin : std::min(news_gap_ * 2, mill_.options.facts_soon);
   asked_ = now;
@@ -109,8 +116,9 @@ void Facts::Request(Instant now, Outbox& outbox) {
 void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& facts) const {
   facts.set_batch(batch.id);
   facts.set_started(batch.life.started());
-  facts.set_sealed(batch.life.sealed());
-  if (batch.life.sealed() || batch.life.cancelled()) facts.set_tasks(batch.accepted());  // R77
+  // The sink stores nothing of a batch that waits for its start.
+  facts.set_sealed(batch.life.sealed() && (batch.life.started() || batch.life.cancelled()));
+  if (facts.sealed() || batch.life.cancelled()) facts.set_tasks(batch.accepted());  // R77
   facts.set_cancelled(batch.life.cancelled());
   facts.set_keep_open(batch.copies.OnRequest(sequence_ + 1));  // R148
   RangeSet ask;
@@ -118,7 +126,10 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
   } else if (batch.life.live()) {
     // Each cancelled task needs a row in the ledger. R65, R154
-    if (mill_.sink_full.empty()) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax);
+    const auto cause_of = [&](uint64_t task) {  // R170
+      return batch.gate == nullptr ? "" : earlier_.Of(batch).Reason(batch.numbers.NumberOf(task));
+    };
+    if (mill_.sink_full.empty()) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, cause_of);
     const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;
     for (const auto& [task, failure] : batch.waiting.finalising()) {
       if (!may_finalise || facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;
@@ -162,7 +173,7 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
       mill_.feed_all = true;
     }
     if (page != asking_from_.end()) {
-      if (known.answered_through() > page->second) due_ = now;  // the next page at once
+      if (known.answered_through() > page->second || has_unasked_) due_ = now;  // the next page
       page->second = std::max(page->second, known.answered_through());
       if (page->second >= batch->accepted() || known.has_closed() || batch->life.cancelled()) {
         mill_.Count("R75");
@@ -173,6 +184,7 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
     }
     if (known.has_closed()) closed.push_back(known.closed());
   }
+  if (earlier_.OnReply(reply)) due_ = now;
   return closed;
 }
 

@@ -9,20 +9,26 @@
 
 #include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
+#include "ventilator/order/earlier_batches.h"
 
 namespace fanmill::ventilator {
 
 // For each batch. The sink has to process a request faster than the ventilator repeats it. R72
 inline constexpr int kFinalisePerRequestMax = 4096;
 static_assert(kFinalisePerRequestMax < kFinalisingMax, "cancelled tasks must not stop their batch");
+// One request asks about so many batches that have not started. Thousands of them may wait. R75
+inline constexpr int kUnstartedAskedMax = 1024;
 
 class Facts {
  public:
-  Facts(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
+  Facts(Mill& mill, Lanes& lanes, EarlierBatches& earlier)
+      : mill_(mill), lanes_(lanes), earlier_(earlier) {}
 
   // The manifest was read: these batches must be asked for before a lane is granted.
   void AskAll();
   bool AllAnswered() const { return was_answered_ || asking_from_.empty(); }  // R56
+  // Returns true while the sink has to answer for the batch. The batch has to stay active.
+  bool IsAsking(const Batch& batch) const { return asking_from_.contains(batch.id); }
   // What an older sink said counts no more: it may have been lost since. R110
   bool IsOld(uint64_t sink_epoch) const { return sink_epoch < sink_epoch_; }
   void Acked(uint64_t ledger_sequence) { acked_ = std::max(acked_, ledger_sequence); }
@@ -49,10 +55,12 @@ class Facts {
 
   Mill& mill_;
   Lanes& lanes_;
+  EarlierBatches& earlier_;
   pb::Endpoints sink_;
   uint64_t sink_epoch_ = 0;
   std::map<uint32_t, uint64_t> asking_from_;  // batch -> where the next page begins; R75
   bool was_answered_ = false;                 // for every batch, after the restart
+  bool has_unasked_ = false;                  // the last request had no room for some batches
   uint64_t pages_since_ = 0;                  // later requests are answered by these pages
   uint64_t acked_ = 0;                        // by this sink, at least through this row
   uint64_t sequence_ = 0;

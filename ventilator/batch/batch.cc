@@ -36,7 +36,8 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
       troubles(spec, options.epoch),
       hosts(ready, needs),
-      fresh(life, blocks, states, options.values_may_change || spec.no_rerun()),
+      gate(spec.order().after_each() == 0 ? nullptr : std::make_unique<Gate>()),
+      fresh(life, blocks, states, gate.get(), options.values_may_change || spec.no_rerun()),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}
 
 // ---- life ---------------------------------------------------------------------------------------
@@ -47,6 +48,7 @@ void Batch::Cancel() {
   states.ReleaseAll();
   waiting.Clear();
   fresh.TakeLookAhead();
+  if (gate != nullptr) *gate = {};
   copies = {};
 }
 
@@ -59,12 +61,20 @@ void Batch::Close(const pb::BatchClosed& closed) {
   states.Close(closed, accepted(), lost);
 }
 
+bool Batch::RecoverFrontier(const pb::Frontier& row) {
+  if (gate != nullptr) return gate->Recover(row, accepted());
+  fresh.RecoverFrontier(row.below());
+  return true;
+}
+
 void Batch::RestBelowFrontier() {
   fresh.SkipToFrontier();
   if (!life.live()) return;
-  if (fresh.next() > 0) {
-    waiting.RestBelow(fresh.next());
-    copies.Suspect(0, fresh.next());
+  RangeSet below;
+  below.Add(0, fresh.next());
+  for (const auto& [begin, end] : (gate == nullptr ? below : gate->recovered()).ranges()) {
+    waiting.Rest(begin, end);
+    copies.Suspect(begin, end);
   }
   waiting.PlaceCancelled(states.cancels().tasks());
   fresh.PassCancelled();
@@ -91,6 +101,16 @@ bool Batch::Rewind() {  // R151
   return true;
 }
 
+pb::Frontier Batch::RewindGate() {  // R151
+  RangeSet unstarted = waiting.again();
+  waiting.ClearAgain();
+  const LookAhead ahead = fresh.TakeLookAhead();
+  for (const LookAhead::Entry& entry : ahead.entries()) {
+    if (states.IsFree(entry.task)) unstarted.Add(entry.task);
+  }
+  return gate->Withdraw(std::move(unstarted));
+}
+
 // ---- handing out --------------------------------------------------------------------------------
 
 bool Batch::HasWork() const {
@@ -100,24 +120,29 @@ bool Batch::HasWork() const {
 }
 
 bool Batch::AwaitsFrontier() const {
-  return life.HandsOut() && spec.no_rerun() && fresh.allowed() <= fresh.next() &&
-         fresh.next() < life.durable();
+  if (!life.HandsOut() || !spec.no_rerun()) return false;
+  if (gate != nullptr) return gate->open().empty() && gate->released() > 0;
+  return fresh.allowed() <= fresh.next() && fresh.next() < life.durable();
 }
 
 // ---- what became of its tasks -------------------------------------------------------------------
 
 void Batch::OnFinished(Instant now, const std::string& host, const pb::Finished& finished) {
   if (!life.live()) return;
-  hosts.OnEnded(now, host, finished.tasks(), finished.failed());
+  const uint64_t ok = finished.tasks() - std::min(finished.failed(), finished.tasks());
+  // Only the ack shows whether a task has outgrown its memory, so JudgeFailure counts it. R167
+  const uint64_t failed = troubles.MayRaiseMemory() ? 0 : finished.tasks() - ok;
+  hosts.OnEnded(now, host, ok + failed, failed);
   // Where every task fails at once, they would seem to cost nothing. R116
-  const bool some_ended_well = finished.failed() < finished.tasks();
-  if (some_ended_well || hosts.IsLikeOthers(host)) costs.Learn(finished.tasks(), finished.run_us());
+  if (ok > 0 || hosts.IsLikeOthers(host)) costs.Learn(finished.tasks(), finished.run_us());
 }
 
 void Batch::EndOk(uint64_t begin, uint64_t end) {
   end = std::min(end, accepted());
   if (life.closed() || begin >= end) return;
   waiting.Unplace(begin, end);
+  if (gate != nullptr) gate->Drop(begin, end);
+  if (outcomes != nullptr) outcomes->AddOk(begin, end);
   for (uint64_t task = begin; task < end; ++task) {
     if (states.EndOk(task) && !life.cancelled()) ForgetEnded(*this, task);
   }
@@ -128,12 +153,26 @@ void Batch::EndFailed(uint64_t task) {
   if (life.closed() || task >= accepted()) return;
   if (!states.EndFailed(task, waiting.QuarantineOf(task) != nullptr)) return;
   waiting.Unplace(task, task + 1);
+  if (gate != nullptr) gate->Drop(task, task + 1);
+  if (gate != nullptr && life.live() &&
+      gate->IsUnseen(task)) {  // It was cancelled before a restart.
+    RangeSet cancelled;
+    cancelled.Add(task);
+    states.Cancel(cancelled);
+  }
+  if (outcomes != nullptr) {
+    outcomes->AddFailed(task);
+    if (states.cancels().Contains(task)) outcomes->MarkCancelled(task);
+  }
   if (!life.cancelled()) ForgetEnded(*this, task);
   states.PassEnded();
 }
 
 void Batch::CancelTasks(const RangeSet& tasks) {
   states.Cancel(tasks);
+  if (gate != nullptr) {
+    for (const auto& [begin, end] : tasks.ranges()) gate->Drop(begin, end);
+  }
   waiting.PlaceCancelled(states.WithoutHeld(states.WithoutEnded(tasks)));
   fresh.PassCancelled();
 }
@@ -145,11 +184,13 @@ uint64_t Batch::TakeBack(const RangeSet& tasks) {
     for (uint64_t task = begin; task < end; ++task) {
       if (!states.TakeBack(task)) continue;
       blocks.Undone(task);
+      if (outcomes != nullptr) outcomes->Remove(task);
       const LookAhead ahead = fresh.TakeLookAhead();  // it may be there still
       for (const LookAhead::Entry& entry : ahead.entries()) {
         if (states.IsFree(entry.task)) waiting.PlaceAgain(entry.task);
       }
-      if (task < fresh.next() || states.cancels().Contains(task)) {
+      const bool is_fresh = gate == nullptr ? task >= fresh.next() : gate->IsUnseen(task);
+      if (!is_fresh || states.cancels().Contains(task)) {
         waiting.PlaceStarted(task, "the sink has lost its result");
       }
     }
@@ -163,13 +204,19 @@ void Batch::AttemptFailed(const pb::AttemptFailure& failure) {
   // Whether it counts depends on the host, which JudgeFailure knows.
   if (failure.host_error() != 0) return troubles.Used(task, failure.attempt());
   if (!troubles.Failed(failure)) return;
-  if (states.IsHeld(task) || !troubles.Verdict(id, task).has_value()) return;
-  if (waiting.Unwait(task)) waiting.Place(task);
+  if (states.IsHeld(task)) return;
+  if (troubles.HasRaisedMemory(failure)) return waiting.Resize(task);
+  if (troubles.Verdict(id, task).has_value() && waiting.Unwait(task)) waiting.Place(task);
 }
 
 Loss Batch::JudgeFailure(Instant now, const std::string& host, const pb::AttemptFailure& failure) {
   if (!states.IsHeld(failure.task())) return Loss::kFailed;  // another attempt was faster
   TriedHosts& tried = troubles.Tried(failure.task());
+  if (troubles.HasRaisedMemory(failure)) {  // R167
+    tried.failed.reset();
+    return Loss::kOutgrown;
+  }
+  if (troubles.MayRaiseMemory()) hosts.OnEnded(now, host, 1, 1);
   if (failure.host_error() == 0) {  // R115
     tried.failed = host;
     tried.waits_since = kNever;
@@ -209,7 +256,7 @@ void Batch::CheckInvariants() const {
     FANMILL_CHECK(states.held() == 0 && waiting.IsDry() && blocks.bytes() == 0);
     return;
   }
-  FANMILL_CHECK(life.durable() <= accepted() && fresh.next() <= fresh.Reach());
+  FANMILL_CHECK(life.durable() <= accepted() && (gate != nullptr || fresh.next() <= fresh.Reach()));
   FANMILL_CHECK(states.terminal() == states.ok() + states.failed());
   FANMILL_CHECK(states.ended_through() <= states.ok() + states.failed() &&
                 !states.IsTerminal(states.ended_through()));
@@ -217,13 +264,14 @@ void Batch::CheckInvariants() const {
   std::vector<uint8_t> places(accepted(), 0);
   for (uint64_t task = 0; task < accepted(); ++task) {
     places[task] += states.IsTerminal(task) + states.IsHeld(task) + waiting.CountPlaces(task);
+    if (gate != nullptr) places[task] += gate->CountPlaces(task);
     FANMILL_CHECK(places[task] <= 1, "a task is in one place");
     FANMILL_CHECK(places[task] == 1 || !states.cancels().Contains(task));
   }
   for (const LookAhead::Entry& entry : fresh.ahead().entries()) {
     if (places[entry.task] == 0) places[entry.task] = 1;
   }
-  for (uint64_t task = 0; task < fresh.next(); ++task) {
+  for (uint64_t task = 0; task < (gate == nullptr ? fresh.next() : gate->admitted()); ++task) {
     FANMILL_CHECK(places[task] == 1, "every task must be in a place");
   }
 }

@@ -6,17 +6,19 @@
 //              v |
 //            again | alone | backing off | resting | cancelled | finalising
 //
-// fresh: never handed out (from the frontier on, or in the look-ahead). held: in one chunk that
-// counts. again: to be handed out once more. alone: likewise, but with nothing beside it (R54).
+// fresh: never handed out (from the frontier on, in the look-ahead, or in the Gate).
+// held: in one chunk that counts.
+// again: to be handed out once more. alone: likewise, but with nothing beside it (R54).
 // backing off: failed, and its time to be tried again has not come (R108).
 // resting: may be with a worker that has not come back since this ventilator's restart (R56).
-// cancelled: by a user, also if it was fresh; it waits for its turn to be finalising (R154).
+// cancelled: by a user (R154) or by the Gate (R170); it waits for its turn to be finalising.
 // finalising: out of attempts or cancelled, the sink is asked to write FINAL_FAILED (R62).
 // Memory: three bitmaps, a frontier, ranges; entries only for exceptions.
 #ifndef FANMILL_VENTILATOR_BATCH_BATCH_H_
 #define FANMILL_VENTILATOR_BATCH_BATCH_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,6 +26,8 @@
 #include "lib/core/limits.h"
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
+#include "ventilator/batch/gate.h"
+#include "ventilator/batch/outcomes.h"
 #include "ventilator/batch/task_costs.h"
 #include "ventilator/batch/waiting_tasks.h"
 #include "ventilator/options.h"
@@ -35,6 +39,7 @@ enum class Loss : uint8_t {
   kReturned,   // unstarted, given back: the attempt was never used
   kStopped,    // given back, and it had begun to run: the attempt is used, nobody is blamed. R35
   kFailed,     // the attempt ended, not OK
+  kOutgrown,   // the attempt was killed, and the next one gets more memory. R167
   kElsewhere,  // its host could not start it, and another host should try: no attempt is used. R114
   kLost,       // with its worker, its connection, its chunk
   kSilent,     // likewise, and it was running when its worker fell silent
@@ -65,7 +70,9 @@ struct Batch {
   // ---- its life -------------------------------------------------------------------------------
   void Cancel();                              // R92: nothing of it is held or handed out any more
   void Close(const pb::BatchClosed& closed);  // R73, R74: memory is freed
-  void RestBelowFrontier();                   // R56: once the manifest was read
+  // Applies a row of the manifest. Returns false if the batch lacks a task of the row.
+  bool RecoverFrontier(const pb::Frontier& row);
+  void RestBelowFrontier();  // R56: once the manifest was read
   void Halt(const pb::Halted& reason) {
     life.Halt();
     halt.reason = reason;
@@ -78,6 +85,8 @@ struct Batch {
   // If no task without an end can have started, makes all of them fresh again, takes the frontier
   // back to the first one, and returns true. A restart then loses none of them. R151
   bool Rewind();
+  // Does the same in a batch with a gate, for each task that has not started. Returns the row.
+  pb::Frontier RewindGate();
   bool HasNumbers() const { return !spec.numbers().step().empty(); }  // R158
   uint64_t accepted() const { return blocks.size(); }
   bool HasAllEnds() const { return life.sealed() && states.ended_through() >= accepted(); }
@@ -87,9 +96,22 @@ struct Batch {
   // Returns true if tasks wait only for the frontier. R151
   bool AwaitsFrontier() const;
   // Sealed, and there is nothing left to hand out.
-  bool IsDry() const { return life.sealed() && waiting.IsDry() && fresh.size() == 0; }
+  bool IsDry() const {
+    return life.sealed() && waiting.IsDry() && fresh.size() == 0 && blocked() == 0;
+  }
   // Tasks that wait to be handed out, those included that were accepted and may not be yet.
-  uint64_t Left() const { return fresh.size() + waiting.again().size(); }
+  uint64_t Left() const { return fresh.size() + waiting.CountAgain(); }
+  // Returns the number of tasks that lack only room on a worker, or a place under max_running.
+  uint64_t Startable() const { return life.HandsOut() ? Left() + waiting.lonely() : 0; }
+  // Returns the number of tasks that wait for Order.after_each. Left() excludes them. R170
+  uint64_t blocked() const {
+    return gate == nullptr || !life.live() ? 0
+                                           : gate->blocked().size() + accepted() - gate->admitted();
+  }
+  // These three concern the retries with more memory. R167
+  uint64_t MemoryOf(uint64_t task) const { return troubles.MemoryOf(task); }
+  uint64_t MemoryWanted() const { return waiting.MemoryWanted(); }
+  uint64_t memory_retries() const { return troubles.memory_retries(); }
   // All that is left to hand out waits to be tried again.
   bool IsBackingOff() const { return life.HandsOut() && !HasWork() && !waiting.back_off().empty(); }
 
@@ -130,6 +152,8 @@ struct Batch {
   HostRecord hosts;
   Copies copies;
   TaskStates states;
+  const std::unique_ptr<Gate> gate;  // null without Order.after_each
+  Outcomes* outcomes = nullptr;      // receives the ends while another batch follows this one
   FreshTasks fresh;
   WaitingTasks waiting;
   TaskCosts costs{blocks, fresh};

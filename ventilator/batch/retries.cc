@@ -1,6 +1,7 @@
 #include "ventilator/batch/retries.h"
 
 #include <algorithm>
+#include <csignal>
 
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -12,7 +13,22 @@ constexpr int kLookedAtMax = 64;
 
 std::string Times(uint64_t count) { return count == 1 ? "once" : std::to_string(count) + " times"; }
 
+// A shell exits with 128 plus the signal of its child.
+bool IsKill(const pb::AttemptFailure& failure) {
+  return (failure.status() == pb::SIGNALLED && failure.code() == SIGKILL) ||
+         (failure.status() == pb::FAILED && failure.code() == 128 + SIGKILL);
+}
+
 }  // namespace
+
+Troubles::Troubles(const pb::Spec& spec, uint64_t epoch)
+    : retries_(spec.retries()),
+      retry_on_(RetryOn::Of(spec)),
+      epoch_(epoch),
+      memory_bytes_(spec.needs().memory_bytes()),
+      memory_max_bytes_(spec.no_rerun() || memory_bytes_ == 0  // R151
+                            ? memory_bytes_
+                            : std::max(memory_bytes_, spec.needs().memory_max_bytes())) {}
 
 // "its worker died 3 times while running it: signal 9"
 std::string Troubles::Trouble::Cause() const {
@@ -46,11 +62,33 @@ bool Troubles::Failed(const pb::AttemptFailure& failure) {
   Trouble& trouble = of_[failure.task()];
   const std::pair attempt(failure.epoch(), failure.attempt());
   if (std::ranges::find(trouble.failed, attempt) != trouble.failed.end()) return false;
+  if (std::ranges::find(trouble.kills, attempt) != trouble.kills.end()) return false;
+  trouble.used = std::max(trouble.used, failure.attempt());
+  if (IsKill(failure) && MemoryAfter(trouble.kills.size()) < memory_max_bytes_) {  // R167
+    trouble.kills.push_back(attempt);
+    ++memory_retries_;
+    return true;
+  }
   if (trouble.failed.size() <= retries_) trouble.failed.push_back(attempt);
   if (!trouble.hopeless) trouble.last = failure;
   trouble.hopeless = trouble.hopeless || !retry_on_.Covers(failure.status(), failure.code());
-  trouble.used = std::max(trouble.used, failure.attempt());
   return true;
+}
+
+bool Troubles::HasRaisedMemory(const pb::AttemptFailure& failure) const {
+  const auto found = of_.find(failure.task());
+  const std::pair attempt(failure.epoch(), failure.attempt());
+  return found != of_.end() && std::ranges::count(found->second.kills, attempt) > 0;
+}
+
+uint64_t Troubles::MemoryOf(uint64_t task) const {
+  const auto found = MayRaiseMemory() ? of_.find(task) : of_.end();
+  return found == of_.end() ? memory_bytes_ : MemoryAfter(found->second.kills.size());
+}
+
+// The shift cannot overflow, because no kill is recorded at the largest size.
+uint64_t Troubles::MemoryAfter(size_t kills) const {
+  return std::min(memory_bytes_ << kills, memory_max_bytes_);
 }
 
 uint64_t Troubles::Failures(uint64_t task) const {

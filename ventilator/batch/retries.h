@@ -21,8 +21,7 @@ inline constexpr uint32_t kSilentLossesMax = 3;  // R54: then it runs alone
 
 class Troubles {
  public:
-  Troubles(const pb::Spec& spec, uint64_t epoch)
-      : retries_(spec.retries()), retry_on_(RetryOn::Of(spec)), epoch_(epoch) {}
+  Troubles(const pb::Spec& spec, uint64_t epoch);
 
   // The attempt that comes next: above all that are known, of earlier epochs too; the first is 1.
   uint32_t NextAttempt(uint64_t task) const;
@@ -43,6 +42,13 @@ class Troubles {
   uint64_t FirstBarred(Instant now, uint64_t begin, uint64_t end, const std::string& host,
                        HostRecord& hosts);
 
+  // A kill doubles the memory of its task up to the largest size, and is no failure then. R167
+  bool MayRaiseMemory() const { return memory_max_bytes_ > memory_bytes_; }
+  bool HasRaisedMemory(const pb::AttemptFailure& failure) const;
+  uint64_t MemoryOf(uint64_t task) const;
+  uint64_t memory_bytes() const { return memory_bytes_; }  // of a first attempt
+  uint64_t memory_retries() const { return memory_retries_; }
+
   bool RunsAlone(uint64_t task) const;
   uint64_t Failures(uint64_t task) const;  // attempts that are known to have failed
   bool IsHopeless(uint64_t task) const;    // one did so in a way that is not worth another. R107
@@ -61,6 +67,7 @@ class Troubles {
     bool hopeless = false;
     const char* given_up = nullptr;
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
+    std::vector<std::pair<uint64_t, uint32_t>> kills;   // likewise; each has raised the memory
     pb::AttemptFailure last;
     TriedHosts tried;
 
@@ -70,9 +77,14 @@ class Troubles {
     }
     std::string Cause() const;
   };
+  uint64_t MemoryAfter(size_t kills) const;
+
   uint32_t retries_;
   RetryOn retry_on_;
   uint64_t epoch_;
+  uint64_t memory_bytes_;
+  uint64_t memory_max_bytes_;
+  uint64_t memory_retries_ = 0;
   std::map<uint64_t, Trouble> of_;
 };
 

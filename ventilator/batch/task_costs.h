@@ -28,7 +28,7 @@ class TaskCosts {
   // Of a task that a worker brought back and nobody has added again, nothing is known. R113
   uint64_t CostNs(uint64_t task) const {
     const uint64_t declared = task < blocks_.size() ? blocks_.CostUs(task) : 0;
-    return declared != 0 ? std::min<uint64_t>(declared, UINT32_MAX) * 1000 : learned_ns_;
+    return declared != 0 ? std::min(declared, kCostUsMax) * 1000 : learned_ns_;
   }
   // Of `left` tasks: the sum in the look-ahead, and what is not there as if each took so long.
   double LeftNs(uint64_t left, uint64_t cost_ns) const {
@@ -42,6 +42,8 @@ class TaskCosts {
 
  private:
   static constexpr uint64_t kCostNsMin = 100;  // what costs nothing measurable costs this
+  // The cost of a whole chunk has to fit into 64 bits.
+  static constexpr uint64_t kCostUsMax = UINT64_MAX / 1000 / kTasksPerChunkMax;
   static constexpr uint64_t kChunkGrowth = 4;
 
   const PayloadBlocks& blocks_;

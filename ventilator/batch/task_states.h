@@ -16,6 +16,7 @@ class TaskStates {
  public:
   bool IsHeld(uint64_t task) const { return held_.Test(task); }
   bool IsTerminal(uint64_t task) const { return terminal_.Test(task); }
+  bool IsFailed(uint64_t task) const { return failures_.Test(task); }
   bool IsFree(uint64_t task) const {
     return !IsTerminal(task) && !IsHeld(task) && !cancels_.Contains(task);
   }

@@ -1,6 +1,7 @@
 #include "ventilator/batch/waiting_tasks.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 
 #include "lib/core/limits.h"
@@ -23,9 +24,17 @@ void WaitingTasks::Place(uint64_t task) {
     finalising_[task] = *verdict;
   } else if (troubles_.RunsAlone(task)) {
     alone_.Add(task);
+  } else if (const uint64_t memory = troubles_.MemoryOf(task); memory > troubles_.memory_bytes()) {
+    larger_[memory].Add(task);
   } else {
     again_.Add(task);
   }
+}
+
+void WaitingTasks::Resize(uint64_t task) {
+  if (!again_.Contains(task) && !RemoveLarger(task, task + 1)) return;
+  again_.Remove(task);
+  Place(task);
 }
 
 void WaitingTasks::PlaceStarted(uint64_t task, const char* cause) {
@@ -50,7 +59,8 @@ void WaitingTasks::PlaceCancelled(const RangeSet& tasks) {
   }
 }
 
-void WaitingTasks::FinaliseCancelled(size_t most) {
+void WaitingTasks::FinaliseCancelled(size_t most,
+                                     absl::FunctionRef<std::string(uint64_t task)> cause_of) {
   while (!cancelled_.empty() && finalising_.size() < most) {
     const auto [begin, end] = cancelled_.TakeRun(most - finalising_.size());
     for (uint64_t task = begin; task < end; ++task) {
@@ -60,6 +70,7 @@ void WaitingTasks::FinaliseCancelled(size_t most) {
       failure.set_task(task);
       failure.set_attempt(std::max(troubles_.NextAttempt(task) - 1, 1u));
       failure.set_status(pb::CANCELLED);
+      if (std::string cause = cause_of(task); !cause.empty()) failure.set_cause(std::move(cause));
     }
   }
 }
@@ -89,6 +100,22 @@ void WaitingTasks::WakeResting() {
   }
 }
 
+std::pair<uint64_t, uint64_t> WaitingTasks::PeekAgain(Instant now, const std::string& host,
+                                                      uint64_t memory_max) {
+  for (auto size = larger_.rbegin(); size != larger_.rend(); ++size) {
+    if (size->first > memory_max) continue;
+    if (const auto run = PeekFor(now, host, size->second); run.first != run.second) return run;
+  }
+  return PeekFor(now, host, again_);
+}
+
+std::pair<uint64_t, uint64_t> WaitingTasks::PeekLonely(Instant now, const std::string& host,
+                                                       uint64_t memory_max) {
+  const auto run = PeekFor(now, host, alone_);
+  if (troubles_.MayRaiseMemory() && troubles_.MemoryOf(run.first) > memory_max) return {0, 0};
+  return run;
+}
+
 std::pair<uint64_t, uint64_t> WaitingTasks::PeekFor(Instant now, const std::string& host,
                                                     const RangeSet& waiting) {
   constexpr int kPassedOverMax = 64;  // tasks that a host should not get, before one that it may
@@ -105,6 +132,7 @@ std::pair<uint64_t, uint64_t> WaitingTasks::PeekFor(Instant now, const std::stri
 
 void WaitingTasks::TakeAgain(uint64_t begin, uint64_t end) {
   again_.Remove(begin, end);
+  RemoveLarger(begin, end);
   states_.Hold(begin, end);
 }
 
@@ -126,19 +154,45 @@ bool WaitingTasks::Unwait(uint64_t task) {
     waiting->Remove(task);
     return true;
   }
-  return back_off_.Remove(task);
+  return RemoveLarger(task, task + 1) || back_off_.Remove(task);
+}
+
+bool WaitingTasks::RemoveLarger(uint64_t begin, uint64_t end) {
+  bool has_removed = false;
+  for (auto size = larger_.begin(); size != larger_.end();) {
+    RangeSet& tasks = size->second;
+    const uint64_t before = tasks.size();
+    tasks.Remove(begin, end);
+    has_removed = has_removed || tasks.size() < before;
+    size = tasks.empty() ? larger_.erase(size) : std::next(size);
+  }
+  return has_removed;
 }
 
 void WaitingTasks::Unplace(uint64_t begin, uint64_t end) {
   for (RangeSet* waiting : {&again_, &alone_, &resting_, &cancelled_}) {
     if (!waiting->empty()) waiting->Remove(begin, end);
   }
+  if (!larger_.empty()) RemoveLarger(begin, end);
 }
 
 void WaitingTasks::Clear() {
   for (RangeSet* waiting : {&again_, &alone_, &resting_, &cancelled_}) waiting->Clear();
+  larger_.clear();
   back_off_.Clear();
   finalising_.clear();
+}
+
+uint64_t WaitingTasks::CountAgain() const {
+  uint64_t tasks = again_.size();
+  for (const auto& [memory, larger] : larger_) tasks += larger.size();
+  return tasks;
+}
+
+uint64_t WaitingTasks::MemoryWanted() const {
+  const uint64_t lonely = alone_.empty() ? 0 : troubles_.MemoryOf(alone_.ranges().begin()->first);
+  const uint64_t most = std::max(lonely, larger_.empty() ? 0 : larger_.rbegin()->first);
+  return most > troubles_.memory_bytes() ? most : 0;
 }
 
 const std::string* WaitingTasks::QuarantineOf(uint64_t task) const {
@@ -148,7 +202,9 @@ const std::string* WaitingTasks::QuarantineOf(uint64_t task) const {
 }
 
 int WaitingTasks::CountPlaces(uint64_t task) const {
-  return again_.Contains(task) + alone_.Contains(task) + resting_.Contains(task) +
+  int larger = 0;
+  for (const auto& [memory, tasks] : larger_) larger += tasks.Contains(task) ? 1 : 0;
+  return larger + again_.Contains(task) + alone_.Contains(task) + resting_.Contains(task) +
          back_off_.Contains(task) + cancelled_.Contains(task) + finalising_.contains(task);
 }
 

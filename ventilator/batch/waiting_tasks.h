@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "lib/core/range_set.h"
 #include "ventilator/batch/back_off.h"
 #include "ventilator/batch/retries.h"
@@ -29,20 +30,21 @@ class WaitingTasks {
   // a result. REQUIRES: none is held or terminal. R154
   void PlaceCancelled(const RangeSet& tasks);
   // Asks for the ends of cancelled tasks, until `most` tasks are finalising.
-  void FinaliseCancelled(size_t most);
+  void FinaliseCancelled(size_t most, absl::FunctionRef<std::string(uint64_t task)> cause_of);
+  // Moves a task that waits to be handed out again, because it needs more memory now. R167
+  void Resize(uint64_t task);
   // Whose time has come is handed out again. False: nobody's has.
   bool EndBackOff(Instant now);
-  void RestBelow(uint64_t end) { resting_.Add(0, end); }  // R56
-  void WakeResting();                                     // a lease later
+  void Rest(uint64_t begin, uint64_t end) { resting_.Add(begin, end); }  // R56
+  void WakeResting();                                                    // a lease later
 
   // ---- handing out ----------------------------------------------------------------------------
   // The first run of tasks that the host may get again, or run alone; empty: none. R115
-  std::pair<uint64_t, uint64_t> PeekAgain(Instant now, const std::string& host) {
-    return PeekFor(now, host, again_);
-  }
-  std::pair<uint64_t, uint64_t> PeekLonely(Instant now, const std::string& host) {
-    return PeekFor(now, host, alone_);
-  }
+  // Tasks with raised memory come first, the largest first, unless it exceeds `memory_max`. R167
+  std::pair<uint64_t, uint64_t> PeekAgain(Instant now, const std::string& host,
+                                          uint64_t memory_max = UINT64_MAX);
+  std::pair<uint64_t, uint64_t> PeekLonely(Instant now, const std::string& host,
+                                           uint64_t memory_max = UINT64_MAX);
   // Whether the host may get this task, if it is handed out again. R114, R115
   bool MayRunOn(Instant now, const std::string& host, uint64_t task) {
     return troubles_.FirstBarred(now, task, task + 1, host, hosts_) > task;
@@ -63,10 +65,14 @@ class WaitingTasks {
   void Clear();
 
   // ---- what waits -----------------------------------------------------------------------------
-  bool HasWork() const { return !again_.empty() || !alone_.empty(); }
+  bool HasWork() const { return !again_.empty() || !alone_.empty() || !larger_.empty(); }
   bool HasLonely() const { return !alone_.empty(); }
   bool IsDry() const { return !HasWork() && resting_.empty() && back_off_.empty(); }
-  const RangeSet& again() const { return again_; }
+  const RangeSet& again() const { return again_; }  // without the tasks with raised memory
+  uint64_t CountAgain() const;                      // with them
+  uint64_t lonely() const { return alone_.size(); }
+  // Returns the highest raised memory of a task that may start now, or 0.
+  uint64_t MemoryWanted() const;
   const BackOff& back_off() const { return back_off_; }
   uint64_t resting() const { return resting_.size(); }
   // Returns true if the sink has yet to write the end of a task that will not run again.
@@ -80,6 +86,7 @@ class WaitingTasks {
  private:
   std::pair<uint64_t, uint64_t> PeekFor(Instant now, const std::string& host,
                                         const RangeSet& waiting);
+  bool RemoveLarger(uint64_t begin, uint64_t end);  // Returns true if it has removed a task.
 
   const uint32_t batch_;
   const bool no_rerun_;
@@ -87,6 +94,7 @@ class WaitingTasks {
   Troubles& troubles_;
   HostRecord& hosts_;
   RangeSet again_, alone_, resting_, cancelled_;
+  std::map<uint64_t, RangeSet> larger_;  // like again_, by their raised memory; no set is empty
   BackOff back_off_;
   std::map<uint64_t, pb::AttemptFailure> finalising_;
 };

@@ -353,7 +353,7 @@ void Intake::WriteBlames(Outbox& outbox) {
 
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
   for (const auto& [id, batch] : mill_.batches) {
-    if (!batch->life.IsRunning()) continue;
+    if (!batch->life.IsRunning() || batch->gate != nullptr) continue;  // R170
     uint64_t& asked = frontiers_[id];
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;

@@ -79,7 +79,8 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       if (record.sealed().tasks() != batch->accepted()) break;
       return batch->life.Seal();
     case Record::kFrontier:
-      return batch->fresh.RecoverFrontier(record.frontier().below());
+      if (!batch->RecoverFrontier(record.frontier())) break;
+      return;
     case Record::kStarted:
       return batch->life.Start();
     case Record::kClosed:

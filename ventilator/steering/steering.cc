@@ -184,6 +184,7 @@ void Steering::ApplyChange(Instant now, Outbox& outbox) {
   const pb::SteerBatch change = std::exchange(change_, {});
   Batch* batch = mill_.Find(change.batch());
   if (batch == nullptr || !batch->life.live()) return;
+  mill_.Activate(*batch);
   if (change.action() == pb::SteerBatch::CANCEL_TASKS) {
     mill_.Count("R154");
     RangeSet tasks;
@@ -204,7 +205,7 @@ void Steering::ApplyChange(Instant now, Outbox& outbox) {
 
 void Steering::CheckHalts(Instant now, Outbox& outbox) {
   mill_.has_halts = false;
-  for (const auto& [id, batch] : mill_.batches) {
+  for (const auto& [id, batch] : mill_.active) {
     if (!batch->spec.has_halt() || !batch->life.live()) continue;
     mill_.has_halts = true;
     HaltIfDue(now, *batch, outbox);
