@@ -32,7 +32,7 @@ ProgressFacts FactsOfBatch(const pb::BatchProgress& batch, const Outlook& outloo
   facts.failed = std::max(batch.failed(), outlook.failed);
   facts.done = std::max(batch.ok(), outlook.ok) + facts.failed;
   if (batch.sealed()) facts.total = batch.tasks();
-  facts.running = static_cast<uint32_t>(outlook.slots.value_or(0));
+  facts.running = static_cast<uint32_t>(outlook.running.value_or(0));
   facts.tasks_per_s = outlook.tasks_per_s;
   if (const auto& left = outlook.left; left.has_value()) {
     facts.eta = {DurationOfLeft(left->likely), DurationOfLeft(left->least),
@@ -82,9 +82,9 @@ class BatchProgressLine::Shown {
 
   // Returns false if the controller has not described the batch.
   bool TakeSample(client::Cluster& cluster) {
-    const pb::CommandReply status = cluster.Status().value_or(pb::CommandReply());
+    const pb::CommandReply status = cluster.Status(batch_).value_or(pb::CommandReply());
     const auto batch = std::ranges::find(status.batches(), batch_, &pb::BatchProgress::batch);
-    if (batch == status.batches().end()) {
+    if (batch == status.batches().end() || batch->only_phase()) {
       const std::lock_guard lock(mutex_);
       facts_.eta.reset();
       facts_.tasks_per_s = 0;

@@ -1,4 +1,6 @@
 // fanmill cancel: stops batches or tasks, and waits for the receipts of the workers.
+#include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +14,7 @@
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/steering.h"
 #include "lib/client/await.h"
+#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
@@ -22,13 +25,15 @@ namespace {
 
 constexpr Duration kSilentMax = Seconds(1);
 constexpr Duration kCancelPatience = Seconds(20);
+constexpr size_t kCancelledNamedMax = 20;  // More batches get one line together.
 
 struct CancelOptions {
   std::vector<std::string> batches;
   bool others = false;
 };
 
-int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
+// `is_quiet`: it prints nothing for a batch that all workers have stopped.
+int AwaitCancel(client::Cluster& cluster, uint32_t batch, bool is_quiet) {
   client::Members workers;
   std::string waiting;
   const Instant begun = Now();
@@ -41,6 +46,7 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch) {
     waiting = client::FirstWaiting(*reply);
     if (reply->done()) {
       const bool all = workers.empty();
+      if (all && is_quiet) return kExitOk;
       Say(absl::StrCat("batch ", batch, " is cancelled",
                        all ? ": all its processes have stopped"
                            : ", but some workers did not confirm that it has stopped"));
@@ -66,6 +72,9 @@ struct Cancellation {
   std::optional<ChosenTasks> tasks;
   std::optional<Steering> steering;  // for `tasks`
   absl::Status accepted;
+
+  // A range skips a batch that has ended in the meantime.
+  bool IsSkipped() const { return named.from_range && absl::IsFailedPrecondition(accepted); }
 };
 
 // Checks all names of tasks before anything is cancelled.
@@ -108,12 +117,10 @@ std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
                       " cancelled (", named - cancelled, " had ended)");
 }
 
-int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation) {
+int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation, bool is_quiet) {
   const NamedBatch& named = cancellation.named;
   const absl::Status& accepted = cancellation.accepted;
-  // A range skips a batch that has ended in the meantime.
-  if (named.from_range && absl::IsFailedPrecondition(accepted)) return kExitOk;
-  if (!cancellation.tasks.has_value()) return AwaitCancel(cluster, named.batch);
+  if (!cancellation.tasks.has_value()) return AwaitCancel(cluster, named.batch, is_quiet);
   if (!accepted.ok()) return Complain(accepted);
   Steering& steering = *cancellation.steering;
   return steering.Await([&] { return CancelledText(*cancellation.tasks, steering.tasks()); });
@@ -126,16 +133,28 @@ int Cancel(const ClusterOptions& options, const CancelOptions& wanted) {
   if (!cluster.ok()) return Complain(cluster.status());
   absl::StatusOr<std::vector<Cancellation>> plan = PlanCancel(**cluster, wanted);
   if (!plan.ok()) return Complain(plan.status());
-  // All requests go out before the first wait, and a refusal does not stop the others.
-  for (Cancellation& cancellation : *plan) {
-    const absl::Status& accepted = cancellation.accepted = RequestCancel(**cluster, cancellation);
+  // All requests go out before the first wait, and a refusal does not stop the others. The newest
+  // batch comes first. Otherwise each cancel would let a later batch of the plan start.
+  std::vector<Cancellation*> requests;
+  for (Cancellation& cancellation : *plan) requests.push_back(&cancellation);
+  std::ranges::stable_sort(requests, std::greater{}, [](auto* each) { return each->named.batch; });
+  for (Cancellation* each : requests) {
+    const absl::Status& accepted = each->accepted = RequestCancel(**cluster, *each);
     if (absl::IsUnavailable(accepted) || absl::IsCancelled(accepted)) return Complain(accepted);
+    if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   }
+  const bool is_quiet = plan->size() > kCancelledNamedMax;
   int code = kExitOk;
+  uint64_t stopped = 0;
   for (Cancellation& cancellation : *plan) {
-    const int awaited = AwaitCancellation(**cluster, cancellation);
+    if (cancellation.IsSkipped()) continue;
+    const int awaited = AwaitCancellation(**cluster, cancellation, is_quiet);
+    if (awaited == kExitOk && !cancellation.tasks.has_value()) ++stopped;
     if (code == kExitOk) code = awaited;
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
+  }
+  if (is_quiet && stopped > 0) {
+    Say(absl::StrCat("cancelled ", CountText(stopped, "batch"), ": all processes have stopped"));
   }
   return code;
 }

@@ -10,41 +10,48 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/dashboard/sampler.h"
+#include "lib/core/needs.h"
 
 namespace fanmill::cli {
 namespace {
 
-// Returns the running batches that get a forecast. The ones that are not wanted still matter,
-// because they take slots until they end.
-std::vector<uint32_t> ChooseRunning(const pb::CommandReply& status,
+// Returns the batches that get a forecast. The ones that are not wanted still matter, because they
+// take slots until they end. If they are too many, the forecast assumes that they continue.
+std::vector<uint32_t> ChooseRunning(const pb::ActivityReply& activity,
                                     const std::set<uint32_t>& wanted) {
+  const bool all_fit = std::cmp_less_equal(activity.batches_size(), dashboard::kRunningBatchesMax);
   std::vector<uint32_t> running;
-  for (const pb::BatchState& state : status.states()) {
-    if (state.phase() == pb::RUNNING) running.push_back(state.batch());
+  for (const pb::BatchActivity& batch : activity.batches()) {
+    if (running.size() == dashboard::kRunningBatchesMax) break;
+    if (all_fit || wanted.contains(batch.batch())) running.push_back(batch.batch());
   }
-  std::ranges::sort(running, {},
-                    [&](uint32_t batch) { return std::pair(!wanted.contains(batch), batch); });
-  if (running.empty() || !wanted.contains(running.front())) return {};
-  running.resize(std::min(running.size(), dashboard::kRunningBatchesMax));
   return running;
 }
 
-pb::CommandReply StatusOfOnly(const pb::CommandReply& status,
-                              const std::vector<uint32_t>& batches) {
-  pb::CommandReply only;
-  *only.mutable_members() = status.members();
-  for (const pb::BatchProgress& batch : status.batches()) {
-    if (std::ranges::count(batches, batch.batch()) > 0) *only.add_batches() = batch;
+// Returns false if `from` lacks the batch.
+bool CopyBatch(const pb::CommandReply& from, uint32_t batch, pb::CommandReply& to) {
+  const auto progress = std::ranges::find(from.batches(), batch, &pb::BatchProgress::batch);
+  const auto state = std::ranges::find(from.states(), batch, &pb::BatchState::batch);
+  if (progress == from.batches().end() || state == from.states().end()) return false;
+  *to.add_batches() = *progress;
+  *to.add_states() = *state;
+  return true;
+}
+
+// Adds the batches to `to`. It asks the controller for each one that `known` lacks.
+void AddStatusOf(client::Cluster& cluster, const std::vector<uint32_t>& batches,
+                 const pb::CommandReply& known, pb::CommandReply& to) {
+  bool replies = true;
+  for (const uint32_t batch : batches) {
+    if (CopyBatch(known, batch, to) || !replies) continue;
+    const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
+    replies = reply.ok() && CopyBatch(*reply, batch, to);
   }
-  for (const pb::BatchState& state : status.states()) {
-    if (std::ranges::count(batches, state.batch()) > 0) *only.add_states() = state;
-  }
-  return only;
 }
 
 // The ventilator does not list tasks that began after a worker's report, so it misses most short
 // ones. The run times in the sink show them.
-uint64_t BusySlots(const pb::BatchActivity& batch, const dashboard::RecentPace& pace) {
+uint64_t RunningTasks(const pb::BatchActivity& batch, const dashboard::RecentPace& pace) {
   constexpr double kFreshSecondsMax = 2;
   if (pace.busy <= 0 || pace.seconds > kFreshSecondsMax) return batch.busy();
   const auto recent = static_cast<uint64_t>(std::max(1.0, std::round(pace.busy)));
@@ -89,31 +96,46 @@ std::string TaskRateText(double per_second) {
 
 }  // namespace
 
+std::optional<uint64_t> Outlook::SlotsOf(const pb::BatchProgress& batch) const {
+  if (!running.has_value()) return std::nullopt;
+  return *running * CpusOf(batch.needs());
+}
+
 Outlooks Forecasts::Update(client::Cluster& cluster, const pb::CommandReply& status,
                            const std::set<uint32_t>& wanted) {
-  const std::vector<uint32_t> running = ChooseRunning(status, wanted);
-  if (running.empty()) return {};
+  const auto first = std::ranges::find_if(status.states(), [&wanted](const pb::BatchState& state) {
+    return state.phase() == pb::RUNNING && wanted.contains(state.batch());
+  });
+  if (first == status.states().end()) return {};
   cluster.SetPatience(kOutlookPatience);
   dashboard::Sample sample;
   sample.at = UnixSeconds();
-  sample.status = StatusOfOnly(status, running);
-  AskActivity(cluster, sample, wanted.size() == 1 ? running.front() : 0);
+  pb::CommandReply& sampled = sample.status.emplace();
+  *sampled.mutable_members() = status.members();
+  AskActivity(cluster, sample, wanted.size() == 1 ? first->batch() : 0);
+  const std::vector<uint32_t> running = sample.activity.has_value()
+                                            ? ChooseRunning(*sample.activity, wanted)
+                                            : std::vector{first->batch()};
   if (sample.activity.has_value()) AskDetails(cluster, running, sample);
+  AddStatusOf(cluster, running, status, sampled);
   watch_.Add(sample);
 
   Outlooks outlooks;
   for (const auto& [role, why] : sample.errors) outlooks.silent.insert(role);
   if (!sample.activity.has_value()) return outlooks;
+  outlooks.owners = sample.activity->owners();
   for (const pb::BatchActivity& active : sample.activity->batches()) {
     Outlook& outlook = outlooks.running[active.batch()];
-    outlook.slots = active.busy();
-    if (!sample.details.contains(active.batch())) continue;
-    const dashboard::WatchedBatch& batch = watch_.view().batches.at(active.batch());
+    outlook.running = active.busy();
+    const auto watched = watch_.view().batches.find(active.batch());
+    if (watched == watch_.view().batches.end() || !sample.details.contains(active.batch()))
+      continue;
+    const dashboard::WatchedBatch& batch = watched->second;
     outlook.left = batch.left;
     outlook.ok = batch.ok();
     outlook.failed = batch.failed();
     if (batch.progress.paused()) continue;
-    outlook.slots = BusySlots(active, batch.forecaster.pace());
+    outlook.running = RunningTasks(active, batch.forecaster.pace());
     outlook.tasks_per_s = batch.forecaster.pace().tasks_per_s;
   }
   return outlooks;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "cli/dashboard/forecast.h"
+#include "cli/dashboard/shares.h"
 #include "cli/dashboard/watch.h"
 #include "lib/client/cluster.h"
 
@@ -19,17 +20,21 @@ namespace fanmill::cli {
 inline constexpr Duration kOutlookPatience = Seconds(1);
 
 struct Outlook {
-  std::optional<uint64_t> slots;  // that run its tasks
+  std::optional<uint64_t> running;  // tasks
   std::optional<dashboard::TimeLeft> left;
   double tasks_per_s = 0;  // 0: not known
   // The sink counts these earlier than the controller.
   uint64_t ok = 0;
   uint64_t failed = 0;
+
+  // Returns the slots that the running tasks take.
+  std::optional<uint64_t> SlotsOf(const pb::BatchProgress& batch) const;
 };
 
 struct Outlooks {
   std::map<uint32_t, Outlook> running;
   std::set<pb::Role> silent;  // the servers that did not reply
+  dashboard::Owners owners;
 
   Outlook Of(uint32_t batch) const {
     return running.contains(batch) ? running.at(batch) : Outlook();
@@ -38,9 +43,9 @@ struct Outlooks {
 
 class Forecasts {
  public:
-  // Takes one sample, and shortens the patience of the cluster. `status` describes all batches.
-  // At most kRunningBatchesMax batches get a forecast, first the `wanted` ones. It asks no server
-  // unless one of these is running. Each further sample improves the forecasts.
+  // Takes one sample, and shortens the patience of the cluster. `status` describes at least the
+  // `wanted` batches. At most kRunningBatchesMax of them get a forecast, first the busiest. It asks
+  // no server unless one of them is running. Each further sample improves the forecasts.
   Outlooks Update(client::Cluster& cluster, const pb::CommandReply& status,
                   const std::set<uint32_t>& wanted);
 

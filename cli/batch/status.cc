@@ -1,8 +1,10 @@
 // fanmill status and fanmill list.
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,8 +17,10 @@
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_settings.h"
 #include "cli/batch/outlook.h"
+#include "cli/batch/overview.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
+#include "cli/dashboard/shares.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
@@ -31,14 +35,13 @@ namespace {
 
 using Batches = std::vector<client::BatchStatus>;
 
-// Of those that have ended, below the members; list shows more.
-constexpr size_t kEndedShownMax = 10;
-
 struct StatusFormat {
   bool json = false;
   bool wide = false;
 
   bool IsWide() const { return wide || isatty(STDOUT_FILENO) != 0; }
+  // The command asks the ventilator and the sink only if the format has a place for the replies.
+  bool HasOutlooks() const { return json || IsWide(); }
 };
 
 struct ListFilter {
@@ -48,16 +51,10 @@ struct ListFilter {
   std::string name;
 };
 
-// Batches come in the order of their numbers. Returns how many were left out.
-size_t LeaveOutOldEnded(Batches& batches) {
-  const auto ended =
-      static_cast<size_t>(std::ranges::count_if(batches, &client::BatchStatus::ended));
-  size_t left_out = ended - std::min(ended, kEndedShownMax);
-  const size_t all = left_out;
-  std::erase_if(batches, [&](const client::BatchStatus& batch) {
-    return batch.ended() && left_out > 0 && left_out-- > 0;
-  });
-  return all;
+// Returns SIZE_MAX unless stdout is a terminal.
+size_t ScreenWidth() {
+  winsize size = {};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 }
 
 Batches Filtered(Batches batches, const ListFilter& filter) {
@@ -71,10 +68,8 @@ Batches Filtered(Batches batches, const ListFilter& filter) {
   return batches;
 }
 
-// Asks no server if the format has no place for the replies.
-Outlooks OutlooksFor(client::Cluster& cluster, const pb::CommandReply& status, const Batches& shown,
-                     StatusFormat format) {
-  if (!format.json && !format.IsWide()) return {};
+Outlooks OutlooksFor(client::Cluster& cluster, const pb::CommandReply& status,
+                     const Batches& shown) {
   std::set<uint32_t> wanted;
   for (const client::BatchStatus& batch : shown) wanted.insert(batch.progress.batch());
   return Forecasts().Update(cluster, status, wanted);
@@ -82,10 +77,14 @@ Outlooks OutlooksFor(client::Cluster& cluster, const pb::CommandReply& status, c
 
 std::string BatchTableFor(const ClusterOptions& options, Batches batches, const Outlooks& outlooks,
                           StatusFormat format) {
+  // WaitingInFleet reads files, and thousands of batches may have the same reason.
+  std::map<std::string, std::string> reworded;
   for (client::BatchStatus& batch : batches) {
-    batch.progress.set_waiting(WaitingInFleet(options.controller, batch.progress));
+    const auto [text, is_new] = reworded.try_emplace(batch.progress.waiting());
+    if (is_new) text->second = WaitingInFleet(options.controller, batch.progress);
+    batch.progress.set_waiting(text->second);
   }
-  return BatchTable(batches, format.IsWide() ? &outlooks : nullptr);
+  return BatchTable(batches, format.IsWide() ? &outlooks : nullptr, ScreenWidth());
 }
 
 int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat format) {
@@ -94,7 +93,8 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
   const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
   const Batches batches = Filtered(client::BatchesOf(*status), filter);
-  const Outlooks outlooks = OutlooksFor(**cluster, *status, batches, format);
+  const Outlooks outlooks =
+      format.HasOutlooks() ? OutlooksFor(**cluster, *status, batches) : Outlooks();
   return PrintOut(format.json ? BatchLines(batches, outlooks)
                               : BatchTableFor(options, batches, outlooks, format));
 }
@@ -102,7 +102,8 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
 int Status(const ClusterOptions& options, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
+  const absl::StatusOr<pb::CommandReply> status =
+      format.json ? (*cluster)->Status() : (*cluster)->BriefStatus();
   const std::optional<fleet::FleetView> view =
       fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members() : nullptr);
   if (!status.ok()) {
@@ -111,20 +112,19 @@ int Status(const ClusterOptions& options, StatusFormat format) {
     for (const fleet::FleetProblem& problem : view->problems) Say(ProblemText(problem));
     return code;
   }
-  Batches batches = client::BatchesOf(*status);
-  const Outlooks outlooks = OutlooksFor(**cluster, *status, batches, format);
+  const Batches batches = format.json ? client::BatchesOf(*status) : BatchesInOverview(*status);
+  const bool is_shared = dashboard::IsShared(*status);
+  const Outlooks outlooks =
+      format.HasOutlooks() || is_shared ? OutlooksFor(**cluster, *status, batches) : Outlooks();
   const std::string slurm = SlurmStatus(options.controller);
   if (format.json) {
     return PrintOut(StatusLine(*status, outlooks, slurm, SlurmReportOf(options.controller), view));
   }
-  const size_t left_out = LeaveOutOldEnded(batches);
-  std::string text = absl::StrCat(MemberTable(*status), DurabilityLine(status->durability()),
-                                  SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "",
-                                  "\n", BatchTableFor(options, batches, outlooks, format));
-  if (left_out > 0) {
-    absl::StrAppend(&text, "to see all ended batches (", left_out, " more): fanmill list\n");
-  }
-  return PrintOut(text);
+  return PrintOut(absl::StrCat(
+      MemberTable(*status, format.IsWide()), OfferLines(*status),
+      is_shared ? ShareLines(*status, outlooks.owners) : "", DurabilityLine(status->durability()),
+      SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "", "\n",
+      BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches)));
 }
 
 // Asks the ventilator and the sink about one batch. It waits only once for a silent server.
@@ -134,8 +134,8 @@ class BatchInquiry {
       : cluster_(cluster), batch_(status.progress) {
     cluster.SetPatience(kOutlookPatience);
     if (status.phase != pb::RUNNING) return;
-    const absl::StatusOr<pb::CommandReply> all = cluster.Status();
-    if (all.ok()) outlooks_ = Forecasts().Update(cluster, *all, {batch_.batch()});
+    const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch_.batch());
+    if (reply.ok()) outlooks_ = Forecasts().Update(cluster, *reply, {batch_.batch()});
   }
 
   const Outlooks& outlooks() const { return outlooks_; }
@@ -205,6 +205,7 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster,
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
   if (causes.has_value()) AddCauseLines(batch.batch(), *causes, lines);
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
+  if (status.ended()) lines.push_back(OptionsLine(batch));
   std::string text = BatchTableFor(options, {status}, inquiry.outlooks(), format);
   for (const std::string& line : lines) {
     if (!line.empty()) absl::StrAppend(&text, "        ", line, "\n");
@@ -236,7 +237,7 @@ void AddFormatFlags(CommandSpec& command, StatusFormat& format, const char* abou
   Option* json = command.AddFlag("--json", format.json, about_json);
   command
       .AddFlag("--wide", format.wide,
-               "show the columns SLOTS, LEFT and OWNER (default: only on a terminal)")
+               "show further columns, such as SLOTS, LEFT and OWNER (default: only on a terminal)")
       ->Excludes(json);
 }
 
@@ -252,7 +253,8 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
   CommandSpec* status = app.AddSubcommand(
       "status",
       "Show the processes and batches of the cluster.\n\n"
-      "If a batch makes no progress, the command shows what it is waiting for. For a cluster of "
+      "If a batch makes no progress, the command shows what it is waiting for. If many batches "
+      "wait, it counts them by owner; fanmill list shows all. For a cluster of "
       "fanmill up, it also shows the hosts without a worker, and each restart.");
   Option* batch = AddBatchName(*status, options->batch);
   batch->text =
@@ -286,7 +288,7 @@ void AddList(CommandSpec& app, CommandLine& line) {
   CommandSpec* list = app.AddSubcommand(
       "list",
       "List the batches.\n\n"
-      "The list contains the running batches and the newest of those that have ended. With "
+      "The list contains the unfinished batches and the newest of those that have ended. With "
       "several filters, it shows the batches that pass all of them.");
   list->option_group = kOutputOptions;
   ListFilter& filter = options->filter;

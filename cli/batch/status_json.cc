@@ -1,11 +1,15 @@
 #include "cli/batch/status_json.h"
 
+#include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <utility>
 
-#include "absl/strings/ascii.h"
 #include "cli/batch/tables.h"
+#include "cli/dashboard/batch_notes.h"
+#include "cli/dashboard/queues.h"
 #include "lib/core/names.h"
+#include "lib/core/needs.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
@@ -13,16 +17,49 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Returns "no_worker" for WAIT_NO_WORKER, and so on, but nothing for WAIT_NONE.
-std::string WaitKindName(pb::WaitKind kind) {
-  const std::string name = absl::AsciiStrToLower(pb::WaitKind_Name(kind));
-  return kind == pb::WAIT_NONE ? "" : name.substr(name.find('_') + 1);
+Json NumberOrNull(uint64_t number) { return number > 0 ? Json(number) : Json(); }
+
+Json OfItems(const google::protobuf::RepeatedPtrField<pb::Amount>& items) {
+  Json json = Json::object();
+  for (const pb::Amount& item : items) json[item.name()] = item.count();
+  return json;
 }
 
-void AddOutlook(const Outlook& outlook, Json& json) {
+Json OfNeeds(const pb::Needs& needs) {
+  Json on = Json::array();
+  for (const pb::Tags& tags : needs.on()) on.push_back(tags.any());
+  return {
+      {"cpus", CpusOf(needs)},
+      {"memory_bytes", NumberOrNull(needs.memory_bytes())},
+      {"memory_max_bytes", NumberOrNull(std::max(needs.memory_bytes(), needs.memory_max_bytes()))},
+      {"items", OfItems(needs.items())},
+      {"on", on},
+      {"not_on", needs.not_on()}};
+}
+
+void AddSharing(const client::BatchStatus& status, Json& json) {
+  const pb::BatchProgress& batch = status.progress;
+  json["needs"] = OfNeeds(batch.needs());
+  json["priority"] = batch.priority();
+  json["max_running"] = NumberOrNull(batch.max_running());
+  json["after"] = batch.order().after();
+  json["after_any"] = batch.order().after_any();
+  json["after_each"] = NumberOrNull(batch.order().after_each());
+  json["cancel_reason"] = batch.cancel_reason();
+  json["memory_retries"] = batch.memory_retries();
+  const pb::BatchProgress& now =
+      status.phase == pb::RUNNING ? batch : pb::BatchProgress::default_instance();
+  json["blocked"] = now.blocked();
+  json["scarce"] = now.scarce();
+  json["memory_wanted_bytes"] = NumberOrNull(now.memory_wanted_bytes());
+  json["held_back"] = dashboard::HeldBackTexts(now);
+}
+
+void AddOutlook(const pb::BatchProgress& batch, const Outlook& outlook, Json& json) {
   const auto rounded = [](double number) { return std::round(number * 10) / 10; };
   const std::optional<dashboard::TimeLeft>& left = outlook.left;
-  json["slots"] = outlook.slots.has_value() ? Json(*outlook.slots) : Json();
+  const std::optional<uint64_t> slots = outlook.SlotsOf(batch);
+  json["slots"] = slots.has_value() ? Json(*slots) : Json();
   json["left_s"] = left.has_value() ? Json(rounded(left->likely)) : Json();
   json["left_least_s"] = left.has_value() ? Json(rounded(left->least)) : Json();
   json["left_most_s"] = left.has_value() ? Json(rounded(left->most)) : Json();
@@ -49,13 +86,14 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"waiting", batch.waiting()},
                {"results_dropped", batch.results_dropped()},
                {"set_aside", batch.set_aside()},
-               {"waiting_kind", WaitKindName(client::WaitKindOf(batch))},
+               {"waiting_kind", dashboard::WaitKindName(client::WaitKindOf(batch))},
                {"owner", batch.owner()},
                {"submitted_unix_s", submitted > 0 ? Json(InSeconds(submitted)) : Json()},
                {"retry_of", batch.retry_of() > 0 ? Json(batch.retry_of()) : Json()},
                {"paused", batch.paused() && !status.ended()},
                {"halted", batch.halted().why()}};
-  AddOutlook(outlooks.Of(batch.batch()), json);
+  AddOutlook(batch, outlooks.Of(batch.batch()), json);
+  AddSharing(status, json);
   if (!batch.only_phase()) return json;
   for (const char* key :
        {"tasks", "sealed", "ok", "failed", "lost", "cancelled", "out", "retried", "age_s"}) {
@@ -85,6 +123,12 @@ Json OfCauses(const std::vector<FailureCause>& causes) {
   return list;
 }
 
+Json OfOffer(const pb::Offer& offer) {
+  return {{"memory_bytes", offer.memory_bytes()},
+          {"items", OfItems(offer.items())},
+          {"tags", offer.tags()}};
+}
+
 Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
   return {{"role", RoleName(member.role())},
           {"number", member.number()},
@@ -99,7 +143,21 @@ Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
           {"draining", member.draining()},
           {"via", member.via()},
           {"end", EndOf(member)},
-          {"death", member.death()}};
+          {"death", member.death()},
+          {"busy_slots", BusySlotsOf(member)},
+          {"offer", member.has_offer() ? OfOffer(member.offer()) : Json()}};
+}
+
+Json OfOwners(const Outlooks& outlooks) {
+  if (outlooks.silent.contains(pb::VENTILATOR)) return nullptr;
+  Json owners = Json::array();
+  for (const pb::OwnerActivity& owner : outlooks.owners) {
+    owners.push_back({{"owner", owner.owner()},
+                      {"slots", owner.slots()},
+                      {"memory_bytes", owner.memory_bytes()},
+                      {"items", OfItems(owner.items())}});
+  }
+  return owners;
 }
 
 void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& line) {
@@ -156,9 +214,10 @@ std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
   Json batches = Json::array();
   for (const pb::Member& member : status.members()) members.push_back(OfMember(status, member));
   for (const auto& batch : client::BatchesOf(status)) batches.push_back(OfBatch(batch, outlooks));
-  Json line = {{"members", members},
-               {"batches", batches},
-               {"durability", DurabilityName(status.durability())}};
+  Json line = {{"members", std::move(members)},
+               {"batches", std::move(batches)},
+               {"durability", DurabilityName(status.durability())},
+               {"owners", OfOwners(outlooks)}};
   if (!slurm.empty()) AddSlurm(slurm, report, line);
   if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);

@@ -19,9 +19,9 @@ namespace fanmill::cli {
 // only batch, it has "failures" too.
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
                        const std::vector<FailureCause>* causes = nullptr);
-// {"members": [...], "batches": [...], "durability": "full"}; with the text of SlurmStatus as
-// "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is empty. With
-// `view`, it also has "hosts", "restarts", "problems" and "supervisor".
+// {"members": [...], "batches": [...], "durability": "full", "owners": [...]}; with the text of
+// SlurmStatus as "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is
+// empty. With `view`, it also has "hosts", "restarts", "problems" and "supervisor".
 std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
                        const std::string& slurm, const fleet::SlurmReport& report,
                        const std::optional<fleet::FleetView>& view);

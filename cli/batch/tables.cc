@@ -1,14 +1,18 @@
 #include "cli/batch/tables.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <ctime>
+#include <iterator>
 #include <map>
-#include <string_view>
+#include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/dashboard/batch_notes.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
@@ -18,6 +22,8 @@ namespace {
 
 constexpr size_t kCellBytesMax = 40;
 constexpr size_t kReasonShownMax = 400;
+constexpr size_t kOptionsShownMax = 380;
+constexpr size_t kNameRoom = 8;
 constexpr size_t kProblemShownMax = 800;
 constexpr size_t kRestartsShownMax = 20;
 
@@ -31,19 +37,69 @@ std::string OwnerCell(const pb::BatchProgress& batch) {
   return batch.owner().empty() ? "-" : Printable(batch.owner(), kCellBytesMax);
 }
 
-std::string WideCells(const std::string& slots, const std::string& left, const std::string& owner,
-                      size_t owner_width) {
-  return absl::StrFormat("%5s  %-8s  %-*s  ", slots, left, static_cast<int>(owner_width), owner);
+// The columns of the batch table, without the last one, NAME. A negative width aligns left.
+struct BatchColumn {
+  std::string title;
+  int width;
+  int gap;  // after the column
+  std::vector<std::string> cells = {};
+
+  int Needed() const {
+    size_t bytes = title.size();
+    for (const std::string& cell : cells) bytes = std::max(bytes, cell.size());
+    return static_cast<int>(bytes);
+  }
+};
+
+std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batches,
+                                   const Outlooks* wide) {
+  std::vector<BatchColumn> columns = {{"BATCH", 6, 2}, {"PHASE", -10, 1}, {"TASKS", 10, 1},
+                                      {"OK", 10, 1},   {"FAILED", 8, 1},  {"OUT", 8, 1},
+                                      {"AGE", 8, 2},   {"HANDLER", -7, 2}};
+  if (wide != nullptr) {
+    columns.insert(columns.end(), {{"SLOTS", 5, 2}, {"LEFT", -8, 2}, {"OWNER", 0, 2}});
+  }
+  for (const client::BatchStatus& status : batches) {
+    const pb::BatchProgress& batch = status.progress;
+    size_t next = 0;
+    const auto add = [&](std::string cell) { columns[next++].cells.push_back(std::move(cell)); };
+    const auto add_if_kept = [&](const auto&... parts) {
+      add(batch.only_phase() ? "-" : absl::StrCat(parts...));
+    };
+    add(absl::StrCat(batch.batch()));
+    add(std::string(PhaseName(status.phase)));
+    add_if_kept(batch.tasks(), batch.sealed() ? "" : "+");
+    add_if_kept(batch.ok());
+    add_if_kept(batch.failed());
+    add_if_kept(batch.outstanding());
+    add_if_kept(AgeText(client::AgeOf(batch)));
+    add_if_kept(Printable(batch.handler(), kCellBytesMax));
+    if (wide == nullptr) continue;
+    const Outlook outlook = wide->Of(batch.batch());
+    const std::optional<uint64_t> slots = outlook.SlotsOf(batch);
+    add(slots.has_value() ? absl::StrCat(*slots) : "-");
+    add(outlook.left.has_value() ? LeftText(*outlook.left) : "-");
+    add(OwnerCell(batch));
+  }
+  if (wide != nullptr) columns.back().width = -columns.back().Needed();
+  return columns;
 }
 
-std::string WideCellsOf(const pb::BatchProgress& batch, const Outlook& outlook,
-                        size_t owner_width) {
-  return WideCells(outlook.slots.has_value() ? absl::StrCat(*outlook.slots) : "-",
-                   outlook.left.has_value() ? LeftText(*outlook.left) : "-", OwnerCell(batch),
-                   owner_width);
+// Makes the columns as narrow as their cells if they leave too little room for a name.
+void FitColumns(size_t screen_width, std::vector<BatchColumn>& columns) {
+  size_t width = kNameRoom;
+  for (const BatchColumn& column : columns) {
+    width += static_cast<size_t>(std::abs(column.width) + column.gap);
+  }
+  if (width <= screen_width) return;
+  for (BatchColumn& column : columns) {
+    column.width = column.width < 0 ? -column.Needed() : column.Needed();
+    column.gap = 1;
+  }
 }
 
-std::string NotesBelow(const pb::BatchProgress& batch) {
+std::string NotesBelow(const client::BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
   std::string notes;
   if (batch.lost() > 0) {
     absl::StrAppend(&notes, "        ", batch.lost(),
@@ -53,9 +109,18 @@ std::string NotesBelow(const pb::BatchProgress& batch) {
                     batch.batch(), " --json\n");
   }
   std::vector<std::string> reasons;
+  if (const std::string options = OptionsLine(batch); !options.empty() && !status.ended()) {
+    reasons.push_back(options);
+  }
   if (batch.only_phase()) reasons.emplace_back("it ended long ago, and only its phase is kept");
   if (batch.has_halted()) reasons.push_back("stopped by --halt, because " + batch.halted().why());
+  if (!batch.cancel_reason().empty()) {
+    reasons.push_back(dashboard::CancelledBecause(batch.cancel_reason()));
+  }
   if (!batch.waiting().empty()) reasons.push_back(batch.waiting());
+  if (status.phase == pb::RUNNING) {
+    std::ranges::move(dashboard::HeldBackTexts(batch), std::back_inserter(reasons));
+  }
   reasons.insert(reasons.end(), batch.set_aside().begin(), batch.set_aside().end());
   for (const std::string& reason : reasons) {
     absl::StrAppend(&notes, "        ", Printable(reason, kReasonShownMax), "\n");
@@ -78,58 +143,68 @@ std::string StateOf(const pb::Member& member) {
   return "ready";
 }
 
+std::string ShownNameOf(const pb::Member& member) {
+  return Printable(
+      member.name().empty() ? absl::StrCat(member.host(), ":", member.pid()) : member.name(),
+      kCellBytesMax);
+}
+
+uint32_t BusySlotsOf(const pb::Member& member) {
+  return std::max(member.running(), member.busy_slots());
+}
+
 std::string EndOf(const pb::Member& member) {
   if (member.role() != pb::WORKER || !member.gone()) return "";
   if (fleet::HasLeftInOrder(member)) return "drained";
   return member.death().empty() ? "silent" : "died";
 }
 
-std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide) {
-  static constexpr char kRow[] = "%6s  %-10s %10s %10s %8s %8s %8s  %-7s  %s%s%s\n";
-  size_t owner_width = std::string_view("OWNER").size();
-  for (const client::BatchStatus& batch : batches) {
-    owner_width = std::max(owner_width, OwnerCell(batch.progress).size());
-  }
-  std::string table = absl::StrFormat(
-      kRow, "BATCH", "PHASE", "TASKS", "OK", "FAILED", "OUT", "AGE", "HANDLER",
-      wide == nullptr ? "" : WideCells("SLOTS", "LEFT", "OWNER", owner_width), "NAME", "");
-  for (const client::BatchStatus& status : batches) {
-    const pb::BatchProgress& batch = status.progress;
-    const auto cell = [&batch](const auto&... parts) {
-      return batch.only_phase() ? "-" : absl::StrCat(parts...);
-    };
-    absl::StrAppendFormat(
-        &table, kRow, absl::StrCat(batch.batch()), PhaseName(status.phase),
-        cell(batch.tasks(), batch.sealed() ? "" : "+"), cell(batch.ok()), cell(batch.failed()),
-        cell(batch.outstanding()), cell(AgeText(client::AgeOf(batch))),
-        cell(Printable(batch.handler(), kCellBytesMax)),
-        wide == nullptr ? "" : WideCellsOf(batch, wide->Of(batch.batch()), owner_width),
-        Printable(batch.name(), kCellBytesMax),
-        batch.results_dropped() ? "  (results dropped)" : "");
-    table += NotesBelow(batch);
+std::string OptionsLine(const pb::BatchProgress& batch) {
+  const std::string options = dashboard::SharingOptionsText(batch);
+  return options.empty() ? "" : "options:   " + Printable(options, kOptionsShownMax);
+}
+
+std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide,
+                       size_t screen_width) {
+  std::vector<BatchColumn> columns = ColumnsOf(batches, wide);
+  FitColumns(screen_width, columns);
+  std::string table;
+  const auto add = [&table](const BatchColumn& column, const std::string& cell) {
+    absl::StrAppendFormat(&table, "%*s%*s", column.width, cell, column.gap, "");
+  };
+  for (const BatchColumn& column : columns) add(column, column.title);
+  table += "NAME\n";
+  for (size_t row = 0; row < batches.size(); ++row) {
+    const pb::BatchProgress& batch = batches[row].progress;
+    for (const BatchColumn& column : columns) add(column, column.cells[row]);
+    absl::StrAppend(&table, Printable(batch.name(), kCellBytesMax),
+                    batch.results_dropped() ? "  (results dropped)" : "", "\n",
+                    NotesBelow(batches[row]));
   }
   return table;
 }
 
-std::string MemberTable(const pb::CommandReply& status) {
-  std::string table = absl::StrFormat("%-11s %4s  %-8s %6s %8s %8s  %s\n", "ROLE", "NO", "STATE",
-                                      "SLOTS", "RUNNING", "HEARD", "NAME");
+std::string MemberTable(const pb::CommandReply& status, bool wide) {
+  const auto busy_cell = [wide](const std::string& text) {
+    return wide ? absl::StrFormat(" %5s", text) : "";
+  };
+  static constexpr char kRow[] = "%-11s %4s  %-8s %6s%s %8s %8s  %s\n";
+  std::string table = absl::StrFormat(kRow, "ROLE", "NO", "STATE", "SLOTS", busy_cell("BUSY"),
+                                      "RUNNING", "HEARD", "NAME");
   std::map<std::string, size_t> joining;  // workers by reason
   for (const pb::Member& member : status.members()) {
     const auto if_worker = [&member](uint32_t number) {
       return member.role() == pb::WORKER ? absl::StrCat(number) : std::string("-");
     };
-    const std::string name =
-        member.name().empty() ? absl::StrCat(member.host(), ":", member.pid()) : member.name();
     const std::string via =
         member.via().empty() ? "" : " (through " + Printable(member.via(), kCellBytesMax) + ")";
     const std::string death =
         member.death().empty() ? "" : " (died: " + Printable(member.death(), kCellBytesMax) + ")";
-    absl::StrAppendFormat(&table, "%-11s %4s  %-8s %6s %8s %8s  %s\n", RoleName(member.role()),
-                          if_worker(member.number()), ShownStateOf(member),
-                          if_worker(member.slots()), if_worker(member.running()),
+    absl::StrAppendFormat(&table, kRow, RoleName(member.role()), if_worker(member.number()),
+                          ShownStateOf(member), if_worker(member.slots()),
+                          busy_cell(if_worker(BusySlotsOf(member))), if_worker(member.running()),
                           AgeText(Micros(member.silent_us())),
-                          absl::StrCat(Printable(name, kCellBytesMax), via, death));
+                          absl::StrCat(ShownNameOf(member), via, death));
     if (const std::string why = client::WhyJoining(status, member); !why.empty()) ++joining[why];
   }
   for (const auto& [why, workers] : joining) {

@@ -2,6 +2,8 @@
 #ifndef FANMILL_CLI_BATCH_TABLES_H_
 #define FANMILL_CLI_BATCH_TABLES_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <ctime>
 #include <string>
 #include <vector>
@@ -19,9 +21,19 @@ std::string StateOf(const pb::Member& member);
 std::string EndOf(const pb::Member& member);
 // Returns "2026-01-31 14:05:09", in local time.
 std::string CalendarTime(std::time_t time);
-// With `wide`, the table has the columns SLOTS, LEFT and OWNER.
-std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide);
-std::string MemberTable(const pb::CommandReply& status);
+// Returns the escaped name of the member, or its host and process id.
+std::string ShownNameOf(const pb::Member& member);
+// Returns the slots that the running tasks of a worker take.
+uint32_t BusySlotsOf(const pb::Member& member);
+// Returns "options:   --cpus 4 --after 12", or an empty text. BatchTable has this line for each
+// unfinished batch.
+std::string OptionsLine(const pb::BatchProgress& batch);
+// With `wide`, the table has the columns SLOTS, LEFT and OWNER. On a narrow screen, the columns are
+// only as wide as their cells.
+std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide,
+                       size_t screen_width = SIZE_MAX);
+// With `wide`, the table has the column BUSY.
+std::string MemberTable(const pb::CommandReply& status, bool wide);
 // The problem and its cure in one line.
 std::string ProblemText(const fleet::FleetProblem& problem);
 // The problems, such as hosts without a worker, and the newest restarts.

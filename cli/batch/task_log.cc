@@ -218,7 +218,7 @@ class TaskLog {
     if (!follow_ || chunk_ != 0 || explained_) return;
     const std::string why = batch.waiting().empty() ? "" : ": " + batch.waiting();
     const std::string text = absl::StrCat(task_.Text(), " has not started yet", why);
-    if (reasons_.IsNew(text)) SayWaiting(0, text);
+    if (why.empty() ? reasons_.IsNew(text) : reasons_.IsNew(batch)) SayWaiting(0, text);
   }
 
   int OnTaskEnd(const client::Result& result) {
@@ -235,7 +235,10 @@ class TaskLog {
 
   int OnBatchEnd(bool cancelled) {
     if (!cancelled) return Complain(DamagedOutput());
-    Say(absl::StrCat("batch ", task_.batch(), " was cancelled before ", task_.Text(), " ended"));
+    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(task_.batch());
+    const std::string why = status.ok() ? status->progress.cancel_reason() : "";
+    SayWaiting(0, absl::StrCat("batch ", task_.batch(), " was cancelled before ", task_.Text(),
+                               " ended", why.empty() ? "" : ", because ", why));
     return kExitCancelled;
   }
 

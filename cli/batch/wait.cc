@@ -14,10 +14,13 @@
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/status.h"
+#include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
+
+constexpr uint64_t kUnendedNamedMax = 10;
 
 struct WaitCommand {
   std::vector<std::string> batches;
@@ -32,6 +35,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   Followed outcome;
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
+  outcome.cancel_reason = batch.cancel_reason();
   if (batch.has_halted()) outcome.halted = batch.halted();
   if (batch.failed() == 0) return outcome;
   WorkerHosts hosts;
@@ -53,6 +57,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
              {.stop = [] { return SignalSeen() != 0; }, .only_failed = true});
   if (!followed.ok() || !followed->ended) return outcome;
   followed->halted = outcome.halted;
+  followed->cancel_reason = outcome.cancel_reason;
   return *followed;
 }
 
@@ -81,8 +86,16 @@ class BatchWaiter {
       return Conclude(batch, OutcomeOf(cluster_, *status));
     }
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
+    if (++unended_ > kUnendedNamedMax) return kExitTimedOut;
     return Complain(absl::DeadlineExceededError(
         absl::StrCat("batch ", batch, " did not end within ", wait_.timeout, "; it continues")));
+  }
+
+  // Counts the batches that Await has not named after the timeout.
+  void PrintOtherUnended() const {
+    if (unended_ <= kUnendedNamedMax) return;
+    Say(absl::StrCat(CountText(unended_ - kUnendedNamedMax, "more batch"),
+                     " did not end; to see all: fanmill list --running"));
   }
 
  private:
@@ -92,9 +105,8 @@ class BatchWaiter {
       slurm_.Update();
       return SignalSeen() != 0 || Now() >= deadline_;
     };
-    client::WaitingReasons reasons;
     const auto say_reason = [&](const pb::BatchProgress& now) {
-      if (!reasons.IsNew(now.waiting())) return;
+      if (!reasons_.IsNew(now)) return;
       SayWaiting(now.batch(), WaitingInFleet(options_.controller, now));
     };
     return client::AwaitEnd(cluster_, batch, {say_reason, std::bind_front(SayOutage, batch)}, stop);
@@ -105,6 +117,8 @@ class BatchWaiter {
   client::Cluster& cluster_;
   const Instant deadline_;
   SlurmNotices slurm_{options_.controller};
+  client::WaitingReasons reasons_;  // of all batches, because many wait for the same reason
+  uint64_t unended_ = 0;
 };
 
 // The exit code is the first that is not 0.
@@ -126,6 +140,7 @@ int Wait(const ClusterOptions& options, const WaitCommand& wait) {
     if (of_batch > kExitSignalBase) return of_batch;  // else others would seem to have ended
     if (code == kExitOk) code = of_batch;
   }
+  waiter.PrintOtherUnended();
   return code;
 }
 

@@ -1,6 +1,7 @@
 # What `fanmill dashboard` shows and whom it serves. Pure: replies and requests in, text out.
-add_library(fanmill_dashboard STATIC events.cc forecast.cc live_page.cc metrics.cc recent_pace.cc
-            requests.cc run_times.cc slot_use.cc state_json.cc timeline.cc watch.cc watched_batch.cc)
+add_library(fanmill_dashboard STATIC batch_notes.cc events.cc forecast.cc live_page.cc metrics.cc
+            queues.cc recent_pace.cc requests.cc run_times.cc shares.cc slot_use.cc state_json.cc
+            timeline.cc watch.cc watched_batch.cc)
 target_link_libraries(fanmill_dashboard PUBLIC fanmill_details fanmill_report
                       PRIVATE fanmill_page absl::str_format absl::strings nlohmann_json::nlohmann_json)
 fanmill_embed(fanmill_dashboard fanmill::dashboard kLiveBody live.html kLiveCss live.css kLiveScript live.js)

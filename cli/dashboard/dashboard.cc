@@ -83,7 +83,8 @@ void AddDashboard(CommandSpec& app, CommandLine& line) {
       "dashboard",
       "Serve a live page of the cluster.\n\n"
       "The command prints the address of the page, and runs until it is stopped. The page shows "
-      "the expected end of each batch, failures by cause, and what each slot runs. /metrics has "
+      "the expected end of each batch, failures by cause, the slots of each owner, and what each "
+      "slot runs. /metrics has "
       "the figures for Prometheus.\n\n"
       "The dashboard listens only on 127.0.0.1, and changes nothing in the cluster. The address "
       "contains a key, without which other users of this machine see nothing. From another "

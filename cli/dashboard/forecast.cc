@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/dashboard/run_times.h"
+#include "lib/core/needs.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -83,7 +84,9 @@ std::vector<Observation> RunningAttempts(const ForecastInput& input) {
 }
 
 SlotUse::Reading ReadUse(const ForecastInput& input, const std::vector<Observation>& running) {
-  SlotUse::Reading reading{.elapsed = input.elapsed, .others_worked = input.others_worked};
+  SlotUse::Reading reading{.elapsed = input.elapsed,
+                           .others_worked = input.others_worked,
+                           .others_busy = input.others_busy};
   for (const pb::WorkerDetails& worker : input.details.workers()) {
     reading.worked +=
         InSeconds(worker.ok_run_us() + worker.failed_run_us() + worker.repeated_run_us()) +
@@ -93,7 +96,6 @@ SlotUse::Reading ReadUse(const ForecastInput& input, const std::vector<Observati
   for (const pb::BatchActivity& batch : input.activity.batches()) {
     if (batch.batch() != input.progress.batch()) {
       ++reading.other_batches;
-      reading.others_busy += static_cast<double>(batch.busy());
       continue;
     }
     reading.slots = static_cast<double>(batch.slots());
@@ -210,7 +212,29 @@ std::vector<double> CostsOfPlayedTasks(const Rest& rest) {
   return costs;
 }
 
+bool IsForeseeable(const pb::BatchProgress& batch) {
+  const bool is_stopped = batch.paused() || batch.has_halted();
+  const bool awaits_others = batch.wait_kind() == pb::WAIT_TURN || batch.blocked() > 0;
+  // A task that runs again with more memory has fewer places than the batch, or none.
+  return batch.sealed() && batch.tasks() > 0 && !is_stopped && !awaits_others &&
+         batch.memory_wanted_bytes() == 0;
+}
+
 }  // namespace
+
+double PlacesTaken(const pb::BatchProgress& other, const pb::BatchProgress& batch) {
+  const auto ratio = [](uint64_t taken, uint64_t needed) {
+    return static_cast<double>(taken) / static_cast<double>(std::max<uint64_t>(needed, 1));
+  };
+  const pb::Needs& takes = other.needs();
+  const pb::Needs& needs = batch.needs();
+  for (const pb::Amount& item : needs.items()) {
+    const auto same = std::ranges::find(takes.items(), item.name(), &pb::Amount::name);
+    if (same != takes.items().end()) return ratio(same->count(), item.count());
+  }
+  if (batch.scarce() == kScarceMemory) return ratio(takes.memory_bytes(), needs.memory_bytes());
+  return ratio(CpusOf(takes), CpusOf(needs));
+}
 
 std::optional<TimeLeft> Forecaster::Update(const ForecastInput& input) {
   work_left_.reset();
@@ -224,8 +248,7 @@ std::optional<TimeLeft> Forecaster::Update(const ForecastInput& input) {
   reading.recent_busy = pace_.busy;
   const bool is_listed = std::ranges::count(input.activity.batches(), input.progress.batch(),
                                             &pb::BatchActivity::batch) > 0;
-  const bool is_stopped = input.progress.paused() || input.progress.has_halted();
-  if (!input.progress.sealed() || input.progress.tasks() == 0 || !is_listed || is_stopped) {
+  if (!is_listed || !IsForeseeable(input.progress)) {
     Skip();
     return std::nullopt;
   }

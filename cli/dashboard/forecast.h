@@ -26,16 +26,21 @@ struct ForecastInput {
   const pb::BatchDetails& details;  // of the extent LIVE
   const pb::ActivityReply& activity;
   double elapsed = 0;  // since the batch's START
-  // The sums of worked() and WorkLeft() of the other running batches.
+  // These are sums over the other running batches, each times its PlacesTaken: of the running
+  // tasks, of worked() and of WorkLeft().
+  double others_busy = 0;
   double others_worked = 0;
   double others_work_left = 0;
 };
 
+// Returns how many tasks of `batch` could run in the room that one task of `other` takes.
+double PlacesTaken(const pb::BatchProgress& other, const pb::BatchProgress& batch);
+
 class Forecaster {
  public:
   // Call it for each sample. Returns nothing while tasks may be added, while the batch is paused or
-  // halted, while no worker can run it, and while neither a declared cost nor an ended attempt
-  // shows how long tasks take.
+  // halted, while no worker can run it, while other batches decide when its tasks start, and while
+  // neither a declared cost nor an ended attempt shows how long tasks take.
   std::optional<TimeLeft> Update(const ForecastInput& input);
   // A sample is missing.
   void Skip() { use_.Restart(); }

@@ -16,6 +16,7 @@
     return element;
   }
   const userText = text => make('bdi', {}, text);
+  const ownerName = owner => owner ? userText(owner) : '(no owner)';
   const path = (classes, d) => d && make('path.' + classes, {d});
   const picture = (width, height, label, ...paths) => make('svg',
     {viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': label}, ...paths);
@@ -63,6 +64,10 @@
   function verdict(state) {
     const outage = state.outages[0], running = state.batches.filter(isRunning);
     if (outage) return [`No reply from the ${outage.part} since ${moment(outage.since, state.at)}`];
+    if (state.more_unfinished) {
+      const unfinished = state.batches.filter(batch => !batch.ended).length + state.more_unfinished;
+      return [`${count(unfinished, 'batch')} are running or waiting`];
+    }
     if (running.length) {
       const subject = running.length === 1 ? userText(running[0].name) : count(running.length, 'batch');
       if (running.every(batch => batch.eta)) {
@@ -127,7 +132,8 @@
     const words = {running: batch.sealed ? 'the end is not known yet' : 'more tasks may follow',
       forming: 'not started', ready: 'starting', draining: 'being cancelled', failed: 'ended'};
     const after = batch.elapsed_s ? ' after ' + span(batch.elapsed_s) : '';
-    return make('span.soft', {}, (words[batch.phase] ?? batch.phase) + after);
+    return make('span.soft', {}, (words[batch.phase] ?? batch.phase) + after,
+      batch.cancel_reason && ', because ' + batch.cancel_reason);
   }
 
   function batchBlock(batch, now) {
@@ -136,7 +142,9 @@
         batch.name !== 'Batch ' + batch.batch && make('small', {}, 'batch ' + batch.batch),
         batch.owner && make('small', {}, 'by ', userText(batch.owner)), outlook(batch, now),
         batch.failed && make('span.red', {}, number(batch.failed) + ' failed')),
-      ...[batch.waiting, ...batch.set_aside].filter(Boolean).map(text => make('p', {}, userText(text))),
+      batch.options && !batch.ended && make('p.soft', {}, make('code', {}, userText(batch.options))),
+      ...[batch.waiting, ...batch.held_back, ...batch.set_aside].filter(Boolean)
+        .map(text => make('p', {}, userText(text))),
       ...isRunning(batch) ? progressChart(batch, now) : progressBar(batch));
   }
 
@@ -147,8 +155,30 @@
     byId('batches').classList.toggle('several', running.length > 1);
     into('batches', ...order.map(batch => batchBlock(batch, state.at)),
       !order.length && make('p.soft', {}, 'There is no batch. To submit one: ', make('code', {}, 'fanmill submit')),
-      state.more_batches && make('p.cap.batch', {}, `${number(state.more_batches)} more: `,
-        make('code', {}, 'fanmill list')));
+      state.more_batches && make('div.batch', {},
+        make('p.cap', {}, `${number(state.more_batches)} more: `, make('code', {}, 'fanmill list')),
+        ...state.queues.map(queue => make('p', {}, make('b', {}, ownerName(queue.owner)), ': ', queue.text))));
+  }
+
+  // ---- Owners and resources
+  const share = (part, whole, fill, ...words) => make('div.share', {}, make('div.line', {}, ...words),
+    make('div.bar', {}, make('i.' + fill, {style: `width:${Math.min(100, part / Math.max(1, whole) * 100)}%`})));
+
+  function drawShares(state) {
+    const {owners, resources, more_owners: more} = state, slots = resources[0].offered;
+    const scarce = resources.filter(each => each.waiting_batches);
+    byId('shares').hidden = !state.shared || state.outages.some(outage => outage.part === 'ventilator');
+    into('holders', ...owners.length === 1 ?
+      [ownerName(owners[0].owner), ` holds ${number(owners[0].slots)} of ${count(slots, 'slot')}`] :
+      [owners.length ? `${owners.length + more} owners share the slots` : 'No task holds a slot']);
+    into('owners', ...owners.map(each => share(each.slots, slots, 'ok',
+      make('b', {}, ownerName(each.owner)), make('span.soft', {}, each.text))),
+    more && make('p.cap', {}, count(more, 'more owner')));
+    into('scarce', !scarce.length ? 'No resource is scarce' :
+      'Tasks wait for ' + scarce.map(each => each.name === 'cpus' ? 'slots' : each.name).join(' and '));
+    into('resources', ...resources.map(each => share(each.used, each.offered, each.waiting_batches ? 'overdue' : 'ok',
+      make('span', {}, each.text), each.waiting_batches &&
+        make('span.soft', {}, `scarce for ${count(each.waiting_batches, 'batch')}`))));
   }
 
   // ---- Throughput and failures
@@ -225,7 +255,8 @@
       worker.draining ? busy + ', draining' : worker.ready ? busy : 'joining';
     return make('div.worker', {},
       make('div.who', {}, make('b', {}, userText(worker.name)), make('span', {}, state),
-        !worker.gone && worker.rate && make('span', {}, perSecond(worker.rate) + '/s')),
+        !worker.gone && worker.rate && make('span', {}, perSecond(worker.rate) + '/s'),
+        !worker.gone && worker.offer && make('span.offer', {}, userText(worker.offer))),
       make('div.picture', {style: `--rows:${rows}`},
         picture(x(0), rows * 13, 'The slots in the last minute',
           ...worker.bars ? slotPaths(worker, x) : bandPaths(worker, x, rows * 13)),
@@ -266,7 +297,7 @@
     into('counts', !isCutOff && `${number(state.busy)} of ${count(state.slots, 'slot')} busy`);
     drawNotices([...state.outages.map(outage => outage.why[0].toUpperCase() + outage.why.slice(1)),
       ...age > STALE_SECONDS ? [`The dashboard has had no new data since ${clock(state.at)}.`] : []]);
-    for (const part of [drawBatches, drawThroughput, drawFailures, drawWorkers, drawEvents]) part(state);
+    for (const part of [drawBatches, drawShares, drawThroughput, drawFailures, drawWorkers, drawEvents]) part(state);
     byId('main').hidden = byId('pause').hidden = false;
     byId('main').classList.toggle('stale', isCutOff);
     document.title = running && !isCutOff ? `${percent(running)} ${running.name}` : 'Fanmill';

@@ -5,15 +5,20 @@
 #include <map>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "cli/dashboard/queues.h"
+#include "cli/dashboard/shares.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::dashboard {
 namespace {
+
+constexpr size_t kQueueMetricsMax = 64;  // owners
 
 // Appends one metric to the text: its header, then a line for each call of Add.
 class Metric {
@@ -41,7 +46,7 @@ class Metric {
   const char* name_;
 };
 
-// These cover every batch that the controller lists.
+// These cover every batch that a brief status lists. R174
 void AddCounts(const View& view, std::string& text) {
   std::map<uint32_t, pb::BatchPhase> phases;
   for (const pb::BatchState& state : view.status.states()) phases[state.batch()] = state.phase();
@@ -122,6 +127,47 @@ void AddSlots(const View& view, std::string& text) {
   }
 }
 
+// Two owners may look the same after Printable, so the maps add up their figures.
+void AddOwners(const View& view, std::string& text) {
+  std::map<std::pair<std::string, std::string>, uint64_t> held;
+  for (const pb::OwnerActivity& owner : view.owners) {
+    for (const auto& [resource, amount] : HeldBy(owner)) {
+      held[{Printable(owner.owner(), kNameBytesMax), resource}] += amount;
+    }
+  }
+  Metric used(text, "fanmill_resource_used", "gauge",
+              "Slots (cpus), bytes of memory or items that the running tasks of an owner hold.");
+  for (const auto& [key, amount] : held) {
+    used.Add({{"owner", key.first}, {"resource", key.second}}, amount);
+  }
+  std::vector<Queue> queues = QueuesOf(view.status, {});
+  queues.resize(std::min(queues.size(), kQueueMetricsMax));
+  std::map<std::pair<std::string, std::string>, uint64_t> unfinished;
+  for (const Queue& queue : queues) {
+    for (const auto& [kind, batches] : queue.by_wait) {
+      const std::string wait = kind == pb::WAIT_NONE ? "none" : WaitKindName(kind);
+      unfinished[{Printable(queue.owner, kNameBytesMax), wait}] += batches;
+    }
+  }
+  Metric batches(text, "fanmill_unfinished_batches", "gauge",
+                 "The unfinished batches of an owner, by the kind of their wait.");
+  for (const auto& [key, count] : unfinished) {
+    batches.Add({{"owner", key.first}, {"wait", key.second}}, count);
+  }
+}
+
+void AddResources(const View& view, std::string& text) {
+  const std::vector<ResourceUse> resources = ResourcesOf(view.status, view.owners);
+  Metric offered(text, "fanmill_resource_offered", "gauge",
+                 "Slots (cpus), bytes of memory or items that the ready workers offer.");
+  for (const ResourceUse& each : resources) offered.Add({{"resource", each.name}}, each.offered);
+  Metric waiting(text, "fanmill_resource_waiting_batches", "gauge",
+                 "Started batches whose tasks wait, because this resource is scarce.");
+  for (const ResourceUse& each : resources) {
+    waiting.Add({{"resource", each.name}}, each.waiting_batches);
+  }
+}
+
 }  // namespace
 
 std::string MetricsText(const View& view) {
@@ -135,6 +181,8 @@ std::string MetricsText(const View& view) {
   AddCounts(view, text);
   AddDetails(view, text);
   AddSlots(view, text);
+  AddOwners(view, text);
+  AddResources(view, text);
   return text;
 }
 

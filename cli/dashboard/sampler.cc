@@ -98,7 +98,7 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
   if (cluster_ == nullptr) {
     if (absl::Status opened = Open(); !opened.ok()) return opened;
   }
-  absl::StatusOr<pb::CommandReply> reply = cluster_->Status();
+  absl::StatusOr<pb::CommandReply> reply = cluster_->BriefStatus();
   if (!reply.ok()) return reply.status();
   sample.status = *std::move(reply);
   return absl::OkStatus();

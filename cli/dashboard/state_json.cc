@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <tuple>
 #include <vector>
 
+#include "cli/dashboard/batch_notes.h"
+#include "cli/dashboard/queues.h"
+#include "cli/dashboard/shares.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::dashboard {
@@ -15,6 +19,7 @@ using Json = nlohmann::json;
 
 constexpr size_t kShownNameBytes = 60;
 constexpr size_t kShownSentenceBytes = 600;
+constexpr size_t kShownOfferBytes = 160;
 constexpr size_t kHostsPerCauseMax = 6;
 
 std::string Name(const std::string& name) { return Printable(name, kShownNameBytes); }
@@ -33,6 +38,9 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
                {"ok", batch.ok()},
                {"failed", batch.failed()},
                {"waiting", Sentence(batch.progress.waiting())},
+               {"options", Sentence(SharingOptionsText(batch.progress))},
+               {"cancel_reason", Sentence(batch.progress.cancel_reason())},
+               {"held_back", Json::array()},
                {"set_aside", Json::array()},
                {"curve", Json::array()}};
   for (const std::string& host : batch.progress.set_aside()) {
@@ -41,6 +49,11 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
   if (batch.started > 0) json["started"] = Rounded(batch.started);
   if (batch.report.has_value()) json["elapsed_s"] = InSeconds(batch.report->elapsed_us);
   if (batch.ended()) return json;
+  if (batch.running()) {
+    for (const std::string& text : HeldBackTexts(batch.progress)) {
+      json["held_back"].push_back(Sentence(text));
+    }
+  }
   for (const CurvePoint& point : batch.curve) {
     const double share = batch.total() > 0 ? std::min(1.0, point.done / batch.total()) : 0;
     json["curve"].push_back(Json::array({Rounded(point.at), Rounded(share)}));
@@ -113,6 +126,7 @@ Json WorkerJson(const View& view, const WorkerLine& worker) {
   Json json = {{"name", Name(worker.name())},
                {"slots", worker.member.slots()},
                {"busy", worker.busy},
+               {"offer", Printable(OfferText(worker.member.offer()), kShownOfferBytes)},
                {"ready", worker.member.ready()},
                {"draining", worker.member.draining()},
                {"rate", Rounded(worker.rate())}};
@@ -161,6 +175,45 @@ void AddWorkers(const View& view, Json& state) {
   }
 }
 
+void AddShares(const View& view, Json& state) {
+  state["shared"] = IsShared(view.status);
+  state["owners"] = Json::array();
+  for (const pb::OwnerActivity& owner : view.owners) {
+    if (state["owners"].size() == kOwnersShownMax) break;
+    state["owners"].push_back({{"owner", Name(owner.owner())},
+                               {"slots", owner.slots()},
+                               {"text", Sentence(HeldText(owner))}});
+  }
+  state["more_owners"] = static_cast<size_t>(view.owners.size()) - state["owners"].size();
+  for (const ResourceUse& resource : ResourcesOf(view.status, view.owners)) {
+    state["resources"].push_back({{"name", Name(resource.name)},
+                                  {"offered", resource.offered},
+                                  {"used", resource.used},
+                                  {"waiting_batches", resource.waiting_batches},
+                                  {"text", Sentence(UseText(resource))}});
+  }
+}
+
+// Counts the batches that the page does not show.
+void AddQueues(const View& view, Json& state) {
+  std::set<uint32_t> shown;
+  for (const auto& [id, batch] : view.batches) shown.insert(id);
+  size_t more = static_cast<size_t>(view.status.batches_size()) - shown.size();
+  for (const pb::OmittedBatches& omitted : view.status.omitted()) more += omitted.batches();
+  state["more_batches"] = more;
+  state["queues"] = Json::array();
+  uint64_t queued = 0;
+  for (const Queue& queue : QueuesOf(view.status, shown)) {
+    queued += queue.batches;
+    if (state["queues"].size() == kOwnersShownMax) continue;
+    state["queues"].push_back({{"owner", Name(queue.owner)},
+                               {"batches", queue.batches},
+                               {"tasks", queue.tasks},
+                               {"text", QueueText(queue)}});
+  }
+  state["more_unfinished"] = queued;
+}
+
 }  // namespace
 
 std::string StateJson(const View& view) {
@@ -174,7 +227,8 @@ std::string StateJson(const View& view) {
                                 {"why", Sentence(outage.why)}});
   }
   for (const auto& [id, batch] : view.batches) state["batches"].push_back(BatchJson(view, batch));
-  state["more_batches"] = static_cast<size_t>(view.status.batches_size()) - view.batches.size();
+  AddQueues(view, state);
+  AddShares(view, state);
   for (const Throughput& step : view.throughput) {
     state["throughput"].push_back({{"from", Rounded(step.from)},
                                    {"to", Rounded(step.to)},

@@ -10,6 +10,7 @@
 namespace fanmill::dashboard {
 
 inline constexpr size_t kWorkersShownMax = 40;
+inline constexpr size_t kOwnersShownMax = 12;
 inline constexpr size_t kCausesShownMax = 12;
 
 // Every text in it has passed Printable.

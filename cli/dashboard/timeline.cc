@@ -65,7 +65,8 @@ void Timeline::OnMembers(double at, const pb::CommandReply& status) {
     WorkerLine& worker = workers_[member.incarnation()];
     worker.member = member;
     worker.gone = 0;
-    worker.busy = member.running();  // the ventilator's count replaces it
+    // The ventilator's count replaces it.
+    worker.busy = std::max(member.running(), member.busy_slots());
     worker.seconds.push_back({at, worker.busy});
   }
   const double limit = at - kTimelineSeconds;

@@ -1,29 +1,45 @@
 #include "cli/dashboard/watch.h"
 
 #include <algorithm>
+#include <cmath>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/limits.h"
 
 namespace fanmill::dashboard {
 namespace {
 
 // Returns the states of the batches that the page shows.
 std::map<uint32_t, pb::BatchState> ShownBatches(const pb::CommandReply& status) {
-  std::map<uint32_t, pb::BatchState> all;
-  for (const pb::BatchState& state : status.states()) all[state.batch()] = state;
+  std::set<uint32_t> busy;
+  for (const pb::BatchProgress& batch : status.batches()) {
+    if (batch.outstanding() > 0) busy.insert(batch.batch());
+  }
+  std::vector<const pb::BatchState*> all;
+  for (const pb::BatchState& state : status.states()) all.push_back(&state);
+  std::ranges::sort(all, {}, [&busy](const pb::BatchState* state) {
+    return std::pair(IsEnd(state->phase()) || !busy.contains(state->batch()), state->batch());
+  });
   auto ended = static_cast<size_t>(
-      std::ranges::count_if(all, [](const auto& entry) { return IsEnd(entry.second.phase()); }));
+      std::ranges::count_if(all, [](const auto* state) { return IsEnd(state->phase()); }));
   size_t running = 0;
   size_t waiting = 0;
   std::map<uint32_t, pb::BatchState> shown;
-  for (const auto& [id, state] : all) {
-    const bool fits = IsEnd(state.phase()) ? ended-- <= kEndedBatchesMax
-                      : state.started()    ? ++running <= kRunningBatchesMax
-                                           : ++waiting <= kWaitingBatchesMax;
-    if (fits) shown[id] = state;
+  for (const pb::BatchState* state : all) {
+    const bool fits = IsEnd(state->phase()) ? ended-- <= kEndedBatchesMax
+                      : state->started()    ? ++running <= kRunningBatchesMax
+                                            : ++waiting <= kWaitingBatchesMax;
+    if (fits) shown[state->batch()] = *state;
   }
   return shown;
+}
+
+// Returns true if `other` gets only the slots that `batch` leaves free. R162
+bool YieldsTo(const pb::BatchProgress& other, const pb::BatchProgress& batch) {
+  if (other.owner() == batch.owner()) return other.priority() < batch.priority();
+  return other.priority() < 0 && batch.priority() >= 0;
 }
 
 }  // namespace
@@ -62,7 +78,9 @@ void Watch::Add(const Sample& sample) {
     return step.to <= sample.at - kTimelineSeconds;
   });
   UpdateForecasts(sample);
+  view_.owners.Clear();
   if (!sample.activity.has_value()) return;
+  view_.owners = sample.activity->owners();
   std::map<uint32_t, double> usual;
   for (const auto& [id, batch] : view_.batches) {
     if (const std::optional<double> time = batch.UsualRunTime()) usual[id] = *time;
@@ -90,35 +108,36 @@ void Watch::UpdateBatches(const Sample& sample, const pb::CommandReply& status) 
   const std::map<uint32_t, pb::BatchState> shown = ShownBatches(status);
   std::erase_if(view_.batches,
                 [&shown](const auto& entry) { return !shown.contains(entry.first); });
-  std::map<uint32_t, const pb::BatchProgress*> earlier;
-  for (const pb::BatchProgress& progress : view_.status.batches()) {
-    earlier[progress.batch()] = &progress;
-  }
+  std::map<uint32_t, Counted> counted;
   Throughput step{status_at_, sample.at};
   for (const pb::BatchProgress& progress : status.batches()) {
     const uint32_t id = progress.batch();
-    const pb::BatchProgress& before =
-        earlier.contains(id) ? *earlier[id] : pb::BatchProgress::default_instance();
-    uint64_t ok = before.ok();
-    uint64_t failed = before.failed();
-    uint64_t ok_now = progress.ok();
-    uint64_t failed_now = progress.failed();
+    const bool is_known = counted_.contains(id);
+    Counted before = is_known ? counted_.at(id) : Counted();
+    Counted now = counted[id] = {progress.ok(), progress.failed(), progress.closed()};
     if (shown.contains(id)) {
       WatchedBatch& batch = view_.batches[id];
       const bool had_details = batch.details.has_summary();
-      ok = std::max(ok, batch.ok());
-      failed = std::max(failed, batch.failed_attempts());
+      before.ok = std::max(before.ok, batch.ok());
+      before.failed = std::max(before.failed, batch.failed_attempts());
       batch.OnProgress(sample.at, progress, shown.at(id), view_.events);
       UpdateBatch(sample, batch);
-      ok_now = batch.ok();
-      failed_now = had_details ? batch.failed_attempts() : batch.failed();
+      now.ok = batch.ok();
+      now.failed = had_details ? batch.failed_attempts() : batch.failed();
     }
     // The tasks of a batch that appears late, such as after a restart, did not end in this step.
-    if (!earlier.contains(id) && InSeconds(progress.age_us()) > 2 * (step.to - step.from)) continue;
-    step.ok += ok_now - std::min(ok, ok_now);
-    step.failed += failed_now - std::min(failed, failed_now);
+    const bool is_late = InSeconds(progress.age_us()) > 2 * (step.to - step.from);
+    if (!is_known && is_late && view_.status.omitted().empty()) continue;
+    step.ok += now.ok - std::min(before.ok, now.ok);
+    step.failed += now.failed - std::min(before.failed, now.failed);
   }
   if (step.from > 0 && step.to > step.from) view_.throughput.push_back(step);
+  // A batch that the status omits may be listed again. R174
+  for (const auto& [id, counts] : counted_) {
+    if (status.omitted().empty() || counted.size() >= kBatchesMax) break;
+    if (!counts.closed) counted.try_emplace(id, counts);
+  }
+  counted_ = std::move(counted);
 }
 
 void Watch::UpdateBatch(const Sample& sample, WatchedBatch& batch) {
@@ -149,16 +168,28 @@ void Watch::UpdateForecasts(const Sample& sample) {
     }
     ForecastInput input{batch.progress, batch.details, *sample.activity, sample.at - batch.started};
     for (const pb::BatchActivity& active : sample.activity->batches()) {
-      const auto other = view_.batches.find(active.batch());
-      if (active.batch() == id || other == view_.batches.end()) continue;
-      input.others_worked += other->second.forecaster.worked();
-      const pb::BatchProgress& progress = other->second.progress;
-      if (!progress.paused()) input.others_work_left += other->second.forecaster.WorkLeft(progress);
+      if (active.batch() != id) AddOther(active, input);
     }
     batch.left = batch.forecaster.Update(input);
     // The forecast does not know the delays, and they are all that is left.
     if (batch.progress.wait_kind() == pb::WAIT_BACK_OFF) batch.left.reset();
   }
+}
+
+void Watch::AddOther(const pb::BatchActivity& active, ForecastInput& input) const {
+  const auto found = view_.batches.find(active.batch());
+  if (found == view_.batches.end()) {  // Its end is not known, so the present shares stay.
+    input.others_busy += static_cast<double>(active.busy());
+    input.others_work_left = HUGE_VAL;
+    return;
+  }
+  const WatchedBatch& other = found->second;
+  const double places = PlacesTaken(other.progress, input.progress);
+  input.others_busy += places * static_cast<double>(active.busy());
+  input.others_worked += places * other.forecaster.worked();
+  const bool stands = other.progress.paused() || other.progress.wait_kind() == pb::WAIT_NO_WORKER;
+  if (stands || places == 0 || YieldsTo(other.progress, input.progress)) return;
+  input.others_work_left += places * other.forecaster.WorkLeft(other.progress);
 }
 
 }  // namespace fanmill::dashboard

@@ -12,12 +12,13 @@
 
 #include "cli/dashboard/events.h"
 #include "cli/dashboard/sample.h"
+#include "cli/dashboard/shares.h"
 #include "cli/dashboard/timeline.h"
 #include "cli/dashboard/watched_batch.h"
 
 namespace fanmill::dashboard {
 
-inline constexpr size_t kRunningBatchesMax = 8;  // the oldest ones
+inline constexpr size_t kRunningBatchesMax = 8;  // the oldest ones, first those that hold slots
 inline constexpr size_t kWaitingBatchesMax = 5;  // the oldest ones
 inline constexpr size_t kEndedBatchesMax = 5;    // the newest ones
 
@@ -46,6 +47,7 @@ struct View {
   double at = 0;
   uint64_t cluster = 0;
   pb::CommandReply status;  // the last one that arrived
+  Owners owners;            // empty while the ventilator does not reply
   std::map<pb::Role, Outage> outages;
   std::map<uint32_t, WatchedBatch> batches;
   std::deque<Throughput> throughput;  // of the last minute
@@ -60,13 +62,22 @@ class Watch {
   const View& view() const { return view_; }
 
  private:
+  // The counts of a batch in the last status that listed it.
+  struct Counted {
+    uint64_t ok = 0;
+    uint64_t failed = 0;
+    bool closed = false;
+  };
+
   void NoteOutages(const Sample& sample);
   void UpdateBatches(const Sample& sample, const pb::CommandReply& status);
   void UpdateBatch(const Sample& sample, WatchedBatch& batch);
   void UpdateForecasts(const Sample& sample);
+  void AddOther(const pb::BatchActivity& active, ForecastInput& input) const;
 
   View view_;
   double status_at_ = 0;
+  std::map<uint32_t, Counted> counted_;
 };
 
 }  // namespace fanmill::dashboard

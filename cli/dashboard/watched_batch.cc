@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/dashboard/batch_notes.h"
 #include "lib/core/count_text.h"
 #include "lib/core/sketch.h"
 #include "lib/report/figures.h"
@@ -19,7 +20,9 @@ bool CountsCosts(const WatchedBatch& batch) {
 }
 
 std::string EndText(const pb::BatchReport& report) {
-  if (report.phase() == pb::BATCH_CANCELLED) return "was cancelled";
+  if (report.phase() == pb::BATCH_CANCELLED) {
+    return "was " + CancelledBecause(report.cancel_reason());
+  }
   if (report.summary().failed() == 0) return "ended without a failed task";
   return "ended with " + CountText(report.summary().failed(), "failed task");
 }

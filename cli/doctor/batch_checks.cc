@@ -1,11 +1,16 @@
 // The check of the batches: whether each one that has not ended can run.
 #include <algorithm>
+#include <map>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/doctor/fleet_checks.h"
+#include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/slurm_job.h"
+#include "lib/core/count_text.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -15,12 +20,22 @@ using client::BatchStatus;
 // `fanmill allocate` has seen a new batch after these times: while another one waits, and always.
 constexpr Duration kSeenWhileAwaited = Seconds(2);
 constexpr Duration kSeenAlways = Seconds(10);
+// Further batches with the same verdict get one line together.
+constexpr uint64_t kSameWaitNamedMax = 5;
+constexpr uint64_t kSameProblemNamedMax = 20;
 
 struct BatchVerdict {
   enum Kind { kRuns, kWaits, kUnknown, kBlocked };
   Kind kind = kRuns;
   Problem says = {};          // only the text, unless it is blocked
   bool may_be_early = false;  // Slurm's next report may change it
+};
+
+// The batches with one kind of verdict.
+struct SameVerdicts {
+  uint32_t first = 0;
+  uint64_t named = 0;
+  uint64_t unnamed = 0;
 };
 
 uint64_t CountReady(const FleetFacts& facts, const std::string& name_prefix = "") {
@@ -63,13 +78,34 @@ Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
                                   : HowToAddWorkers(facts) + cancel};
 }
 
+Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
+  return {
+      "unmet_need", absl::StrCat("batch ", batch.batch(), ": ", why),
+      absl::StrCat("start a worker that suits the batch (--slots, --memory, --offer, --tag), or "
+                   "submit it with other needs after fanmill cancel ",
+                   batch.batch())};
+}
+
+// Slurm jobs can have any CPUs, memory and GPUs, but no tags or other items.
+bool MayGetSlurmJob(const FleetFacts& facts, const pb::Needs& needs) {
+  const auto is_gpu = [](const pb::Amount& item) { return item.name() == "gpu"; };
+  return facts.slurm.has_value() && needs.on().empty() &&
+         std::ranges::all_of(needs.items(), is_gpu);
+}
+
 // REQUIRES: the batch waits for workers, and the cluster uses Slurm.
-BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status) {
+// `unmet`: why none of the ready workers suits the batch; may be empty.
+BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
+                            const std::string& unmet) {
   const pb::BatchProgress& batch = status.progress;
   const uint64_t needed = WorkersNeeded(status);
   const uint64_t others = CountReady(facts) - CountReady(facts, fleet::WorkerNameOf(""));
-  if (CountReady(facts) >= needed || needed > others + facts.slurm->workers_max) {
-    return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
+  const auto lack = [&] {
+    return unmet.empty() ? LackOfWorkers(facts, status) : UnmetNeed(batch, unmet);
+  };
+  if ((unmet.empty() && CountReady(facts) >= needed) ||
+      needed > others + facts.slurm->workers_max) {
+    return {BatchVerdict::kBlocked, lack()};
   }
   const std::string name = absl::StrCat("batch ", batch.batch());
   if (!facts.report.problems.empty()) {
@@ -88,7 +124,7 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status) 
         BatchVerdict::kWaits,
         {"", absl::StrCat(name, " waits for its turn in Slurm's queue (", job.reason, ")"), ""}};
   }
-  if (!is_coming) return {BatchVerdict::kBlocked, LackOfWorkers(facts, status), true};
+  if (!is_coming) return {BatchVerdict::kBlocked, lack(), true};
   return {BatchVerdict::kUnknown,
           {"", name + " waits for a Slurm job that is new or is starting", ""},
           true};
@@ -98,7 +134,7 @@ bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
   return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
 }
 
-BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
+BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   const std::string name = absl::StrCat("batch ", batch.batch());
   if (status.ended() || status.phase == pb::DRAINING) return {};
@@ -116,6 +152,20 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};
   }
   const pb::WaitKind kind = client::WaitKindOf(batch);
+  // This also finds the need of a batch that is still queued.
+  const std::string& unmet = offers.WhyNoneSuits(batch);
+  if (!unmet.empty() && batch.outstanding() == 0 && !MayGetSlurmJob(facts, batch.needs())) {
+    return {BatchVerdict::kBlocked, UnmetNeed(batch, unmet)};
+  }
+  if (!facts.slurm.has_value() && offers.LacksMemoryForRetry(batch)) {
+    return {
+        BatchVerdict::kBlocked,
+        {"unmet_need",
+         absl::StrCat(name, " has a task that was killed and now needs ",
+                      SizeText(batch.memory_wanted_bytes()), " of memory, which no worker has"),
+         absl::StrCat("start a worker with that much memory, or drop the batch: fanmill cancel ",
+                      batch.batch())}};
+  }
   if (client::LacksWorkers(kind)) {
     const bool starts_later = batch.start_timeout_us() != 0 && status.phase == pb::FORMING &&
                               kind == pb::WAIT_FEW_WORKERS;
@@ -123,7 +173,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
       return {BatchVerdict::kWaits,
               {"", WhyBatchWaits(batch) + "; it starts after its --start-timeout", ""}};
     }
-    if (facts.slurm.has_value()) return JudgeSlurmWait(facts, status);
+    if (facts.slurm.has_value()) return JudgeSlurmWait(facts, status, unmet);
     return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
   }
   if (AreAllHostsSetAside(batch)) {
@@ -146,25 +196,43 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, const BatchStatus& status) {
 }  // namespace
 
 bool IsSlurmReportBehind(const FleetFacts& facts) {
-  return facts.status.has_value() &&
-         std::ranges::any_of(client::BatchesOf(*facts.status), [&facts](const BatchStatus& batch) {
-           return JudgeBatch(facts, batch).may_be_early;
-         });
+  if (!facts.status.has_value() || !facts.slurm.has_value()) return false;
+  ReadyOffers offers(*facts.status);
+  return std::ranges::any_of(client::BatchesOf(*facts.status), [&](const BatchStatus& batch) {
+    return JudgeBatch(facts, offers, batch).may_be_early;
+  });
 }
 
 void CheckBatches(const FleetFacts& facts, Findings& findings) {
   if (!facts.status.has_value()) return;
   const bool has_other_problems = findings.HasProblem();
   bool is_any_open = false;
+  ReadyOffers offers(*facts.status);
+  std::map<std::tuple<BatchVerdict::Kind, std::string, pb::WaitKind>, SameVerdicts> groups;
   for (const BatchStatus& batch : client::BatchesOf(*facts.status)) {
-    BatchVerdict verdict = JudgeBatch(facts, batch);
+    BatchVerdict verdict = JudgeBatch(facts, offers, batch);
+    is_any_open = is_any_open || !batch.ended();
+    if (verdict.kind == BatchVerdict::kRuns) continue;
+    SameVerdicts& same =
+        groups[{verdict.kind, verdict.says.cause, client::WaitKindOf(batch.progress)}];
+    const bool is_problem = verdict.kind == BatchVerdict::kBlocked;
+    if (same.named == (is_problem ? kSameProblemNamedMax : kSameWaitNamedMax)) {
+      ++same.unnamed;
+      continue;
+    }
+    if (same.named++ == 0) same.first = batch.progress.batch();
     if (has_other_problems && verdict.says.cause == "no_worker") {
       verdict.says.fix = "solve the problems above, or " + verdict.says.fix;
     }
-    is_any_open = is_any_open || !batch.ended();
     if (verdict.kind == BatchVerdict::kWaits) findings.Remark("batches", verdict.says.text);
     if (verdict.kind == BatchVerdict::kUnknown) findings.Postpone("batches", verdict.says.text);
-    if (verdict.kind == BatchVerdict::kBlocked) findings.Add("batches", verdict.says);
+    if (is_problem) findings.Add("batches", verdict.says);
+  }
+  for (const auto& [key, same] : groups) {
+    if (same.unnamed == 0) continue;
+    findings.Remark("batches", absl::StrCat(CountText(same.unnamed, "more batch"),
+                                            same.unnamed == 1 ? " waits" : " wait", " like batch ",
+                                            same.first, "; to see all: fanmill list --running"));
   }
   findings.Pass("batches", is_any_open ? "none lacks workers" : "none is running");
 }

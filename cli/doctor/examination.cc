@@ -144,6 +144,7 @@ void Examination::AskController(Instant now, Outbox& outbox) {
   pb::Command& command = *envelope.mutable_command();
   command.set_verb(pb::Command::STATUS);
   command.set_doctor(options_.id);
+  command.set_brief(true);
   command.set_request(static_cast<uint64_t>((now - began_).count()));  // gives the round trip
   outbox.Send(PeerId{Channel::kControl}, std::move(envelope));
 }

@@ -89,6 +89,25 @@ test('the keyboard pauses the page', async () => {
   await tab.until(`${textOf('now')} !== '${paused}'`);
 });
 
+test('the page shows the owners, the offers, a scarce resource and a queue', async () => {
+  const tag = '<img/src=x>' + 'W'.repeat(150);
+  const worker = start('fanmill-worker', '--name', 'gpus', '--slots', '6', '--memory', '16G',
+                       '--offer', 'gpu=0,1', '--tag', tag);
+  const batch = Number(fanmill('submit', '--name', 'sweep', '--array', '1-9', '--cpus', '2', '--memory', '4G',
+                               '--need', 'gpu=1', '--on', tag, '--cwd', '/', '--shell', 'sleep 900 # {}'));
+  for (let i = 0; i < 9; ++i) fanmill('submit', '--after', String(batch), '--handler', 'noop', '--array', '1-2');
+  await shows(tab, 'scarce', 'gpu');
+  await shows(tab, 'resources', '2 of 2 gpu');
+  await shows(tab, 'owners', '8.0 GiB of memory, 2 gpu');
+  await shows(tab, 'workers', '16.0 GiB of memory, 2 gpu; tags: <img/src=x>');
+  await shows(tab, 'batches', '7 tasks wait for a free gpu');
+  await shows(tab, 'batches', '5 waiting for an earlier batch');
+  await checkEachView('shared');
+  fanmill('cancel', String(batch));
+  await shows(tab, 'batches', `because batch ${batch}`);
+  worker.kill();
+});
+
 test('many slots are drawn as bands', async () => {
   start('fanmill-worker', '--name', 'large' + 'W'.repeat(150), '--slots', '70');
   await shows(tab, 'minute', 'Busy slots in the last minute');

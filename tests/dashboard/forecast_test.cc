@@ -146,12 +146,43 @@ TEST(Forecast, GivesABatchTheSlotsOfAnotherOneThatEndsFirst) {
   ActivityOf(sample).add_batches()->set_batch(2);
   ActivityOf(sample).mutable_batches(1)->set_busy(4);
   const auto likely = [&sample](double other_work) {
-    const ForecastInput input{
-        StatusOf(sample).batches(0), sample.details[1], ActivityOf(sample), 10.5, 42, other_work};
+    const ForecastInput input{StatusOf(sample).batches(0),
+                              sample.details[1],
+                              ActivityOf(sample),
+                              10.5,
+                              4,
+                              42,
+                              other_work};
     return Forecaster().Update(input).value_or(TimeLeft{}).likely;
   };
   EXPECT_NEAR(likely(80), 60, 6);
   EXPECT_NEAR(likely(HUGE_VAL), 100, 10);
+}
+
+TEST(Forecast, CountsATaskOfAnotherBatchAsThePlacesThatItTakes) {
+  pb::BatchProgress narrow;
+  pb::BatchProgress wide;
+  wide.mutable_needs()->set_cpus(4);
+  EXPECT_EQ(PlacesTaken(wide, narrow), 4);
+  EXPECT_EQ(PlacesTaken(narrow, wide), 0.25);
+  narrow.mutable_needs()->set_memory_bytes(1 << 30);
+  wide.mutable_needs()->set_memory_bytes(3ULL << 30);
+  narrow.set_scarce("memory");
+  EXPECT_EQ(PlacesTaken(wide, narrow), 3);
+  for (pb::BatchProgress* batch : {&narrow, &wide}) {
+    pb::Amount& item = *batch->mutable_needs()->add_items();
+    item.set_name("gpu");
+    item.set_count(2);
+  }
+  EXPECT_EQ(PlacesTaken(wide, narrow), 1);
+}
+
+TEST(Forecast, IsAbsentWhileOtherBatchesOrLargerWorkersDecideTheEnd) {
+  std::vector<Sample> samples(3, Model(2, Equal(10, 2)).At(3));
+  StatusOf(samples[0]).mutable_batches(0)->set_blocked(1);
+  StatusOf(samples[1]).mutable_batches(0)->set_wait_kind(pb::WAIT_TURN);
+  StatusOf(samples[2]).mutable_batches(0)->set_memory_wanted_bytes(1 << 30);
+  for (const Sample& sample : samples) EXPECT_FALSE(LeftAfter(sample).has_value());
 }
 
 TEST(Forecast, IsAbsentWhileTheEndCannotBeKnown) {

@@ -176,6 +176,92 @@ TEST(Watch, ShowsAndAsksForALimitedNumberOfBatches) {
   EXPECT_THAT(next.reports, ElementsAre(10, 11));
 }
 
+void Omit(Sample& sample, const std::string& owner, uint32_t first, uint32_t last) {
+  pb::OmittedBatches& omitted = *StatusOf(sample).add_omitted();
+  omitted.set_owner(owner);
+  omitted.set_wait_kind(pb::WAIT_TURN);
+  omitted.set_batches(last - first + 1);
+  omitted.set_tasks(omitted.batches());
+  omitted.set_first(first);
+  omitted.set_last(last);
+}
+
+TEST(Watch, CountsTheBatchesThatTheStatusOmits) {  // R174
+  Sample sample = Steady().At(1);
+  Omit(sample, "alice", 2, 10'001);
+  for (uint32_t i = 1; i <= 1000; ++i) Omit(sample, std::to_string(i), 10'001 + i, 10'001 + i);
+  Watch watch;
+  watch.Add(sample);
+  const json state = StateOf(watch);
+  EXPECT_EQ(state["more_batches"], 11'000);
+  EXPECT_EQ(state["queues"].size(), kOwnersShownMax);
+  EXPECT_EQ(state["queues"][0]["text"],
+            "10000 batches (2 to 10001) with 10000 tasks: 10000 waiting for a turn");
+  EXPECT_LT(state.dump().size(), 4000u);
+  EXPECT_THAT(MetricsText(watch.view()),
+              HasSubstr(R"(fanmill_unfinished_batches{owner="alice",wait="turn"} 10000)"));
+}
+
+TEST(Watch, CountsTheTasksOfAnOmittedBatchOnce) {  // R174
+  Watch watch;
+  uint64_t second = 0;
+  const auto ok_in_step = [&](std::optional<uint64_t> listed_ok) {
+    Sample sample;
+    sample.at = kModelStart + static_cast<double>(++second);
+    Omit(sample, "alice", 1, 2000);
+    if (listed_ok.has_value()) {
+      AddBatch(sample, 7, pb::RUNNING);
+      StatusOf(sample).mutable_batches(0)->set_ok(*listed_ok);
+      StatusOf(sample).mutable_batches(0)->set_age_us(Us(100));
+    }
+    watch.Add(sample);
+    return watch.view().throughput.empty() ? 0 : watch.view().throughput.back().ok;
+  };
+  EXPECT_EQ(ok_in_step({}), 0u);
+  EXPECT_EQ(ok_in_step(5), 5u);
+  EXPECT_EQ(ok_in_step({}), 0u);
+  EXPECT_EQ(ok_in_step(8), 3u);
+}
+
+TEST(Watch, PrefersBatchesThatHoldSlots) {
+  Sample sample;
+  for (uint32_t batch = 1; batch <= 20; ++batch) AddBatch(sample, batch, pb::RUNNING);
+  StatusOf(sample).mutable_batches(19)->set_outstanding(1);
+  EXPECT_THAT(Watch().QuestionsFor(StatusOf(sample)).details, ElementsAre(1, 2, 3, 4, 5, 6, 7, 20));
+}
+
+TEST(Watch, ShowsOwnersOffersAndTheScarceResource) {
+  Sample sample = Steady().At(1);
+  pb::Offer& offer = *StatusOf(sample).mutable_members(0)->mutable_offer();
+  offer.set_memory_bytes(8ULL << 30);
+  offer.add_tags("ssd\xe2\x80\xae");  // NOLINT(misc-misleading-bidirectional)
+  pb::Amount& gpus = *offer.add_items();
+  gpus.set_name("gpu");
+  gpus.set_count(2);
+  pb::OwnerActivity& owner = *ActivityOf(sample).add_owners();
+  owner.set_owner("alice\"\n");
+  owner.set_slots(2);
+  *owner.add_items() = gpus;
+  pb::BatchProgress& batch = *StatusOf(sample).mutable_batches(0);
+  batch.mutable_needs()->set_cpus(1);
+  batch.set_scarce("gpu");
+  batch.set_startable(3);
+  Watch watch;
+  watch.Add(sample);
+  const json state = StateOf(watch);
+  EXPECT_EQ(state["shared"], true);
+  EXPECT_EQ(state["owners"][0],
+            json({{"owner", "alice\"\\n"}, {"slots", 2}, {"text", "2 slots, 2 gpu"}}));
+  EXPECT_EQ(state["resources"][1]["text"], "0 of 8.0 GiB of memory");
+  EXPECT_EQ(state["resources"][2]["waiting_batches"], 1);
+  EXPECT_EQ(state["workers"][0]["offer"], R"(8.0 GiB of memory, 2 gpu; tags: ssd\xe2\x80\xae)");
+  EXPECT_EQ(state["batches"][0]["held_back"][0], "3 tasks wait for a free gpu");
+  const std::string metrics = MetricsText(watch.view());
+  EXPECT_THAT(metrics, HasSubstr(R"(resource_used{owner="alice\"\\n",resource="gpu"} 2)"));
+  EXPECT_THAT(metrics, HasSubstr(R"(resource_offered{resource="memory"} 8589934592)"));
+  EXPECT_THAT(metrics, HasSubstr(R"(resource_waiting_batches{resource="gpu"} 1)"));
+}
+
 TEST(Watch, ShowsALimitedNumberOfWorkersAndCauses) {
   Sample sample = Steady().At(1);
   for (uint32_t number = 2; number <= kWorkersShownMax + 1; ++number) {

@@ -31,6 +31,9 @@ class DoctorFleet : public testing::Test {
     pb::Member& worker = *status().add_members();
     worker.set_role(pb::WORKER);
     worker.set_ready(true);
+    worker.set_name("node1");
+    worker.set_slots(2);
+    worker.mutable_offer()->set_memory_bytes(1 << 30);
   }
   void UseSlurm(const std::string& state, const std::string& reason) {
     fleet::SlurmPlan& plan = facts_.slurm.emplace();
@@ -91,6 +94,51 @@ TEST_F(DoctorFleet, GoesByTheKindOfAReasonAndNotByItsWords) {
   EXPECT_THAT(Causes(), ElementsAre("no_worker"));
   batch().set_wait_kind(pb::WAIT_SUBMITTER_GONE);
   EXPECT_THAT(Causes(), ElementsAre("submitter_gone"));
+}
+
+TEST_F(DoctorFleet, ReportsANeedThatNoWorkerOffersAlsoInAQueue) {  // R164
+  AddReadyWorker();
+  for (const pb::WaitKind kind : {pb::WAIT_TURN, pb::WAIT_EARLIER_BATCH}) {
+    batch().set_wait_kind(kind);
+    batch().mutable_needs()->set_cpus(2);
+    EXPECT_EQ(Judge().ExitCode(), 0);
+    batch().mutable_needs()->set_cpus(3);
+    EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
+  }
+  EXPECT_THAT(Judge().ToText(), HasSubstr("no worker has 3 CPUs; the closest, node1, has 2 CPUs"));
+}
+
+TEST_F(DoctorFleet, ReportsARetryThatIsTooLargeForEachWorker) {  // R167
+  AddReadyWorker();
+  batch().clear_waiting();
+  batch().set_memory_wanted_bytes(1 << 30);
+  EXPECT_THAT(Causes(), IsEmpty());
+  batch().set_memory_wanted_bytes(2ULL << 30);
+  EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
+}
+
+TEST_F(DoctorFleet, AcceptsANeedThatASlurmJobWillMeet) {
+  AddReadyWorker();
+  UseSlurm("waiting", "Priority");
+  pb::Amount& item = *batch().mutable_needs()->add_items();
+  item.set_name("gpu");
+  item.set_count(1);
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  item.set_name("licence");
+  EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
+}
+
+TEST_F(DoctorFleet, CountsManyBatchesWithTheSameVerdict) {
+  for (uint32_t number = 2; number <= 20'000; ++number) {
+    pb::BatchProgress& other = *status().add_batches() = batch();
+    other.set_batch(number);
+    if (number > 10'000) other.set_wait_kind(pb::WAIT_TURN);
+    status().add_states()->set_batch(number);
+  }
+  EXPECT_EQ(Causes().size(), 20u);
+  EXPECT_LT(Judge().ToJson()["checks"].size(), 30u);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("9980 more batches wait like batch 1;"));
+  EXPECT_THAT(Judge().ToText(), HasSubstr("9995 more batches wait like batch 10001;"));
 }
 
 TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
