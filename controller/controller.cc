@@ -94,11 +94,12 @@ void Controller::OnStopAsked() {
 void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Command& command = wire.envelope->command();
   if (MayComeYet(command.batch())) return state_.Count("before_ventilator");  // the client retries
+  if (command.verb() != pb::Command::STATUS) state_.queue.Wake(state_.batches, command.batch());
   pb::CommandReply reply;
   bool answered = true;
   switch (command.verb()) {
     case pb::Command::STATUS:
-      reply = control::Status(state_, now, command.batch());
+      reply = control::Status(state_, now, command);
       if (command.doctor() != 0) {
         state_.checkup.OnDoctor(now, command.doctor(), state_.members, reply);
       }
@@ -144,8 +145,9 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
 // them, and is given a lease for it.
 bool Controller::MayComeYet(uint32_t batch) const {
   const control::Member* ventilator = state_.members.ventilator();
-  return batch != 0 && !state_.listed && ventilator != nullptr && ventilator->live() &&
-         !state_.batches.contains(batch) && !state_.reports.HasEnded(batch);
+  const bool may_exist = !state_.listed || state_.unknown.Contains(batch);
+  return batch != 0 && may_exist && ventilator != nullptr && ventilator->live() &&
+         state_.Find(batch) == nullptr && !state_.reports.HasEnded(batch);
 }
 
 void Controller::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
@@ -171,6 +173,7 @@ void Controller::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
         break;  // members and receipts were believed when they were heard
     }
   }
+  updates_.OnDurable(now, outbox);
   while (!state_.waiting.empty() && state_.waiting.front().row <= state_.book.durable()) {
     const auto waiting = std::move(state_.waiting.front());
     state_.waiting.pop_front();
@@ -212,6 +215,9 @@ void Controller::CheckInvariants() const {
   sink_.CheckInvariants();
   FANMILL_CHECK(state_.waiting.size() <= state_.options.waiting_max);
   FANMILL_CHECK(state_.waiting.empty() || state_.waiting.back().row <= state_.book.last());
+  for (const auto& [id, batch] : state_.queue.batches()) {
+    FANMILL_CHECK(batch.phase == pb::FORMING && !batch.kill_asked && !state_.batches.contains(id));
+  }
   for (const auto& [id, batch] : state_.batches) {
     FANMILL_CHECK(batch.id == id && !state_.reports.HasEnded(id),
                   "a batch is either live or ended");

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "controller/batch/start_queue.h"
 #include "controller/book/book.h"
 #include "controller/state_view.h"
 #include "controller/status/checkup.h"
@@ -48,7 +49,7 @@ struct ControllerOptions {
   size_t line_width = 64;                // R173
   size_t started_per_owner_max = 1024;   // R173
   size_t page_batches_max = 4096;        // R174
-  size_t waiting_max = 8192;  // requests that wait for a row
+  size_t waiting_max = 8192;             // requests that wait for a row
   size_t report_waiters_max = 256;
   size_t reports_max = 1000;
   size_t report_bytes_max = 64 << 20;
@@ -77,8 +78,10 @@ struct ControllerState {
   Reports reports{options.reports_max, options.report_bytes_max, options.end_ranges_max};
   StateView view{options.epoch};
   Checkup checkup{options.epoch};
-  std::map<uint32_t, Batch> batches;  // not ended, or their report not durable yet
-  RangeSet dropped;                   // batches whose results the sink has deleted
+  std::map<uint32_t, Batch> batches;  // All whose report is not durable, except those in `queue`.
+  StartQueue queue;
+  RangeSet unknown;  // The ventilator has these batches, and has yet to list them. R172
+  RangeSet dropped;  // batches whose results the sink has deleted
   bool recovered = false;
   bool listed = false;  // a ventilator has told of all its batches since this start
   std::map<std::string, uint64_t> counters;
@@ -106,10 +109,31 @@ struct ControllerState {
   }
   const pb::ClusterState& ClusterState(Instant now) {
     Count("R12");
-    return view.State(now, members, wishes, worker_wishes, batches, reports);
+    return view.State(now, members, wishes, worker_wishes, batches, queue, reports);
   }
-  uint32_t Offering(const Batch& batch) const {
-    return members.Offering({batch.progress.handler(), batch.progress.revision()});
+  const ReadyWorkers::Suiting& Suiting(const Batch& batch) const {
+    return members.ready().For(NeedsOf(batch.progress));
+  }
+  // Returns a batch that has no durable report yet, or null.
+  const Batch* Find(uint32_t id) const {
+    for (const auto* among : {&batches, &queue.batches()}) {
+      if (const auto found = among->find(id); found != among->end()) return &found->second;
+    }
+    return nullptr;
+  }
+  // Calls `visit` for those batches from the number `from` on, in order, until it returns false.
+  template <class Visit>
+  void ForEachBatch(uint32_t from, const Visit& visit) const {
+    auto active = batches.lower_bound(from);
+    auto queued = queue.batches().lower_bound(from);
+    for (bool more = true; more;) {
+      const bool has_queued = queued != queue.batches().end();
+      if (active != batches.end() && (!has_queued || active->first < queued->first)) {
+        more = visit((active++)->second);
+      } else {
+        more = has_queued && visit((queued++)->second);
+      }
+    }
   }
 };
 

@@ -1,6 +1,7 @@
 #include "controller/membership.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -19,6 +20,16 @@ void CopyEndpoints(const pb::Endpoints& from, pb::Endpoints& to) {
   to.set_intake(from.intake());
   to.set_results(from.results());
   to.set_facts(from.facts());
+}
+
+void CopyOffer(const pb::Offer& from, pb::Offer& to) {
+  to.set_memory_bytes(from.memory_bytes());
+  *to.mutable_tags() = from.tags();
+  for (const pb::Amount& each : from.items()) {
+    pb::Amount& amount = *to.add_items();
+    amount.set_name(each.name());
+    amount.set_count(each.count());
+  }
 }
 
 }  // namespace
@@ -48,6 +59,8 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_pid(member.hello.pid());
   shown.set_slots(member.hello.slots());
   shown.set_running(member.running);
+  shown.set_busy_slots(member.busy_slots);
+  if (member.hello.has_offer()) *shown.mutable_offer() = member.hello.offer();
   shown.set_ready(member.role == pb::WORKER ? member.ready : member.live());
   shown.set_silent_us(static_cast<uint64_t>(std::max(now - member.heard, Duration{0}).count()));
   shown.set_confirmed(member.confirmed);
@@ -70,6 +83,7 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   kept.set_directory(hello.directory());
   kept.set_slots(hello.slots());
   kept.set_number(hello.number());
+  if (hello.has_offer()) CopyOffer(hello.offer(), *kept.mutable_offer());
   kept.set_durability(hello.durability());
   if (hello.has_endpoints()) CopyEndpoints(hello.endpoints(), *kept.mutable_endpoints());
   return kept;
@@ -161,41 +175,28 @@ void Membership::Leave(Instant now, Member& member) {
   if (member.live()) member.away = now;
   member.left = true;
   member.ready = false;
-  member.running = 0;
-  Withdraw(member);
+  member.running = member.busy_slots = 0;
+  if (member.role == pb::WORKER) ready_.Remove(member.incarnation);
   next_sweep_ = std::min(next_sweep_, After(now, limits_.gone_shown));
 }
 
 void Membership::Drain(Member& worker) {
   worker.draining = true;
-  Withdraw(worker);
+  ready_.Remove(worker.incarnation);
 }
 
 void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all) {
-  offering_.clear();
-  for (auto& [incarnation, worker] : workers_) {
-    worker.ready = false;
-    worker.offer.reset();
-  }
+  for (auto& [incarnation, worker] : workers_) worker.ready = false;
+  std::set<uint64_t> taking;
   for (const pb::ReadyWorker& ready : all) {
     Member* worker = Find(pb::WORKER, ready.incarnation());
     if (worker != nullptr && worker->left) continue;  // the ventilator notices it a lease later
     if (worker != nullptr) worker->ready = worker->live();
     if (worker != nullptr && worker->draining) continue;
-    Offer offer{{ready.handlers().begin(), ready.handlers().end()}, ready.revision()};
-    ++offering_[offer];
-    if (worker != nullptr) worker->offer = std::move(offer);
+    ready_.Add(ready, worker == nullptr ? nullptr : &worker->hello);
+    taking.insert(ready.incarnation());
   }
-}
-
-void Membership::Withdraw(Member& worker) {
-  if (const auto offer = std::exchange(worker.offer, std::nullopt)) --offering_.at(*offer);
-}
-
-uint32_t Membership::Offering(const Needs& needs) const {
-  uint32_t suiting = 0;
-  for (const auto& [offer, workers] : offering_) suiting += Suits(offer, needs) ? workers : 0;
-  return suiting;
+  ready_.KeepOnly(taking);
 }
 
 Membership::Swept Membership::Sweep(Instant now) {

@@ -16,9 +16,9 @@
 #include <string>
 #include <vector>
 
+#include "controller/ready_workers.h"
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
-#include "lib/core/suits.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill::control {
@@ -34,8 +34,8 @@ struct Member {
   Instant heard;
   Instant due;  // when it speaks next, as it said: its silence counts from then on
   uint32_t running = 0;
+  uint32_t busy_slots = 0;
   bool ready = false;
-  std::optional<Offer> offer;  // while the ventilator lists it as ready
   bool gone = false;
   bool left = false;
   std::string death;       // why it left, if it died. R144
@@ -101,9 +101,8 @@ class Membership {
 
   // The ventilator's complete list of ready workers. R23
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
-  // Returns the number of ready workers that suit, without those that drain or have left. R90
-  uint32_t Offering(const Needs& needs) const;
-  const std::map<Offer, uint32_t>& offering() const { return offering_; }
+  // It lacks those that drain or have left. R90
+  const ReadyWorkers& ready() const { return ready_; }
 
   Swept Sweep(Instant now);  // R16
   Instant next_sweep() const { return next_sweep_; }
@@ -129,7 +128,6 @@ class Membership {
   void CheckInvariants() const;
 
  private:
-  void Withdraw(Member& worker);
   std::vector<Member*> EverybodyMutable();
 
   const Limits limits_;
@@ -137,7 +135,7 @@ class Membership {
   std::optional<Member> ventilator_;
   std::optional<Member> sink_;
   std::map<uint64_t, Member> workers_;
-  std::map<Offer, uint32_t> offering_;  // ready workers by offer
+  ReadyWorkers ready_;
   uint32_t last_number_ = 0;
   Instant next_sweep_ = kNever;  // at or before the first moment at which a sweep has work
 };

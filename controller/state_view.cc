@@ -31,8 +31,8 @@ pb::BatchState StateOf(const Batch& batch, Instant now) {
 const pb::ClusterState& StateView::State(Instant now, const Membership& members,
                                          const Wishes& wishes, const WorkerWishes& worker_wishes,
                                          const std::map<uint32_t, Batch>& batches,
-                                         const Reports& reports) {
-  if (built_.version() != version_) Build(members, wishes, worker_wishes, batches, reports);
+                                         const StartQueue& queue, const Reports& reports) {
+  if (built_.version() != version_) Build(members, wishes, worker_wishes, batches, queue, reports);
   for (int i = 0; i < built_.batches_size(); ++i) {
     const Ages& ages = ages_[static_cast<size_t>(i)];
     FillAges(*built_.mutable_batches(i), now, ages.start, ages.end);
@@ -42,7 +42,7 @@ const pb::ClusterState& StateView::State(Instant now, const Membership& members,
 
 void StateView::Build(const Membership& members, const Wishes& wishes,
                       const WorkerWishes& worker_wishes, const std::map<uint32_t, Batch>& batches,
-                      const Reports& reports) {
+                      const StartQueue& queue, const Reports& reports) {
   built_.Clear();
   ages_.clear();
   built_.set_version(version_);
@@ -61,6 +61,13 @@ void StateView::Build(const Membership& members, const Wishes& wishes,
   for (const auto& [id, batch] : batches) {
     *built_.add_batches() = StateOf(batch, Instant{});
     ages_.push_back({batch.start, batch.end});
+  }
+  constexpr size_t kQueuedListedMax = 16;  // No member acts on them. R173
+  size_t queued = 0;
+  for (const auto& [id, batch] : queue.batches()) {
+    if (++queued > kQueuedListedMax) break;
+    *built_.add_batches() = StateOf(batch, Instant{});
+    ages_.emplace_back();
   }
   for (pb::BatchState& owed : reports.Owed(members)) {  // R92
     *built_.add_batches() = std::move(owed);

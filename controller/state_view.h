@@ -10,6 +10,7 @@
 
 #include "controller/batch/batch_life.h"
 #include "controller/batch/reports.h"
+#include "controller/batch/start_queue.h"
 #include "controller/membership.h"
 #include "controller/shutdown/wishes.h"
 #include "controller/shutdown/worker_wishes.h"
@@ -43,7 +44,8 @@ class StateView {
   // Good until the next call. Built once per version; only the ages are filled in anew.
   const pb::ClusterState& State(Instant now, const Membership& members, const Wishes& wishes,
                                 const WorkerWishes& worker_wishes,
-                                const std::map<uint32_t, Batch>& batches, const Reports& reports);
+                                const std::map<uint32_t, Batch>& batches, const StartQueue& queue,
+                                const Reports& reports);
   // These batches were cancelled before their start, and ended while the ventilator was silent.
   void SetMissedCancels(std::vector<uint32_t> batches) {
     if (batches != missed_cancels_) Changed();
@@ -56,7 +58,8 @@ class StateView {
     Instant end;
   };
   void Build(const Membership& members, const Wishes& wishes, const WorkerWishes& worker_wishes,
-             const std::map<uint32_t, Batch>& batches, const Reports& reports);
+             const std::map<uint32_t, Batch>& batches, const StartQueue& queue,
+             const Reports& reports);
 
   uint64_t version_;
   uint32_t batches_through_ = 0;

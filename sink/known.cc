@@ -75,19 +75,15 @@ void Ledger::CloseIfGone(Batch& batch, Instant now, Outbox& outbox) {
 void Ledger::JudgeBegun(Instant now, Outbox& outbox) {
   for (auto number = begun_.begin(); number != begun_.end();) {
     Batch* const batch = batches_.Find(*number);
-    if (batch != nullptr && member_.answered() <= batch->begun_at) {
-      ++number;
-      continue;
-    }
     if (batch != nullptr) CloseIfGone(*batch, now, outbox);
-    number = begun_.erase(number);
+    number = batch == nullptr || batch->fold.closed() ? begun_.erase(number) : std::next(number);
   }
 }
 
 void Ledger::CloseGone(Instant now, Outbox& outbox) {
   listed_.clear();
   for (const pb::BatchState& known : member_.state().batches()) listed_.insert(known.batch());
-  for (auto& [number, batch] : batches_.all()) CloseIfGone(batch, now, outbox);
+  JudgeBegun(now, outbox);
 }
 
 }  // namespace fanmill

@@ -205,7 +205,7 @@ class Ledger final : public Node {
   std::deque<uint32_t> forgotten_;           // R68; only their ends are known, oldest first
   absl::btree_map<uint64_t, Asker> askers_;  // by connection
   absl::btree_set<uint32_t> touched_;        // batches that rows were just applied to
-  absl::btree_set<uint32_t> begun_;          // batches that the state may be too old to list
+  absl::btree_set<uint32_t> begun_;          // batches that have begun, until they are closed
   uint64_t new_details_bytes_ = 0;           // that LimitDetails has not counted yet
   bool told_of_full_ = false;
   bool warned_of_nearly_full_ = false;

@@ -162,7 +162,10 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
     if (Batch* batch = batches_.Find(number)) batch->recovered = true;
   }
   // R148: only the ventilator knows whether a copy of a task still runs.
-  for (auto& [number, batch] : batches_.all()) batch.keep_open = true;
+  for (auto& [number, batch] : batches_.all()) {
+    batch.keep_open = true;
+    if (batch.begun) begun_.insert(number);
+  }
   touched_.clear();
   if (member_.joined()) OnState(now, outbox);  // what was heard meanwhile
   SaveWhenDue(now, outbox);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/batch_order.h"
 #include "controller/batch/confirmation.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/names.h"
@@ -48,7 +49,7 @@ bool BatchEnds::CancelBatch(Instant now, PeerId from, const Wire& wire, pb::Comm
     state_.WaitForBook(from, wire);
     return false;
   }
-  Show(state_, now, batch, reply);
+  BatchPage(state_, now, reply).Add(batch);
   for (const auto& [incarnation, worker] : state_.members.workers()) {
     if (!worker.live()) continue;
     pb::Member& shown = *reply.add_members();
@@ -78,17 +79,31 @@ void BatchEnds::CancelIfHalted(Batch& batch, Outbox& outbox) {
   WriteKill(batch, outbox);
 }
 
+// R169. The submitter has some time to add all tasks, so that a user can retry the whole batch.
+void BatchEnds::CancelIfEarlierFailed(Instant now, Batch& batch, Outbox& outbox) {
+  if (batch.phase != pb::FORMING || batch.kill_asked || batch.end_asked) return;
+  if (!batch.listed || batch.progress.started()) return;
+  if (!batch.progress.sealed() && now < After(batch.opened, state_.options.lease)) return;
+  batch.cancel_reason = JudgeOrder(state_, batch).failure;
+  if (batch.cancel_reason.empty()) return;
+  state_.Count("R169");
+  state_.Notice(absl::StrCat("batch ", batch.id, " is cancelled: ", batch.cancel_reason));
+  WriteKill(batch, outbox);
+}
+
 void BatchEnds::WriteKill(Batch& batch, Outbox& outbox) {
   batch.kill_asked = true;
   pb::BookRecord record = WishOf(batch);
+  record.mutable_batch()->set_cancel_reason(batch.cancel_reason);
   record.mutable_batch()->set_generation(state_.wishes.NewGeneration());
   state_.book.Write(std::move(record), batch.id, outbox);
 }
 
-void BatchEnds::ApplyKill(uint64_t generation, Batch& batch, Outbox& outbox) {
+void BatchEnds::ApplyKill(const pb::BatchWish& wish, Batch& batch, Outbox& outbox) {
   if (!Move(batch, BatchEvent::kKillDurable)) return;
   state_.Count("R92");
-  batch.generation = generation;
+  batch.generation = wish.generation();
+  batch.cancel_reason = wish.cancel_reason();
   state_.Send({Signal::Topic::kBatch, batch.id, Signal::Verb::kKill, batch.generation}, outbox);
   state_.view.Changed();
 }
@@ -134,6 +149,7 @@ void BatchEnds::ApplyReport(Instant now, const pb::BookRecord& record, Outbox& o
   if (found == state_.batches.end()) return;
   const pb::BatchSummary& summary = record.report().summary();
   Move(found->second, EndOf(summary));
+  state_.queue.WakeFollowers(state_.batches, found->first);
   state_.view.Changed();
   if (!state_.recovered) return;
   state_.Notice(absl::StrCat("batch ", record.report().batch(), " ended: ok ", summary.ok(),

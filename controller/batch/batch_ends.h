@@ -20,7 +20,8 @@ class BatchEnds {
                    Outbox& out);
   void GiveUpIfLost(Instant now, Batch& batch, Outbox& outbox);
   void CancelIfHalted(Batch& batch, Outbox& outbox);
-  void ApplyKill(uint64_t generation, Batch& batch, Outbox& outbox);
+  void CancelIfEarlierFailed(Instant now, Batch& batch, Outbox& outbox);
+  void ApplyKill(const pb::BatchWish& wish, Batch& batch, Outbox& outbox);
   void TryEnd(Instant now, Batch& batch, Outbox& outbox);
   void ApplyReport(Instant now, const pb::BookRecord& record, Outbox& outbox);
   void TryReport(Instant now, Batch& batch, Outbox& outbox);

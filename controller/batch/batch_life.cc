@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
+#include "lib/core/suits.h"
 
 namespace fanmill::control {
 namespace {
@@ -69,26 +70,28 @@ Duration Believable(uint64_t us) {
 
 Instant BarrierDeadline(const Batch& batch) {
   if (batch.progress.start_timeout_us() == 0 || batch.opened == kNever) return kNever;
-  return After(batch.opened, Believable(batch.progress.start_timeout_us()));
+  return After(batch.progress.has_order() ? batch.order_met : batch.opened,
+               Believable(batch.progress.start_timeout_us()));
 }
 
 bool BarrierPassed(const Batch& batch, uint32_t offering, Instant now) {
   const pb::BatchProgress& progress = batch.progress;
-  // A ventilator that was told to start was told so by a durable book, if an earlier one.
-  if (progress.started()) return true;
-  if (progress.sealed() && progress.tasks() == 0) return true;
-  if (progress.hold() && !batch.released) return false;
+  if (batch.IsHeld()) return false;
   if (offering >= std::max(1u, progress.min_workers())) return true;
   return offering > 0 && now >= BarrierDeadline(batch);
 }
 
 std::string WaitingText(const Batch& batch, uint32_t offering) {
   const pb::BatchProgress& progress = batch.progress;
-  if (progress.hold() && !batch.released) {
+  if (batch.IsHeld()) {
     return absl::StrCat("held; to start it: fanmill start ", batch.id);
   }
-  return absl::StrCat("waiting for workers with handler '", Printable(progress.handler(), 40),
-                      "': ", offering, " of ", std::max(1u, progress.min_workers()), " ready");
+  const Amounts amounts = NeedsOf(progress).amounts;
+  const std::string with = amounts == Amounts()
+                               ? "handler '" + Printable(progress.handler(), 40) + "'"
+                               : AmountsText(amounts);
+  return absl::StrCat("waiting for workers with ", with, ": ", offering, " of ",
+                      std::max(1u, progress.min_workers()), " ready");
 }
 
 }  // namespace fanmill::control

@@ -52,7 +52,8 @@ struct Batch {
   pb::BatchProgress progress;  // as the ventilator told last, texts cut
   bool listed = false;         // the ventilator has told of it
   Instant opened = kNever;
-  Instant unlisted = kNever;  // since when the ventilator knows nothing of it
+  Instant order_met = kNever;  // Since then, its earlier batches let it start. R169
+  Instant unlisted = kNever;   // since when the ventilator knows nothing of it
 
   // What is durable.
   bool released = false;  // held, and START was commanded
@@ -72,6 +73,8 @@ struct Batch {
 
   std::string lost;  // why it was given up, for people; empty: it was not. R96
 
+  std::string cancel_reason;  // R169
+
   pb::BatchSummary summary;  // the sink's last word
   bool closed = false;
   bool end_recovered = false;  // summary and progress are the book's: of the end, and final
@@ -81,6 +84,8 @@ struct Batch {
   bool checks_ledger = false;         // it was asked
   Instant accounts_due = kNever;      // when to stop waiting for accounts
   std::map<uint64_t, Served> served;  // by incarnation
+
+  bool IsHeld() const { return progress.hold() && !released; }
 };
 
 // Records in each batch that the worker served that it is no longer live. R144
@@ -94,7 +99,7 @@ bool Move(Batch& batch, BatchEvent event);
 // Which end the sink's summary of a closed batch means.
 BatchEvent EndOf(const pb::BatchSummary& summary);
 
-// `offering`: how many ready workers offer the batch's handler. R90
+// `offering`: how many ready workers suit the batch. R90
 bool BarrierPassed(const Batch& batch, uint32_t offering, Instant now);
 // When the barrier's deadline passes; kNever without one.
 Instant BarrierDeadline(const Batch& batch);

@@ -1,13 +1,50 @@
 #include "controller/batch/batch_starts.h"
 
+#include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/batch_order.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/names.h"
 
 namespace fanmill::control {
+namespace {
+
+// Counts the started batches of each owner, and for each line those that have tasks waiting.
+class StartedBatches {
+ public:
+  void Add(const Batch& batch) {
+    const pb::BatchProgress& progress = batch.progress;
+    ++of_owner_[progress.owner()];
+    const uint64_t tasks =
+        progress.started() ? progress.startable() : std::max<uint64_t>(progress.tasks(), 1);
+    // Its tasks may be too long for the workers, unlike those of the next batch.
+    if (tasks == 0 || progress.wait_kind() == pb::WAIT_NO_WORKER) return;
+    Waiting& waiting = of_line_[LineOf(batch)];
+    ++waiting.batches;
+    waiting.tasks += tasks;
+  }
+  bool HasRoom(const Line& line, uint64_t places, const ControllerOptions& options) {
+    const Waiting& waiting = of_line_[line];
+    return of_owner_[line.owner] < options.started_per_owner_max &&
+           (waiting.batches < options.line_width || waiting.tasks < places);
+  }
+
+ private:
+  struct Waiting {
+    size_t batches = 0;
+    uint64_t tasks = 0;
+  };
+
+  std::map<std::string, size_t> of_owner_;
+  std::map<Line, Waiting> of_line_;
+};
+
+}  // namespace
 
 // R90: releases a held batch.
 bool BatchStarts::StartBatch(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
@@ -48,21 +85,67 @@ bool BatchStarts::StartBatch(Instant now, PeerId from, const Wire& wire, pb::Com
   return true;
 }
 
-bool BatchStarts::MayStart(const Batch& batch) const {
-  return batch.phase == pb::FORMING && batch.listed && !batch.start_asked && !batch.kill_asked &&
-         state_.wishes.asked() == pb::RUN;
+void BatchStarts::StartBatches(Instant now, Outbox& outbox) {
+  for (auto next = state_.batches.begin(); next != state_.batches.end();) {
+    Enqueue(now, (next++)->second, outbox);
+  }
+  due_ = kNever;
+  const bool may_start = state_.wishes.asked() == pb::RUN && !state_.members.ready().empty();
+  if (may_start && !state_.queue.lines().empty()) StartFromLines(now, outbox);
 }
 
-Instant BatchStarts::StartDue(const Batch& batch) const {
-  // Once the deadline passed, it is the next ready worker that starts the batch.
-  const bool may_be_due =
-      MayStart(batch) && state_.Offering(batch) > 0 && (!batch.progress.hold() || batch.released);
-  return may_be_due ? BarrierDeadline(batch) : kNever;
+void BatchStarts::Enqueue(Instant now, Batch& batch, Outbox& outbox) {
+  if (batch.phase != pb::FORMING || !batch.listed || batch.kill_asked) return;
+  const pb::BatchProgress& progress = batch.progress;
+  const OrderVerdict order = JudgeOrder(state_, batch);
+  if (order.IsMet()) batch.order_met = std::min(batch.order_met, now);
+  // A ventilator that was told to start was told so by a durable book, if an earlier one.
+  if (progress.started() || (order.IsMet() && progress.sealed() && progress.tasks() == 0)) {
+    if (state_.wishes.asked() == pb::RUN) Start(now, batch, outbox);
+    return;
+  }
+  const bool expects_news = batch.release_asked != batch.released || batch.ask_due != kNever ||
+                            batch.closed || progress.closed() || order.is_unsure;
+  if (!expects_news && order.failure.empty()) {
+    state_.queue.Park(state_.batches, batch.id, order.awaited);
+  }
+}
+
+// R173. The batches of a line would share the same slots, so a few of them fill these as well.
+void BatchStarts::StartFromLines(Instant now, Outbox& outbox) {
+  StartedBatches started;
+  for (const auto& [id, batch] : state_.batches) {
+    if (batch.phase == pb::READY || (batch.phase == pb::RUNNING && !batch.closed)) {
+      started.Add(batch);
+    }
+  }
+  std::vector<uint32_t> chosen;
+  for (const auto& [line, ids] : state_.queue.lines()) {
+    const ReadyWorkers::Suiting& suiting = state_.members.ready().For(line.needs);
+    if (suiting.workers == 0) continue;
+    for (const uint32_t id : ids) {
+      const Batch& batch = state_.queue.batches().at(id);
+      if (!BarrierPassed(batch, suiting.workers, now)) {
+        due_ = std::min(due_, BarrierDeadline(batch));
+        break;
+      }
+      if (!started.HasRoom(line, suiting.places, state_.options)) {
+        state_.Count("R173");
+        break;
+      }
+      started.Add(batch);
+      chosen.push_back(id);
+    }
+  }
+  std::ranges::sort(chosen);
+  for (const uint32_t id : chosen) {
+    state_.queue.Wake(state_.batches, id);
+    Start(now, state_.batches.at(id), outbox);
+  }
 }
 
 // R90, and R91 up to the disk.
-void BatchStarts::TryStart(Instant now, Batch& batch, Outbox& outbox) {
-  if (!MayStart(batch) || !BarrierPassed(batch, state_.Offering(batch), now)) return;
+void BatchStarts::Start(Instant now, Batch& batch, Outbox& outbox) {
   state_.Count("R90");
   Move(batch, BatchEvent::kBarrierPassed);
   batch.start_asked = true;

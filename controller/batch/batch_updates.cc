@@ -8,6 +8,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::control {
 namespace {
@@ -18,6 +19,7 @@ pb::BatchProgress Trimmed(pb::BatchProgress progress) {
   if (progress.has_halted()) {
     progress.mutable_halted()->set_why(Printable(progress.halted().why(), kTextBytesMax));
   }
+  progress.set_scarce(Printable(progress.scarce(), kTextBytesMax));
   progress.set_waiting(Printable(progress.waiting(), kReasonBytesMax));
   for (std::string& text : *progress.mutable_set_aside()) {
     text = Printable(text, 2 * kTextBytesMax);
@@ -30,15 +32,21 @@ pb::BatchProgress Trimmed(pb::BatchProgress progress) {
 
 }  // namespace
 
-void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
-  state_.listed = true;
-  for (auto& [id, batch] : state_.batches) batch.listed = false;
+void BatchUpdates::OnNewVentilator() {
+  told_.Clear();
+  sequence_ = 0;
+}
+
+// Returns the batches whose progress it has taken.
+RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
+  RangeSet listed;
   std::vector<uint32_t> missed_cancels;
   for (const pb::BatchProgress& progress : heartbeat.batches()) {
     if (state_.reports.HasMissedCancel(progress)) missed_cancels.push_back(progress.batch());
+    if (state_.reports.HasEnded(progress.batch())) listed.Add(progress.batch());
     Batch* batch = BatchFor(progress);
     if (batch == nullptr) continue;
-    batch->listed = true;
+    listed.Add(batch->id);
     batch->unlisted = kNever;
     if (!batch->end_recovered) batch->progress = Trimmed(progress);
     batch->opened = std::min(batch->opened, now - Believable(progress.age_us()));
@@ -47,7 +55,29 @@ void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbo
     }
   }
   state_.view.SetMissedCancels(std::move(missed_cancels));
+  return listed;
+}
+
+// R172
+void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
+  if (heartbeat.sequence() < sequence_) return;  // The ventilator would not correct its facts.
+  sequence_ = heartbeat.sequence();
+  RangeSet quiet;
+  RangeSet::Unpack(heartbeat.quiet(), uint64_t{1} << 32, &quiet);
+  told_ = Intersect(told_, quiet);
+  const RangeSet listed = TakeListed(now, heartbeat, outbox);
+  for (const auto& [begin, end] : listed.ranges()) told_.Add(begin, end);
+  state_.unknown = Subtract(quiet, told_);
+  state_.listed = state_.listed || state_.unknown.empty();
+  const RangeSet lost = Subtract(Subtract(state_.queue.numbers(), told_), quiet);
+  for (const auto& [begin, end] : lost.ranges()) {
+    for (uint64_t id = begin; id < end; ++id) {
+      state_.queue.Wake(state_.batches, static_cast<uint32_t>(id));
+    }
+  }
   for (auto& [id, batch] : state_.batches) {
+    if (state_.unknown.Contains(id)) continue;
+    batch.listed = told_.Contains(id);
     if (!batch.listed && batch.unlisted == kNever) {
       batch.unlisted = now;
       if (!batch.closed && batch.ask_due == kNever) sink_.AskSummary(now, batch, outbox);
@@ -62,9 +92,10 @@ void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbo
 Batch* BatchUpdates::BatchFor(const pb::BatchProgress& progress) {
   const uint32_t id = progress.batch();
   if (id == 0 || state_.reports.HasEnded(id)) return nullptr;
+  state_.queue.Wake(state_.batches, id);
   const auto found = state_.batches.find(id);
   if (found != state_.batches.end()) return &found->second;
-  if (state_.batches.size() >= state_.options.batches_max) {
+  if (state_.batches.size() + state_.queue.batches().size() >= state_.options.batches_max) {
     state_.Count("batches_full");
     return nullptr;
   }
@@ -76,11 +107,18 @@ Batch* BatchUpdates::BatchFor(const pb::BatchProgress& progress) {
 }
 
 void BatchUpdates::CheckBatches(Instant now, Outbox& outbox) {
-  for (auto& [id, batch] : state_.batches) CheckBatch(now, batch, outbox);
+  for (auto& [id, batch] : state_.batches) CheckEnd(now, batch, outbox);
+  starts_.StartBatches(now, outbox);
 }
 
-void BatchUpdates::CheckBatch(Instant now, Batch& batch, Outbox& outbox) {
-  starts_.TryStart(now, batch, outbox);
+void BatchUpdates::OnDurable(Instant now, Outbox& outbox) {
+  const bool has_woken = std::ranges::any_of(
+      state_.batches, [](const auto& entry) { return entry.second.phase == pb::FORMING; });
+  if (has_woken) CheckBatches(now, outbox);
+}
+
+void BatchUpdates::CheckEnd(Instant now, Batch& batch, Outbox& outbox) {
+  ends_.CancelIfEarlierFailed(now, batch, outbox);
   ends_.TryEnd(now, batch, outbox);
   ends_.TryReport(now, batch, outbox);
 }
@@ -91,22 +129,23 @@ void BatchUpdates::ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& out
   if (found == state_.batches.end()) return;  // ended meanwhile
   Batch& batch = found->second;
   starts_.ApplyStart(now, wish, batch, outbox);
-  if (wish.generation() != 0) ends_.ApplyKill(wish.generation(), batch, outbox);
-  if (state_.recovered) CheckBatch(now, batch, outbox);
+  if (wish.generation() != 0) ends_.ApplyKill(wish, batch, outbox);
+  state_.queue.WakeFollowers(state_.batches, batch.id);
+  if (state_.recovered) CheckEnd(now, batch, outbox);
 }
 
 void BatchUpdates::Tick(Instant now, Outbox& outbox) {
   for (auto& [id, batch] : state_.batches) {
     if (now >= batch.ask_due) sink_.AskSummary(now, batch, outbox);
-    starts_.TryStart(now, batch, outbox);
     if (now >= batch.accounts_due) ends_.TryReport(now, batch, outbox);
   }
+  if (now >= starts_.NextDeadline()) starts_.StartBatches(now, outbox);
 }
 
 Instant BatchUpdates::NextDeadline() const {
-  Instant next = kNever;
+  Instant next = starts_.NextDeadline();
   for (const auto& [id, batch] : state_.batches) {
-    next = std::min({next, batch.ask_due, starts_.StartDue(batch)});
+    next = std::min(next, batch.ask_due);
     if (IsEnd(batch.phase)) next = std::min(next, batch.accounts_due);
   }
   return next;

@@ -16,19 +16,25 @@ class BatchUpdates {
       : state_(state), starts_(starts), ends_(ends), sink_(sink) {}
 
   void OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox);
+  void OnNewVentilator();
   void CheckBatches(Instant now, Outbox& outbox);
   void ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& outbox);
   void Tick(Instant now, Outbox& outbox);
+  // Call this after durable rows. They may have released batches that wait.
+  void OnDurable(Instant now, Outbox& outbox);
   Instant NextDeadline() const;
 
  private:
   Batch* BatchFor(const pb::BatchProgress& progress);
-  void CheckBatch(Instant now, Batch& batch, Outbox& outbox);
+  RangeSet TakeListed(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox);
+  void CheckEnd(Instant now, Batch& batch, Outbox& outbox);
 
   ControllerState& state_;
   BatchStarts& starts_;
   BatchEnds& ends_;
   SinkQueries& sink_;
+  RangeSet told_;          // The current ventilator has listed these batches, and still has them.
+  uint64_t sequence_ = 0;  // It is that of the ventilator's newest heartbeat.
 };
 
 }  // namespace fanmill::control

@@ -38,6 +38,16 @@ uint64_t ElapsedUs(const Batch& batch) {
   return static_cast<uint64_t>((batch.end - batch.start).count());
 }
 
+// Copies between a BatchProgress and a BatchReport.
+template <class From, class To>
+void CopyTerms(const From& from, To& to) {
+  if (from.has_needs()) *to.mutable_needs() = from.needs();
+  if (from.has_order()) *to.mutable_order() = from.order();
+  to.set_priority(from.priority());
+  to.set_max_running(from.max_running());
+  to.set_memory_retries(from.memory_retries());
+}
+
 }  // namespace
 
 uint64_t AgeUs(const Batch& batch, Instant now) {
@@ -58,6 +68,12 @@ pb::BatchProgress FinalProgress(pb::BatchProgress progress, const pb::BatchRepor
   progress.set_submitted_unix_us(report.submitted_unix_us());
   progress.set_retry_of(report.retry_of());
   if (report.has_halted()) *progress.mutable_halted() = report.halted();
+  CopyTerms(report, progress);
+  progress.set_cancel_reason(report.cancel_reason());
+  progress.set_startable(0);
+  progress.set_blocked(0);
+  progress.set_memory_wanted_bytes(0);
+  progress.clear_scarce();
   progress.set_paused(false);
   progress.set_wants_cancel(false);
   progress.set_age_us(report.age_us());
@@ -107,6 +123,8 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   report.set_retry_of(batch.progress.retry_of());
   if (batch.progress.has_halted()) *report.mutable_halted() = batch.progress.halted();
   report.set_age_us(batch.closed ? AgeUs(batch, batch.end) : batch.progress.age_us());
+  CopyTerms(batch.progress, report);
+  report.set_cancel_reason(batch.cancel_reason);
   report.set_expected_us(batch.progress.expected_us());
   report.set_durability(members.durability());
   *report.mutable_summary() = batch.summary;

@@ -132,6 +132,7 @@ Member& Admission::Join(Instant now, const pb::Envelope& envelope, pb::Hello hel
   if (role != pb::WORKER) {
     if (moved) {
       if (role == pb::VENTILATOR) state_.members.SetReady({});
+      if (role == pb::VENTILATOR && fresh) updates_.OnNewVentilator();
       state_.ChangedForAll(outbox);
       if (role == pb::SINK) sink_.ConnectFacts(now, outbox);
     }
@@ -172,6 +173,7 @@ void Admission::Welcome(Instant now, PeerId to, pb::Role role, uint32_t number, 
   pb::Welcome& welcome = *envelope.mutable_welcome();
   welcome.set_cluster(state_.options.cluster);
   welcome.set_number(number);
+  welcome.set_revision(kRevision);
   welcome.set_signal(state_.options.signal);
   welcome.set_heartbeat_us(static_cast<uint64_t>(HeartbeatEvery(role).count()));
   *welcome.mutable_state() = state_.ClusterState(now);
@@ -238,6 +240,9 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   reply.set_sequence(heartbeat.sequence());
   reply.set_heartbeat_us(static_cast<uint64_t>(TellHowOften(member).count()));
   reply.set_checkup(state_.checkup.OnHeartbeat(now, member, heartbeat));
+  if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172
+    *reply.mutable_missing() = state_.unknown.Pack();
+  }
   if (heartbeat.state_version() != state_.view.version()) {
     *reply.mutable_state() = state_.ClusterState(now);  // R12
   }

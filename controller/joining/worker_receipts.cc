@@ -9,6 +9,7 @@ namespace fanmill::control {
 void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat& heartbeat,
                                 Outbox& outbox) {
   worker.running = worker.left ? 0 : heartbeat.running();
+  worker.busy_slots = worker.left ? 0 : heartbeat.busy_slots();
   worker.ran = worker.ran || worker.running > 0;
   if (heartbeat.draining() && !worker.draining) state_.members.Drain(worker);
   for (const pb::SlotAccount& account : heartbeat.accounts()) {

@@ -20,10 +20,13 @@ void ShowStranded(const ControllerState& state, Instant now, pb::CommandReply& r
   if (state.members.ventilator() == nullptr || !state.members.ventilator()->live()) return;
   uint64_t running = 0;
   for (const auto& [incarnation, worker] : state.members.workers()) running += worker.running;
-  for (const auto& [id, batch] : state.batches) {
-    if (IsEnd(batch.phase) || batch.generation != 0 || state.Offering(batch) > 0) continue;
-    if (HasWaitingTasks(batch.progress, running)) Show(state, now, batch, reply);
-  }
+  BatchPage page(state, now, reply);
+  state.ForEachBatch(0, [&](const Batch& batch) {
+    const bool is_stranded = !IsEnd(batch.phase) && batch.generation == 0 &&
+                             state.Suiting(batch).workers == 0 &&
+                             HasWaitingTasks(batch.progress, running);
+    return !is_stranded || page.Add(batch) != nullptr;
+  });
 }
 
 }  // namespace
@@ -49,13 +52,16 @@ bool Shutdowns::ShutDown(Instant now, PeerId from, const Wire& wire, pb::Command
   // Workers keep their results until a sink takes them, and leave when it has.
   const bool waits_for_a_role = state_.wishes.wish() == pb::DRAIN && state_.wishes.stage() == 1 &&
                                 !state_.members.SilentRoles().empty();
-  for (const auto& [id, batch] : state_.batches) {
-    if (IsEnd(batch.phase)) continue;
-    Show(state_, now, batch, reply);
-    if (waits_for_a_role) continue;
-    reply.mutable_batches()->rbegin()->clear_waiting();
-    reply.mutable_batches()->rbegin()->clear_wait_kind();  // R152
-  }
+  BatchPage page(state_, now, reply);
+  state_.ForEachBatch(0, [&](const Batch& batch) {
+    if (IsEnd(batch.phase)) return true;
+    pb::BatchProgress* const shown = page.Add(batch);
+    if (shown != nullptr && !waits_for_a_role) {
+      shown->clear_waiting();
+      shown->clear_wait_kind();  // R152
+    }
+    return shown != nullptr;
+  });
   reply.set_done(state_.wishes.over());
   if (reply.done() && told_ == kNever) told_ = now;
   return true;

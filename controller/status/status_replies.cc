@@ -1,16 +1,17 @@
 #include "controller/status/status_replies.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
-#include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "controller/batch/batch_order.h"
 #include "controller/batch/confirmation.h"
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
-#include "lib/core/printable.h"
 
 namespace fanmill::control {
 namespace {
@@ -53,22 +54,32 @@ void SetWait(Wait wait, pb::BatchProgress& shown) {
   shown.set_wait_kind(wait.clauses.empty() ? pb::WAIT_NONE : wait.kind);
 }
 
-// Explains why no ready worker suits the batch. Empty if there are none.
-std::string OffersText(const Membership& members, const pb::BatchProgress& batch) {
-  if (members.Offering({batch.handler()}) > 0) {
-    return "the workers are too old for this batch; update them";
+// REQUIRES: the batch is FORMING. `joining` is computed when it is first needed.
+Wait WhyNotStarted(const ControllerState& state, const Batch& batch,
+                   std::optional<std::string>& joining) {
+  const pb::BatchProgress& progress = batch.progress;
+  if (batch.IsHeld()) return {pb::WAIT_HELD, {WaitingText(batch, 0)}};
+  if (const OrderVerdict order = JudgeOrder(state, batch); !order.IsMet()) {  // R169
+    return {pb::WAIT_EARLIER_BATCH, {order.failure.empty() ? order.waiting : order.failure}};
   }
-  constexpr size_t kOffersBytesShown = 200;
-  std::set<std::string> handlers;
-  for (const auto& [offer, workers] : members.offering()) {
-    if (workers > 0) handlers.insert(offer.handlers.begin(), offer.handlers.end());
+  const ReadyWorkers::Suiting& suiting = state.Suiting(batch);
+  if (suiting.workers >= std::max(1u, progress.min_workers())) {  // R173
+    return {pb::WAIT_TURN,
+            {absl::StrCat("queued behind earlier batches", progress.owner().empty() ? "" : " of ",
+                          progress.owner())}};
   }
-  const std::string names = absl::StrJoin(handlers, ", ");
-  return names.empty() ? "" : "the workers offer " + Printable(names, kOffersBytesShown);
+  if (!joining.has_value()) joining = JoiningText(state.members);
+  if (suiting.workers > 0) {
+    return {pb::WAIT_FEW_WORKERS, {WaitingText(batch, suiting.workers), *joining}};
+  }
+  // The mismatch of needs repeats them.
+  const bool is_enough = suiting.has_handler && progress.has_needs();
+  return {pb::WAIT_NO_WORKER, {is_enough ? "" : WaitingText(batch, 0), suiting.mismatch, *joining}};
 }
 
 // Who is missing comes first: while nobody does its work, the rest explains nothing.
-Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
+Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch,
+                std::optional<std::string>& joining) {
   std::string lacking;
   if (batch.generation != 0) lacking = LackingText(Unconfirmed(batch, state.members));
   if (IsEnd(batch.phase)) return {pb::WAIT_OTHER, {batch.lost, lacking}};
@@ -88,13 +99,10 @@ Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch) {
             {silent, "the cluster is shutting down, so this batch will not start"}};
   }
   if (batch.phase == pb::FORMING && batch.listed) {
-    const bool held = batch.progress.hold() && !batch.released;
-    const uint32_t offering = state.Offering(batch);
-    const pb::WaitKind for_workers = offering == 0 ? pb::WAIT_NO_WORKER : pb::WAIT_FEW_WORKERS;
-    return {held ? pb::WAIT_HELD : for_workers,
-            {silent, WaitingText(batch, offering),
-             held || offering > 0 ? "" : OffersText(state.members, batch.progress),
-             held ? "" : JoiningText(state.members), batch.progress.waiting()}};
+    Wait wait = WhyNotStarted(state, batch, joining);
+    wait.clauses.insert(wait.clauses.begin(), silent);
+    wait.clauses.push_back(batch.progress.waiting());
+    return wait;
   }
   if (batch.phase != pb::DRAINING) {
     return {server_or(batch.progress.wait_kind()),
@@ -136,40 +144,101 @@ void ShowOnlyPhase(const ControllerState& state, uint32_t batch, pb::CommandRepl
   end.set_ended(true);
 }
 
+// Lists the batches that run tasks, and the first few for each owner and kind of wait. R174
+void ListBriefly(const ControllerState& state, Instant now, pb::CommandReply& reply) {
+  constexpr uint32_t kListedPerKind = 5;
+  constexpr size_t kKindsMax = 1024;
+  struct Kind {
+    uint32_t seen = 0;
+    pb::OmittedBatches omitted;
+  };
+  std::map<std::pair<std::string, pb::WaitKind>, Kind> kinds;
+  std::optional<std::string> joining;
+  BatchPage page(state, now, reply);
+  state.ForEachBatch(0, [&](const Batch& batch) {
+    const Wait wait = WhyItWaits(state, now, batch, joining);
+    Kind& kind = kinds[{kinds.size() < kKindsMax ? batch.progress.owner() : "", wait.kind}];
+    const bool is_wanted = batch.progress.outstanding() > 0 || ++kind.seen <= kListedPerKind;
+    if (is_wanted && page.Add(batch) != nullptr) return true;
+    pb::OmittedBatches& omitted = kind.omitted;
+    if (omitted.batches() == 0) omitted.set_first(batch.id);
+    omitted.set_last(batch.id);
+    omitted.set_batches(omitted.batches() + 1);
+    omitted.set_tasks(omitted.tasks() + batch.progress.tasks());
+    return true;
+  });
+  reply.clear_batches_next();
+  for (auto& [key, kind] : kinds) {
+    kind.omitted.set_owner(key.first);
+    kind.omitted.set_wait_kind(key.second);
+    if (kind.omitted.batches() > 0) *reply.add_omitted() = std::move(kind.omitted);
+  }
+}
+
 }  // namespace
 
-pb::CommandReply Status(ControllerState& state, Instant now, uint32_t batch) {
+pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command) {
+  constexpr size_t kFewBatches = 1024;  // Even a brief reply lists so many.
   pb::CommandReply reply;
-  const auto live = state.batches.find(batch);
+  const uint32_t batch = command.batch();
+  const Batch* live = state.Find(batch);
   const Reports::Ended* ended = state.reports.Find(batch);
-  if (batch != 0 && live == state.batches.end() && ended == nullptr) {
+  if (batch != 0 && live == nullptr && ended == nullptr) {
     SayNotLive(state, batch, reply);
     ShowOnlyPhase(state, batch, reply);
     return reply;
   }
   reply.set_done(true);
+  reply.set_knows_all_batches(state.listed);
   reply.set_durability(std::min(state.options.durability, state.members.durability()));
-  *reply.mutable_state() = state.ClusterState(now);
-  for (const Member* member : state.members.Everybody()) {
-    *reply.add_members() = ToMember(*member, now);
+  const uint32_t from = batch == 0 ? command.batches_from() : 0;
+  if (from == 0) {
+    *reply.mutable_state() = state.ClusterState(now);
+    for (const Member* member : state.members.Everybody()) {
+      *reply.add_members() = ToMember(*member, now);
+    }
   }
+  BatchPage page(state, now, reply);
   if (batch != 0) {
-    if (live != state.batches.end()) Show(state, now, live->second, reply);
+    if (live != nullptr) page.Add(*live);
     if (ended != nullptr) ShowEnded(state, now, *ended, reply);
     return reply;
   }
-  for (const auto& [id, entry] : state.reports.kept()) ShowEnded(state, now, entry, reply);
-  for (const auto& [id, entry] : state.batches) Show(state, now, entry, reply);
+  if (command.brief() && state.batches.size() + state.queue.batches().size() > kFewBatches) {
+    ListBriefly(state, now, reply);
+  } else {
+    state.ForEachBatch(from, [&](const Batch& each) { return page.Add(each) != nullptr; });
+  }
+  if (reply.batches_next() != 0) state.Count("R174");
+  // A page covers a range of numbers, so a batch that ends between two pages is in one of them.
+  pb::CommandReply with_ended;
+  for (auto at = state.reports.kept().lower_bound(from); at != state.reports.kept().end(); ++at) {
+    if (reply.batches_next() != 0 && at->first >= reply.batches_next()) break;
+    ShowEnded(state, now, at->second, with_ended);
+  }
+  with_ended.mutable_batches()->MergeFrom(reply.batches());
+  with_ended.mutable_states()->MergeFrom(reply.states());
+  reply.mutable_batches()->Swap(with_ended.mutable_batches());
+  reply.mutable_states()->Swap(with_ended.mutable_states());
   return reply;
 }
 
-void Show(const ControllerState& state, Instant now, const Batch& batch, pb::CommandReply& reply) {
-  pb::BatchProgress& shown = *reply.add_batches();
+pb::BatchProgress* BatchPage::Add(const Batch& batch) {
+  constexpr size_t kPageBytes = kControlFrameBytesMax / 4;
+  if (batches_ == state_.options.page_batches_max || bytes_ >= kPageBytes) {
+    reply_.set_batches_next(batch.id);
+    return nullptr;
+  }
+  pb::BatchProgress& shown = *reply_.add_batches();
   shown = batch.progress;
-  shown.set_hold(shown.hold() && !batch.released);
-  shown.set_age_us(AgeUs(batch, now));
-  SetWait(WhyItWaits(state, now, batch), shown);
-  *reply.add_states() = StateOf(batch, now);
+  shown.set_hold(batch.IsHeld());
+  shown.set_age_us(AgeUs(batch, now_));
+  shown.set_cancel_reason(batch.cancel_reason);
+  SetWait(WhyItWaits(state_, now_, batch, joining_), shown);
+  *reply_.add_states() = StateOf(batch, now_);
+  ++batches_;
+  bytes_ += shown.ByteSizeLong();
+  return &shown;
 }
 
 void SayNotLive(const ControllerState& state, uint32_t batch, pb::CommandReply& reply) {

@@ -1,18 +1,35 @@
-// Status replies: how a reply shows the members and the batches, and why a batch waits. R94
+// Status replies: how a reply shows the members and the batches. R94, R174
 #ifndef FANMILL_CONTROLLER_STATUS_STATUS_REPLIES_H_
 #define FANMILL_CONTROLLER_STATUS_STATUS_REPLIES_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "controller/controller_state.h"
 
 namespace fanmill::control {
 
-// Answers STATUS for one batch, or for all if `batch` is 0.
-pb::CommandReply Status(ControllerState& state, Instant now, uint32_t batch);
-// Adds the progress and the state of a live batch to the reply.
-void Show(const ControllerState& state, Instant now, const Batch& batch, pb::CommandReply& reply);
+// Adds the progress and the state of live batches to a reply, until its page is full.
+class BatchPage {
+ public:
+  BatchPage(const ControllerState& state, Instant now, pb::CommandReply& reply)
+      : state_(state), now_(now), reply_(reply) {}
+
+  // Returns the progress in the reply, or null if the page is full.
+  pb::BatchProgress* Add(const Batch& batch);
+
+ private:
+  const ControllerState& state_;
+  const Instant now_;
+  pb::CommandReply& reply_;
+  std::optional<std::string> joining_;  // It takes a pass over all workers.
+  size_t batches_ = 0;
+  size_t bytes_ = 0;
+};
+
+// Answers STATUS for one batch, or for all if its batch is 0.
+pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command);
 // Sets the error for a batch that has ended or is unknown.
 void SayNotLive(const ControllerState& state, uint32_t batch, pb::CommandReply& reply);
 std::string HasEndedText(uint32_t batch, pb::BatchPhase phase);

@@ -1,0 +1,57 @@
+#include "controller/batch/batch_order.h"
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/names.h"
+
+namespace fanmill::control {
+namespace {
+
+// Returns the durable phase of a batch. Returns nullopt if it is unknown and will stay so.
+std::optional<pb::BatchPhase> PhaseOfEarlier(const ControllerState& state, uint32_t id) {
+  if (const Batch* live = state.Find(id)) return live->phase;
+  if (state.unknown.Contains(id)) return pb::FORMING;
+  return state.reports.ends().PhaseOf(id);
+}
+
+std::string FailureText(uint32_t id, std::optional<pb::BatchPhase> phase) {
+  if (!phase.has_value()) return absl::StrCat("the end of batch ", id, " is unknown");
+  return absl::StrCat("batch ", id, *phase == pb::BATCH_FAILED ? " failed" : " was cancelled");
+}
+
+}  // namespace
+
+OrderVerdict JudgeOrder(const ControllerState& state, const Batch& batch) {
+  OrderVerdict verdict;
+  const auto await = [&](uint32_t id, const char* event) {
+    if (verdict.awaited.empty()) {
+      verdict.waiting = absl::StrCat("waiting for batch ", id, " to ", event);
+    }
+    verdict.awaited.push_back(id);
+    verdict.is_unsure = verdict.is_unsure || state.Find(id) == nullptr;
+  };
+  const pb::Order& order = batch.progress.order();
+  for (const uint32_t id : order.after()) {
+    const std::optional<pb::BatchPhase> phase = PhaseOfEarlier(state, id);
+    if (phase.has_value() && !IsEnd(*phase)) {
+      await(id, "succeed");
+    } else if (phase != pb::DONE && verdict.failure.empty()) {
+      verdict.failure = FailureText(id, phase);
+    }
+  }
+  for (const uint32_t id : order.after_any()) {
+    if (!IsEnd(PhaseOfEarlier(state, id).value_or(pb::DONE))) await(id, "end");
+  }
+  // Batches whose tasks are all blocked must not keep their earlier batch from starting. R173
+  if (order.after_each() != 0) {
+    const pb::BatchPhase phase = PhaseOfEarlier(state, order.after_each()).value_or(pb::DONE);
+    if (phase == pb::FORMING || phase == pb::READY) await(order.after_each(), "start");
+  }
+  if (verdict.awaited.size() > 1) {
+    absl::StrAppend(&verdict.waiting, ", and for ", verdict.awaited.size() - 1, " more");
+  }
+  return verdict;
+}
+
+}  // namespace fanmill::control
