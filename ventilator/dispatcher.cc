@@ -7,7 +7,6 @@
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
 #include "ventilator/lanes/acks.h"
-#include "ventilator/progress.h"
 
 namespace fanmill {
 
@@ -97,6 +96,7 @@ void Dispatcher::OnControl(Instant now, const pb::Envelope& envelope, Outbox& ou
       done_ = true;
       break;
   }
+  heartbeats_.OnControl(now, envelope);
   if (mill_.member.FarewellAnswered()) done_ = true;  // R102
 }
 
@@ -123,6 +123,7 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
 void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
   if (batch.life.started()) return;
   mill_.Count("R91");
+  mill_.Activate(batch);
   batch.life.Start();
   mill_.has_halts |= batch.spec.has_halt();
   intake_.WriteStarted(batch.id, outbox);
@@ -134,6 +135,7 @@ void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
 void Dispatcher::CancelBatch(Instant now, Batch& batch) {  // R92
   if (batch.life.cancelled()) return;
   mill_.Count("R92");
+  mill_.Activate(batch);
   batch.Cancel();
   lanes_.Forget(batch.id);
   mill_.facts_news = true;
@@ -161,34 +163,16 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
 void Dispatcher::ForgetSettled(Outbox& outbox) {
   std::set<uint32_t> wanted;
   for (const pb::BatchState& batch : mill_.member.state().batches()) wanted.insert(batch.batch());
-  for (const auto& [id, batch] : mill_.batches) {
+  for (const auto& [id, batch] : mill_.active) {
     if (batch->life.closed() && !wanted.contains(id)) intake_.SettleBatch(*batch, outbox);
   }
 }
 
 void Dispatcher::ForgetOldest(Outbox& outbox) {
-  auto closed = std::ranges::count_if(
-      mill_.batches, [](const auto& entry) { return entry.second->life.closed(); });
-  for (auto it = mill_.batches.begin(); it != mill_.batches.end();) {
-    const bool old = closed > static_cast<int64_t>(mill_.options.closed_kept_max);
-    if (!old) return;
-    if (!it->second->life.closed()) {
-      ++it;
-      continue;
-    }
-    intake_.SettleBatch(*it->second, outbox);
-    mill_.Erase((it++)->first);
-    --closed;
+  while (mill_.closed.size() > mill_.options.closed_kept_max) {
+    intake_.SettleBatch(*mill_.Find(mill_.closed.front()), outbox);
+    mill_.Erase(mill_.closed.front());
   }
-}
-
-void Dispatcher::FillHeartbeat(Instant now, pb::Heartbeat& heartbeat) const {
-  const ventilator::Room room(mill_);
-  for (const auto& [id, batch] : mill_.batches) {
-    *heartbeat.add_batches() = ventilator::Progress(now, mill_, lanes_, room, *batch);
-  }
-  lanes_.FillReady(heartbeat);
-  heartbeat.set_leaving(leave_at_ != kNever);
 }
 
 // ---- workers, clients, the sink -----------------------------------------------------------------
@@ -339,8 +323,10 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
 void Dispatcher::Tick(Instant now, Outbox& outbox) {
   NotePause(now);
   if (intake_.recovered()) {
-    mill_.member.Tick(now, outbox,
-                      [&](pb::Heartbeat& heartbeat) { FillHeartbeat(now, heartbeat); });
+    mill_.member.Tick(now, outbox, [&](pb::Heartbeat& heartbeat) {
+      heartbeats_.Fill(now, heartbeat);
+      heartbeat.set_leaving(leave_at_ != kNever);
+    });
     facts_.Tick(now, outbox);
     leases_.Tick(now, outbox);
     intake_.Tick(now, outbox);
@@ -360,7 +346,7 @@ void Dispatcher::WakeResting(Instant now) {  // R56
   if (may_come && now < rest_until_) return;
   workers_may_return_ = false;
   rest_until_ = kNever;
-  for (auto& [id, batch] : mill_.batches) {
+  for (auto& [id, batch] : mill_.active) {
     if (batch->waiting.resting() == 0) continue;
     mill_.Count("redelivered", batch->waiting.resting());
     batch->waiting.WakeResting();

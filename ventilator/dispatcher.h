@@ -12,6 +12,7 @@
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
 //   Steering which tasks are cancelled, and which batches stop          R154-R156
 //   EarlierBatches, Followers  when a task may follow an earlier one    R170
+//   Heartbeats                 which batches the controller hears of    R172
 //   OutputReads                the output of running tasks              R157
 //   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
 //   Visitors, RoundTrips       the probes of a doctor                   R137, R138
@@ -27,6 +28,7 @@
 
 #include "lib/core/node.h"
 #include "ventilator/facts.h"
+#include "ventilator/heartbeats.h"
 #include "ventilator/intake/intake.h"
 #include "ventilator/intake/refill.h"
 #include "ventilator/intake/stored_values.h"
@@ -81,7 +83,6 @@ class Dispatcher final : public Node {
   void Settle(Instant now, Outbox& outbox);
   void NotePause(Instant now);
   void WakeResting(Instant now);
-  void FillHeartbeat(Instant now, pb::Heartbeat& heartbeat) const;
 
   ventilator::Mill mill_;
   ventilator::Lanes lanes_{mill_};
@@ -98,6 +99,7 @@ class Dispatcher final : public Node {
   ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_};
   ventilator::OutputReads output_reads_{mill_, lanes_};
   ventilator::Refill refill_{mill_};
+  ventilator::Heartbeats heartbeats_{mill_, lanes_, facts_};
   ventilator::Visitors visitors_{mill_};
   ventilator::RoundTrips round_trips_{mill_, lanes_, leases_};
 

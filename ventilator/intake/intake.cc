@@ -10,6 +10,7 @@
 namespace fanmill::ventilator {
 namespace {
 
+constexpr size_t kBatchesOfOlderControllerMax = 1024;
 constexpr uint64_t kFrontierStepMin = 1024;
 constexpr uint64_t kFrontierStepMax = 262144;
 
@@ -63,6 +64,10 @@ std::string RefusalOf(const pb::Spec& spec) {
   if (spec.no_rerun() && spec.retries() > 0) {
     return "a task that may not run again cannot be retried; drop --no-rerun or --retries";
   }
+  if (spec.no_rerun() && spec.needs().memory_max_bytes() > spec.needs().memory_bytes()) {
+    return "a task that may not run again cannot get more memory; drop --no-rerun, or give "
+           "--memory one size";
+  }
   return {};
 }
 
@@ -87,11 +92,26 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   if (mill_.journal_room == 0) return mill_.DiskFullText();
   const std::string spec = RefusalOf(open.spec());
   if (!spec.empty()) return spec;
-  const auto live = std::ranges::count_if(
-      mill_.batches, [](const auto& entry) { return !entry.second->life.closed(); });
-  if (live >= static_cast<int64_t>(mill_.options.batches_live_max)) {
-    return "the cluster already has " + std::to_string(live) +
-           " unfinished batches, the maximum; wait until one ends, or cancel one";
+  const pb::Order& order = open.spec().order();
+  uint32_t latest = order.after_each();
+  for (const uint32_t earlier : order.after()) latest = std::max(latest, earlier);
+  for (const uint32_t earlier : order.after_any()) latest = std::max(latest, earlier);
+  if (latest > batches_through() && mill_.member.joined()) {  // R169
+    return "it follows batch " + std::to_string(latest) +
+           ", which does not exist; to see all batches: fanmill list";
+  }
+  const bool has_older_controller =
+      mill_.member.joined() && mill_.member.controller_revision() < kRevisionSharing;
+  const size_t live = mill_.batches.size() - mill_.closed.size();
+  const auto own = mill_.unfinished.find(open.spec().owner());
+  const std::string at_limit =
+      " unfinished batches, the maximum; wait until one ends, or cancel one";
+  if (live >= mill_.options.batches_live_max ||
+      (has_older_controller && live >= kBatchesOfOlderControllerMax)) {
+    return "the cluster already has " + std::to_string(live) + at_limit;
+  }
+  if (own != mill_.unfinished.end() && own->second >= mill_.options.batches_of_owner_max) {
+    return "you already have " + std::to_string(own->second) + at_limit;
   }
   return {};
 }
@@ -176,7 +196,7 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
   record.set_batch(append.batch());
   *record.mutable_appended() = CutOverlap(append, known);
   batch->blocks.Append(record.appended(), sequence_ + 1);
-  mill_.feed_all = true;  // R113
+  mill_.feed_all |= batch->life.started();  // R113
   Write(std::move(record), batch->accepted(), from, outbox);
 }
 
@@ -311,7 +331,7 @@ void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
       break;
     case Record::kSealed:  // R83
       batch->life.Seal();
-      mill_.feed_all = mill_.facts_news = true;
+      if (batch->life.started()) mill_.feed_all = mill_.facts_news = true;
       mill_.member.News(now);
       Answer(pending.reply_to, pending.batch, {}, outbox);
       break;
@@ -352,7 +372,7 @@ void Intake::WriteBlames(Outbox& outbox) {
 }
 
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
-  for (const auto& [id, batch] : mill_.batches) {
+  for (const auto& [id, batch] : mill_.active) {
     if (!batch->life.IsRunning() || batch->gate != nullptr) continue;  // R170
     uint64_t& asked = frontiers_[id];
     asked = std::max(asked, batch->fresh.allowed());

@@ -11,7 +11,11 @@ constexpr uint64_t kPageBytes = 1 << 20;
 
 void Refill::Ask(Outbox& outbox) {
   if (!mill_.lacks_bytes || asked_) return;
-  for (const auto& [id, batch] : mill_.batches) {
+  // The search continues at the last batch, or its time would grow with the square of their number.
+  auto next = mill_.batches.lower_bound(batch_);
+  for (size_t left = mill_.batches.size(); left > 0; --left, ++next) {
+    if (next == mill_.batches.end()) next = mill_.batches.begin();
+    const auto& [id, batch] = *next;
     const uint64_t row = batch->blocks.FirstAbsent();
     if (row == 0) continue;
     asked_ = true;
@@ -30,6 +34,7 @@ bool Refill::OnRows(const JournalRows& rows) {
   asked_ = false;
   Batch* batch = mill_.Find(batch_);
   if (batch == nullptr) return true;
+  mill_.Activate(*batch);
   for (const JournalRow& row : rows.rows) {
     pb::ManifestRecord record;
     const std::string_view bytes = row.bytes.bytes;

@@ -5,7 +5,8 @@
 namespace fanmill::ventilator {
 
 Room::Room(const Mill& mill) : options_(mill.options), disk_full_(mill.journal_room == 0) {
-  for (const auto& [id, batch] : mill.batches) held_ += batch->blocks.bytes();
+  held_ = mill.quiet_bytes;
+  for (const auto& [id, batch] : mill.active) held_ += batch->blocks.bytes();
 }
 
 uint64_t Room::For(const Batch* batch) const {

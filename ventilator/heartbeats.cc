@@ -1,0 +1,71 @@
+#include "ventilator/heartbeats.h"
+
+#include "lib/core/limits.h"
+#include "lib/core/range_algebra.h"
+#include "ventilator/intake/room.h"
+#include "ventilator/progress.h"
+
+namespace fanmill::ventilator {
+
+void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
+  constexpr size_t kUnansweredMax = 16;
+  const bool may_omit = mill_.member.controller_revision() >= kRevisionSharing;
+  const Room room(mill_);
+  RangeSet omitted = mill_.quiet;
+  size_t bytes = 0;
+  auto next = mill_.active.lower_bound(std::exchange(next_, 0));
+  for (size_t left = mill_.active.size(); left > 0; --left, ++next) {
+    if (next == mill_.active.end()) next = mill_.active.begin();
+    const auto& [id, batch] = *next;
+    if (may_omit && bytes >= mill_.options.heartbeat_bytes_max) {
+      if (next_ == 0) next_ = id;
+      omitted.Add(id);
+      continue;
+    }
+    pb::BatchProgress& progress = *heartbeat.add_batches();
+    progress = Progress(now, mill_, lanes_, room, *batch);
+    bytes += progress.ByteSizeLong();
+    if (!may_omit || !IsCalm(*batch)) continue;
+    mill_.calming.try_emplace(id, heartbeat.sequence());
+    calm_[heartbeat.sequence()].push_back(id);
+  }
+  if (calm_.size() > kUnansweredMax) calm_.erase(calm_.begin());
+  if (!omitted.empty()) *heartbeat.mutable_quiet() = omitted.Pack();
+  lanes_.FillReady(heartbeat);
+}
+
+void Heartbeats::OnControl(Instant now, const pb::Envelope& envelope) {
+  if (envelope.has_welcome() && mill_.member.controller_revision() < kRevisionSharing) {
+    calm_.clear();
+    return Activate(mill_.quiet);
+  }
+  const pb::HeartbeatReply& reply = envelope.heartbeat_reply();
+  if (const auto answered = calm_.extract(reply.sequence())) {
+    for (const uint32_t id : answered.mapped()) {
+      const auto calming = mill_.calming.find(id);
+      if (calming == mill_.calming.end() || calming->second > reply.sequence()) continue;
+      if (IsCalm(*mill_.Find(id))) mill_.Quieten(*mill_.Find(id));
+      mill_.Count("R172");
+    }
+  }
+  RangeSet missing;
+  if (!RangeSet::Unpack(reply.missing(), uint64_t{1} << 32, &missing) || missing.empty()) return;
+  Activate(missing);
+  mill_.member.News(now);
+}
+
+bool Heartbeats::IsCalm(const Batch& batch) const {
+  const BatchLife& life = batch.life;
+  return life.settled() ||
+         (life.live() && life.sealed() && !life.started() && !facts_.IsAsking(batch));
+}
+
+void Heartbeats::Activate(const RangeSet& batches) {
+  const RangeSet quiet = Intersect(batches, mill_.quiet);
+  for (const auto& [begin, end] : quiet.ranges()) {
+    for (uint64_t id = begin; id < end; ++id)
+      mill_.Activate(*mill_.Find(static_cast<uint32_t>(id)));
+  }
+}
+
+}  // namespace fanmill::ventilator
