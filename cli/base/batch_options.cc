@@ -54,6 +54,7 @@ void BatchOptions::AddTo(CommandSpec& app) {
 
 void BatchOptions::AddSettingsTo(CommandSpec& app) {
   AddExecutionTo(app);
+  sharing.AddTo(app);
   AddFailuresTo(app);
   AddTimesTo(app);
 }
@@ -89,7 +90,8 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
                            "lines are JSON: an object with {KEY}, or an array with {1}, {2} ...");
   auto* from_array =
       app.AddOption("--array", array,
-                    "the values are the numbers FIRST-LAST[:STEP], or a list such as 2,7,20-30")
+                    "the values are the numbers FIRST-LAST[:STEP], or a list such as 2,7,20-30; "
+                    "%N at the end stands for --max-running N")
           ->Check(NotEmpty)
           ->ValueName("RANGE");
   auto* together = app.AddOption("-n,--max-args", per_task, "give each task N values: {1}, {2} ...")

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/base/sharing_options.h"
 #include "lib/client/status.h"
 #include "lib/flags/command_spec.h"
 
@@ -55,12 +56,13 @@ struct BatchOptions {
   bool shell = false;
   std::string name;
   bool dry_run = false;
+  SharingOptions sharing;
   std::vector<std::string> command;  // with ::: and all that follows it
 
   // Adds COMMAND and all options.
   void AddTo(CommandSpec& app);
-  // Adds only the settings: the options for execution, failures and times that do not depend on
-  // COMMAND or on the input.
+  // Adds only the settings: the options for execution, resources, failures and times that do not
+  // depend on COMMAND or on the input.
   void AddSettingsTo(CommandSpec& app);
   // Adds --halt, which is a setting for commands with several tasks.
   void AddHaltTo(CommandSpec& app);
@@ -68,7 +70,8 @@ struct BatchOptions {
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<pb::Spec> ToSpec() const;
   // Checks the settings and writes them to a spec that has its handler. It appends the variables of
-  // --env to those of the spec, and keeps the spec's name unless --name is given.
+  // --env to those of the spec, and keeps the spec's name, needs, priority and limit unless their
+  // options are given. The order between batches needs a cluster: see SharingOptions::Resolve.
   absl::Status WriteSettings(pb::Spec& spec) const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;

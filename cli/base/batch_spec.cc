@@ -173,6 +173,29 @@ absl::Status AddReplace(const BatchOptions& options, pb::Spec& spec) {
   return absl::OkStatus();
 }
 
+// Slurm's --array 1-100%10 stands for --max-running 10.
+absl::Status AddArrayLimit(const BatchOptions& options, pb::Spec& spec) {
+  const size_t percent = options.array.find('%');
+  if (percent == std::string::npos) return absl::OkStatus();
+  const std::string shown = "--array " + Quoted(options.array);
+  uint32_t limit = 0;
+  if (!absl::SimpleAtoi(options.array.substr(percent + 1), &limit) || limit == 0) {
+    return Wrong(shown +
+                 ": the limit after % must be a number of at least 1 and come last, as in "
+                 "1-100%10; omit it for no limit");
+  }
+  if (spec.max_running() != 0 && spec.max_running() != limit) {
+    return Wrong(absl::StrCat(shown, " and --max-running ", spec.max_running(),
+                              " set different limits; remove one of them"));
+  }
+  spec.set_max_running(limit);
+  return absl::OkStatus();
+}
+
+absl::Status AddTerms(const BatchOptions& options, pb::Spec& spec) {
+  return client::WriteTerms(options.sharing.terms, spec);
+}
+
 // Without COMMAND the values themselves are commands, as a person types them.
 void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spec) {
   if (command.empty()) {
@@ -198,7 +221,8 @@ absl::Status AddSettings(const BatchOptions& options, pb::Spec& spec) {
   spec.set_hold(options.hold);
   if (!options.name.empty()) spec.set_name(options.name);
   if (HasCommand(spec.handler())) AddDirectory(options, spec);
-  for (const auto add : {AddDurations, AddRetries, AddHalt, AddEnvironment}) {
+  for (const auto add :
+       {AddDurations, AddRetries, AddHalt, AddEnvironment, AddTerms, AddArrayLimit}) {
     if (absl::Status added = add(options, spec); !added.ok()) return added;
   }
   return absl::OkStatus();

@@ -72,14 +72,28 @@ constexpr struct {
     {"--wd --workdir --chdir", "use --cwd DIR"},
     // How tasks run.
     {"-j -P --slots --jobs --max-procs --ntasks",
-     "the workers of the cluster set how many tasks run at once (fanmill-worker --slots)"},
-    {"--limit --load --memfree --memsuspend --noswap", "only -j limits how many tasks run at once"},
-    {"--mem", "use fewer slots, or limit each task: --shell 'ulimit -v 4000000; COMMAND'"},
-    {"--cpus-per-task",
-     "each task takes one slot: use fewer slots (-j, or fanmill-worker --slots)"},
+     "the workers of the cluster set how many tasks run at once (fanmill-worker --slots); "
+     "--max-running N sets a lower limit for the batch"},
+    {"--limit --load", "only -j and --max-running limit how many tasks run at once"},
+    {"--mem --mem-per-cpu --mem-per-gpu --memfree --memsuspend --noswap",
+     "--memory 8G reserves that much for each task, and kills a task that uses more; with 8G,32G, "
+     "that task runs again with more"},
+    {"-c --cpus-per-task --cpus-per-gpu --mincpus --cores --threads",
+     "--cpus N gives each task N slots"},
+    {"--exclusive", "--cpus N gives each task N slots; use all slots of a worker as N"},
+    {"-G --gres --gpu --gpus --gpus-per-task --gpus-per-node",
+     "--need gpu=N gives each task N GPUs"},
+    {"--licenses",
+     "--need NAME=COUNT gives each task items of a resource (fanmill-worker --offer)"},
+    {"-w --nodelist --constraint --partition",
+     "--on TAGS chooses the workers of a cluster by their tags or hosts"},
+    {"--exclude", "--not-on TAGS excludes workers of a cluster by their tags or hosts"},
+    {"--on --not-on --priority --after --after-any --after-each",
+     "this option needs a cluster; use fanmill submit --wait"},
     {"--delay --line-buffer --lb -u --ungroup --report",
      "only fanmill run on this machine has this option"},
-    {"--nice", "use: nice fanmill run COMMAND"},
+    {"--nice",
+     "use: nice fanmill run COMMAND; on a cluster, --priority -1 lets other batches go first"},
     {"--time", "--timeout 10m stops an attempt that takes longer"},
     {"--term-seq", "--grace sets the time from SIGTERM to SIGKILL"},
     {"--requeue", "--retries N runs a failed task again"},
@@ -88,7 +102,8 @@ constexpr struct {
      "write the commands to one list: for i in 1 2 3; do echo \"./job $i\"; done | fanmill run "
      "-j2"},
     {"--dependency",
-     "wait for the other batch first: fanmill wait BATCH && fanmill submit COMMAND"},
+     "on a cluster, use --after BATCHES for afterok, --after-any BATCHES for afterany, and "
+     "--after-each BATCH for aftercorr"},
     {"--resume", "fanmill continue resumes a run, without a log"},
     {"--resume-failed --retry-failed",
      "fanmill continue --failed runs the failed tasks again, and fanmill retry does so on a "
@@ -109,8 +124,10 @@ constexpr struct {
     {"--basefile --bf --transferfile --tf --transfer --return --trc --cleanup",
      "Fanmill copies no files to other machines; tasks run in the directory with the same path "
      "there"},
-    {"-S --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster --hostgroups --hgrp",
+    {"-S --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster",
      "start a cluster with fanmill up node1 node2, then use fanmill submit --wait"},
+    {"--hostgroups --hgrp",
+     "on a cluster (fanmill up node1 node2), fanmill submit --on TAGS chooses the workers"},
     {"--onall --nonall", "use: fanmill run --tag ssh {} COMMAND ::: node1 node2"},
 };
 

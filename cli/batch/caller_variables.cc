@@ -60,4 +60,10 @@ std::optional<std::string> VariableForTask(std::string_view entry) {
   return std::string(entry.substr(0, equals + 1)) + MakeFlagsForTask(entry.substr(equals + 1));
 }
 
+bool IsSetByWorker(std::string_view entry, const v1::Needs& needs) {
+  if (entry.starts_with("OMP_NUM_THREADS=")) return needs.cpus() != 0;
+  return !needs.items().empty() &&
+         (entry.starts_with("CUDA_VISIBLE_DEVICES=") || entry.starts_with("ROCR_VISIBLE_DEVICES="));
+}
+
 }  // namespace fanmill::cli

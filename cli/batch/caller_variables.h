@@ -7,10 +7,16 @@
 #include <string>
 #include <string_view>
 
+#include "proto/fanmill.pb.h"
+
 namespace fanmill::cli {
 
 // Returns the entry NAME=VALUE as the task gets it, or nullopt if the task does not get it.
 std::optional<std::string> VariableForTask(std::string_view entry);
+
+// Returns true if the worker sets this variable for a task with these needs. The caller's value
+// would replace the worker's, so the task must not get it.
+bool IsSetByWorker(std::string_view entry, const v1::Needs& needs);
 
 }  // namespace fanmill::cli
 

@@ -24,6 +24,7 @@
 #include "cli/base/receipts.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/caller_variables.h"
+#include "cli/batch/send_batch.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/output.h"
 #include "lib/client/await.h"
@@ -44,17 +45,20 @@ constexpr char kAboutExec[] =
     "Run one command on a cluster, and wait for it.\n\n"
     "COMMAND runs as typed: it has no placeholders, and no stdin. It runs in this directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
-    "FANMILL_*. Its output appears when it has ended.\n\n"
+    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. The "
+    "output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
 
 constexpr char kExecFooter[] =
     "  fanmill exec --timeout 1h ./merge results.csv\n"
+    "  fanmill exec --detach --after 12 --memory 32G ./merge results.csv\n"
     "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
     "  make -j40 CC='fanmill exec cc'\n"
     "  snakemake -j40 --cluster-sync 'fanmill exec'\n\n"
     "Exit codes: 0 success, 1-255 the exit code of COMMAND, 124 --timeout expired, 125 wrong usage "
-    "or Fanmill itself failed, 127 COMMAND could not start, 143 cancelled by another command, "
+    "or Fanmill itself failed, 127 COMMAND could not start, 143 cancelled by another command or by "
+    "a failed batch of --after, "
     "128+N ended by signal N.";
 
 constexpr int kExitExecTimedOut = 124;
@@ -112,16 +116,24 @@ absl::Status RefuseLargeVariables(const pb::Spec& spec) {
       " bytes), or use --clean-env and name the needed variables with --env"));
 }
 
+// The variables of --env come last, so that they win.
+void AddCallerVariables(pb::Spec& spec) {
+  const auto typed = std::exchange(*spec.mutable_env(), {});
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::optional<std::string> sent = VariableForTask(*entry);
+    if (sent.has_value() && !IsSetByWorker(*sent, spec.needs())) spec.add_env(*sent);
+  }
+  spec.mutable_env()->MergeFrom(typed);
+}
+
 absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
                                   const std::vector<std::string>& words) {
   pb::Spec spec = client::NewSpec("exec");
   spec.add_argv("{}");
   spec.set_packed(true);
   spec.set_name(ExecBatchName(words));
-  for (char** entry = environ; !options.clean_env && *entry != nullptr; ++entry) {
-    if (const std::optional<std::string> sent = VariableForTask(*entry)) spec.add_env(*sent);
-  }
   if (absl::Status written = options.batch.WriteSettings(spec); !written.ok()) return written;
+  if (!options.clean_env) AddCallerVariables(spec);
   if (spec.timeout_percent() != 0) {
     return absl::InvalidArgumentError(
         "--timeout needs a duration here, such as 30s: a single task has no median run time");
@@ -160,7 +172,7 @@ int ExecCodeOf(const client::Result& result) {
       Say(why);
       return kExitExecNotStarted;
     case pb::CANCELLED:
-      Say("the command was cancelled");
+      Say(why.empty() ? "the command was cancelled" : "the command was cancelled: " + why);
       return kExitExecCancelled;
     default:
       Say("the command was lost: " + why);
@@ -175,8 +187,8 @@ class Execution {
       : options_(std::move(options)), spec_(std::move(spec)), slurm_(options_.controller) {}
 
   // Returns the exit code.
-  int Run(const std::string& payload, bool detach) {
-    absl::Status sent = Submit(payload);
+  int Run(const std::string& payload, const SharingOptions& sharing, bool detach) {
+    absl::Status sent = Submit(payload, sharing);
     if (sent.ok() && detach) sent = PrintNumber();
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
@@ -186,12 +198,13 @@ class Execution {
   }
 
  private:
-  absl::Status Submit(const std::string& payload) {
+  absl::Status Submit(const std::string& payload, const SharingOptions& sharing) {
     auto cluster =
         Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
     if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
+    if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
@@ -208,7 +221,9 @@ class Execution {
   // The caller may use the number at once, so the controller has to know it first.
   absl::Status PrintNumber() {
     absl::Status printed = client::AwaitKnown(*cluster_, batch_);
-    if (printed.ok()) printed = WriteStdout(absl::StrCat(batch_, "\n"));
+    if (!printed.ok()) return printed;
+    PrintObstacle(*cluster_, batch_, spec_);
+    printed = WriteStdout(absl::StrCat(batch_, "\n"));
     return printed.ok() ? FlushStdout() : printed;
   }
 
@@ -239,7 +254,7 @@ class Execution {
       } else if (has_ended_ && results.missing() == 0) {
         return ExecCodeOf(*last);
       } else if (!has_ended_ && (*end)->cancelled) {
-        Say(absl::StrCat("the command was cancelled (batch ", batch_, ")"));
+        Say(absl::StrCat("the command was cancelled (batch ", batch_, ")", CancelReason()));
         Stop();
         return kExitExecCancelled;
       } else {
@@ -261,6 +276,12 @@ class Execution {
       return absl::UnavailableError("the cluster is shutting down, so the command will not run");
     }
     return absl::IsUnavailable(listens) && results.caught_up() ? absl::OkStatus() : listens;
+  }
+
+  std::string CancelReason() {
+    if (!spec_.has_order()) return "";
+    const absl::StatusOr<client::BatchStatus> status = cluster_->StatusOf(batch_);
+    return status.ok() ? BecauseText(status->progress) : "";
   }
 
   bool IsWaiting() {
@@ -308,7 +329,7 @@ class Execution {
   }
 
   const ClusterOptions options_;
-  const pb::Spec spec_;
+  pb::Spec spec_;
   std::unique_ptr<client::Cluster> cluster_;
   uint32_t batch_ = 0;      // 0: not opened yet
   bool may_stop_ = true;    // a signal interrupts the calls that wait for the cluster
@@ -328,7 +349,7 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   WatchSignals();
   // The process ends next, so it does not wait for the threads of its sockets.
   static auto* const execution = new Execution(line.cluster, *std::move(spec));
-  return execution->Run(*payload, options.detach);
+  return execution->Run(*payload, options.batch.sharing, options.detach);
 }
 
 }  // namespace
@@ -346,10 +367,11 @@ void AddExec(CommandSpec& app, CommandLine& line) {
                 "send only the variables of --env; every owner of the cluster's key can read the "
                 "variables that are sent");
   options->batch.AddSettingsTo(*exec);
+  options->batch.sharing.AddClusterOptionsTo(*exec);
   exec->FindOption("--dry-run")->text = "print the command, and run nothing";
   exec->FindOption("--timeout")->text = "stop an attempt that takes longer, such as 30s or 10m";
   exec->FindOption("--name")->Default("the command");
-  for (const char* name : {"--min-workers", "--start-timeout"}) {
+  for (const char* name : {"--min-workers", "--start-timeout", "--max-running"}) {
     exec->FindOption(name)->Group(kUnlisted);  // one task needs one worker
   }
   exec->run = [&line, options] { return Exec(line, *options); };

@@ -20,10 +20,12 @@
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
 #include "cli/base/stdout.h"
+#include "cli/batch/caller_variables.h"
 #include "cli/batch/measured_times.h"
 #include "cli/batch/send_batch.h"
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
@@ -42,14 +44,15 @@ constexpr char kAboutRetry[] =
     "Run the failed tasks of a batch again.\n\n"
     "The tasks form a new batch, in which they keep their numbers and values. The command prints "
     "the number of that batch, or with --wait its outputs. BATCH.TASKS repeats these tasks, "
-    "however they ended. The new batch has the options of the old one, except --hold and those "
-    "that you "
-    "give here. The old batch may still be running.";
+    "however they ended. The new batch has the options of the old one, except --hold, --after, "
+    "--after-any, --after-each and those that you give here. The old batch may still be running.";
 
 constexpr char kRetryExamples[] =
     "  fanmill retry 12\n"
     "  fanmill retry --wait --timeout 2h last\n"
     "  fanmill retry --cancelled 12     # finishes a cancelled or halted batch\n"
+    "  fanmill retry --memory 32G 12\n"
+    "  fanmill retry --cancelled --after 31 13\n"
     "  fanmill retry 12.5-9,17\n\n"
     "Without tasks to repeat, the command opens no batch and exits with 0.";
 
@@ -177,12 +180,27 @@ void ReplaceVariables(const pb::Spec& given, pb::Spec& spec) {
   }
 }
 
+// The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
+// values that the worker sets for a new need.
+void DropCallerVariables(const pb::Needs& before, pb::Spec& spec) {
+  const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
+  if (!is_exec) return;
+  auto& all = *spec.mutable_env();
+  const auto is_replaced = [&](const std::string& each) {
+    return IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before);
+  };
+  all.erase(std::remove_if(all.begin(), all.end(), is_replaced), all.end());
+}
+
 // Replaces the settings whose options were typed.
 absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, pb::Spec& spec) {
   settings.handler = spec.handler();
   if (!HasCommand(spec.handler())) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
+  const pb::Needs before = spec.needs();
+  if (absl::Status fits = client::WriteTerms(settings.sharing.terms, spec); !fits.ok()) return fits;
+  DropCallerVariables(before, spec);
   pb::Spec given = client::NewSpec(spec.handler());
   if (absl::Status written = settings.WriteSettings(given); !written.ok()) return written;
   const auto has = [&command](const char* option) { return command.FindOption(option)->is_given; };
@@ -192,6 +210,7 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   if (has("--name")) spec.set_name(given.name());
   if (has("--min-workers")) spec.set_min_workers(given.min_workers());
   if (has("--start-timeout")) spec.set_start_timeout_us(given.start_timeout_us());
+  if (has("--priority")) spec.set_priority(given.priority());  // It may be 0.
   if (has("--grace")) spec.set_grace_us(given.grace_us());
   if (has("--retries") || given.no_rerun()) spec.set_retries(given.retries());
   if (given.retries() > 0 || given.no_rerun()) spec.set_no_rerun(given.no_rerun());
@@ -309,6 +328,8 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   spec.set_retry_of(named->batch);
   const absl::Status replaced = ReplaceSettings(command, options.settings, spec);
   if (!replaced.ok()) return Complain(replaced);
+  const absl::Status resolved = options.settings.sharing.Resolve(cluster, spec);
+  if (!resolved.ok()) return Complain(resolved);
   const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
   if (!chosen.ok()) return Complain(chosen.status());
   const absl::Status fits = AddNumbers(earlier->numbers.NumbersOf(*chosen), options, spec);
@@ -342,6 +363,7 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
   const size_t own_options = retry->options.size();
   options->settings.AddSettingsTo(*retry);
   options->settings.AddHaltTo(*retry);
+  options->settings.sharing.AddClusterOptionsTo(*retry);
   // The old batch has the defaults, and may have the --retries that other options need.
   for (size_t i = own_options; i < retry->options.size(); ++i) {
     retry->options[i]->default_text.clear();

@@ -17,6 +17,9 @@
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/core/handlers.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
+#include "lib/core/suits.h"
 
 namespace fanmill::cli {
 namespace {
@@ -46,11 +49,14 @@ int ConcludeWait(uint32_t batch, Following& follow) {
   return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
 }
 
-// Returns true if the ventilator takes no more tasks because the batch is cancelled.
-bool CancelledMeanwhile(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
+// Prints a line and returns true if the ventilator takes no more tasks because of a cancel.
+bool PrintIfCancelled(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
   if (!absl::IsFailedPrecondition(why)) return false;
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  return status.ok() && status->is_cancelled();
+  if (!status.ok() || !status->is_cancelled()) return false;
+  Say(absl::StrCat("batch ", batch, " was cancelled while its tasks were being sent",
+                   BecauseText(status->progress)));
+  return true;
 }
 
 absl::Status CancelNew(client::Cluster& cluster, uint32_t batch) {
@@ -64,10 +70,7 @@ int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t bat
             const absl::Status& why) {
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options, OnSignal::kGoOn);
   if (cluster.ok() && sender.ShutdownHeard()) (*cluster)->SetPatience(client::kLeavingPatience);
-  if (cluster.ok() && CancelledMeanwhile(**cluster, batch, why)) {
-    Say(absl::StrCat("batch ", batch, " was cancelled while its tasks were being sent"));
-    return kExitCancelled;
-  }
+  if (cluster.ok() && PrintIfCancelled(**cluster, batch, why)) return kExitCancelled;
   const int code = Complain(why);
   if (cluster.ok() && CancelNew(**cluster, batch).ok()) {
     Say(absl::StrCat("batch ", batch, " was cancelled because not all of its tasks were sent"));
@@ -108,11 +111,24 @@ void SayIntakeOutage(uint32_t batch, bool silent) {
                           : "answers again"));
 }
 
-// The name of a worker's tool may be misspelt.
-void SayIfNotOffered(client::Cluster& cluster, uint32_t batch) {
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  if (!status.ok() || !client::LacksWorkers(client::WaitKindOf(status->progress))) return;
-  Say(absl::StrCat("batch ", batch, ": ", status->progress.waiting()));
+// Explains why no ready worker meets the needs, or returns "". The controller's text does not cover
+// a batch that first waits for something else. It also does not list the handlers and the revisions
+// of workers, so this assumes that they suit.
+std::string UnmetNeedsText(const client::Members& members, const pb::Spec& spec) {
+  const Needs needs = NeedsOf(spec);
+  Mismatch mismatch(needs);
+  for (const pb::Member& member : members) {
+    if (!client::IsReadyWorker(member)) continue;
+    pb::Hello hello;
+    hello.set_name(member.name());
+    hello.set_host(member.host());
+    hello.set_slots(member.slots());
+    *hello.mutable_offer() = member.offer();
+    hello.add_handlers(spec.handler());
+    hello.set_revision(kRevision);
+    mismatch.Add(OfferOf(hello), member.name());
+  }
+  return mismatch.Text();
 }
 
 // The batch goes on where its id found no taker, so that it is said elsewhere.
@@ -183,6 +199,29 @@ absl::Status CheckDirectory(const pb::Spec& spec) {
       "with --cwd");
 }
 
+std::string BecauseText(const pb::BatchProgress& batch) {
+  constexpr size_t kCancelReasonBytesMax = 400;
+  if (batch.cancel_reason().empty()) return "";
+  return ", because " + Printable(batch.cancel_reason(), kCancelReasonBytesMax);
+}
+
+// A tag, a resource or the name of a worker's tool may be misspelt. It is no error, because a
+// suitable worker may still join.
+void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec) {
+  const bool is_selective = spec.has_needs() || IsWorkersTool(spec.handler());
+  if (!is_selective && !spec.has_order()) return;
+  const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
+  if (!reply.ok() || reply->batches().empty()) return;
+  const pb::BatchProgress& progress = reply->batches(0);
+  if (!progress.cancel_reason().empty()) {
+    Say(absl::StrCat("batch ", batch, " was cancelled", BecauseText(progress)));
+  } else if (is_selective && client::LacksWorkers(client::WaitKindOf(progress))) {
+    SayWaiting(batch, progress.waiting());
+  } else if (spec.has_needs()) {
+    SayWaiting(batch, UnmetNeedsText(reply->members(), spec));
+  }
+}
+
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
               const WaitOptions& wanted) {
   TaskValues values;
@@ -227,8 +266,8 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   const bool is_known = client::AwaitKnown(**cluster, batch).ok();
   if (halted.has_value()) {
     Say(absl::StrCat("batch ", batch, " was halted before all of its tasks were sent: ", *halted));
-  } else if (is_known && IsWorkersTool(spec.handler())) {
-    SayIfNotOffered(**cluster, batch);
+  } else if (is_known) {
+    PrintObstacle(**cluster, batch, spec);
   }
   return PrintId(batch);
 }

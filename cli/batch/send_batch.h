@@ -3,7 +3,9 @@
 #ifndef FANMILL_CLI_BATCH_SEND_BATCH_H_
 #define FANMILL_CLI_BATCH_SEND_BATCH_H_
 
+#include <cstdint>
 #include <functional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "cli/base/command.h"
@@ -34,6 +36,13 @@ struct NewTasks {
 
 // Returns an error if the tasks would run in a directory that is gone.
 absl::Status CheckDirectory(const pb::Spec& spec);
+
+// Returns ", because batch 12 failed" if the controller has cancelled the batch, or else "".
+std::string BecauseText(const pb::BatchProgress& batch);
+
+// Prints a line if the new batch will not run as things are: no worker suits it, or it was
+// cancelled because of an earlier batch. REQUIRES: the controller knows the batch.
+void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec);
 
 // Prints the number of the batch, or with --wait its outputs. Returns the exit code.
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,

@@ -20,6 +20,7 @@
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/limits.h"
+#include "lib/core/needs.h"
 
 namespace fanmill::cli {
 namespace {
@@ -37,6 +38,8 @@ constexpr char kSubmitExamples[] =
     "  fanmill submit --array 1-1000 --retries 2 --timeout 10m ./simulate {}\n"
     "  fanmill submit --csv --header -a runs.csv --expect {cost} ./job {name}\n"
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
+    "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates.txt ./train {}\n"
+    "  fanmill submit --after-each last -a rates.txt ./evaluate {}\n"
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
     "  fanmill start $batch; fanmill wait $batch; fanmill report $batch";
 
@@ -45,11 +48,15 @@ struct SubmitOptions {
   WaitOptions waiting;
 };
 
-// An older cluster would ignore these options.
-absl::Status RequireOptions(const ClusterOptions& options, const pb::Spec& spec) {
-  if (!spec.has_halt() && !spec.costs_only_rank()) return absl::OkStatus();
+// Adds the earlier batches to the spec, and refuses the options that an older cluster would ignore.
+absl::Status ResolveOptions(const ClusterOptions& options, const SharingOptions& sharing,
+                            pb::Spec& spec) {
+  const bool steers = spec.has_halt() || spec.costs_only_rank();
+  if (!steers && !sharing.HasOrder() && SharingOption(spec) == nullptr) return absl::OkStatus();
   const auto cluster = Connect(options);
   if (!cluster.ok()) return cluster.status();
+  absl::Status resolved = sharing.Resolve(**cluster, spec);
+  if (!resolved.ok() || !steers) return resolved;
   return (*cluster)->Require(kRevisionSteering, spec.has_halt() ? "--halt" : "--expect size");
 }
 
@@ -82,7 +89,8 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   const absl::Status expects = ExpectEarlierTimes(options, submit, *spec, *source);
   if (!expects.ok()) return Complain(expects);
   if (submit.batch.dry_run) return DryRun(*source, *spec);
-  if (absl::Status knows = RequireOptions(options, *spec); !knows.ok()) return Complain(knows);
+  const absl::Status resolved = ResolveOptions(options, submit.batch.sharing, *spec);
+  if (!resolved.ok()) return Complain(resolved);
   NewTasks tasks;
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
@@ -107,6 +115,7 @@ void AddSubmit(CommandSpec& app, CommandLine& line) {
   CommandSpec* submit = app.AddSubcommand("submit", kAboutSubmit);
   submit->footer = absl::StrCat(kPlaceholders, "\n", kSubmitExamples);
   options->batch.AddTo(*submit);
+  options->batch.sharing.AddClusterOptionsTo(*submit);
   options->waiting.AddTo(*submit);
   AddForeignNames(*submit);
   submit->run = [&line, options, submit] {

@@ -4,7 +4,6 @@
 #include <functional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -33,12 +32,6 @@ absl::StatusOr<ArrayRange> ParseArrayPart(absl::string_view rest, const std::str
     fits = TakeNumber(rest, last);
     if (fits && absl::ConsumePrefix(&rest, ":")) fits = TakeNumber(rest, range.step);
   }
-  if (fits && absl::StartsWith(rest, "%")) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(shown,
-                     ": remove the limit after %; the slots limit how many tasks run at "
-                     "once (-j, or fanmill-worker --slots)"));
-  }
   if (!fits || !rest.empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("invalid ", shown,
@@ -62,7 +55,8 @@ absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text) {
   const std::string shown = absl::StrCat("--array '", Printable(text, kTypedBytesShown), "'");
   std::vector<ArrayRange> parts;
   uint64_t tasks = 0;
-  for (const absl::string_view each : absl::StrSplit(text, ',')) {
+  const std::string numbers = text.substr(0, text.find('%'));
+  for (const absl::string_view each : absl::StrSplit(numbers, ',')) {
     const absl::StatusOr<ArrayRange> part = ParseArrayPart(each, shown);
     if (!part.ok()) return part.status();
     parts.push_back(*part);

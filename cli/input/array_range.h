@@ -19,7 +19,7 @@ struct ArrayRange {
 };
 
 // Returns the parts of the list, of which none is empty. An error names what is wrong with the
-// text.
+// text. It skips a limit such as "%10" at the end, which BatchOptions::ToSpec reads.
 absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text);
 
 // Returns the numbers of all parts in ascending order, and each number only once, as Slurm does.

@@ -33,7 +33,7 @@ TEST(ArrayRange, SortsAListAndRepeatsNoNumber) {
 
 TEST(ArrayRange, NamesTheWrongPartOfAListAndTheReplacementOfSlurmsLimit) {
   EXPECT_THAT(ParseArray("1,9-3").status().message(), HasSubstr("'9-3' is empty"));
-  EXPECT_THAT(ParseArray("0-15%4").status().message(), HasSubstr("remove the limit after %"));
+  EXPECT_THAT(ParseArray("%4").status().message(), HasSubstr("invalid --array '%4'"));
   EXPECT_THAT(ParseArray("1-1099511627776,0").status().message(), HasSubstr("at most"));
 }
 

@@ -28,6 +28,8 @@ VALUES = {
     "DURATION[,MAX]": "1s,2s", "FILE": "/dev/null", "FIRST-LAST": "2000-2001", "HOST": "127.0.0.1",
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
+    "BATCH": "08", "BATCHES": "08,last", "NAME[=COUNT]": "gpu=2", "SIZE[,LARGEST]": "64M,1G",
+    "TAGS": "x,y",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
@@ -112,6 +114,8 @@ def typed(listed, which=-1):
     """The options as a user may type them, by their first or last names."""
     words = {names[-1]: [names[which], *([VALUES.get(value, value.split("|")[0])] if value else [])]
              for names, value in listed}
+    if "--not-on" in words:
+        words["--not-on"][1] = "x"  # It must not exclude all tags of --on.
     for name in words.keys() & ALSO_NEEDED.keys():
         words.setdefault(ALSO_NEEDED[name][0], ALSO_NEEDED[name])
     return sum(words.values(), [])

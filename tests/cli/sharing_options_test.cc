@@ -1,0 +1,125 @@
+#include "cli/base/sharing_options.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/base/batch_options.h"
+#include "cli/batch/caller_variables.h"
+#include "lib/core/limits.h"
+#include "lib/core/needs.h"
+#include "lib/flags/parse.h"
+
+namespace fanmill::cli {
+namespace {
+
+absl::StatusOr<pb::Spec> SpecOfLine(const std::string& line) {
+  CommandSpec app("submit", "");
+  BatchOptions options;
+  options.AddTo(app);
+  options.sharing.AddClusterOptionsTo(app);
+  const Parsed parsed = Parse(app, absl::StrSplit(line, ' '));
+  if (!parsed.error.empty()) return absl::InvalidArgumentError(parsed.error);
+  if (options.handler == "exec") options.command = {"true"};
+  return options.ToSpec();
+}
+
+// Returns "r1,r2,...".
+std::string NumberedNames(size_t count, const std::string& stem = "r") {
+  std::string list = stem + "1";
+  for (size_t i = 2; i <= count; ++i) absl::StrAppend(&list, ",", stem, i);
+  return list;
+}
+
+TEST(SharingOptions, BecomeTheSpec) {
+  const auto spec = SpecOfLine(
+      "--cpus 4 --memory 8G,32G --need gpu=2 --need key --on a,b --on c --not-on a --not-on d "
+      "--priority -5 --max-running 3");
+  ASSERT_TRUE(spec.ok()) << spec.status();
+  EXPECT_EQ(spec->needs().ShortDebugString(),
+            "cpus: 4 memory_bytes: 8589934592 memory_max_bytes: 34359738368 "
+            R"(items { name: "gpu" count: 2 } items { name: "key" count: 1 } )"
+            R"(on { any: "a" any: "b" } on { any: "c" } not_on: "a" not_on: "d")");
+  EXPECT_EQ(spec->priority(), -5);
+  EXPECT_EQ(spec->max_running(), 3);
+}
+
+TEST(SharingOptions, AskNothingOfTheClusterUnlessTheyAreGiven) {
+  const auto spec = SpecOfLine("--priority 0 --array 1-9");
+  EXPECT_EQ(SharingOption(spec.value()), nullptr);
+  EXPECT_FALSE(spec->has_needs());
+}
+
+TEST(SharingOptions, IncludeTheLimitOfAnArray) {
+  EXPECT_EQ(SpecOfLine("--array 1-100:2,7%10").value().max_running(), 10);
+  EXPECT_EQ(SpecOfLine("--array 1-100%10 --max-running 10").value().max_running(), 10);
+}
+
+TEST(SharingOptions, AreValidAtTheirLimits) {
+  const auto spec = SpecOfLine(absl::StrCat(
+      "--cpus ", kSlotsPerWorkerMax, " --memory 1K,1024T --priority ", -kPriorityMax, " --need ",
+      NumberedNames(kResourcesMax), "=", kItemsMax, " --on ", NumberedNames(kTagsMax)));
+  ASSERT_TRUE(spec.ok()) << spec.status();
+  EXPECT_EQ(WhyInvalid(spec->needs()), nullptr);
+}
+
+TEST(SharingOptions, NameTheCauseOfARefusal) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"--memory 8", "--memory '8': a size needs a unit (K, M, G or T), such as 8M or 8G"},
+      {"--memory 8G,32", "such as 32M or 32G"},
+      {"--memory 32G,8G", "the largest size must come last, as in 8G,32G"},
+      {"--memory 0G", "invalid --memory '0G'"},
+      {"--memory 1G,", "invalid --memory"},
+      {"--memory 1G,2G,4G", "invalid --memory"},
+      {"--memory 1025T", "from 1K to 1024T"},
+      {"--cpus 0", "--cpus: '0' is not a number from 1 to"},
+      {"--need gpu=0", "--need 'gpu=0': the count must be a number from 1 to 4096"},
+      {"--need gpu=4097", "from 1 to 4096"},
+      {"--need GPU=1", "must be in lower case: write gpu"},
+      {"--need memory=4", "use --memory instead"},
+      {"--need gpu:2", "expected NAME or NAME=COUNT"},
+      {"--need gpu=0,1", "the count must be"},
+      {"--need gpu --need gpu=2", "gpu is named twice"},
+      {"--need " + NumberedNames(kResourcesMax + 1), "at most 16 kinds"},
+      {"--on a,,b", "invalid --on 'a,,b'"},
+      {"--not-on \xff", "invalid --not-on"},
+      {"--on a --not-on " + NumberedNames(kTagsMax), "at most 256 tags"},
+      {"--on " + NumberedNames(50, std::string(100, 'x')), "4096 bytes in all"},
+      {"--on a,b --not-on b,a", "--not-on excludes every worker of --on 'a,b'"},
+      {"--priority 1000001", "is not a number from -1000000 to 1000000"},
+      {"--max-running 0", "is not a number from 1 to"},
+      {"--array 1-9%0", "the limit after % must be a number of at least 1"},
+      {"--array 1-9%2,12", "come last"},
+      {"--array 1-9%2 --max-running 3", "set different limits"},
+      {"--after 12,,13", "is a shell variable unset?"},
+      {"--after-any 12.3", "--after-any: '12.3' is not the number of a batch"},
+      {"--after-each 12,13", "is not one batch"},
+      {"--handler resize --need gpu", "--need does not work with --handler 'resize'"},
+      {"--handler resize --memory 1G", "--memory does not work with"}};
+  for (const auto& [line, text] : cases) {
+    EXPECT_THAT(std::string(SpecOfLine(line).status().message()), testing::HasSubstr(text)) << line;
+  }
+}
+
+TEST(SharingOptions, DecideWhichVariablesTheWorkerSets) {
+  const pb::Needs cpus = SpecOfLine("--cpus 1").value().needs();
+  const pb::Needs gpu = SpecOfLine("--need gpu").value().needs();
+  EXPECT_TRUE(IsSetByWorker("OMP_NUM_THREADS=8", cpus));
+  EXPECT_FALSE(IsSetByWorker("OMP_NUM_THREADS=8", gpu));
+  for (const char* entry : {"CUDA_VISIBLE_DEVICES=0", "ROCR_VISIBLE_DEVICES="}) {
+    EXPECT_TRUE(IsSetByWorker(entry, gpu));
+    EXPECT_FALSE(IsSetByWorker(entry, cpus));
+  }
+  EXPECT_FALSE(VariableForTask("FANMILL_RESOURCE_GPU=0").has_value());
+}
+
+}  // namespace
+}  // namespace fanmill::cli
