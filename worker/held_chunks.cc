@@ -149,6 +149,7 @@ uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
     if (with_tasks) {
       *told.mutable_tasks() = chunk.source->chunk().tasks();
       *told.mutable_attempt() = chunk.source->chunk().attempt();
+      told.set_memory_bytes(chunk.source->chunk().memory_bytes());  // R167
     }
     bytes += told.ByteSizeLong() + 8;
     if (bytes > kLeaseFrameBytesMax) return last;

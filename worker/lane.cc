@@ -19,6 +19,13 @@ pb::Envelope EchoOnLane(const Identity& worker, uint64_t lane, uint64_t nonce, b
   return envelope;
 }
 
+// Returns 0 only if there is no limit. R168
+uint64_t TimeLeftUs(Instant now, Instant stopped_at) {
+  if (stopped_at == kNever) return 0;
+  if (stopped_at <= now) return 1;
+  return std::min(static_cast<uint64_t>((stopped_at - now).count()), kDurationMax);
+}
+
 }  // namespace
 
 Lane::Lane(SessionContext context, const Leaving& leaving, HeldChunks& held, SlotAccounts& accounts,
@@ -246,7 +253,7 @@ void Lane::Tick(Instant now, Outbox& outbox) {
   word_due_ = now + hello_wait_;
   if (granted_) return ReportSoon();
   hello_wait_ = std::min(hello_wait_ * 2, lease_ / 2);
-  SayHello(outbox);
+  SayHello(now, outbox);
 }
 
 Instant Lane::NextDeadline() const {
@@ -258,7 +265,7 @@ Instant Lane::NextDeadline() const {
   return due;
 }
 
-void Lane::SayHello(Outbox& outbox) {  // R20
+void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   if (leaving_.leaving()) return;
   pb::Envelope envelope = NewEnvelope(context_.member.identity());
   pb::LeaseHello& hello = *envelope.mutable_lease_hello();
@@ -271,6 +278,8 @@ void Lane::SayHello(Outbox& outbox) {  // R20
   if (named_through != 0) context_.Count("held_cut");
   hello.set_revision(kRevision);  // R153
   hello.set_spool_bytes(context_.options.spool_bytes);
+  *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164
+  hello.set_time_left_us(TimeLeftUs(now, context_.options.stopped_at));
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }
 

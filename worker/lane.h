@@ -57,7 +57,7 @@ class Lane {
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
   // There is no lane any more; LeaseHello is due.
   void Lose(Instant now);
-  void SayHello(Outbox& outbox);
+  void SayHello(Instant now, Outbox& outbox);
   void Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe = 0);
   void Hint(Instant now, uint64_t state_version);
   void ConnectLease(Outbox& outbox) const;

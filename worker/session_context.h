@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/core/member.h"
+#include "lib/core/resources.h"
 #include "worker/departure.h"
 
 namespace fanmill {
@@ -21,6 +22,8 @@ struct SessionOptions {
   std::string controller;  // numeric endpoint of its control ROUTER
   uint32_t slots = 1;
   std::vector<std::string> handlers;
+  Resources resources;               // R164
+  Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168
   uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun
   uint32_t chunks_max = 4096;        // held at a time; what comes above is refused
 
