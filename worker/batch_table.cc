@@ -14,44 +14,37 @@ constexpr uint64_t kDeadRangesMax = 65536;
 }  // namespace
 
 void BatchTable::Prepare(Instant now, uint32_t batch, Outbox& outbox) {  // R25
-  Record& record = records_[batch];
-  if (record.spec != nullptr || record.ask_due != kNever) return;
+  if (SpecOf(batch) != nullptr || requests_.contains(batch)) return;
   context_.Count("R25");
-  record.ask_due = now;
-  record.wait = context_.options.ask_every;
+  requests_[batch] = {now, context_.options.ask_every};
   AskSpecs(now, true, outbox);
 }
 
 void BatchTable::AskSpecs(Instant now, bool has_lane, Outbox& outbox) {
   specs_due_ = kNever;
   if (!has_lane) return;  // a grant makes them due
-  for (auto& [batch, record] : records_) {
-    if (now >= record.ask_due) {
+  for (auto& [batch, request] : requests_) {
+    if (now >= request.due) {
       pb::Envelope envelope = NewEnvelope(context_.member.identity());
       envelope.mutable_spec_request()->set_batch(batch);
       outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
-      record.ask_due = now + record.wait;
-      record.wait = std::min(record.wait * 2, context_.options.lease / 2);
+      request = {now + request.wait, std::min(request.wait * 2, context_.options.lease / 2)};
     }
-    specs_due_ = std::min(specs_due_, record.ask_due);
+    specs_due_ = std::min(specs_due_, request.due);
   }
 }
 
 void BatchTable::OnGrant(Instant now) {
   specs_due_ = now;
-  for (auto& [batch, record] : records_) {
-    if (record.ask_due != kNever) record.ask_due = now;
-    record.wait = context_.options.ask_every;
-  }
+  for (auto& [batch, request] : requests_) request = {now, context_.options.ask_every};
 }
 
 bool BatchTable::OnSpec(const pb::SpecReply& reply) {
-  const auto found = records_.find(reply.batch());
-  if (found == records_.end() || found->second.ask_due == kNever) return false;
-  found->second.ask_due = kNever;
+  if (requests_.erase(reply.batch()) == 0) return false;
   if (reply.unknown()) return true;
-  found->second.spec = std::make_shared<const pb::Spec>(reply.spec());
-  found->second.numbers = TaskNumbers(reply.spec().numbers());
+  Record& record = records_[reply.batch()];
+  record.spec = std::make_shared<const pb::Spec>(reply.spec());
+  record.numbers = TaskNumbers(reply.spec().numbers());
   return true;
 }
 
@@ -69,7 +62,7 @@ std::shared_ptr<const pb::Spec> BatchTable::Hand(uint32_t batch) {
 void BatchTable::AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, uint32_t failed,
                          Duration run, uint32_t idle_slots) {
   if (tasks == 0) return;
-  Word& word = records_[chunk.batch()].word;
+  Word& word = words_[chunk.batch()];
   if (chunk.finished() && !chunk.forsaken && chunk.returned.empty()) {
     word.chunks.push_back(chunk.id());
   }
@@ -88,9 +81,8 @@ void BatchTable::AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, ui
 void BatchTable::SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Outbox& outbox) {
   if (now < words_due_) return;
   words_due_ = kNever;
-  for (auto& [batch, record] : records_) {
-    const Word word = std::exchange(record.word, {});
-    if (word.tasks == 0 || !has_lane) continue;
+  if (!has_lane) return words_.clear();
+  for (const auto& [batch, word] : std::exchange(words_, {})) {
     pb::Envelope envelope = NewEnvelope(context_.member.identity());
     pb::Finished& finished = *envelope.mutable_finished();
     finished.set_batch(batch);
@@ -109,7 +101,7 @@ bool BatchTable::Kill(Instant now, uint32_t batch, uint64_t generation) {
   if (was_alive) {
     dead_.Add(batch);
     if (dead_.range_count() > kDeadRangesMax) dead_.TakeRun(UINT64_MAX);
-    record.word = {};
+    words_.erase(batch);
     record.stopping = record.ran;
   }
   if (!record.owed.has_value() && !record.stopping) context_.member.News(now);  // a new receipt
@@ -137,14 +129,15 @@ void BatchTable::AddReceipts(pb::Heartbeat& heartbeat) const {
   }
 }
 
-void BatchTable::ForgetOthers(const std::set<uint32_t>& listed, const std::set<uint32_t>& in_use) {
+void BatchTable::ForgetOthers(const RangeSet& listed, const RangeSet& in_use) {
+  std::erase_if(requests_, [&](const auto& entry) { return !in_use.Contains(entry.first); });
   for (auto next = records_.begin(); next != records_.end();) {
     const auto entry = next++;
     auto& [batch, record] = *entry;
-    if (!listed.contains(batch)) record.owed.reset();
-    if (in_use.contains(batch)) continue;
-    record = {.word = std::move(record.word), .stopping = record.stopping};
-    if (record.word.tasks == 0 && !record.stopping) records_.erase(entry);
+    if (!listed.Contains(batch)) record.owed.reset();
+    if (in_use.Contains(batch)) continue;
+    record = {.stopping = record.stopping};
+    if (!record.stopping) records_.erase(entry);
   }
 }
 

@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "lib/core/range_set.h"
@@ -47,7 +46,7 @@ class BatchTable {
   void AddReceipts(pb::Heartbeat& heartbeat) const;
 
   // `listed` has the batches of the newest state. `in_use` also has those of the held chunks.
-  void ForgetOthers(const std::set<uint32_t>& listed, const std::set<uint32_t>& in_use);
+  void ForgetOthers(const RangeSet& listed, const RangeSet& in_use);
   Instant NextDeadline() const { return std::min(specs_due_, words_due_); }
 
  private:
@@ -57,12 +56,13 @@ class BatchTable {
     uint64_t failed = 0;  // of these
     uint64_t run_us = 0;
   };
+  struct Request {  // for a spec
+    Instant due;
+    Duration wait;  // from one request to the next
+  };
   struct Record {
     std::shared_ptr<const pb::Spec> spec = nullptr;
-    TaskNumbers numbers = {};  // from the spec
-    Instant ask_due = kNever;  // kNever: no request for the spec is under way
-    Duration wait{0};          // from one request to the next
-    Word word;
+    TaskNumbers numbers = {};           // from the spec
     bool ran = false;                   // a slot was handed tasks of it
     bool stopping = false;              // the executor has not answered StopTasks yet
     std::optional<uint64_t> owed = {};  // the generation of its receipt, while it is listed
@@ -71,6 +71,9 @@ class BatchTable {
   const SessionContext context_;
   const HeldChunks& held_;
   std::map<uint32_t, Record> records_;
+  // Each tick visits these two, so they have only the batches with something to send.
+  std::map<uint32_t, Request> requests_;
+  std::map<uint32_t, Word> words_;
   RangeSet dead_;  // outlives the records: the number of a batch is never used again
   Instant specs_due_ = kNever;
   Instant words_due_ = kNever;

@@ -92,6 +92,7 @@ class HeldChunks {
   // Brings the count of the batch's waiting tasks up to date after a change to the chunk.
   void Recount(HeldChunk& chunk);
   uint64_t WaitingOf(uint32_t batch) const;
+  const std::map<uint32_t, uint64_t>& waiting() const { return waiting_; }
   std::vector<uint64_t> OfBatch(uint32_t batch) const;
 
   // For reports and hellos, from the lowest id on, as many as fit into a frame. Returns the last

@@ -100,8 +100,7 @@ void Lane::OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Ou
   if (held_.Find(chunk.chunk()) != nullptr) return context_.Count("chunk_again");
   if (held_.chunks().size() >= context_.options.chunks_max) return context_.Count("chunks_full");
   const bool draining = leaving_.wish() != pb::RUN;
-  tasks_.HoldChunk(now, std::move(envelope), token_, draining, outbox);
-  if (draining) report_due_ = true;
+  if (tasks_.HoldChunk(now, std::move(envelope), token_, draining, outbox)) ReportSoon();
 }
 
 void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
@@ -120,7 +119,8 @@ void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
       report_due_ = true;
       return tasks_.OnRecall(now, envelope.recall());
     case pb::Envelope::kSpecReply:
-      return tasks_.OnSpec(now, envelope.spec_reply(), outbox);
+      if (tasks_.OnSpec(now, envelope.spec_reply(), outbox)) ReportSoon();
+      return;
     default:
       return context_.Count("stray");
   }
@@ -130,7 +130,11 @@ bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbo
   if (grant.lease_us() != 0) {
     lease_ = std::clamp(Micros(static_cast<int64_t>(grant.lease_us())), Millis(100), kLeaseMax);
   }
+  echoes_pauses_ = grant.revision() >= kRevisionSharing;
+  accounts_.set_knows_halts(grant.revision() >= kRevisionSharing);
   paused_ = false;
+  // R55: The grant may have waited in a buffer during a pause.
+  if (echoes_pauses_ && answered_pauses_ < pauses_) AwaitAnswer(now);
   hello_wait_ = context_.options.hello_every;
   epoch_ = std::max(epoch_, epoch);
   // Granted again before anything was sent on it: its socket is there already, unless a restarted
@@ -160,21 +164,16 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
     return Lose(now);
   }
   if (!IsOfLane(envelope.epoch())) return context_.Count("stale_epoch");
-  if (!reply.ask()) paused_ = false;
+  if (paused_ && !reply.ask() && (!echoes_pauses_ || reply.pause() >= pauses_)) {  // R55
+    paused_ = false;
+    answered_pauses_ = pauses_;
+  }
   SetReady(now, reply.ready());
   if (reply.ready()) {
     accounts_.BecomeReady(now);
     context_.Count("ready");  // shows a doctor that the ring has worked
   }
-  RangeSet dry;
-  RangeSet backing_off;
-  if (RangeSet::Unpack(reply.dry(), UINT32_MAX, &dry) &&
-      RangeSet::Unpack(reply.backing_off(), UINT32_MAX, &backing_off)) {
-    accounts_.SetWhyIdle(now, dry, backing_off);
-  }
-  if (RangeSet paused; RangeSet::Unpack(reply.paused(), UINT32_MAX, &paused)) {
-    tasks_.SetPaused(now, std::move(paused), outbox);
-  }
+  TakeIdleCauses(now, reply, outbox);
   OnDurable(now, reply.durable_through(), outbox);
   OnVerdicts(now, reply.verdicts(), outbox);
   for (const pb::RunningTask& task : reply.stop()) tasks_.StopCopy(task, outbox);
@@ -183,6 +182,22 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   // It said when its next word comes, at the latest: its silence counts from then on.
   silent_since_ = now + std::min(Micros(static_cast<int64_t>(reply.next_us())), kLeaseMax);
   Report(now, reply.sequence(), outbox);
+}
+
+void Lane::TakeIdleCauses(Instant now, const pb::LeaseReply& reply, Outbox& outbox) {
+  RangeSet dry;
+  RangeSet backing_off;
+  if (RangeSet::Unpack(reply.dry(), UINT32_MAX, &dry) &&
+      RangeSet::Unpack(reply.backing_off(), UINT32_MAX, &backing_off)) {
+    accounts_.SetWhyIdle(now, dry, backing_off);
+  }
+  accounts_.SetIdleCauses(now, reply.idle());
+  if (RangeSet halted; RangeSet::Unpack(reply.halted(), UINT32_MAX, &halted)) {
+    accounts_.SetHalted(now, halted);
+  }
+  if (RangeSet paused; RangeSet::Unpack(reply.paused(), UINT32_MAX, &paused)) {
+    tasks_.SetPaused(now, std::move(paused), outbox);
+  }
 }
 
 void Lane::SetReady(Instant now, bool ready) {
@@ -232,7 +247,11 @@ void Lane::Pause(Instant now, Duration pause) {
   silent_since_ += pause;
   lane_heard_ += pause;
   echo_due_ = After(echo_due_, pause);
-  if (!granted_) return;
+  ++pauses_;
+  if (granted_) AwaitAnswer(now);
+}
+
+void Lane::AwaitAnswer(Instant now) {
   paused_ = true;
   word_due_ = now;
   paused_until_ = now + lease_;
@@ -310,6 +329,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   report.set_draining(leaving_.wish() != pb::RUN);
   report.set_spool_room_bytes(results_.SpoolRoom());
   report.set_paused(paused_);
+  if (paused_) report.set_pause(pauses_);
   told_full_ = results_.SpoolRoom() == 0;
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }

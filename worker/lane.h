@@ -51,6 +51,9 @@ class Lane {
   // Takes the lane. False when it is the one that it has already.
   bool Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbox& outbox);
   void OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  void TakeIdleCauses(Instant now, const pb::LeaseReply& reply, Outbox& outbox);
+  // Nothing starts until the ventilator has answered a report with `paused`.
+  void AwaitAnswer(Instant now);
   // As the ventilator says with every word of its own.
   void SetReady(Instant now, bool ready);
   void OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox);
@@ -77,6 +80,9 @@ class Lane {
   bool granted_ = false;
   bool ready_ = false;
   bool paused_ = false;
+  bool echoes_pauses_ = false;  // the ventilator sets LeaseReply.pause
+  uint64_t pauses_ = 0;         // of this process, so far
+  uint64_t answered_pauses_ = 0;
   uint64_t token_ = 0;
   std::string lane_endpoint_;
   uint64_t through_ = 0;

@@ -267,6 +267,8 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
     *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
   }
   heartbeat.set_running(running());
+  if (const uint32_t busy = tasks_.schedule().busy(); busy != running())
+    heartbeat.set_busy_slots(busy);
   heartbeat.set_leaving(leaving_.leaving());
   heartbeat.set_draining(leaving_.wish() != pb::RUN);
 }

@@ -1,9 +1,13 @@
 #include "worker/slot_account.h"
 
 #include <algorithm>
+#include <functional>
 #include <numeric>
+#include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/needs.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::worker {
 namespace {
@@ -11,35 +15,14 @@ namespace {
 // What is remembered of each batch; older steps are merged.
 constexpr size_t kCauseStepsMax = 4096;
 constexpr size_t kPiecesMax = 4096;
+constexpr size_t kIdleCausesMax = 256;  // of one reply; the further ones count as waiting
+constexpr size_t kScarceNamesMax = 32;  // of one batch
+constexpr size_t kOthersMax = 8;        // owners in one account
 
 // Of the idle time until a step, what it was when that was exact.
 int64_t Sum(const auto& parts) { return std::accumulate(parts.begin(), parts.end(), int64_t{0}); }
 
 }  // namespace
-
-Tally::Tally(Instant origin) : origin_(origin), steps_{{origin, 0, 0}} {}
-
-void Tally::Set(Instant now, uint32_t slots) {
-  const Step& last = steps_.back();
-  const Instant at = std::max(now, last.at);
-  const int64_t total = last.total + (at - last.at).count() * last.slots;
-  steps_.push_back({at, total, slots});
-  if (steps_.size() > kStepsMax) steps_.pop_front();
-}
-
-int64_t Tally::At(Instant t) const {
-  if (t <= origin_) return 0;
-  const Step& oldest = steps_.front();
-  if (t < oldest.at) {
-    const auto share = static_cast<long double>((t - origin_).count()) /
-                       static_cast<long double>((oldest.at - origin_).count());
-    return static_cast<int64_t>(share * static_cast<long double>(oldest.total));
-  }
-  const auto after = std::upper_bound(steps_.begin(), steps_.end(), t,
-                                      [](Instant at, const Step& step) { return at < step.at; });
-  const Step& step = *std::prev(after);
-  return step.total + (t - step.at).count() * step.slots;
-}
 
 SlotAccounts::SlotAccounts(uint32_t slots, Instant arrival)
     : slots_count_(slots), arrival_(arrival), busy_(arrival), slots_(slots) {}
@@ -60,25 +43,54 @@ void SlotAccounts::TasksCame(Instant now, uint32_t batch) {
   if (known.first_came.has_value()) return;
   known.first_came = now;
   known.at_first_came = PartsAt(now, batch, known);
+  if (!known.start.has_value()) known.owners = owners_.Read(now);
 }
 
-void SlotAccounts::SetWaitingHere(Instant now, uint32_t batch, bool waits) {
+void SlotAccounts::SetWaitingHere(Instant now, uint32_t batch, bool waits,
+                                  std::string_view lacking) {
   const auto known = batches_.find(batch);
-  if (known == batches_.end() || known->second.waits_here == waits) return;
-  known->second.waits_here = waits;
+  if (known == batches_.end()) return;
+  std::optional<Cause> cause;
+  if (waits && lacking.empty()) {
+    cause = {kTransferring};
+  } else if (waits) {
+    cause = lacking == kScarceCpus ? Cause{kReserved} : Cause{kUnfit, std::string(lacking)};
+  }
+  if (known->second.waits_here == cause) return;
+  known->second.waits_here = std::move(cause);
   Review(now, batch, known->second);
 }
 
 void SlotAccounts::SetWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off) {
-  if (dry_ == dry && backing_off_ == backing_off) return;
-  dry_ = dry;
-  backing_off_ = backing_off;
-  ReviewAll(now);
+  Replace(now, dry_, dry);
+  Replace(now, backing_off_, backing_off);
 }
 
-void SlotAccounts::SetPaused(Instant now, const RangeSet& paused) {
-  paused_ = paused;
-  ReviewAll(now);
+void SlotAccounts::SetPaused(Instant now, const RangeSet& paused) { Replace(now, paused_, paused); }
+
+void SlotAccounts::SetHalted(Instant now, const RangeSet& halted) { Replace(now, halted_, halted); }
+
+void SlotAccounts::SetIdleCauses(Instant now, const IdleCauses& causes) {
+  std::map<Cause, RangeSet> stated;
+  for (const pb::IdleCause& each : causes) {
+    Cause cause;
+    if (each.kind() == pb::IdleCause::LIMITED) cause = {kLimited};
+    if (each.kind() == pb::IdleCause::UNFIT) cause = {kUnfit, each.scarce()};
+    if (each.kind() == pb::IdleCause::RESERVED) cause = {kReserved};
+    if (each.kind() == pb::IdleCause::BLOCKED) cause = {kBlocked};
+    RangeSet batches;
+    if (cause.part == kWaiting || stated.size() == kIdleCausesMax ||
+        !RangeSet::Unpack(each.batches(), UINT32_MAX, &batches)) {
+      continue;
+    }
+    for (const auto& [begin, end] : batches.ranges()) stated[cause].Add(begin, end);
+  }
+  std::map<Cause, RangeSet> before = std::exchange(stated_, std::move(stated));
+  for (const auto& [cause, batches] : stated_) {
+    ReviewChanged(now, before[cause], batches);
+    before.erase(cause);
+  }
+  for (const auto& [cause, batches] : before) ReviewChanged(now, batches, {});
 }
 
 void SlotAccounts::BatchStarted(Instant now, uint32_t batch, Instant start) {
@@ -89,6 +101,7 @@ void SlotAccounts::BatchStarted(Instant now, uint32_t batch, Instant start) {
   known.origin = start;
   known.start = std::clamp(start, arrival_, std::max(arrival_, now));
   known.at_start = PartsAt(*known.start, batch, known);
+  known.owners = owners_.Read(*known.start);
 }
 
 bool SlotAccounts::BatchEnded(Instant now, uint32_t batch, Instant start, Instant end) {
@@ -110,17 +123,20 @@ void SlotAccounts::BatchStopped(uint32_t batch) {
 
 void SlotAccounts::Forget(uint32_t batch) { batches_.erase(batch); }
 
-void SlotAccounts::Hand(Instant now, uint32_t slot, uint32_t batch, bool retry) {
+void SlotAccounts::Hand(Instant now, uint32_t slot, uint32_t batch, bool retry, uint32_t cpus,
+                        std::string_view owner) {
   FANMILL_CHECK(slot < slots_count_ && !slots_[slot].busy);
-  slots_[slot] = {true, batch, retry, now};
-  busy_.Set(now, busy_.slots() + 1);
-  Tally& mine = Open(now, batch).mine;
-  mine.Set(now, mine.slots() + 1);
+  slots_[slot] = {true, batch, retry, now, cpus, owners_.Take(now, owner, cpus)};
+  busy_.Set(now, busy_.slots() + cpus);
+  Batch& known = Open(now, batch);
+  known.cpus = cpus;
+  if (known.owner.empty()) known.owner = owner;
+  known.mine.Set(now, known.mine.slots() + cpus);
 }
 
 void SlotAccounts::AddPiece(const Piece& piece, Batch& batch) {
   if (piece.to == piece.from) return;
-  batch.ran[piece.part] += (piece.to - piece.from).count();
+  batch.ran[piece.part] += (piece.to - piece.from).count() * batch.cpus;
   batch.pieces.push_back(piece);
   if (batch.pieces.size() > kPiecesMax) batch.pieces.pop_front();
 }
@@ -138,16 +154,24 @@ void SlotAccounts::Ran(Instant now, uint32_t slot, Instant began, Instant ended,
     const Instant cut = to - std::clamp(stopped, Duration{0}, to - from);
     AddPiece({from, cut, taken.retry ? kRetrying : kRun}, batch);
     AddPiece({cut, to, kStopped}, batch);
-    if (idle) batch.mine.Set(now, batch.mine.slots() - 1);
+    if (idle) batch.mine.Set(now, batch.mine.slots() - taken.cpus);
   }
   if (!idle) return;
   taken.busy = false;
-  busy_.Set(now, busy_.slots() - 1);
+  busy_.Set(now, busy_.slots() - taken.cpus);
+  if (taken.owner.has_value()) owners_.Release(now, *taken.owner, taken.cpus);
 }
 
-std::vector<uint32_t> SlotAccounts::Batches() const {
+std::vector<uint32_t> SlotAccounts::BatchesOutside(const RangeSet& set) const {
   std::vector<uint32_t> numbers;
-  for (const auto& [number, batch] : batches_) numbers.push_back(number);
+  for (auto at = batches_.begin(); at != batches_.end();) {
+    const auto range = RangeFrom(set, at->first);
+    if (range == set.ranges().end() || range->first > at->first) {
+      numbers.push_back((at++)->first);
+    } else {
+      at = batches_.upper_bound(static_cast<uint32_t>(range->second - 1));
+    }
+  }
   return numbers;
 }
 
@@ -170,7 +194,9 @@ SlotAccounts::Batch& SlotAccounts::Open(Instant now, uint32_t number) {
   Parts idle{};
   idle[kStarting] = IdleAt(ready_.has_value() ? std::min(*ready_, now) : now);
   idle[kWaiting] = IdleAt(now) - idle[kStarting];
-  batch.causes.push_back({now, CauseOf(number, batch), idle});
+  Cause cause = CauseOf(number, batch);
+  batch.causes.push_back({now, cause.part, idle});
+  batch.scarce = std::move(cause.scarce);
   return batch;
 }
 
@@ -178,27 +204,55 @@ int64_t SlotAccounts::IdleAt(Instant t) const {
   return t <= arrival_ ? 0 : (t - arrival_).count() * slots_count_ - busy_.At(t);
 }
 
-SlotAccounts::Part SlotAccounts::CauseOf(uint32_t number, const Batch& batch) const {
-  if (!ready_.has_value()) return kStarting;
-  if (draining_) return kDraining;
-  if (paused_.Contains(number)) return kPaused;
-  if (batch.waits_here) return kTransferring;
-  if (backing_off_.Contains(number)) return kBackingOff;
-  return dry_.Contains(number) ? kTail : kWaiting;
+SlotAccounts::Cause SlotAccounts::CauseOf(uint32_t number, const Batch& batch) const {
+  if (!ready_.has_value()) return {kStarting};
+  if (draining_) return {kDraining};
+  if (halted_.Contains(number)) return {kTail};
+  if (paused_.Contains(number)) return {kPaused};
+  if (batch.waits_here.has_value()) return *batch.waits_here;
+  for (const auto& [cause, batches] : stated_) {
+    if (batches.Contains(number)) return cause;
+  }
+  if (backing_off_.Contains(number)) return {kBackingOff};
+  return {dry_.Contains(number) ? kTail : kWaiting};
 }
 
 void SlotAccounts::Review(Instant now, uint32_t number, Batch& batch) {
-  const Part cause = CauseOf(number, batch);
+  Cause cause = CauseOf(number, batch);
   const CauseStep& last = batch.causes.back();
-  if (cause == last.cause) return;
+  if (cause.part == last.cause && cause.scarce == batch.scarce) return;
+  const int64_t passed = IdleAt(now) - Sum(last.idle);
+  if (last.cause == kUnfit &&
+      (batch.unfit.size() < kScarceNamesMax || batch.unfit.contains(batch.scarce))) {
+    batch.unfit[batch.scarce] += passed;
+  }
   Parts idle = last.idle;
-  idle[last.cause] += IdleAt(now) - Sum(last.idle);
-  batch.causes.push_back({std::max(now, last.at), cause, idle});
+  idle[last.cause] += passed;
+  batch.causes.push_back({std::max(now, last.at), cause.part, idle});
+  batch.scarce = std::move(cause.scarce);
   if (batch.causes.size() > kCauseStepsMax) batch.causes.pop_front();
 }
 
 void SlotAccounts::ReviewAll(Instant now) {
   for (auto& [number, batch] : batches_) Review(now, number, batch);
+}
+
+void SlotAccounts::ReviewChanged(Instant now, const RangeSet& before, const RangeSet& after) {
+  if (before == after) return;
+  for (const RangeSet& changed : {Subtract(before, after), Subtract(after, before)}) {
+    for (const auto& [begin, end] : changed.ranges()) {
+      for (auto at = batches_.lower_bound(static_cast<uint32_t>(begin));
+           at != batches_.end() && at->first < end; ++at) {
+        Review(now, at->first, at->second);
+      }
+    }
+  }
+}
+
+void SlotAccounts::Replace(Instant now, RangeSet& set, const RangeSet& by) {
+  if (set == by) return;
+  const RangeSet before = std::exchange(set, by);
+  ReviewChanged(now, before, set);
 }
 
 SlotAccounts::Parts SlotAccounts::IdlePartsAt(Instant t, const Batch& batch) const {
@@ -215,8 +269,8 @@ SlotAccounts::Parts SlotAccounts::IdlePartsAt(Instant t, const Batch& batch) con
   // life.
   Parts parts{};
   int64_t left = IdleAt(t);
-  for (const Part cause :
-       {kStarting, kWaiting, kPaused, kTransferring, kBackingOff, kTail, kDraining}) {
+  for (const Part cause : {kStarting, kWaiting, kPaused, kBlocked, kReserved, kUnfit, kLimited,
+                           kTransferring, kBackingOff, kTail, kDraining}) {
     parts[cause] = std::min(left, batch.causes.front().idle[cause]);
     left -= parts[cause];
   }
@@ -231,13 +285,14 @@ SlotAccounts::Parts SlotAccounts::PartsAt(Instant t, uint32_t number, const Batc
   parts[kOther] = busy - mine;
   for (const Part part : {kRun, kRetrying, kStopped}) parts[part] = batch.ran[part];
   for (const Piece& piece : batch.pieces) {
-    if (piece.to > t) parts[piece.part] -= (piece.to - std::max(piece.from, t)).count();
+    if (piece.to > t)
+      parts[piece.part] -= (piece.to - std::max(piece.from, t)).count() * batch.cpus;
   }
   // What is still in a slot has not told when it began: it counts as run since it was handed over.
   for (const Slot& slot : slots_) {
     if (!slot.busy || slot.batch != number || slot.since >= t) continue;
     const Part part = batch.stopped ? kStopped : slot.retry ? kRetrying : kRun;
-    parts[part] += (t - slot.since).count();
+    parts[part] += (t - slot.since).count() * slot.cpus;
   }
   int64_t left = mine;
   for (const Part part : {kRun, kRetrying, kStopped}) {
@@ -256,8 +311,8 @@ SlotAccounts::Parts SlotAccounts::PartsFrom(Instant start, const Batch& batch,
   const Parts& front_end = batch.first_came.has_value() ? batch.at_first_came : at_end;
   int64_t cut = batch.start.has_value() ? (start - *batch.start).count() * slots_count_ : 0;
   Parts parts = at_end;
-  for (const Part part :
-       {kStarting, kOther, kWaiting, kPaused, kTransferring, kBackingOff, kTail, kDraining}) {
+  for (const Part part : {kStarting, kOther, kWaiting, kPaused, kBlocked, kReserved, kUnfit,
+                          kLimited, kTransferring, kBackingOff, kTail, kDraining}) {
     const int64_t taken = std::clamp<int64_t>(front_end[part] - before[part], 0, cut);
     parts[part] -= taken;
     cut -= taken;
@@ -287,12 +342,49 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   account.set_other_us(static_cast<uint64_t>(parts[kOther]));
   account.set_starting_us(static_cast<uint64_t>(parts[kStarting]));
   account.set_transferring_us(static_cast<uint64_t>(parts[kTransferring]));
-  account.set_waiting_us(static_cast<uint64_t>(parts[kWaiting] + parts[kPaused]));
+  account.set_waiting_us(static_cast<uint64_t>(parts[kWaiting] + parts[kPaused] + parts[kLimited] +
+                                               parts[kUnfit] + parts[kReserved] + parts[kBlocked]));
   account.set_paused_us(static_cast<uint64_t>(parts[kPaused]));
+  account.set_halt_is_tail(knows_halts_);
+  account.set_limited_us(static_cast<uint64_t>(parts[kLimited]));
+  account.set_unfit_us(static_cast<uint64_t>(parts[kUnfit]));
+  account.set_reserved_us(static_cast<uint64_t>(parts[kReserved]));
+  account.set_blocked_us(static_cast<uint64_t>(parts[kBlocked]));
   account.set_backing_off_us(static_cast<uint64_t>(parts[kBackingOff]));
   account.set_tail_us(static_cast<uint64_t>(parts[kTail]));
   account.set_draining_us(static_cast<uint64_t>(parts[kDraining]));
+  if (parts[kUnfit] > 0) account.set_scarce(ScarceUntil(end, batch));
+  if (parts[kOther] > 0) AddOthers(end, batch, account);
   return account;
+}
+
+// Returns the resource that was scarce for most of the idle time.
+std::string SlotAccounts::ScarceUntil(Instant end, const Batch& batch) const {
+  std::map<std::string, int64_t> unfit = batch.unfit;
+  if (const CauseStep& last = batch.causes.back(); last.cause == kUnfit && last.at < end) {
+    unfit[batch.scarce] += IdleAt(end) - Sum(last.idle);
+  }
+  const auto most =
+      std::ranges::max_element(unfit, {}, [](const auto& each) { return each.second; });
+  return most == unfit.end() ? "" : most->first;
+}
+
+void SlotAccounts::AddOthers(Instant end, const Batch& batch, pb::SlotAccount& account) const {
+  std::vector<std::pair<int64_t, std::string>> others;
+  for (const auto& [owner, us] : owners_.Since(batch.owners, end)) {
+    others.emplace_back(us - (owner == batch.owner ? batch.mine.At(end) : 0), owner);
+  }
+  std::ranges::sort(others, std::greater());
+  others.resize(std::min(others.size(), kOthersMax));
+  auto left = static_cast<int64_t>(account.other_us());
+  for (const auto& [us, owner] : others) {
+    const int64_t part = std::min(us, left);
+    if (part <= 0) return;
+    left -= part;
+    pb::OwnerTime& other = *account.add_others();
+    other.set_owner(owner);
+    other.set_us(static_cast<uint64_t>(part));
+  }
 }
 
 }  // namespace fanmill::worker

@@ -12,52 +12,38 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
 #include "lib/core/range_set.h"
+#include "worker/tally.h"
 
 namespace fanmill::worker {
 
-// Tally: slots added up over time, with a memory of its recent past. A batch's start and end are
-// learned after the event, so what was counted until then must be known later.
-class Tally {
- public:
-  static constexpr size_t kStepsMax = 4096;
-
-  explicit Tally(Instant origin);
-  // From `now` on it grows by `slots` microseconds each microsecond. Times do not go back.
-  void Set(Instant now, uint32_t slots);
-  uint32_t slots() const { return steps_.back().slots; }
-  // Slot-microseconds from the origin to `t`: exact within the last kStepsMax changes, evenly
-  // spread before them; in any case it never falls as `t` rises.
-  int64_t At(Instant t) const;
-
- private:
-  struct Step {
-    Instant at;
-    int64_t total;
-    uint32_t slots;
-  };
-  Instant origin_;
-  std::deque<Step> steps_;  // never empty
-};
-
 class SlotAccounts {
  public:
+  using IdleCauses = google::protobuf::RepeatedPtrField<pb::IdleCause>;
+
   SlotAccounts(uint32_t slots, Instant arrival);
 
   // Facts about the worker.
   void BecomeReady(Instant now);
   void BecomeDraining(Instant now);
+  // An older ventilator lists a halted batch only as paused. R156
+  void set_knows_halts(bool knows) { knows_halts_ = knows; }
 
   // Facts about a batch. A batch is known from the first of them until it is forgotten.
   void TasksCame(Instant now, uint32_t batch);
-  void SetWaitingHere(Instant now, uint32_t batch, bool waits);  // unstarted tasks are held here
+  // `waits`: unstarted tasks are held here. `lacking` is SlotSchedule::lacking().
+  void SetWaitingHere(Instant now, uint32_t batch, bool waits, std::string_view lacking = "");
   // Of these nothing is left to hand out; of those, what is left waits to be tried again.
   void SetWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off);
-  void SetPaused(Instant now, const RangeSet& paused);  // R155
+  void SetPaused(Instant now, const RangeSet& paused);        // R155
+  void SetHalted(Instant now, const RangeSet& halted);        // R156
+  void SetIdleCauses(Instant now, const IdleCauses& causes);  // R171
   // `start` and `end` may lie in the past; of each the first word counts. Who tells the end tells
   // both by one clock: the account is of no longer time than lies between them. BatchEnded: whether
   // that was news, and the final account is there now.
@@ -68,13 +54,15 @@ class SlotAccounts {
   void Forget(uint32_t batch);
 
   // What a slot does. It is handed tasks, tells in one or more words what ran when, and is idle.
-  // `stopped`: the last part of what ran, of attempts that were stopped.
-  void Hand(Instant now, uint32_t slot, uint32_t batch, bool retry);
+  // `stopped`: the last part of what ran, of attempts that were stopped. Each task of a batch
+  // has the same `cpus`, and counts for so many slots.
+  void Hand(Instant now, uint32_t slot, uint32_t batch, bool retry, uint32_t cpus = 1,
+            std::string_view owner = "");
   void Ran(Instant now, uint32_t slot, Instant began, Instant ended, bool idle,
            Duration stopped = Duration{0});
 
   bool Knows(uint32_t batch) const { return batches_.contains(batch); }
-  std::vector<uint32_t> Batches() const;
+  std::vector<uint32_t> BatchesOutside(const RangeSet& set) const;
   // Returns when the batch started, as far as this worker knows. It may be before its arrival. R133
   Instant Origin(uint32_t batch) const;
   // The whole account of an ended batch; of one that has not ended, up to `now`.
@@ -90,12 +78,22 @@ class SlotAccounts {
     kTransferring,
     kWaiting,
     kPaused,
+    kLimited,
+    kUnfit,
+    kReserved,
+    kBlocked,
     kBackingOff,
     kTail,
     kDraining
   };
-  static constexpr size_t kParts = 11;
+  static constexpr size_t kParts = 15;
   using Parts = std::array<int64_t, kParts>;
+  struct Cause {
+    Part part = kWaiting;
+    std::string scarce = {};  // for kUnfit
+
+    auto operator<=>(const Cause&) const = default;
+  };
   // From `at` on idle slots are idle for `cause`; until then `idle` had been added up.
   struct CauseStep {
     Instant at;
@@ -110,7 +108,12 @@ class SlotAccounts {
   struct Batch {
     explicit Batch(Instant origin) : mine(origin) {}
     Tally mine;  // slots that were handed a task of it
-    bool waits_here = false;
+    uint32_t cpus = 1;
+    std::string owner;                // known from the first Hand on
+    std::optional<Cause> waits_here;  // why idle slots do not start the tasks that are held here
+    std::string scarce;               // of the last step of `causes`
+    std::map<std::string, int64_t> unfit;  // by scarce resource, until that step
+    OwnerTallies::Reading owners;          // at the start
     bool stopped = false;
     std::deque<CauseStep> causes;  // never empty
     Parts ran{};                   // run, retrying and stopped
@@ -127,25 +130,35 @@ class SlotAccounts {
     uint32_t batch = 0;
     bool retry = false;
     Instant since;  // handed, or the end of what it told last
+    uint32_t cpus = 1;
+    std::optional<size_t> owner = {};  // its index in owners_
   };
 
   Batch& Open(Instant now, uint32_t batch);
   static void AddPiece(const Piece& piece, Batch& batch);
   int64_t IdleAt(Instant t) const;
-  Part CauseOf(uint32_t number, const Batch& batch) const;
+  Cause CauseOf(uint32_t number, const Batch& batch) const;
   void Review(Instant now, uint32_t number, Batch& batch);
   void ReviewAll(Instant now);
+  // Reviews the batches that are in only one of the sets.
+  void ReviewChanged(Instant now, const RangeSet& before, const RangeSet& after);
+  void Replace(Instant now, RangeSet& set, const RangeSet& by);
   Parts IdlePartsAt(Instant t, const Batch& batch) const;
   Parts PartsAt(Instant t, uint32_t number, const Batch& batch) const;
   Parts PartsFrom(Instant start, const Batch& batch, const Parts& at_end) const;
   pb::SlotAccount Between(uint32_t number, const Batch& batch, Instant start, Instant end) const;
+  std::string ScarceUntil(Instant end, const Batch& batch) const;
+  void AddOthers(Instant end, const Batch& batch, pb::SlotAccount& account) const;
 
   uint32_t slots_count_;
   Instant arrival_;
   std::optional<Instant> ready_;
   bool draining_ = false;
-  RangeSet dry_, backing_off_, paused_;
+  bool knows_halts_ = false;
+  RangeSet dry_, backing_off_, paused_, halted_;
+  std::map<Cause, RangeSet> stated_;  // the batches of each cause in LeaseReply.idle
   Tally busy_;
+  OwnerTallies owners_;
   std::vector<Slot> slots_;
   std::map<uint32_t, Batch> batches_;
 };

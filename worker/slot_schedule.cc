@@ -1,9 +1,11 @@
 #include "worker/slot_schedule.h"
 
 #include <algorithm>
+#include <string_view>
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
+#include "lib/core/needs.h"
 
 namespace fanmill::worker {
 namespace {
@@ -16,49 +18,80 @@ constexpr uint64_t kSharesPerSlot = 2;  // in which a slot takes what waits, if 
 constexpr double kFew = 4;
 constexpr double kForgetting = 0.875;  // what is left of an earlier peak after each bite
 
-}  // namespace
-
-SlotSchedule::SlotSchedule(uint32_t slots, Duration bite, Duration start_gap)
-    : bite_(bite), start_gap_(start_gap), bites_(slots) {
-  for (uint32_t slot = slots; slot > 0; --slot) idle_.push_back(slot - 1);
+// Keeps resources of `room` for a task that lacks `scarce`. The task collects its items first, then
+// its memory, then its CPUs. So it leaves the CPUs to other tasks while it waits for an item.
+void Reserve(const Amounts& task, std::string_view scarce, Amounts& room) {
+  for (const auto& [name, count] : task.items)
+    room.items[name] -= std::min(room.items[name], count);
+  if (scarce == kScarceMemory) room.memory_bytes = 0;
 }
 
-void SlotSchedule::Enqueue(const HeldChunk& chunk) {
-  if (chunk.waiting() > 0) queue_.insert(chunk.id());
+}  // namespace
+
+SlotSchedule::SlotSchedule(uint32_t slots, const Resources& resources, Duration bite,
+                           Duration start_gap)
+    : bite_(bite), start_gap_(start_gap), bites_(slots), pool_(slots, resources) {}
+
+bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
+  if (chunk.waiting() == 0) return true;
+  std::optional<Demand> demand;
+  if (NeedsGrant(spec.needs())) {
+    demand = {NeedsOf(spec).amounts, spec.needs().cpus()};
+    const uint64_t memory_bytes = chunk.source->chunk().memory_bytes();  // R167
+    if (memory_bytes != 0) demand->amounts.memory_bytes = memory_bytes;
+    if (!Scarce(pool_.total(), demand->amounts).empty()) return false;
+  }
+  queue_.emplace(chunk.id(), std::move(demand));
+  return true;
 }
 
 std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& held,
                                                       bool begun_only) {
-  if (idle_.empty() || now < next_start_) return std::nullopt;
-  HeldChunk* const chunk = FirstStartable(held, begun_only);
+  lacking_.clear();
+  if (idle() == 0 || now < next_start_) return std::nullopt;
+  const auto [entry, chunk] = FirstStartable(held, begun_only);
   if (chunk == nullptr) return std::nullopt;
+  const std::optional<Demand>& demand = entry->second;
+  const uint32_t cpus = demand.has_value() ? demand->amounts.cpus : 1;
+  const uint32_t slot = demand.has_value()
+                            ? pool_.Take(chunk->batch(), demand->amounts, demand->granted_cpus)
+                            : pool_.TakeOneCpu();
   const bool one_by_one = start_gap_ > Duration{0};
   const uint64_t waiting = held.WaitingOf(chunk->batch());
   const auto [begin, end] = chunk->Take(one_by_one ? 1 : BiteSize(chunk->batch(), waiting));
   if (one_by_one) next_start_ = After(now, start_gap_);
-  if (chunk->waiting() == 0) queue_.erase(chunk->id());
+  if (chunk->waiting() == 0) queue_.erase(entry);
   const bool retry = chunk->source->tasks.attempt(begin) > 1;
-  const uint32_t slot = idle_.back();
-  idle_.pop_back();
+  ++running_;
   bites_[slot] = Bite{chunk->id(), chunk->batch(), begin, end, retry, now};
-  return Start{slot, *bites_[slot]};
+  return Start{slot, *bites_[slot], cpus, pool_.GrantOf(slot)};
 }
 
 Instant SlotSchedule::NextStart(Instant now) const {
-  return now < next_start_ && !idle_.empty() && !queue_.empty() ? next_start_ : kNever;
+  return now < next_start_ && idle() > 0 && !queue_.empty() ? next_start_ : kNever;
 }
 
-HeldChunk* SlotSchedule::FirstStartable(HeldChunks& held, bool begun_only) {
-  for (auto id = queue_.begin(); id != queue_.end();) {
-    HeldChunk* const chunk = held.Find(*id);
+std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartable(HeldChunks& held,
+                                                                                  bool begun_only) {
+  std::optional<Amounts> unreserved;  // nullopt: all free resources
+  for (auto next = queue_.begin(); next != queue_.end();) {
+    const auto entry = next++;
+    HeldChunk* const chunk = held.Find(entry->first);
     if (chunk == nullptr || chunk->waiting() == 0) {
-      id = queue_.erase(id);  // dropped, or given back
+      queue_.erase(entry);  // dropped, or given back
       continue;
     }
-    if ((!begun_only || chunk->begun()) && !paused_.Contains(chunk->batch())) return chunk;
-    ++id;
+    if ((begun_only && !chunk->begun()) || paused_.Contains(chunk->batch())) continue;
+    if (!entry->second.has_value()) return {entry, chunk};
+    const Amounts& task = entry->second->amounts;
+    const std::string_view scarce = Scarce(unreserved ? *unreserved : pool_.room(), task);
+    if (scarce.empty()) return {entry, chunk};
+    if (lacking_.empty() || scarce == kScarceCpus) lacking_ = scarce;
+    if (scarce == kScarceCpus) break;  // It keeps all idle slots.
+    if (!unreserved.has_value()) unreserved = pool_.room();
+    Reserve(task, scarce, *unreserved);
   }
-  return nullptr;
+  return {queue_.end(), nullptr};
 }
 
 uint32_t SlotSchedule::BiteSize(uint32_t batch, uint64_t waiting) {
@@ -104,7 +137,8 @@ void SlotSchedule::Free(uint32_t slot) {
   FANMILL_CHECK(InSlot(slot) != nullptr && bites_[slot]->next == bites_[slot]->end,
                 "an idle slot must have reported all its tasks");
   bites_[slot].reset();
-  idle_.push_back(slot);
+  pool_.Release(slot);
+  --running_;
 }
 
 Instant SlotSchedule::OldestStart() const {
@@ -124,7 +158,8 @@ void SlotSchedule::CheckInvariants(const HeldChunks& held) const {
     FANMILL_CHECK(bite->next <= bite->end);
     in_slots[bite->chunk] += bite->end - bite->next;
   }
-  FANMILL_CHECK(busy_slots + idle_.size() == bites_.size());
+  FANMILL_CHECK(busy_slots == running_);
+  pool_.CheckInvariants();
   for (const auto& [id, chunk] : held.chunks()) {
     const auto found = in_slots.find(id);
     FANMILL_CHECK(chunk.in_slots == (found == in_slots.end() ? 0 : found->second));

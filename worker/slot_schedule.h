@@ -3,19 +3,26 @@
 // few short ones, one long one; and less as less waits, so that the slots share the last of it.
 // What tasks of a batch cost is learned: quick to believe that they are long, slow to believe that
 // they are short. If there is a least time between two starts, each bite is one task.
+//
+// A chunk whose task does not fit keeps the free resources that it waits for from later chunks, so
+// it starts in the end. Later chunks may use the rest. R165
 #ifndef FANMILL_WORKER_SLOT_SCHEDULE_H_
 #define FANMILL_WORKER_SLOT_SCHEDULE_H_
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
-#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "lib/core/instant.h"
 #include "lib/core/range_set.h"
+#include "lib/core/resources.h"
+#include "lib/core/suits.h"
 #include "worker/held_chunks.h"
+#include "worker/resource_pool.h"
 
 namespace fanmill::worker {
 
@@ -31,17 +38,23 @@ struct Bite {
 
 class SlotSchedule {
  public:
-  SlotSchedule(uint32_t slots, Duration bite, Duration start_gap = Duration{0});
+  SlotSchedule(uint32_t slots, const Resources& resources, Duration bite, Duration start_gap);
 
-  // The chunk's waiting tasks may start from now on (its batch's spec is here).
-  void Enqueue(const HeldChunk& chunk);
+  // The chunk's waiting tasks may start from now on (its batch's spec is here). Returns false, and
+  // does nothing, if one of them needs more than the worker has.
+  bool Enqueue(const HeldChunk& chunk, const pb::Spec& spec);
   // Takes the next bite, or nothing: no slot is idle, or no task may start. `begun_only`: no chunk
   // is begun that is not yet.
   struct Start {
     uint32_t slot;
     Bite bite;
+    uint32_t cpus;
+    std::shared_ptr<const Grant> grant;  // null: the batch has no needs
   };
   std::optional<Start> Next(Instant now, HeldChunks& held, bool begun_only);
+  // If the last Next left slots idle because no waiting task fitted, this is the resource that they
+  // lacked, as in IdleCause.scarce. Otherwise it is empty.
+  const std::string& lacking() const { return lacking_; }
 
   // When a task may start that waits only for the start gap. kNever if none does.
   Instant NextStart(Instant now) const;
@@ -59,9 +72,10 @@ class SlotSchedule {
   void set_paused(RangeSet paused) { paused_ = std::move(paused); }
 
   uint32_t slots() const { return static_cast<uint32_t>(bites_.size()); }
-  uint32_t idle() const { return static_cast<uint32_t>(idle_.size()); }
+  uint32_t idle() const { return pool_.room().cpus; }
   uint32_t busy() const { return slots() - idle(); }
-  Instant OldestStart() const;  // of the tasks that run; kNever: none does
+  uint32_t running() const { return running_; }  // tasks; a wide one makes several slots busy
+  Instant OldestStart() const;                   // of the tasks that run; kNever: none does
   void ForgetBatch(uint32_t batch) { learned_.erase(batch); }
 
   void CheckInvariants(const HeldChunks& held) const;
@@ -72,7 +86,14 @@ class SlotSchedule {
     double cost_us = 0;     // of a task: the dearest lately
     uint32_t bite_max = 1;  // grows as bites turn out cheap
   };
-  HeldChunk* FirstStartable(HeldChunks& held, bool begun_only);
+  struct Demand {
+    Amounts amounts;
+    uint32_t granted_cpus;  // as in Needs.cpus
+  };
+  using Queue = std::map<uint64_t, std::optional<Demand>>;  // nullopt: one CPU, and no grant
+
+  // Returns the entry of the queue and its chunk. The chunk is null if none may start.
+  std::pair<Queue::iterator, HeldChunk*> FirstStartable(HeldChunks& held, bool begun_only);
   uint32_t BiteSize(uint32_t batch, uint64_t waiting);
 
   const Duration bite_;
@@ -80,9 +101,11 @@ class SlotSchedule {
   Instant next_start_{};
   RangeSet paused_;
   std::vector<std::optional<Bite>> bites_;  // by slot
-  std::vector<uint32_t> idle_;              // a stack
-  std::set<uint64_t> queue_;                // chunks that have, or had, waiting tasks to start
-  std::map<uint32_t, Learned> learned_;     // by batch
+  ResourcePool pool_;
+  uint32_t running_ = 0;
+  std::string lacking_;
+  Queue queue_;                          // chunks that have, or had, waiting tasks to start
+  std::map<uint32_t, Learned> learned_;  // by batch
 };
 
 }  // namespace fanmill::worker

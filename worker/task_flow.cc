@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
+#include <vector>
 
 #include "lib/core/check.h"
 
@@ -17,28 +17,56 @@ uint32_t FirstIn(const RangeSet& set, uint32_t begin, uint32_t end) {
   return next != set.ranges().end() && next->first < end ? static_cast<uint32_t>(next->first) : end;
 }
 
+// The state may list a thousand batches, but most of them form runs.
+RangeSet ListedBatches(const pb::ClusterState& state) {
+  RangeSet listed;
+  const auto& batches = state.batches();
+  for (auto next = batches.begin(); next != batches.end();) {
+    const uint64_t begin = next->batch();
+    uint64_t end = begin;
+    for (; next != batches.end() && next->batch() == end; ++next) ++end;
+    listed.Add(begin, end);
+  }
+  return listed;
+}
+
 }  // namespace
 
-void TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
+bool TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
                          bool draining, Outbox& outbox) {
   HeldChunk& chunk = *held_.Add(std::make_shared<const TaskSource>(std::move(envelope)), lane);
   accounts_.TasksCame(now, chunk.batch());
+  bool gave_back = draining;
   if (draining) {  // R100
     chunk.GiveBack(chunk.waiting());
   } else if (batches_.MayStart(chunk.batch())) {
-    schedule_.Enqueue(chunk);
+    gave_back = !Enqueue(now, chunk);
   } else {
     batches_.Prepare(now, chunk.batch(), outbox);
   }
   Changed(now, chunk);
+  return gave_back;
 }
 
-void TaskFlow::OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox) {
-  if (!batches_.OnSpec(reply)) return context_.Count("spec_again");
+bool TaskFlow::OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox) {
+  if (!batches_.OnSpec(reply)) {
+    context_.Count("spec_again");
+    return false;
+  }
+  bool gave_back = false;
   for (const uint64_t id : held_.OfBatch(reply.batch())) {
     if (reply.unknown()) Drop(now, *held_.Find(id), outbox);  // R25
-    if (batches_.MayStart(reply.batch())) schedule_.Enqueue(*held_.Find(id));
+    if (batches_.MayStart(reply.batch()) && !Enqueue(now, *held_.Find(id))) gave_back = true;
   }
+  return gave_back;
+}
+
+bool TaskFlow::Enqueue(Instant now, HeldChunk& chunk) {
+  if (schedule_.Enqueue(chunk, *batches_.SpecOf(chunk.batch()))) return true;
+  context_.Count("chunk_too_large");  // R165
+  chunk.GiveBack(chunk.waiting());
+  Changed(now, chunk);
+  return false;
 }
 
 void TaskFlow::Feed(Instant now, bool may_start, Outbox& outbox) {
@@ -47,6 +75,10 @@ void TaskFlow::Feed(Instant now, bool may_start, Outbox& outbox) {
   const bool full = results_.SpoolRoom() == 0;  // R41: chunks that have begun go on, to free room
   while (const auto start = schedule_.Next(now, held_, full)) Hand(now, *start, outbox);
   start_due_ = schedule_.NextStart(now);
+  if (lacking_ == schedule_.lacking()) return;
+  lacking_ = schedule_.lacking();
+  for (const auto& [batch, tasks] : held_.waiting())
+    accounts_.SetWaitingHere(now, batch, true, lacking_);
 }
 
 void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox) {
@@ -65,7 +97,8 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
     for (TaskToRun& task : run.tasks) task.number = numbers.NumberOf(task.task);
   }
   run.owner = chunk.source;
-  accounts_.Hand(now, start.slot, start.bite.batch, start.bite.retry);
+  run.grant = start.grant;
+  accounts_.Hand(now, start.slot, run.batch, start.bite.retry, start.cpus, run.spec->owner());
   outbox.Send(PeerId{Channel::kExecutor}, std::move(run));
   Changed(now, chunk);
 }
@@ -217,13 +250,13 @@ void TaskFlow::KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbo
 }
 
 void TaskFlow::ForgetBatches() {
-  std::set<uint32_t> listed;
-  for (const pb::BatchState& each : context_.member.state().batches()) listed.insert(each.batch());
-  std::set<uint32_t> in_use = listed;
-  for (const auto& [id, chunk] : held_.chunks()) in_use.insert(chunk.batch());
+  const RangeSet listed = ListedBatches(context_.member.state());
+  RangeSet in_use = listed;
+  for (const auto& [id, chunk] : held_.chunks()) {
+    if (!in_use.Contains(chunk.batch())) in_use.Add(chunk.batch());
+  }
   batches_.ForgetOthers(listed, in_use);
-  for (const uint32_t batch : accounts_.Batches()) {
-    if (in_use.contains(batch)) continue;
+  for (const uint32_t batch : accounts_.BatchesOutside(in_use)) {
     accounts_.Forget(batch);
     schedule_.ForgetBatch(batch);
   }
@@ -231,7 +264,7 @@ void TaskFlow::ForgetBatches() {
 
 void TaskFlow::Changed(Instant now, HeldChunk& chunk) {
   held_.Recount(chunk);
-  accounts_.SetWaitingHere(now, chunk.batch(), held_.WaitingOf(chunk.batch()) > 0);
+  accounts_.SetWaitingHere(now, chunk.batch(), held_.WaitingOf(chunk.batch()) > 0, lacking_);
 }
 
 }  // namespace fanmill::worker

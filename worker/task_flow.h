@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "worker/batch_table.h"
 #include "worker/result_spool.h"
@@ -21,9 +22,10 @@ class TaskFlow {
       : context_(context), held_(held), accounts_(accounts), batches_(batches), results_(results) {}
 
   // `lane` is the token of the chunk's lane. A draining worker gives the tasks back at once.
-  void HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
+  // These two return true if they gave tasks back.
+  bool HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
                  bool draining, Outbox& outbox);
-  void OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
+  bool OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
   void Feed(Instant now, bool may_start, Outbox& outbox);
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
@@ -44,6 +46,8 @@ class TaskFlow {
   const SlotSchedule& schedule() const { return schedule_; }
 
  private:
+  // Returns false if the tasks can never fit this worker, and gives them back.
+  bool Enqueue(Instant now, HeldChunk& chunk);
   void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);
   void TakePlain(HeldChunk& chunk, const TasksRan& ran);
   // Whether it was stopped before it ended.
@@ -55,8 +59,10 @@ class TaskFlow {
   SlotAccounts& accounts_;
   BatchTable& batches_;
   ResultSpool& results_;
-  SlotSchedule schedule_{context_.options.slots, context_.options.bite, context_.options.start_gap};
+  SlotSchedule schedule_{context_.options.slots, context_.options.resources, context_.options.bite,
+                         context_.options.start_gap};
   Instant start_due_ = kNever;
+  std::string lacking_;  // as the accounts know it
 };
 
 }  // namespace fanmill::worker

@@ -275,7 +275,7 @@ TEST(SlotAccount, AddsUpToTheMicrosecondInAnyOrder) {
           }
       }
     }
-    for (const uint32_t batch : accounts.Batches()) {
+    for (const uint32_t batch : accounts.BatchesOutside({})) {
       const int64_t end = now - static_cast<int64_t>(random.Uniform(9000));
       const int64_t start = end - static_cast<int64_t>(random.Uniform(9000));
       accounts.BatchEnded(At(now), batch, At(start), At(end));
