@@ -9,13 +9,32 @@
 #include "cli/page/replay.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
+#include "lib/core/needs.h"
+#include "lib/report/figures.h"
 
 namespace fanmill::page {
 namespace {
 
 constexpr double kUsefulBelow = 0.985;  // of the measured time
 
-const char* RemedyFor(const BatchView& batch, Cause cause) {
+Html RemedyForScarce(const std::string& scarce) {
+  if (scarce.empty()) return "Workers that fit the tasks would have helped";
+  if (scarce == kScarceCpus)
+    return "A <code>--cpus</code> that divides the slots would have helped";
+  if (scarce == kScarceMemory)
+    return "More memory, or a lower <code>--memory</code>, would have helped";
+  if (scarce == kScarceTime) return "Workers with more time left would have helped";
+  if (scarce == kScarceTags) return "More workers with the right tags would have helped";
+  return Fill("More items of <code>{}</code> would have helped", UserText(scarce, 64));
+}
+
+Html RemedyFor(const BatchView& batch, Cause cause) {
+  if (cause == Cause::kLimited) return "A higher <code>--max-running</code> would have helped";
+  if (cause == Cause::kUnfit) return RemedyForScarce(ScarcestOf(batch.timing));
+  if (cause == Cause::kReserved) return "Tasks with fewer CPUs would have helped";
+  if (cause == Cause::kBlocked) {
+    return Fill("A faster batch {} would have helped", batch.timing.after_each);
+  }
   if (cause == Cause::kWaiting) return "A faster supply of tasks would have helped";
   if (cause == Cause::kBackingOff) return "A shorter delay before retries would have helped";
   if (cause == Cause::kPaused) return "A shorter pause would have helped";
@@ -148,12 +167,14 @@ Section ReplaySection(const BatchView& batch) {
 Section MoreSlotsSection(const BatchView& batch) {
   const double slots = batch.timing.slots.value_or(0);
   if (!CanAdvise(batch) || slots <= 0 || StarvationOf(batch).has_value()) return {};
-  const double run_s = InSeconds(batch.timing.run_us);
+  const double run_s = InSeconds(batch.timing.task_run_us);
+  const double cpus = batch.timing.cpus;
+  const Html fewest = cpus == 1 ? "one slot" : Plural(batch.timing.cpus, "slot");
   const double longest_s = InSeconds(batch.timing.longest_us);
   if (longest_s == 0) return {};
-  const double useful = std::max(1.0, run_s / longest_s);
-  const Html useful_slots = Plural(static_cast<uint64_t>(std::ceil(useful)), "slot");
-  const LogScale across(1, 3 * std::max(useful, slots));
+  const double useful = cpus * std::max(1.0, run_s / longest_s);
+  const Html useful_slots = Plural(static_cast<uint64_t>(cpus * std::ceil(useful / cpus)), "slot");
+  const LogScale across(cpus, 3 * std::max(useful, slots));
   const double top_s = 1.1 * std::max(run_s, batch.elapsed_s);
   const LogScale up(longest_s / std::pow(2 * top_s / longest_s, 0.2), top_s);  // room for a label
   const auto top = [&](double seconds) { return 100 - up.Percent(seconds); };
@@ -165,18 +186,18 @@ Section MoreSlotsSection(const BatchView& batch) {
   const double x = across.Percent(slots);
   const double y = top(batch.elapsed_s);
   const Html labels = Fill(
-      "<span class=lab style='left:0;top:calc({}% - 1.6em)'><b>{}</b> on one slot</span>"
+      "<span class=lab style='left:0;top:calc({}% - 1.6em)'><b>{}</b> on {}</span>"
       "<span class=lab style='right:0;top:calc({}% + .3em)'><b>{}</b></span>"
       "<span class=dot style='left:{}%;top:{}%'></span>"
       "<span class=lab style='{}:calc({}% + 6px);top:calc({}% - 1.7em)'><b>{}</b> this "
       "batch</span>",
-      std::min(top(run_s), y - 10), Span(run_s), top(longest_s), Span(longest_s), x, y,
+      std::min(top(run_s), y - 10), Span(run_s), fewest, top(longest_s), Span(longest_s), x, y,
       x < 60 ? "left" : "right", x < 60 ? x : 100 - x, y, Span(batch.elapsed_s));
   const Html chart = Fill(
-      "<div class='chart slots' role=img aria-label='The best possible time falls from {} on one "
-      "slot to {} on {}, and no further.'><svg viewBox='0 0 100 100' preserveAspectRatio=none>"
+      "<div class='chart slots' role=img aria-label='The best possible time falls from {} on {} "
+      "to {} on {}, and no further.'><svg viewBox='0 0 100 100' preserveAspectRatio=none>"
       "<path d='{}V100H0z' fill='var(--wash)'/><path class=curve d='{}'/></svg>{}</div>",
-      Span(run_s), Span(longest_s), useful_slots, curve, curve, labels);
+      Span(run_s), fewest, Span(longest_s), useful_slots, curve, curve, labels);
   return {slots >= useful ? Fill("More than {} cannot help: the longest task takes {}",
                                  useful_slots, Span(longest_s))
                           : Fill("Up to {} can help. Then the longest task, {}, is the limit",

@@ -74,6 +74,21 @@ void AddRows(const pb::BatchDetails& details, WorkersByNumber& workers) {
   }
 }
 
+// A task with several CPUs names only one of its slots, which may be any. So each attempt moves to
+// the first row that is free at its start.
+void PackRows(WorkerView& worker) {
+  Attempts all;
+  for (const Attempts& row : worker.rows) all.insert(all.end(), row.begin(), row.end());
+  std::ranges::stable_sort(all, {}, &pb::Attempt::start_us);
+  worker.rows.assign(std::min<size_t>(worker.places, all.size()), {});
+  for (const pb::Attempt* attempt : all) {
+    const auto free_at = [attempt](const Attempts& row) {
+      return std::max(StartOf(*attempt), row.empty() ? 0 : EndOf(*row.back()));
+    };
+    std::ranges::min_element(worker.rows, {}, free_at)->push_back(attempt);
+  }
+}
+
 uint64_t PeakSlots(const std::vector<WorkerView>& workers) {
   std::map<double, int64_t> added;  // by time
   int64_t peak = 0;
@@ -130,6 +145,8 @@ BatchView::BatchView(const PageFacts& page_facts)
   for (auto& [number, worker] : by_number) {
     worker.timing.number = number;
     worker.slots = std::clamp<uint32_t>(worker.slots, 1, kSlotsPerWorkerMax);
+    worker.places = std::max(1u, worker.slots / timing.cpus);
+    if (timing.cpus > 1) PackRows(worker);
     if (worker.name.empty()) worker.name = absl::StrCat("worker ", number);
     // With sorted input, the tasks of one part of the batch are longer than those of another.
     const double absent_s =
@@ -146,7 +163,7 @@ BatchView::BatchView(const PageFacts& page_facts)
   const double delays_s = facts.start_delay_s * static_cast<double>(timing.tasks * slots);
   was_delayed = 2 * delays_s > InSeconds(timing.lost_us[static_cast<size_t>(Cause::kTransferring)]);
   for (const pb::WorkerDetails& worker : details.workers()) {
-    failed_run_s += InSeconds(worker.failed_run_us());
+    failed_run_s += InSeconds(worker.failed_run_us()) * timing.cpus;
   }
   failed_run_s = std::min(failed_run_s, InSeconds(timing.run_us));
   for (const pb::FailureGroup& group : details.failures()) {

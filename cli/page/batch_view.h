@@ -26,11 +26,12 @@ struct WorkerView {
   WorkerTiming timing;
   std::string name;  // user data
   uint32_t slots = 0;
+  uint32_t places = 0;  // tasks of the batch that fit into these slots; at least 1
   bool has_account = false;
   double joined_s = 0;
   std::optional<double> gone_s;
   const pb::WorkerDetails* details = &pb::WorkerDetails::default_instance();
-  std::vector<Attempts> rows;  // for each slot, by start; only with BatchView::has_every_attempt
+  std::vector<Attempts> rows;  // for each place, by start; only with BatchView::has_every_attempt
   // Of its successful tasks: run time / declared cost if BatchView::compares_costs, otherwise the
   // run time. Both in millionths.
   Sketch speed;

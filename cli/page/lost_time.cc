@@ -1,5 +1,6 @@
 // Where the slot time went. The parts are those of the text report, so they add up exactly.
 #include <algorithm>
+#include <string>
 #include <vector>
 
 #include "cli/page/sections.h"
@@ -9,17 +10,21 @@
 namespace fanmill::page {
 namespace {
 
+constexpr size_t kOwnersShownMax = 8;
+
 struct Part {
   const char* colour;  // a variable of the style sheets
   const char* name;
-  const char* hint;
+  Html hint;
   double slot_s;
   bool is_lost = true;
 };
 
 Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
   const auto part = [&](const char* colour, const char* hint) {
-    return Part{colour, CauseWords(cause), hint, slot_s};
+    const std::string known = CauseHint(batch.timing, cause);
+    return Part{colour, CauseWords(cause), known.empty() ? hint : Escape(known, known.size()),
+                slot_s};
   };
   switch (cause) {
     case Cause::kStarting:
@@ -45,6 +50,14 @@ Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
       return part("draining", "");
     case Cause::kPaused:
       return part("paused", "until <code>fanmill resume</code>");
+    case Cause::kLimited:
+      return part("limited", "");
+    case Cause::kUnfit:
+      return part("unfit", "");
+    case Cause::kReserved:
+      return part("reserved", "another batch needed several slots at once");
+    case Cause::kBlocked:
+      return part("blocked", "");
   }
   return part("rule", "");
 }
@@ -94,6 +107,14 @@ Html PartRow(const BatchView& batch, const Part& part, const Html& hint) {
       Share(part.slot_s, InSeconds(batch.timing.capacity_us)));
 }
 
+Html SerialTime(const BatchView& batch) {
+  const double serial_s = InSeconds(batch.timing.task_run_us);
+  if (serial_s <= 1.1 * batch.elapsed_s) return {};
+  return Fill(" {} would have needed {}, or {} as long.",
+              batch.timing.cpus == 1 ? "A single slot" : "One task at a time", Span(serial_s),
+              Times(serial_s / batch.elapsed_s));
+}
+
 }  // namespace
 
 Html SortedTime(const BatchView& batch) {
@@ -117,8 +138,9 @@ Html SortedTime(const BatchView& batch) {
     bars +=
         ComparisonBar(batch, "Best possible", InSeconds(batch.timing.lower_bound_us.value_or(0)));
     if (batch.timing.expected_us.has_value()) {
-      bars += ComparisonBar(batch, "As declared",
-                            OfElapsed(batch, InSeconds(*batch.timing.expected_us)));
+      bars +=
+          ComparisonBar(batch, "As declared",
+                        OfElapsed(batch, InSeconds(*batch.timing.expected_us) * batch.timing.cpus));
     }
   }
   return Fill("<div class=bars>{}</div>", bars);
@@ -156,10 +178,41 @@ Section LostTimeSection(const BatchView& batch) {
       "<tbody>{}</tbody><tfoot><tr><th scope=row>total</th><td class=n>{}</td>"
       "<td class='n wide'>{}</td><td class=n>100%</td></tr></tfoot></table>"
       "<p class=cap>Every moment of every slot counts in exactly one row.{}</p>",
-      rows, Span(batch.elapsed_s), Span(capacity_s),
-      run_s > 1.1 * batch.elapsed_s ? Fill(" A single slot would have needed {}, or {} as long.",
-                                           Span(run_s), Times(run_s / batch.elapsed_s))
-                                    : "");
+      rows, Span(batch.elapsed_s), Span(capacity_s), SerialTime(batch));
+  return section;
+}
+
+Section OwnerSection(const BatchView& batch) {
+  const TimingReport& timing = batch.timing;
+  const double capacity_s = InSeconds(timing.capacity_us);
+  const double others_s = InSeconds(timing.lost_us[static_cast<size_t>(Cause::kOtherBatch)]);
+  if (!HasAccounts(batch) || timing.other_owners.empty() || others_s < 0.01 * capacity_s) return {};
+  Section section{
+      Fill("Other batches held the slots for {} of their time", Share(others_s, capacity_s)),
+      {},
+      200};
+  Html rows;
+  const auto add_row = [&](const Html& holder, double slot_s) {
+    rows += Fill("<tr><th scope=row>{}</th><td class=n>{}</td><td class=n>{}</td></tr>", holder,
+                 Span(slot_s), Share(slot_s, capacity_s));
+    section.height += 36;
+  };
+  add_row("this batch", InSeconds(timing.run_us));
+  double rest_s = others_s;
+  for (size_t i = 0; i < std::min(timing.other_owners.size(), kOwnersShownMax); ++i) {
+    const NamedTime& owner = timing.other_owners[i];
+    if (owner.name.empty()) continue;
+    add_row(Fill("{}batches of {}", owner.name == timing.owner ? "other " : "",
+                 UserText(owner.name, 64)),
+            InSeconds(owner.us));
+    rest_s -= InSeconds(owner.us);
+  }
+  if (rest_s >= 0.001 * capacity_s) add_row("batches of other or unknown owners", rest_s);
+  section.body = Fill(
+      "<table><thead><tr><th scope=col>holder of the slots</th><th class=n scope=col>in all "
+      "slots</th>"
+      "<th class=n scope=col>share</th></tr></thead><tbody>{}</tbody></table>",
+      rows);
   return section;
 }
 

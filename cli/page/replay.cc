@@ -15,7 +15,7 @@ constexpr double kForever = std::numeric_limits<double>::infinity();
 constexpr double kMissMax = 0.05;
 constexpr double kStarvedFrom = 0.15;  // of the slot time
 
-// The slots of one worker.
+// The slots of one worker. The replay counts all slots of a wide task as one.
 struct Offer {
   double from_s;
   double until_s;
@@ -33,7 +33,7 @@ std::vector<Offer> Offers(const BatchView& batch, Change change) {
     const double until_s =
         change == Change::kWorkersStay ? kForever : worker.gone_s.value_or(kForever);
     offers.push_back(
-        {from_s, until_s, uint64_t{worker.slots} * (change == Change::kTwiceTheSlots ? 2u : 1u)});
+        {from_s, until_s, uint64_t{worker.places} * (change == Change::kTwiceTheSlots ? 2u : 1u)});
   }
   return offers;
 }
@@ -182,7 +182,7 @@ double Work(const BatchView& batch, Change change) {
       work_s += LostSeconds(lost, gap);
     }
   }
-  return std::max(0.0, work_s);
+  return std::max(0.0, work_s) / batch.timing.cpus;
 }
 
 std::optional<double> ReplayTotals(const BatchView& batch, Change change) {
@@ -238,8 +238,8 @@ std::optional<Starvation> StarvationOf(const BatchView& batch) {
     return batch.timing.lost_us[static_cast<size_t>(cause)];
   };
   Starvation most{Cause::kTransferring, lost_us(Cause::kTransferring) + lost_us(Cause::kHandling)};
-  for (const Cause cause :
-       {Cause::kWaiting, Cause::kBackingOff, Cause::kPaused, Cause::kOtherBatch}) {
+  for (const Cause cause : {Cause::kWaiting, Cause::kBackingOff, Cause::kPaused, Cause::kOtherBatch,
+                            Cause::kLimited, Cause::kUnfit, Cause::kReserved, Cause::kBlocked}) {
     if (lost_us(cause) > most.lost_us) most = {cause, lost_us(cause)};
   }
   if (InSeconds(most.lost_us) <= kStarvedFrom * InSeconds(batch.timing.capacity_us))

@@ -31,7 +31,7 @@ enum class Change {
 bool CanAdvise(const BatchView& batch);
 
 // A large loss of slot time that the replay knows nothing of: late tasks, a pause, other batches,
-// or the cluster's own top speed. kTransferring includes kHandling.
+// a limit, a scarce resource, or the cluster's own top speed. kTransferring includes kHandling.
 struct Starvation {
   Cause cause;
   uint64_t lost_us;

@@ -65,7 +65,8 @@
     const worker = document.createElement('bdi');
     worker.textContent = rows[row].worker;
     read.className = '';
-    read.replaceChildren(`Task ${task} on `, worker, `, slot ${rows[row].slot + 1}: started at ` +
+    const slot = 'wide' in plot.dataset ? '' : `, slot ${rows[row].slot + 1}`;
+    read.replaceChildren(`Task ${task} on `, worker, `${slot}: started at ` +
         `${span(from * unit)}, ran for ${span((to - from) * unit)}, ${fate}.`);
   }
 

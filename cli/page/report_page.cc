@@ -7,6 +7,8 @@
 #include "cli/page/embedded.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
+#include "lib/core/needs.h"
+#include "lib/core/suits.h"
 #include "lib/details/causes.h"
 
 namespace fanmill::page {
@@ -73,7 +75,10 @@ Html Lead(const BatchView& batch) {
                       silent.size() == 1 ? "its" : "their");
 }
 
-Html HaltReason(const BatchView& batch) {
+Html StopReason(const BatchView& batch) {
+  if (!batch.timing.cancel_reason.empty()) {
+    return Fill("Fanmill cancelled the batch: {}. ", UserText(batch.timing.cancel_reason, 160));
+  }
   if (batch.timing.halted.empty()) return {};
   return Fill("The condition of <code>--halt</code> was met: {}. ",
               UserText(batch.timing.halted, 80));
@@ -114,6 +119,12 @@ Html TopLine(const BatchView& batch) {
   }
   if (!batch.facts.command.empty()) {
     line += Fill("<code>{}</code>", UserText(batch.facts.command, 160));
+  }
+  if (NeedsGrant(timing.needs)) {
+    pb::Spec spec;
+    *spec.mutable_needs() = timing.needs;
+    line +=
+        Fill("<span>{} for each task</span>", UserText(AmountsText(NeedsOf(spec).amounts), 120));
   }
   if (batch.workers.empty()) return line;
   return line += Fill("<span>{} on {}</span>", Plural(batch.slots, "slot"),
@@ -178,12 +189,12 @@ std::string ReportPage(const PageFacts& facts) {
       "<body><header><div class=top>{}</div>\n"
       "<h1><svg class='sign {}' viewBox='0 0 20 20' aria-hidden=true><path d='{}'/></svg>{}</h1>\n"
       "<p class=lead>{}{}</p>{}{}</header>\n",
-      TopLine(batch), verdict.sign, verdict.path, verdict.headline, HaltReason(batch), Lead(batch),
+      TopLine(batch), verdict.sign, verdict.path, verdict.headline, StopReason(batch), Lead(batch),
       MissingDetails(batch), MissingNumbers(batch));
-  const Html columns =
-      Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
-               MoreSlotsSection(batch), WorkerSection(batch), DeclaredSection(batch),
-               TaskTimeSection(batch), SlowestSection(batch), UsageSection(batch)});
+  const Html columns = Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
+                                OwnerSection(batch), MoreSlotsSection(batch), WorkerSection(batch),
+                                DeclaredSection(batch), TaskTimeSection(batch),
+                                SlowestSection(batch), UsageSection(batch)});
   const Html script = batch.has_every_attempt ? Fill("<script>{}</script>", kReportJs) : Html();
   const size_t other_bytes = page.text().size() + columns.text().size() + script.text().size();
   page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch, other_bytes), 0), columns);

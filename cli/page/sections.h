@@ -24,6 +24,7 @@ Section TimelineSection(const BatchView& batch, size_t other_bytes);
 
 // lost_time.cc
 Section LostTimeSection(const BatchView& batch);
+Section OwnerSection(const BatchView& batch);
 // The slot time by cause, and the best possible time, as bars on the scale of the timeline.
 Html SortedTime(const BatchView& batch);
 

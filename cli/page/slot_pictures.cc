@@ -121,7 +121,7 @@ Html AttemptPicture(const BatchView& batch, const WorkerView& worker, int row_pi
   Layers layers;
   Html data;
   const int64_t last_start = Units(batch, InSeconds(batch.details.last_start_us()));
-  for (size_t slot = 0; slot < worker.slots; ++slot) {
+  for (size_t slot = 0; slot < worker.places; ++slot) {
     const int64_t y = static_cast<int64_t>(slot) * kRowUnits + kRowUnits / 2;
     const std::vector<Bar> bars =
         slot < worker.rows.size() ? BarsOf(batch, worker.rows[slot]) : std::vector<Bar>();
@@ -136,7 +136,7 @@ Html AttemptPicture(const BatchView& batch, const WorkerView& worker, int row_pi
   return Fill(
       "<svg viewBox='0 0 {} {}' preserveAspectRatio=none style='--high:{}px' aria-hidden=true "
       "data-rows='[{}]'>{}{}{}{}{}{}{}{}</svg>",
-      kWidthUnits, worker.slots * kRowUnits, int64_t{worker.slots} * row_pixels, data,
+      kWidthUnits, worker.places * kRowUnits, int64_t{worker.places} * row_pixels, data,
       layers.idle.Element("idle"), layers.tail.Element("tail"), layers.busy.Element("b"),
       layers.every_other.Element("a"), layers.retried.Element("g"), layers.failed.Element("f"),
       layers.retried_ticks.Element("g t"), layers.failed_ticks.Element("f t"));
@@ -151,7 +151,8 @@ Html FilmPicture(const BatchView& batch, const Film& film) {
       const auto step = static_cast<size_t>(i / film.stride);
       if (step >= steps) break;
       const double length_s = step_s * std::min(1.0, width - static_cast<double>(step));
-      heights[step] += InSeconds(slot_us[i]) / length_s / static_cast<double>(film.slots);
+      heights[step] +=
+          InSeconds(slot_us[i]) * batch.timing.cpus / length_s / static_cast<double>(film.slots);
     }
   };
   std::vector<double> worked(steps);

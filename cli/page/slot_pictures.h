@@ -11,8 +11,8 @@
 
 namespace fanmill::page {
 
-// A row for each slot, and a bar for each attempt. The attribute data-rows repeats the attempts for
-// report.js. REQUIRES: batch.has_every_attempt.
+// A row for each place, and a bar for each attempt. The attribute data-rows repeats the attempts
+// for report.js. REQUIRES: batch.has_every_attempt.
 Html AttemptPicture(const BatchView& batch, const WorkerView& worker, int row_pixels);
 
 struct Film {

@@ -62,20 +62,21 @@ std::optional<Event> Straggler(const BatchView& batch) {
   const double alone_s = EndOf(last) - alone_from_s;
   uint64_t slots = 0;
   for (const WorkerView& worker : batch.workers) slots += worker.gone_s ? 0 : worker.slots;
-  if (slots < 2 || alone_s < 0.03 * batch.elapsed_s) return std::nullopt;
+  if (slots < uint64_t{2} * batch.timing.cpus || alone_s < 0.03 * batch.elapsed_s)
+    return std::nullopt;
   // A bare value such as 30 would read as a count.
   const auto value = batch.facts.values.find(last.task());
   const bool has_value = value != batch.facts.values.end() && !value->second.empty();
   const Html name = batch.TaskName(last.task());
-  return Event{
-      alone_from_s, 0,
-      Fill("Only {} was left. It {} {}{}.", has_value ? Fill("the task “{}”", name) : name,
-           last.status() == pb::TIMED_OUT ? "timed out after" : "ran for",
-           Span(InSeconds(last.run_us())),
-           last.cost_us() == 0
-               ? ""
-               : Fill("; its declared cost was {}", Span(InSeconds(last.cost_us())))),
-      Fill("For the last {}, {} waited for one task", Span(alone_s), Plural(slots - 1, "slot"))};
+  return Event{alone_from_s, 0,
+               Fill("Only {} was left. It {} {}{}.", has_value ? Fill("the task “{}”", name) : name,
+                    last.status() == pb::TIMED_OUT ? "timed out after" : "ran for",
+                    Span(InSeconds(last.run_us())),
+                    last.cost_us() == 0
+                        ? ""
+                        : Fill("; its declared cost was {}", Span(InSeconds(last.cost_us())))),
+               Fill("For the last {}, {} waited for one task", Span(alone_s),
+                    Plural(slots - batch.timing.cpus, "slot"))};
 }
 
 // `events`: by rank.
@@ -84,7 +85,7 @@ Html TimelineTitle(const BatchView& batch, const std::vector<Event>& events) {
   const TimingReport& timing = batch.timing;
   if (timing.run_us == 0) return "The tasks took no measurable time";
   if (!timing.ended) {
-    return Fill("The tasks that have ended ran for {} in all", Span(InSeconds(timing.run_us)));
+    return Fill("The tasks that have ended ran for {} in all", Span(InSeconds(timing.task_run_us)));
   }
   if (timing.tasks == 1) return "The batch had only one task";
   const double capacity_s = InSeconds(timing.capacity_us);
@@ -127,7 +128,7 @@ Html WorkerStrip(const BatchView& batch, const WorkerView& worker, Html picture)
 // Returns nothing if the batch is too large for a bar for each attempt.
 Html AttemptStrips(const BatchView& batch, size_t other_bytes) {
   uint64_t rows = 0;
-  for (const WorkerView& worker : batch.workers) rows += worker.slots;
+  for (const WorkerView& worker : batch.workers) rows += worker.places;
   if (!batch.has_every_attempt || rows == 0 || rows > kRowsDrawnMax ||
       batch.workers.size() > kWorkersDrawnMax) {
     return {};
@@ -194,6 +195,7 @@ Html Legend(const BatchView& batch, bool of_attempts) {
   };
   if (of_attempts) {
     add(true, "background:linear-gradient(90deg,var(--run) 50%,var(--run2) 50%)", "tasks");
+    if (batch.timing.cpus > 1) items += Fill("<li>each row is {} slots</li>", batch.timing.cpus);
     add(failed > 0, "background:var(--bad)", "failed");
     add(repeated > 0, "background:var(--again)", "failed and retried");
     add(true, "background:var(--idle);height:3px", "idle");
@@ -234,9 +236,10 @@ Section TimelineSection(const BatchView& batch, size_t other_bytes) {
   Html body;
   if (of_attempts || of_film) {
     body = Fill(
-        "{}<div id=plot data-us={}>{}<div class=axis aria-hidden=true>{}</div>"
+        "{}<div id=plot data-us={}{}>{}<div class=axis aria-hidden=true>{}</div>"
         "<div class=over aria-hidden=true>{}</div></div><output id=read hidden></output>",
-        Legend(batch, of_attempts), batch.timing.elapsed_us, of_attempts ? bars : FilmStrips(batch),
+        Legend(batch, of_attempts), batch.timing.elapsed_us,
+        batch.timing.cpus > 1 ? " data-wide" : "", of_attempts ? bars : FilmStrips(batch),
         TimeAxis(batch.elapsed_s), marks);
   }
   body += SortedTime(batch);

@@ -5,6 +5,7 @@
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
 #include "lib/core/size_text.h"
+#include "lib/report/needs_use.h"
 
 namespace fanmill::page {
 namespace {
@@ -38,6 +39,20 @@ Html MemoryParagraph(const BatchView& batch, const PeakMemory& memory) {
                   : "");
 }
 
+Html NeedsParagraph(const TimingReport& timing) {
+  const NeedsUse use = NeedsUseOf(timing);
+  Html text;
+  if (!use.cpus.empty() || !use.memory.empty()) {
+    text = Fill(" The tasks used {}{}{}.", Escape(absl::StrReplaceAll(use.cpus, {{" %", "%"}}), 64),
+                use.cpus.empty() || use.memory.empty() ? "" : " and ", Escape(use.memory, 64));
+  }
+  if (!use.options.empty()) text += Fill(" Try <code>{}</code>.", Escape(use.options, 64));
+  if (timing.memory_retries > 0) {
+    text += Fill(" {} ran with more memory.", Plural(timing.memory_retries, "attempt"));
+  }
+  return text.empty() ? text : Fill("<p><b>Needs:</b>{}</p>", text);
+}
+
 }  // namespace
 
 Section UsageSection(const BatchView& batch) {
@@ -52,6 +67,10 @@ Section UsageSection(const BatchView& batch) {
         Fill("{} up to {} of memory each", section.title.empty() ? "The tasks used" : ", and",
              MemorySize(memory->largest_bytes));
     section.body += MemoryParagraph(batch, *memory);
+    section.height += 50;
+  }
+  if (const Html needs = NeedsParagraph(batch.timing); !needs.empty()) {
+    section.body += needs;
     section.height += 50;
   }
   return section;

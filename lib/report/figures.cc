@@ -6,7 +6,11 @@
 #include "absl/strings/str_format.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/needs.h"
+#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
+#include "lib/report/needs_use.h"
 
 namespace fanmill {
 namespace {
@@ -40,6 +44,43 @@ std::string MemoryLines(const PeakMemory& memory, uint64_t ended, bool narrow) {
     absl::StrAppend(&text, "\n  (known for ", memory.tasks, " of ", CountText(ended, "task"), ")");
   }
   return text + "\n";
+}
+
+std::string NeedsLines(const TimingReport& report, bool narrow) {
+  const NeedsUse use = NeedsUseOf(report);
+  std::string text = use.cpus;
+  if (!use.cpus.empty() && !use.memory.empty()) text += narrow ? "\n  and " : " and ";
+  if (!use.memory.empty()) text += use.memory;
+  if (!text.empty()) {
+    text = absl::StrCat(narrow && use.cpus.empty() ? "The tasks used\n  " : "The tasks used ", text,
+                        use.options.empty() ? "" : ";\n  try ", use.options, "\n");
+  }
+  if (report.memory_retries == 0) return text;
+  return text + CountText(report.memory_retries, "attempt") + " ran with more memory\n";
+}
+
+std::string OwnersHint(const TimingReport& report) {
+  constexpr size_t kHintBytesMax = 72;
+  const uint64_t all_us = report.lost_us[static_cast<size_t>(Cause::kOtherBatch)];
+  std::string text;
+  for (const NamedTime& owner : report.other_owners) {
+    const std::string part =
+        absl::StrFormat("%s%s %.0f %%", text.empty() ? "held by " : ", ",
+                        owner.name.empty() ? "an unknown owner" : Printable(owner.name, 32),
+                        Percent(owner.us, all_us));
+    if (text.size() + part.size() > kHintBytesMax) break;
+    text += part;
+  }
+  return text;
+}
+
+std::string ScarceHint(const std::string& scarce) {
+  if (scarce.empty()) return "";
+  if (scarce == kScarceCpus) return "CPUs were scarce; let --cpus divide the slots of each worker";
+  if (scarce == kScarceMemory) return "memory was scarce; lower --memory, or add workers with more";
+  if (scarce == kScarceTime) return "the workers had too little time left; start longer jobs";
+  if (scarce == kScarceTags) return "--on or --not-on excluded some workers";
+  return scarce + " was scarce; offer more of it";
 }
 
 }  // namespace
@@ -81,8 +122,35 @@ const char* CauseWords(Cause cause) {
       return "draining workers";
     case Cause::kPaused:
       return "paused";
+    case Cause::kLimited:
+      return "limited by --max-running";
+    case Cause::kUnfit:
+      return "tasks did not fit";
+    case Cause::kReserved:
+      return "reserved for a wider task";
+    case Cause::kBlocked:
+      return "waiting for --after-each";
   }
   return "";
+}
+
+std::string CauseHint(const TimingReport& report, Cause cause) {
+  if (cause == Cause::kOtherBatch) return OwnersHint(report);
+  if (cause == Cause::kUnfit) return ScarceHint(ScarcestOf(report));
+  if (cause == Cause::kLimited && report.max_running != 0) {
+    return absl::StrCat("raise --max-running above ", report.max_running);
+  }
+  if (cause == Cause::kReserved && report.cpus > 1) {
+    return "use fewer --cpus, or a divisor of the slots of each worker";
+  }
+  if (cause == Cause::kBlocked && report.after_each != 0) {
+    return absl::StrCat("the tasks waited for those of batch ", report.after_each);
+  }
+  return "";
+}
+
+std::string ScarcestOf(const TimingReport& report) {
+  return report.scarce.empty() ? "" : Printable(report.scarce.front().name, kResourceNameBytesMax);
 }
 
 std::string WorkerEventText(const v1::WorkerEvent& event) {
@@ -115,7 +183,7 @@ std::string UsageLines(const TimingReport& report, bool narrow) {
   std::string text = report.cpu.has_value() ? CpuLines(*report.cpu) : "";
   if (report.memory.has_value())
     text += MemoryLines(*report.memory, report.ok + report.failed, narrow);
-  return text;
+  return text + NeedsLines(report, narrow);
 }
 
 std::string AdviceLines(const TimingReport& report) {

@@ -18,6 +18,14 @@ std::string Short(uint64_t us);
 // "waiting for tasks"
 const char* CauseWords(Cause cause);
 
+// Returns the reason for the cause or its cure, such as "raise --max-running above 4". The text is
+// printable and has at most 72 bytes. It is empty if the name of the cause is all that is known.
+std::string CauseHint(const TimingReport& report, Cause cause);
+
+// Returns the resource that was scarce for most of Cause::kUnfit, as in IdleCause, or an empty
+// text.
+std::string ScarcestOf(const TimingReport& report);
+
 // "joined", "died (signal 9)". May contain user data. Empty for an unknown kind of event.
 std::string WorkerEventText(const v1::WorkerEvent& event);
 
@@ -25,8 +33,8 @@ std::string WorkerEventText(const v1::WorkerEvent& event);
 std::string ExpectedLine(const TimingReport& report);
 std::string ElapsedLine(const TimingReport& report);
 
-// Returns the lines for the CPU time and the peak memory, as far as they are known. With `narrow`,
-// the memory takes two lines.
+// Returns the lines for the CPU time and the peak memory, as far as they are known, and their
+// comparison with the needs. With `narrow`, they fit 40 columns.
 std::string UsageLines(const TimingReport& report, bool narrow);
 
 // Returns the lines of TimingReport::advice, after an empty line. They fit 40 columns, unless the

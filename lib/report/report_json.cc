@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/core/printable.h"
+#include "lib/report/needs_use.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill {
@@ -60,6 +61,26 @@ void AddUsage(const TimingReport& report, Json& json) {
   }
 }
 
+Json PartsJson(const char* key, const std::vector<NamedTime>& parts) {
+  Json json = Json::array();
+  for (const NamedTime& part : parts) {
+    json.push_back({{key, TextOrNull(part.name)}, {"lost_s", InSeconds(part.us)}});
+  }
+  return json;
+}
+
+void AddSharing(const TimingReport& report, Json& json) {
+  json["cancel_reason"] = TextOrNull(report.cancel_reason);
+  json["cpus"] = report.cpus;
+  json["task_run_s"] = InSeconds(report.task_run_us);
+  const uint64_t memory_bytes = report.needs.memory_bytes();
+  json["memory_bytes"] = memory_bytes == 0 ? Json(nullptr) : Json(memory_bytes);
+  json["memory_retries"] = report.memory_retries;
+  json["smaller_needs"] = TextOrNull(NeedsUseOf(report).options);
+  json["other_owners"] = PartsJson("owner", report.other_owners);
+  json["scarce"] = PartsJson("resource", report.scarce);
+}
+
 Json AdviceJson(const std::optional<OrderAdvice>& advice) {
   if (!advice.has_value()) return nullptr;
   return Json{{"elapsed_s", InSeconds(advice->elapsed_us)},
@@ -104,6 +125,7 @@ std::string ToJson(const TimingReport& report) {
   json["halted"] = TextOrNull(report.halted);
   AddUsage(report, json);
   json["longest_first"] = AdviceJson(report.advice);
+  AddSharing(report, json);
   return json.dump(2) + "\n";
 }
 

@@ -17,6 +17,7 @@ namespace {
 constexpr size_t kWorkerLinesMax = 64;
 constexpr size_t kMissingNamesMax = 8;
 constexpr int kBarWidth = 20;
+constexpr double kHintFromPercent = 1;
 
 std::string SlotsText(double slots) {
   if (slots == std::floor(slots)) return CountText(static_cast<uint64_t>(slots), "slot");
@@ -38,6 +39,9 @@ std::string Counts(const TimingReport& report) {
   if (report.retry_of != 0) absl::StrAppend(&text, "retry of batch ", report.retry_of, "\n");
   if (!report.halted.empty()) {
     absl::StrAppend(&text, "stopped by --halt: ", Printable(report.halted, 60), "\n");
+  }
+  if (!report.cancel_reason.empty()) {
+    absl::StrAppend(&text, "cancelled: ", Printable(report.cancel_reason, 69), "\n");
   }
   if (report.late > 0) {
     absl::StrAppend(&text, "ignored ", CountText(report.late, "late result"),
@@ -61,10 +65,15 @@ std::string WhereTheTimeWent(const TimingReport& report) {
                                   CountText(report.per_worker.size(), "worker"), ", ",
                                   SlotsText(report.slots.value_or(0)), ")\n");
   absl::StrAppend(&text, Share("running tasks", report.run_us, report.capacity_us));
+  if (report.cpus > 1) absl::StrAppend(&text, "    each task takes ", report.cpus, " slots\n");
   for (size_t i = 0; i < kCauses; ++i) {
     if (report.lost_us[i] == 0) continue;
-    absl::StrAppend(
-        &text, Share(CauseWords(static_cast<Cause>(i)), report.lost_us[i], report.capacity_us));
+    const auto cause = static_cast<Cause>(i);
+    absl::StrAppend(&text, Share(CauseWords(cause), report.lost_us[i], report.capacity_us));
+    const std::string hint = CauseHint(report, cause);
+    if (!hint.empty() && Percent(report.lost_us[i], report.capacity_us) >= kHintFromPercent) {
+      absl::StrAppend(&text, "    ", hint, "\n");
+    }
   }
   absl::StrAppend(&text, Share("total", report.capacity_us, report.capacity_us));
   return text;
@@ -77,7 +86,7 @@ std::string Work(const TimingReport& report) {
   if (report.expected_us.has_value()) {
     absl::StrAppend(&text, "expected ", Short(*report.expected_us), ", ");
   }
-  absl::StrAppend(&text, report.ended ? "took " : "so far ", Short(report.run_us));
+  absl::StrAppend(&text, report.ended ? "took " : "so far ", Short(report.task_run_us));
   if (report.cost_ratio.has_value()) absl::StrAppend(&text, Times(*report.cost_ratio));
   return text + "\n";
 }

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/core/count_text.h"
+#include "lib/core/needs.h"
 #include "lib/core/printable.h"
 #include "lib/report/figures.h"
 #include "lib/report/timing_report.h"
@@ -11,7 +12,13 @@
 namespace fanmill {
 namespace {
 
-const char* InOwnWords(Cause cause) {
+std::string UnfitWords(const TimingReport& report) {
+  const std::string scarce = ScarcestOf(report);
+  if (scarce.empty()) return "tasks did not fit";
+  return scarce == kScarceCpus ? "too few CPUs for a task" : "waiting for " + scarce;
+}
+
+std::string InOwnWords(const TimingReport& report, Cause cause) {
   switch (cause) {
     case Cause::kStarting:
       return "starting up";
@@ -35,6 +42,14 @@ const char* InOwnWords(Cause cause) {
       return "stopping";
     case Cause::kPaused:
       return "paused";
+    case Cause::kLimited:
+      return "at the limit of tasks";
+    case Cause::kUnfit:
+      return UnfitWords(report);
+    case Cause::kReserved:
+      return "waiting for free CPUs";
+    case Cause::kBlocked:
+      return "waiting for other tasks";
   }
   return "";
 }
@@ -49,18 +64,20 @@ std::string SlotRows(const TimingReport& report) {
   absl::StrAppend(&text, RowOf(report.run_us, report.capacity_us, "running tasks"));
   for (size_t i = 0; i < kCauses; ++i) {
     if (Percent(report.lost_us[i], report.capacity_us) < 0.05) continue;  // 0.0%
-    absl::StrAppend(
-        &text, RowOf(report.lost_us[i], report.capacity_us, InOwnWords(static_cast<Cause>(i))));
+    absl::StrAppend(&text, RowOf(report.lost_us[i], report.capacity_us,
+                                 InOwnWords(report, static_cast<Cause>(i))));
   }
   return text;
 }
 
 std::string SlotTimes(const TimingReport& report) {
   if (report.run_us == 0 || !report.lower_bound_us.has_value()) return "";
-  std::string text = absl::StrFormat("\nIdeal time on these slots: %s\nTime on a single slot: %s\n",
-                                     Short(*report.lower_bound_us), Short(report.run_us));
+  const char* const serial = report.cpus == 1 ? "on a single slot" : "one by one";
+  std::string text =
+      absl::StrFormat("\nIdeal time on these slots: %s\nTime %s: %s\n",
+                      Short(*report.lower_bound_us), serial, Short(report.task_run_us));
   if (report.expected_us.has_value()) {
-    absl::StrAppend(&text, "Expected on a single slot: ", Short(*report.expected_us), "\n");
+    absl::StrAppend(&text, "Expected ", serial, ": ", Short(*report.expected_us), "\n");
   }
   return text;
 }

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <map>
 #include <numeric>
+#include <utility>
 
 #include "lib/core/names.h"
+#include "lib/core/needs.h"
 #include "lib/core/sketch.h"
 
 namespace fanmill {
@@ -28,6 +31,8 @@ struct Sources {
   uint64_t attempts_us = 0;    // slots that ran attempts of the batch
   uint64_t retrying_us = 0;    // part of it: further attempts
   LostTime accounted_us{};
+  std::map<std::string, uint64_t> other_owners;
+  std::map<std::string, uint64_t> scarce;
   uint64_t tasks = 0;
   uint64_t run_us = 0;     // attempts that became ends, by their own clocks
   uint64_t failed_us = 0;  // attempts that failed and were repeated, likewise
@@ -42,10 +47,22 @@ void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources
   sources.retrying_us += account.retrying_us();
   Lost(sources.accounted_us, Cause::kStopped) += account.stopped_us();
   Lost(sources.accounted_us, Cause::kStarting) += account.starting_us();
-  const uint64_t paused_us = std::min(account.paused_us(), account.waiting_us());  // R155
-  // R156: A worker takes a halt for a pause, but no further task is to come.
-  Lost(sources.accounted_us, is_halted ? Cause::kTail : Cause::kPaused) += paused_us;
-  Lost(sources.accounted_us, Cause::kWaiting) += account.waiting_us() - paused_us;
+  // R156: An older worker takes a halt for a pause, but no further task is to come.
+  const Cause pause = is_halted && !account.halt_is_tail() ? Cause::kTail : Cause::kPaused;
+  uint64_t waiting_us = account.waiting_us();
+  for (const auto& [cause, us] : {std::pair{pause, account.paused_us()},  // R155, R171
+                                  {Cause::kLimited, account.limited_us()},
+                                  {Cause::kUnfit, account.unfit_us()},
+                                  {Cause::kReserved, account.reserved_us()},
+                                  {Cause::kBlocked, account.blocked_us()}}) {
+    const uint64_t part = std::min(us, waiting_us);
+    Lost(sources.accounted_us, cause) += part;
+    waiting_us -= part;
+  }
+  Lost(sources.accounted_us, Cause::kWaiting) += waiting_us;
+  sources.scarce[account.scarce()] += account.unfit_us();
+  for (const pb::OwnerTime& other : account.others())
+    sources.other_owners[other.owner()] += other.us();
   Lost(sources.accounted_us, Cause::kBackingOff) += account.backing_off_us();
   Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us();
   Lost(sources.accounted_us, Cause::kOtherBatch) += account.other_us();
@@ -59,11 +76,12 @@ std::map<uint32_t, Sources> Gather(const pb::BatchReport& report) {
   for (const pb::WorkerReport& worker : report.workers()) {
     AddAccount(worker, report.has_halted(), by_number[worker.number()]);
   }
+  const uint32_t cpus = CpusOf(report.needs());
   for (const pb::WorkerTasks& tasks : report.summary().workers()) {
     Sources& sources = by_number[tasks.number()];
     sources.tasks += tasks.tasks();
-    sources.run_us += tasks.run_us();
-    sources.failed_us += tasks.failed_us();
+    sources.run_us += tasks.run_us() * cpus;
+    sources.failed_us += tasks.failed_us() * cpus;
   }
   return by_number;
 }
@@ -88,9 +106,10 @@ uint64_t OfferedMost(const Sources& sources, const pb::BatchSummary& summary) {
 // Takes what is more than the slots had off what was lost, first where a batch's ends lie.
 void CutTo(uint64_t offered_us, WorkerTiming& timing) {
   uint64_t capacity_us = timing.run_us + Sum(timing.lost_us);
-  for (const Cause cause : {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring,
-                            Cause::kStarting, Cause::kDraining, Cause::kPaused, Cause::kOtherBatch,
-                            Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
+  for (const Cause cause :
+       {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring, Cause::kStarting,
+        Cause::kDraining, Cause::kPaused, Cause::kBlocked, Cause::kReserved, Cause::kLimited,
+        Cause::kUnfit, Cause::kOtherBatch, Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
     if (capacity_us <= offered_us) return;
     const uint64_t cut = std::min(Lost(timing.lost_us, cause), capacity_us - offered_us);
     Lost(timing.lost_us, cause) -= cut;
@@ -111,6 +130,29 @@ WorkerTiming Time(uint32_t number, const Sources& sources, const pb::BatchSummar
   // Usually slots * window. More where tasks ran whose slot has no account.
   timing.capacity_us = timing.run_us + Sum(timing.lost_us);
   return timing;
+}
+
+// Adds the parts of one worker's cause to `sums`, but no more than `lost_us` in all.
+void AddParts(const std::map<std::string, uint64_t>& parts, uint64_t lost_us,
+              std::map<std::string, uint64_t>& sums) {
+  for (const auto& [name, us] : parts) {
+    const uint64_t part = std::min(us, lost_us);
+    if (part > 0) sums[name] += part;
+    lost_us -= part;
+  }
+}
+
+std::vector<NamedTime> LargestFirst(const std::map<std::string, uint64_t>& sums) {
+  std::vector<NamedTime> parts;
+  parts.reserve(sums.size());
+  for (const auto& [name, us] : sums) parts.push_back({name, us});
+  std::ranges::stable_sort(parts, std::greater(), &NamedTime::us);
+  return parts;
+}
+
+// Returns the share of a worker's slots that whole tasks can fill.
+double UsableShare(uint32_t slots, uint32_t cpus) {
+  return Ratio(slots - slots % cpus, slots).value_or(1);
 }
 
 void AddPercentiles(const pb::BatchSummary& summary, TimingReport& timing) {
@@ -142,21 +184,47 @@ std::optional<PeakMemory> PeakMemoryOf(const pb::BatchReport& report) {
 }
 
 // `offered_us`: the capacity, but of no slot more than it had, whatever its tasks' clocks say.
-void AddRatios(uint64_t offered_us, TimingReport& timing) {
+// `usable_us`: the part of it that whole tasks can fill.
+void AddRatios(uint64_t offered_us, double usable_us, TimingReport& timing) {
   const auto elapsed = static_cast<double>(timing.elapsed_us);
   const auto run = static_cast<double>(timing.run_us);
+  const auto task_run = static_cast<double>(timing.task_run_us);
   const auto capacity = static_cast<double>(timing.capacity_us);
-  timing.speedup = Ratio(run, elapsed);
+  timing.speedup = Ratio(task_run, elapsed);
   if (!timing.ended) return;
   if (timing.expected_us.has_value() && timing.cancelled == 0) {
-    timing.cost_ratio = Ratio(run, static_cast<double>(*timing.expected_us));
+    timing.cost_ratio = Ratio(task_run, static_cast<double>(*timing.expected_us));
   }
   const double slots = Ratio(static_cast<double>(offered_us), elapsed).value_or(0);
   timing.slots = std::round(slots * 10) / 10;
-  const auto spread = static_cast<uint64_t>(std::llround(Ratio(run, slots).value_or(0)));
+  const double usable_slots = Ratio(usable_us, elapsed).value_or(0);
+  const auto spread = static_cast<uint64_t>(std::llround(Ratio(run, usable_slots).value_or(0)));
   timing.lower_bound_us = std::max(spread, timing.longest_us);
   timing.bound_ratio = Ratio(static_cast<double>(*timing.lower_bound_us), elapsed);
   timing.efficiency = Ratio(run, capacity);
+}
+
+void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
+  uint64_t offered_us = 0;
+  double usable_us = 0;
+  std::map<std::string, uint64_t> other_owners;
+  std::map<std::string, uint64_t> scarce;
+  for (const auto& [number, sources] : Gather(report)) {
+    WorkerTiming worker = Time(number, sources, report.summary());
+    const uint64_t its_us = std::min(worker.capacity_us, OfferedMost(sources, report.summary()));
+    offered_us += its_us;
+    usable_us += static_cast<double>(its_us) * UsableShare(worker.slots, timing.cpus);
+    timing.run_us += worker.run_us;
+    timing.capacity_us += worker.capacity_us;
+    for (size_t i = 0; i < kCauses; ++i) timing.lost_us[i] += worker.lost_us[i];
+    AddParts(sources.other_owners, Lost(worker.lost_us, Cause::kOtherBatch), other_owners);
+    AddParts(sources.scarce, Lost(worker.lost_us, Cause::kUnfit), scarce);
+    timing.per_worker.push_back(std::move(worker));
+  }
+  timing.task_run_us = timing.run_us / timing.cpus;
+  timing.other_owners = LargestFirst(other_owners);
+  timing.scarce = LargestFirst(scarce);
+  AddRatios(offered_us, usable_us, timing);
 }
 
 }  // namespace
@@ -185,6 +253,14 @@ std::string_view CauseName(Cause cause) {
       return "draining";
     case Cause::kPaused:
       return "paused";
+    case Cause::kLimited:
+      return "limited";
+    case Cause::kUnfit:
+      return "unfit";
+    case Cause::kReserved:
+      return "reserved";
+    case Cause::kBlocked:
+      return "blocked";
   }
   return "";
 }
@@ -197,6 +273,12 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   timing.owner = report.owner();
   timing.retry_of = report.retry_of();
   timing.halted = report.halted().why();
+  timing.cancel_reason = report.cancel_reason();
+  timing.needs = report.needs();
+  timing.cpus = CpusOf(report.needs());
+  timing.max_running = report.max_running();
+  timing.after_each = report.order().after_each();
+  timing.memory_retries = report.memory_retries();
   timing.durability = DurabilityName(report.durability());
   timing.ended = summary.closed();
   timing.complete = report.complete();
@@ -209,17 +291,8 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   timing.elapsed_us = summary.elapsed_us();
   if (report.expected_us() != 0) timing.expected_us = report.expected_us();
   timing.longest_us = summary.longest_us();
-  uint64_t offered_us = 0;
-  for (const auto& [number, sources] : Gather(report)) {
-    const WorkerTiming worker = Time(number, sources, summary);
-    offered_us += std::min(worker.capacity_us, OfferedMost(sources, summary));
-    timing.run_us += worker.run_us;
-    timing.capacity_us += worker.capacity_us;
-    for (size_t i = 0; i < kCauses; ++i) timing.lost_us[i] += worker.lost_us[i];
-    timing.per_worker.push_back(worker);
-  }
+  AddWorkers(report, timing);
   AddPercentiles(summary, timing);
-  AddRatios(offered_us, timing);
   timing.cpu = CpuTimeOf(summary);
   timing.memory = PeakMemoryOf(report);
   return timing;

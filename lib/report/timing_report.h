@@ -3,8 +3,10 @@
 //
 //   capacity = run + the sum of lost, exactly; nothing is a residual
 //   bound_ratio = the fastest that anybody could have been / elapsed
-//   speedup = run / elapsed
-//   cost_ratio = run / expected
+//   speedup = task_run / elapsed
+//   cost_ratio = task_run / expected
+//
+// A task with four CPUs runs in four slots, so run is four times task_run.
 //
 // No slot offers more than the time that the batch took. Where an account says more, its ends were
 // learned at other moments than the sink's clock ran: so much less was lost.
@@ -41,8 +43,12 @@ enum class Cause {
   kTail,        // nothing left to hand out: the batch was ending
   kDraining,    // the worker was told to take no more
   kPaused,      // nothing held, because the batch was paused
+  kLimited,     // the batch had reached --max-running. R171
+  kUnfit,       // the waiting tasks did not fit the worker
+  kReserved,    // the worker was being emptied for a wider task
+  kBlocked,     // all waiting tasks waited for --after-each
 };
-inline constexpr size_t kCauses = 11;
+inline constexpr size_t kCauses = 15;
 using LostTime = std::array<uint64_t, kCauses>;  // microseconds, by cause
 
 // As in JSON: "starting", "waiting", ...
@@ -75,6 +81,12 @@ struct PeakMemory {
   std::optional<uint64_t> largest_number;
 };
 
+// A part of a cause of lost time: an owner's part of kOtherBatch, or a resource's part of kUnfit.
+struct NamedTime {
+  std::string name;  // user data; empty: unknown
+  uint64_t us = 0;
+};
+
 // The batch would have ended sooner if its longest tasks had started first.
 struct OrderAdvice {
   uint64_t elapsed_us = 0;   // an estimate for that order
@@ -88,6 +100,7 @@ struct TimingReport {
   std::string owner;                 // empty: unknown
   uint32_t retry_of = 0;             // 0: it repeats no batch
   std::string halted;                // the reason, if --halt stopped the batch
+  std::string cancel_reason;         // why the controller cancelled the batch; empty: it did not
   std::string durability;            // "full", "os", "memory", "unknown"
   bool ended = false;                // false: it still runs, and the numbers are those so far
   bool complete = false;             // ended, and every account is there
@@ -99,19 +112,30 @@ struct TimingReport {
   uint64_t cancelled = 0;
   uint64_t late = 0;
 
+  pb::Needs needs;
+  uint32_t cpus = 1;            // the slots of each task
+  uint32_t max_running = 0;     // 0: no limit
+  uint32_t after_each = 0;      // the earlier batch; 0: none
+  uint64_t memory_retries = 0;  // attempts with more memory. R167
+
   uint64_t elapsed_us = 0;
   std::optional<uint64_t> expected_us;  // nothing: no cost was declared
-  uint64_t run_us = 0;
+  uint64_t task_run_us = 0;             // the run times of the tasks, in sum
+  uint64_t run_us = 0;                  // the slot time of these tasks
   uint64_t capacity_us = 0;
   uint64_t longest_us = 0;
   LostTime lost_us{};
+  // The largest parts come first. Older workers name none, so the parts may add up to less.
+  std::vector<NamedTime> other_owners;
+  std::vector<NamedTime> scarce;
   // Nothing before the end, when the accounts come, and where they would be divided by 0.
   std::optional<double> slots;  // capacity / elapsed: the average, as workers come and go; a tenth
-  std::optional<uint64_t> lower_bound_us;  // max(run / slots, the longest task)
+  std::optional<uint64_t> lower_bound_us;  // max(run / usable slots, the longest task)
   std::optional<double> bound_ratio;
   std::optional<double> efficiency;  // run / capacity
   std::optional<double> speedup;
-  // run / expected; nothing before the end, without declared costs, or if tasks were cancelled.
+  // task_run / expected; nothing before the end, without declared costs, or if tasks were
+  // cancelled.
   std::optional<double> cost_ratio;
 
   struct Percentile {
