@@ -1,0 +1,50 @@
+#include "worker/process/slurm_step.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+
+namespace fanmill {
+
+std::optional<Duration> SlurmTimeLeft(const Variables& environment, int64_t unix_s) {
+  constexpr int64_t kSecondsMax = int64_t{10} * 366 * 24 * 3600;
+  int64_t end = 0;
+  const std::string text = FindVariable(environment, "SLURM_JOB_END_TIME").value_or("");
+  if (!absl::SimpleAtoi(text, &end) || end <= 0) return std::nullopt;
+  return Seconds(std::clamp<int64_t>(end - unix_s, 0, kSecondsMax));
+}
+
+// The list "2(x3),1" means that three hosts have two processes each, and the fourth has one.
+uint32_t SlurmTasksOnHost(const Variables& environment) {
+  uint32_t host = 0;
+  if (!absl::SimpleAtoi(FindVariable(environment, "SLURM_NODEID").value_or(""), &host)) return 1;
+  const std::string list = FindVariable(environment, "SLURM_STEP_TASKS_PER_NODE").value_or("");
+  for (const std::string& part : std::vector<std::string>(absl::StrSplit(list, ','))) {
+    const std::pair<std::string, std::string> texts =
+        absl::StrSplit(part, absl::ByAnyChar("(x)"), absl::SkipEmpty());
+    uint32_t tasks = 0;
+    uint32_t hosts = 1;
+    if (!absl::SimpleAtoi(texts.first, &tasks)) break;
+    if (!texts.second.empty() && !absl::SimpleAtoi(texts.second, &hosts)) break;
+    if (host < hosts) return std::max(tasks, 1u);
+    host -= hosts;
+  }
+  return 1;
+}
+
+// By default, each process sees all GPUs of the step. With --gpus-per-task, each has its own,
+// unless --gpu-bind chooses another binding than per_task (srun(1)).
+bool SharesSlurmGpus(const Variables& environment) {
+  if (FindVariable(environment, "SLURM_LOCALID").value_or("0") == "0") return false;
+  if (const auto binding = FindVariable(environment, "SLURM_GPU_BIND")) {
+    return !absl::StrContains(*binding, "per_task:");
+  }
+  return !FindVariable(environment, "SLURM_GPUS_PER_TASK").has_value();
+}
+
+}  // namespace fanmill

@@ -1,0 +1,26 @@
+// Reads from Slurm's variables when the job ends, and how the processes that one srun has started
+// on this host share its resources. A variable that is not valid counts as not set.
+#ifndef FANMILL_WORKER_PROCESS_SLURM_STEP_H_
+#define FANMILL_WORKER_PROCESS_SLURM_STEP_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "lib/core/instant.h"
+#include "worker/process/variables.h"
+
+namespace fanmill {
+
+// Returns the time from `unix_s` until the end of the job, or 0 if the end has passed. Older
+// versions of Slurm do not provide the end.
+std::optional<Duration> SlurmTimeLeft(const Variables& environment, int64_t unix_s);
+
+// Returns the number of processes that srun has started on this host, or 1 without srun.
+uint32_t SlurmTasksOnHost(const Variables& environment);
+
+// Returns true if an earlier process of srun on this host may see the same GPUs.
+bool SharesSlurmGpus(const Variables& environment);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_PROCESS_SLURM_STEP_H_
