@@ -94,6 +94,10 @@ std::vector<std::string> ArgumentsOf(pid_t pid) {
   return arguments;
 }
 
+std::vector<pid_t> ChildrenOf(pid_t pid) {
+  return KernelListsChildren() ? ListedChildren(pid) : ScanChildren()[pid];
+}
+
 void WalkKin(pid_t root, const std::function<void(const Kin&)>& visit) {
   const bool lists = KernelListsChildren();
   const auto scanned = lists ? std::map<pid_t, std::vector<pid_t>>() : ScanChildren();

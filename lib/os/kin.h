@@ -25,6 +25,9 @@ std::optional<std::string> EnvironmentOf(pid_t pid);
 // Its command. Empty if it has ended, or is about to.
 std::vector<std::string> ArgumentsOf(pid_t pid);
 
+// Returns the children of all threads of the process.
+std::vector<pid_t> ChildrenOf(pid_t pid);
+
 // Visits all below root, parents before children, and each one's children being listed before it
 // is visited itself, so that a visit which kills loses sight of nobody.
 void WalkKin(pid_t root, const std::function<void(const Kin&)>& visit);

@@ -1,14 +1,14 @@
 # Real processes: what the operating system does when tasks and workers die.
 find_package(GTest REQUIRED)
 
-add_executable(process_test capture_test.cc descendants_test.cc guardian_test.cc pause_test.cc
-  slot_table_test.cc spawn_test.cc usable_cpus_test.cc)
+add_executable(process_test capture_test.cc descendants_test.cc detection_test.cc guardian_test.cc
+  pause_test.cc slot_table_test.cc spawn_test.cc usable_cpus_test.cc)
 target_link_libraries(process_test PRIVATE worker_process GTest::gtest_main)
 add_test(NAME process_test COMMAND process_test)
 
 add_executable(executor_test clear_slot_test.cc direct_output_test.cc exec_pause_test.cc
-  exec_rest_test.cc exec_test.cc exec_stop_test.cc live_output_test.cc output_test.cc sleep_test.cc
-  tally_test.cc usage_test.cc usual_times_test.cc)
+  exec_rest_test.cc exec_test.cc exec_stop_test.cc grant_test.cc live_output_test.cc
+  memory_limit_test.cc output_test.cc sleep_test.cc tally_test.cc usage_test.cc usual_times_test.cc)
 target_link_libraries(executor_test PRIVATE worker_exec GTest::gtest_main)
 add_test(NAME executor_test COMMAND executor_test)
 

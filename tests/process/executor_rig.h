@@ -64,7 +64,7 @@ class Rig {
   // Returns the index of the first.
   uint32_t Run(uint32_t slot, uint32_t batch, const pb::Spec& spec,
                std::optional<std::vector<std::string>> payloads = std::nullopt) {
-    RunTasks work{slot, batch, std::make_shared<const pb::Spec>(spec), {}, nullptr};
+    RunTasks work{slot, batch, std::make_shared<const pb::Spec>(spec), {}, nullptr, grant};
     auto owned = std::make_shared<const std::vector<std::string>>(
         payloads.value_or(std::vector<std::string>(1)));
     const uint32_t first = next_index;
@@ -133,6 +133,7 @@ class Rig {
 
   SlotTable table;
   std::optional<Executor> executor;
+  std::shared_ptr<const Grant> grant;  // for the next calls of Run
   uint32_t next_index = 0;
   int busy = 0;                           // slots that have not said idle
   std::vector<TasksRan> told;             // as they came

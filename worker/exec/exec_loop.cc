@@ -11,8 +11,8 @@
 #include "lib/core/check.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/core/outcome_code.h"
 #include "lib/os/clock.h"
+#include "worker/exec/grant.h"
 #include "worker/process/descendants.h"
 #include "worker/process/prompt_thread.h"
 
@@ -22,9 +22,6 @@ namespace {
 // A host short of processes or descriptors is asked again, for five seconds in all.
 constexpr Duration kTryAgainAfter = Millis(100);
 constexpr int kTriesMax = 50;
-// The end of a task that was not its slot's last may wait so long for others: a word for each would
-// cost as much as a short task does.
-constexpr Duration kTellEvery = Millis(20);
 constexpr size_t kMakersMax = 64;  // batches whose commands are prepared
 constexpr int kEventsMax = 128;    // per look
 
@@ -39,28 +36,24 @@ FileDescriptor CopyForTasks(int fd) {
   return copy;
 }
 
-bool IsPlain(const TaskOutcome& outcome) {
-  return outcome.status == pb::OK && outcome.out.empty() && outcome.err.empty() &&
-         outcome.out_spill.handle == 0 && outcome.out_spill.dropped == 0 &&
-         outcome.err_spill.handle == 0 && outcome.err_spill.dropped == 0;
-}
-
 }  // namespace
 
 ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
     : tools_(tools),
       orders_(orders),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
+      holders_(tools.memory_bytes),
       slots_(tools.table.slots()),
       shared_term_(tools),
       tool_slots_(
-          tools, shared_term_,
+          tools, shared_term_, holders_,
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()),
       usage_(tools.table.slots()) {
   FANMILL_CHECK(epoll_fd_ >= 0);
   Watch(0, orders_.event_fd(), kOrders);
+  Watch(0, holders_.event_fd(), kTooMuchMemory);
   if (tools_.lines != nullptr) Watch(0, tools_.lines->event_fd(), kRoomForLines);
   if (tools_.output.mode == TaskOutput::Mode::kInherited) {
     inherited_out_ = CopyForTasks(tools_.output.out_fd);
@@ -81,6 +74,7 @@ void ExecLoop::Run() {
     while (const auto slot = timers_.TakeDue(now)) OnTimer(*slot);
     while (const auto slot = watch_output_.TakeDue(now)) WatchOutput(*slot);
     tool_slots_.AdvanceDue(now);
+    StopGrantHolders();
     GoOnWithStops();
     if (tell_at_ <= now) TellEnds();
     if (usage_.NextDeadline() <= now) usage_.SampleDue(now);
@@ -107,6 +101,8 @@ void ExecLoop::OnEvent(const epoll_event& event) {
       return OnRoomForLines();
     case kTool:
       return tool_slots_.Advance(slot_number);
+    case kTooMuchMemory:
+      return holders_.OnEvent();
     default:
       return OnProcess(slot_number);
   }
@@ -174,6 +170,10 @@ void ExecLoop::Advance(uint32_t slot_number) {
       slot.phase = Phase::kWaiting;
       return;
     }
+    if (slot.work.grant != nullptr && !holders_.MakeRoom(*slot.work.grant)) {
+      slot.phase = Phase::kWaiting;
+      return timers_.Set(slot_number, After(slot.began, GrantHolders::kAskAgainAfter));
+    }
     SpawnFailure failure;
     const Start start = StartTask(slot_number, &failure);
     if (start == Start::kRuns) {
@@ -223,7 +223,8 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   tools_.table.slot(slot_number).Set(entry);
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
-  slot.was_stopped = false;
+  slot.was_stopped = slot.used_too_much = false;
+  slot.holder = holders_.Add(slot_number, slot.child, slot.work.grant, GrantHolder::kCommand);
   usage_.Begin(slot_number, slot.child.pid, slot.began);
   Watch(slot_number, slot.child.pidfd, kProcess);
   if (slot.capture) WatchOutputInTime(slot_number);
@@ -232,7 +233,9 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
 }
 
 Spawned ExecLoop::SpawnTask(Slot& slot) {
-  const Command& command = slot.maker->command();
+  std::optional<Command> granted;
+  if (slot.work.grant) granted = WithGrant(slot.maker->command(), slot.work, tools_.environment);
+  const Command& command = granted.has_value() ? *granted : slot.maker->command();
   if (!slot.capture) {
     return Spawn(command, inherited_out_.get(), inherited_err_.get(), changed_signals_);
   }
@@ -302,95 +305,6 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
     case Phase::kSweeping:
       FANMILL_CHECK(false, "a slot where nothing runs has a deadline");
   }
-}
-
-void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
-  Slot& slot = slots_[slot_number];
-  const Instant ended = Now();
-  timers_.Set(slot_number, kNever);
-  watch_output_.Set(slot_number, kNever);
-  TaskOutcome outcome = OutcomeOf(slot, ending, ended);
-  tools_.table.slot(slot_number).Set({});
-  if (slot.phase == Phase::kStopping) return Hold(slot_number, std::move(outcome));
-  if (slot.phase == Phase::kTimedOut) attempt_sweeps_.Add(SweepOfAttempt(slot));
-  LearnFrom(slot, outcome);
-  const TaskToRun& task = slot.work.tasks[slot.next];
-  if (!tools_.host.empty() && slot.maker->LacksProgram(task, slot_number, outcome)) {  // R114
-    outcome.code = WithHostError(outcome.code, ENOENT);
-  }
-  slot.rest = {};
-  NoteEnd(slot_number, std::move(outcome), ended);
-  Advance(slot_number);
-}
-
-TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended) {
-  const TaskToRun& task = slot.work.tasks[slot.next];
-  TaskOutcome outcome = EndedAs(task, pb::OK, ending.code, ended - slot.began);
-  outcome.cpu = slot.usage.cpu;
-  outcome.peak_kib = slot.usage.peak_kib;
-  if (slot.phase == Phase::kStopping || slot.was_stopped) {
-    outcome.status = pb::CANCELLED;
-  } else if (slot.phase == Phase::kTimedOut) {
-    outcome.status = pb::TIMED_OUT;
-  } else if (ending.signaled) {
-    outcome.status = pb::SIGNALLED;
-  } else {
-    outcome.status = ending.code == 0 ? pb::OK : pb::FAILED;
-  }
-  if (slot.capture) {
-    TakeOutput(slot, outcome);
-  } else {
-    outcome.err = slot.rest.text;
-  }
-  return outcome;
-}
-
-void ExecLoop::NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended) {
-  Slot& slot = slots_[slot_number];
-  if (tools_.is_last && outcome.status != pb::CANCELLED) {
-    closed_ = tools_.is_last(outcome.status == pb::OK) || closed_;
-  }
-  if (IsPlain(outcome)) {
-    slot.tally->AddOk(slot.work.tasks[slot.next], outcome, ended);
-  } else {
-    slot.tally->Add(std::move(outcome), ended);
-  }
-  slot.phase = Phase::kIdle;
-  if (++slot.next < slot.work.tasks.size()) {
-    tell_at_ = std::min(tell_at_, After(ended, kTellEvery));
-    return;
-  }
-  TellIdle(slot_number);
-}
-
-void ExecLoop::GiveBackRest(uint32_t slot_number) {
-  Slot& slot = slots_[slot_number];
-  slot.tally->AddCancelled(slot.work, slot.next, Now());
-  TellIdle(slot_number);
-}
-
-// The slot must look idle before anybody hears that it is.
-void ExecLoop::TellIdle(uint32_t slot_number) {
-  TasksRan told = slots_[slot_number].tally->Take(true);
-  BecomeIdle(slot_number);
-  tools_.answers.Put(std::move(told));
-}
-
-void ExecLoop::TellEnds() {
-  tell_at_ = kNever;
-  for (Slot& slot : slots_) {
-    if (slot.tally.has_value() && !slot.tally->empty()) slot.tally->Tell(false);
-  }
-}
-
-void ExecLoop::BecomeIdle(uint32_t slot_number) {
-  Slot& slot = slots_[slot_number];
-  slot.phase = Phase::kIdle;
-  slot.work = {};
-  slot.next = 0;
-  slot.tally.reset();
-  slot.maker.reset();
-  slot.rest = {};
 }
 
 }  // namespace fanmill

@@ -12,7 +12,9 @@
 // (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped. So is a task
 // that has ended, until it is clear whether it received a SIGTERM together with its worker.
 //
-// StopAttempt acts like a timeout, but the task ends as CANCELLED.
+// StopAttempt acts like a timeout, but the task ends as CANCELLED. So does too much memory, without
+// a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
+// the attempt's processes are gone. Such a slot is kWaiting while an idle tool has its resources.
 //
 // ClearSlot stops one task as StopTasks does. The slot is then kSweeping until the processes of
 // that attempt are killed, and is answered like one that was kStopped.
@@ -44,6 +46,7 @@
 #include "lib/os/file.h"
 #include "worker/exec/attempt_sweeps.h"
 #include "worker/exec/exec_command.h"
+#include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
@@ -79,6 +82,7 @@ class ExecLoop {
   static constexpr uint32_t kOutput = 2;
   static constexpr uint32_t kRoomForLines = 3;
   static constexpr uint32_t kTool = 4;
+  static constexpr uint32_t kTooMuchMemory = 5;
   static constexpr int kWhatBits = 3;
   // Adopted processes are reaped this often while there are any, and otherwise ever more rarely.
   static constexpr Duration kReapAdoptedEvery = Seconds(1);
@@ -108,7 +112,9 @@ class ExecLoop {
     bool watched = false;              // its output is read when there is some
     bool wrote_much = false;           // the task before did
     bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
+    bool used_too_much = false;        // It was killed because of its memory.
     Child child;
+    std::unique_ptr<GrantHolder> holder;  // while the child runs, if it has memory or items
     Rest rest;
     AttemptUsage usage;  // of the attempt, once its first process has ended
     HeldProcesses kin;   // what stemmed from the child when it was told to stop
@@ -159,6 +165,7 @@ class ExecLoop {
   static SharedTerm::Attempt AttemptIn(const Slot& slot);
   TaskOutcome OutcomeOf(Slot& slot, const Ending& ending, Instant ended);
   void TakeOutput(Slot& slot, TaskOutcome& outcome);
+  void NoteIfLast(const TaskOutcome& outcome);
   void NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended);
   void GiveBackRest(uint32_t slot_number);
   void TellEnds();
@@ -167,6 +174,7 @@ class ExecLoop {
 
   void OnStop(const StopTasks& stop);
   void OnStopAttempt(const StopAttempt& stop);
+  void StopGrantHolders();
   void StopSlot(uint32_t slot_number, bool now);
   void StopChild(uint32_t slot_number, bool now);
   void Hold(uint32_t slot_number, TaskOutcome outcome);
@@ -190,6 +198,7 @@ class ExecLoop {
   std::deque<Order> taken_;  // orders that are still to be followed
   const int epoll_fd_;
   const uint64_t changed_signals_ = ChangedSignals();
+  GrantHolders holders_;  // It outlives the slots.
   std::vector<Slot> slots_;
   SharedTerm shared_term_;
   ToolSlots tool_slots_;

@@ -129,7 +129,11 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
                                  tools_.host.empty() ? 0 : ENOSPC);
     output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
   }
-  output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
+  if (slot.used_too_much && !slot.rest.text.empty()) {  // R166
+    output.err.AddLastLine(loss + slot.rest.text, tools_.output_bytes_max, tools_.spill_dir);
+  } else {
+    output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
+  }
   if (outcome.status != pb::OK && output.err.spilled()) {  // R141
     const uint64_t tail = std::min<uint64_t>(output.err.size(), kErrorTailBytes);
     outcome.err_tail = output.err.Read(output.err.size() - tail, tail).value_or("");

@@ -10,6 +10,7 @@
 #include "lib/core/notes.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
+#include "worker/exec/grant.h"
 #include "worker/exec/leftover_text.h"
 
 namespace fanmill {
@@ -39,6 +40,12 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   const bool trails = spares_rest && IsLeftOf(ending->group);
   const Instant now = Now();
   slot.rest = {*ending, now, ""};
+  if (slot.used_too_much) {  // R166
+    slot.usage.RaiseTo({Duration{0}, slot.holder->excess_kib()});
+    // The task may have ended by itself just before the kill.
+    if (ending->signaled && ending->code == SIGKILL) slot.rest.text = MemoryNote(*slot.work.grant);
+  }
+  slot.holder.reset();
   if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, *ending);
   slot.phase = Phase::kTrailing;
   watch_output_.Set(slot_number, kNever);

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -85,6 +86,20 @@ void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
   slot.was_stopped = true;
   slot.phase = Phase::kTimedOut;
   StopChild(stop.slot, false);
+}
+
+// Stops the processes that use too much memory, and the idle tools whose resources are needed.
+void ExecLoop::StopGrantHolders() {  // R165, R166
+  while (const std::optional<uint32_t> slot_number = holders_.TakeSlotToStop()) {
+    tool_slots_.AdvanceIfUsed(*slot_number);
+    Slot& slot = slots_[*slot_number];
+    if (slot.holder == nullptr || slot.holder->excess_kib() == 0) continue;
+    if (slot.phase == Phase::kRunning) {
+      slot.phase = Phase::kTimedOut;
+      slot.used_too_much = true;
+    }
+    StopChild(*slot_number, true);
+  }
 }
 
 // TERM, and KILL after the grace; the latter at once when there is none. A stopped process (Ctrl-Z)

@@ -12,6 +12,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec.h"
+#include "worker/exec/grant.h"
 #include "worker/exec/noop.h"
 #include "worker/exec/sleep.h"
 #include "worker/exec/tally.h"
@@ -100,9 +101,19 @@ bool Executor::OnRun(RunTasks work) {
   FANMILL_CHECK(!work.tasks.empty(), "a slot was given no task");
   FANMILL_CHECK(work.slot < tools_.table.slots(), "a slot that does not exist was given tasks");
   const std::string& name = work.spec->handler();
-  if (offered_.contains(name)) return handlers_.at(RunnerOf(name))->Run(std::move(work));
-  Refuse(work);
-  return false;
+  if (!offered_.contains(name)) {
+    Refuse(work, "this worker has no handler \"" + Printable(name, kNameBytesShown) +
+                     "\"; it offers " + absl::StrJoin(offered_, ", ") +
+                     "; see --handler of fanmill-worker");
+    return false;
+  }
+  if (IsWorkersTool(name) && HasMemoryOrItems(work.grant)) {  // R165
+    Refuse(work, "tool '" + name +
+                     "' belongs to the worker, so it cannot have --need or --memory; let the "
+                     "batch bring its own tool with --tool");
+    return false;
+  }
+  return handlers_.at(RunnerOf(name))->Run(std::move(work));
 }
 
 void Executor::OnStop(const StopTasks& stop) {
@@ -130,10 +141,7 @@ bool Executor::AllStopped(TasksStopped& stopped) {
   return true;
 }
 
-void Executor::Refuse(const RunTasks& work) {
-  const std::string reason = "this worker has no handler \"" +
-                             Printable(work.spec->handler(), kNameBytesShown) + "\"; it offers " +
-                             absl::StrJoin(offered_, ", ") + "; see --handler of fanmill-worker";
+void Executor::Refuse(const RunTasks& work, const std::string& reason) {
   const Instant now = Now();
   Tally tally(answers_, work.slot, now);
   for (const TaskToRun& task : work.tasks) tally.Add(NotStarted(task, reason), now);

@@ -47,7 +47,7 @@ class Executor final : public LocalPeer {
   void OnStop(const StopTasks& stop);
   void OnPeek(const PeekOutput& peek);
   bool AllStopped(TasksStopped& stopped);
-  void Refuse(const RunTasks& work);
+  void Refuse(const RunTasks& work, const std::string& reason);
 
   Mailbox<Message> answers_;
   Spills spills_;

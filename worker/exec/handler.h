@@ -41,6 +41,8 @@ struct ExecutorOptions {
   // tasks that ended had left running.
   std::function<void(const std::vector<Leftover>&)> on_leftovers = {};
   ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
+  // The memory that the worker offers. Idle tools end if they hold so much that a grant lacks room.
+  uint64_t memory_bytes = 0;
 };
 
 // What a handler works with. All of it outlives the handler.

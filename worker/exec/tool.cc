@@ -10,6 +10,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
+#include "worker/exec/grant.h"
 #include "worker/exec/tally.h"
 
 namespace fanmill {
@@ -56,14 +57,18 @@ Tool::Tool(const HandlerTools& tools, const RunTasks& work)
   }
 }
 
-std::unique_ptr<ToolProcess> Tool::Start(Instant now, uint32_t slot, const WatchDescriptor& watch) {
+std::unique_ptr<ToolProcess> Tool::Start(Instant now, const RunTasks& work,
+                                         const WatchDescriptor& watch) {
+  const uint32_t slot = work.slot;
   const std::string mark = absl::StrCat("FANMILL_TOOL_PROCESS=", absl::Hex(RandomId()));
   const auto log = [this, slot](std::string_view line, bool is_own) {
     tools_.tool.log({name_, slot + 1, line, is_own});
   };
   auto process = std::make_unique<ToolProcess>(times_, log, mark);
   SpawnFailure failure = maker_.MakeTool(slot, mark);
-  if (failure.error == 0) failure = process->Start(now, maker_.command(), watch);
+  if (failure.error == 0) {
+    failure = process->Start(now, WithGrant(maker_.command(), work, tools_.environment), watch);
+  }
   if (failure.error == 0) return process;
   const std::string what = "cannot start: " + failure.text;
   log(what, false);

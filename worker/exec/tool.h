@@ -20,8 +20,10 @@ class Tool {
   // The tool that these tasks ask for.
   Tool(const HandlerTools& tools, const RunTasks& work);
 
-  // Returns null if the start has failed already.
-  std::unique_ptr<ToolProcess> Start(Instant now, uint32_t slot, const WatchDescriptor& watch);
+  // Starts a process for the slot and the grant of `work`. Returns null if the start has failed
+  // already.
+  std::unique_ptr<ToolProcess> Start(Instant now, const RunTasks& work,
+                                     const WatchDescriptor& watch);
   void OnReady();
   void OnReadyEnded() { --ready_; }
   // `what` the process did that was started at `started`.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "worker/exec/grant.h"
 #include "worker/exec/handler.h"
 
 namespace fanmill {
@@ -106,22 +107,32 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
 }
 
 Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
-  const auto idle = std::ranges::find_if(instances_, [this](const Instance& instance) {
+  const RunTasks& work = tasks.work();
+  auto idle = std::ranges::find_if(instances_, [this](const Instance& instance) {
     return instance.tool == tool_ && instance.process->IsUsable();
   });
+  if (idle != instances_.end() && (idle->MustEnd() || !IsSameGrant(idle->grant, work.grant))) {
+    idle->process->Close(now);  // R165
+    idle = instances_.end();
+  }
   if (idle != instances_.end()) {
     instances_.splice(instances_.begin(), instances_, idle);
   } else {
     const bool may_start = tool_->next_start() <= now;
     if (!may_start && !tool_->IsGivenUp()) return tool_->next_start();
-    auto process = may_start ? tool_->Start(now, tasks.work().slot, watch_) : nullptr;
+    if (may_start && work.grant != nullptr && !holders_.MakeRoom(*work.grant)) {
+      return After(now, GrantHolders::kAskAgainAfter);
+    }
+    auto process = may_start ? tool_->Start(now, work, watch_) : nullptr;
     if (process == nullptr) {
       tasks.Refuse(now);
       return now;
     }
-    instances_.push_front({tool_, std::move(process), now});
+    auto holder = holders_.Add(work.slot, process->child(), work.grant, GrantHolder::kTool);
+    instances_.push_front({tool_, std::move(process), now, work.grant, std::move(holder)});
   }
   busy_ = &instances_.front();
+  if (busy_->holder != nullptr) busy_->holder->set_idle(false);
   busy_->process->set_limits({TimeoutOf(*tasks.work().spec), GraceOf(*tasks.work().spec)});
   return now;
 }
@@ -137,7 +148,7 @@ Instant ToolSlot::OnGone(ToolTasks& tasks, Instant now, bool drains) {
   }
   if (is_cancelled_ || with_worker == EndsWithWorker::kYes) {
     tasks.GiveBack(now);
-  } else if (end.was_ready) {
+  } else if (end.was_ready || end.cause == ToolEnd::Cause::kTooMuchMemory) {
     tasks.OnEnd(end, now);
   } else {
     tool_->OnFailedStart(now, busy_->started, end.text);
@@ -153,6 +164,8 @@ Instant ToolSlot::AdvanceIdle(Instant now) {
   for (Instance& instance : instances_) {
     if (&instance == busy_) continue;
     ToolProcess& process = *instance.process;
+    if (instance.holder != nullptr) instance.holder->set_idle(true);
+    if (instance.MustEnd()) process.Close(now);
     instance.Advance(now);
     if (instance.tool->batch() != 0 && process.IsUsable()) {
       if (instance.tool->IsOver() || ++of_batches > kIdleBatchToolsMax) process.Close(now);
@@ -170,7 +183,11 @@ std::vector<ToolAnswer> ToolSlot::Instance::Advance(Instant now) {
   if (gone != kNever) return {};
   std::vector<ToolAnswer> answers = process->Advance(now);
   if (process->phase() == ToolPhase::kReady && !std::exchange(was_ready, true)) tool->OnReady();
+  if (holder != nullptr && holder->excess_kib() != 0) {  // R166
+    process->KillForMemory(now, MemoryExcessText(*grant));
+  }
   if (process->phase() == ToolPhase::kGone) {
+    holder.reset();
     gone = now;
     if (was_ready) tool->OnReadyEnded();
   }

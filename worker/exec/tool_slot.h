@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/tool.h"
 #include "worker/exec/tool_tasks.h"
@@ -17,8 +18,9 @@ namespace fanmill {
 
 class ToolSlot {
  public:
-  ToolSlot(const HandlerTools& tools, SharedTerm& term, WatchDescriptor watch)
-      : tools_(tools), term_(term), watch_(std::move(watch)) {}
+  ToolSlot(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders,
+           WatchDescriptor watch)
+      : tools_(tools), term_(term), holders_(holders), watch_(std::move(watch)) {}
 
   // Advance follows each of these.
   void Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now);
@@ -40,10 +42,13 @@ class ToolSlot {
     std::shared_ptr<Tool> tool;
     std::unique_ptr<ToolProcess> process;
     Instant started;
+    std::shared_ptr<const Grant> grant;
+    std::unique_ptr<GrantHolder> holder;  // until it is gone, if it has memory or items
     bool was_ready = false;
     Instant gone = kNever;
 
     std::vector<ToolAnswer> Advance(Instant now);
+    bool MustEnd() const { return holder != nullptr && holder->must_end(); }
   };
 
   // Each returns when it wants the next call.
@@ -54,6 +59,7 @@ class ToolSlot {
 
   const HandlerTools& tools_;
   SharedTerm& term_;
+  GrantHolders& holders_;
   const WatchDescriptor watch_;
   std::list<Instance> instances_;  // the one that was used last comes first
   std::shared_ptr<Tool> tool_;     // of the tasks

@@ -14,7 +14,8 @@ void ToolSlots::Run(RunTasks work) {
   if (tool == nullptr) tool = std::make_shared<Tool>(tools_, work);
   const uint32_t number = work.slot;
   const auto watch = [this, number](int fd, uint32_t events) { watch_(number, fd, events); };
-  slots_.try_emplace(number, tools_, term_, watch).first->second.Run(tool, std::move(work), Now());
+  slots_.try_emplace(number, tools_, term_, holders_, watch)
+      .first->second.Run(tool, std::move(work), Now());
   Advance(number);
 }
 
@@ -51,6 +52,10 @@ void ToolSlots::Postpone(Duration pause) {
 
 void ToolSlots::Advance(uint32_t slot) {
   timers_.Set(slot, slots_.at(slot).Advance(Now(), drains_since_));
+}
+
+void ToolSlots::AdvanceIfUsed(uint32_t slot) {
+  if (slots_.contains(slot)) Advance(slot);
 }
 
 void ToolSlots::AdvanceDue(Instant now) {

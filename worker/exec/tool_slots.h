@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/slot_timers.h"
 #include "worker/exec/tool.h"
@@ -22,8 +23,12 @@ class ToolSlots {
   // After this, the loop calls Advance with the slot for each event of the descriptor.
   using Watch = std::function<void(uint32_t slot, int fd, uint32_t events)>;
 
-  ToolSlots(const HandlerTools& tools, SharedTerm& term, Watch watch)
-      : tools_(tools), term_(term), watch_(std::move(watch)), timers_(tools.table.slots()) {}
+  ToolSlots(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders, Watch watch)
+      : tools_(tools),
+        term_(term),
+        holders_(holders),
+        watch_(std::move(watch)),
+        timers_(tools.table.slots()) {}
 
   void Run(RunTasks work);
   void Stop(const StopTasks& stop);
@@ -32,6 +37,7 @@ class ToolSlots {
   void Drain();
   void Postpone(Duration pause);
   void Advance(uint32_t slot);
+  void AdvanceIfUsed(uint32_t slot);  // It does nothing if the slot has never had a tool.
   void AdvanceDue(Instant now);
   Instant NextDeadline() const { return timers_.Next(); }
 
@@ -43,6 +49,7 @@ class ToolSlots {
  private:
   const HandlerTools& tools_;
   SharedTerm& term_;
+  GrantHolders& holders_;
   const Watch watch_;
   std::map<std::pair<std::string, uint32_t>, std::shared_ptr<Tool>> known_;  // by handler and batch
   std::map<uint32_t, ToolSlot> slots_;                                       // that have had a tool

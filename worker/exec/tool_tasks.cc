@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
+#include "worker/exec/grant.h"
 
 namespace fanmill {
 namespace {
@@ -77,6 +78,7 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
       outcome.status = pb::SIGNALLED;
     }
     outcome.err = tool_.Sentence(end.text);
+    if (end.cause == Cause::kTooMuchMemory) outcome.err += MemoryNote(*work_.grant);  // R166
     tally_.Add(std::move(outcome), now);
   } else {
     suspected_ = std::max(suspected_, sent_);

@@ -1,7 +1,6 @@
 #include "worker/exec/usage_meter.h"
 
 #include <poll.h>
-#include <time.h>
 
 #include <algorithm>
 #include <system_error>
@@ -20,12 +19,6 @@ constexpr int kSampleGapPerCost = 50;
 constexpr uint64_t kOwnPeakMarginKib = 1024;
 
 Duration DurationOf(const timeval& time) { return Seconds(time.tv_sec) + Micros(time.tv_usec); }
-
-Duration ThreadCpuTime() {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return Seconds(time.tv_sec) + Micros(time.tv_nsec / 1000);
-}
 
 }  // namespace
 

@@ -65,6 +65,13 @@ void CapturedStream::AddNote(const std::string& note, uint64_t cap) {
   }
 }
 
+void CapturedStream::AddLastLine(const std::string& line, uint64_t cap,
+                                 const std::string& spill_dir) {
+  const std::string text = size_ == 0 || Read(size_ - 1, 1) == "\n" ? line : "\n" + line;
+  if (!trouble_.empty() || size_ + text.size() > cap) return AddNote(text, cap);
+  Append(text.data(), text.size(), cap, spill_dir);
+}
+
 void CapturedStream::KeepEnd(size_t bytes) {
   const uint64_t from = size_ - std::min<uint64_t>(size_, bytes);
   head_ = Read(from, bytes).value_or("");

@@ -35,6 +35,9 @@ class CapturedStream {
   std::optional<std::string> Read(uint64_t offset, size_t bytes) const;
   // Adds words of the worker's own at its end, if they have room there. `cap`: as for the rest.
   void AddNote(const std::string& note, uint64_t cap);
+  // Adds a line of the worker's own, after a line break if the stream lacks one. Unlike a note, it
+  // may spill the stream.
+  void AddLastLine(const std::string& line, uint64_t cap, const std::string& spill_dir);
   // Drops all but the last `bytes`, which then are in memory and end with a line break.
   void KeepEnd(size_t bytes);
   // Returns the system's error text if bytes were dropped below the cap, as on a full disk.

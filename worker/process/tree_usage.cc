@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <linux/kcmp.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <charconv>
@@ -19,7 +20,7 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kMemoryFileBytesMax = 1024;  // the numbers that count are in the first lines
+constexpr size_t kMemoryFileBytesMax = 4096;  // the numbers that count are in the first lines
 // If all other processes together have less than this part of the largest, as a shell beside its
 // program has, their shared pages are not worth a walk through the page tables.
 constexpr uint64_t kNegligiblePart = 32;
@@ -37,7 +38,7 @@ std::string ReadMemoryFile(pid_t pid, const char* name) {
 std::optional<uint64_t> NumberAfter(std::string_view text, std::string_view label) {
   const size_t found = text.find(label);
   if (found == text.npos) return std::nullopt;
-  const size_t at = std::min(text.find_first_not_of(' ', found + label.size()), text.size());
+  const size_t at = std::min(text.find_first_not_of(" \t", found + label.size()), text.size());
   uint64_t number = 0;
   const auto parsed = std::from_chars(text.data() + at, text.data() + text.size(), number);
   return parsed.ec == std::errc() ? std::optional(number) : std::nullopt;
@@ -61,7 +62,25 @@ bool HasMemoryOfParent(const Kin& kin) {
   return order >= 0 ? order == 0 : StatOf(kin.parent).state == 'D';
 }
 
+// Returns the part of a process in the memory that counts for --memory. It is 0 if the kernel
+// refuses smaps_rollup: the process may share all its pages.
+uint64_t ShareOfMemoryKib(const Kin& kin) {
+  if (kin.parent != getpid() && HasMemoryOfParent(kin)) return 0;
+  const std::string sums = ReadMemoryFile(kin.pid, "smaps_rollup");
+  if (const std::optional<uint64_t> anonymous = NumberAfter(sums, "\nPss_Anon:")) {
+    return *anonymous + NumberAfter(sums, "\nPss_Shmem:").value_or(0);
+  }
+  // Older kernels do not divide Pss by the kind of page.
+  return std::min(NumberAfter(sums, "\nPss:").value_or(0), BoundMemory({kin}).most);
+}
+
 }  // namespace
+
+Duration ThreadCpuTime() {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return Seconds(time.tv_sec) + Micros(time.tv_nsec / 1000);
+}
 
 AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
   const ProcessStat first = StatOf(child);
@@ -89,6 +108,36 @@ AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
   const Duration cpu = Micros(static_cast<int64_t>(ticks) * 1'000'000 / sysconf(_SC_CLK_TCK));
   before.RaiseTo({cpu, std::max(sum, largest)});
   return before;
+}
+
+MemoryBounds BoundMemory(const std::vector<Kin>& processes) {
+  MemoryBounds bounds;
+  for (const Kin& kin : processes) {
+    const std::string status = ReadMemoryFile(kin.pid, "status");
+    const std::optional<uint64_t> anonymous = NumberAfter(status, "\nRssAnon:");
+    bounds.least = std::max(bounds.least, anonymous.value_or(0));
+    // A long list of groups can push these lines out of the text.
+    bounds.most += anonymous.has_value()
+                       ? *anonymous + NumberAfter(status, "\nRssShmem:").value_or(0)
+                       : ResidentKib(ReadMemoryFile(kin.pid, "statm"));
+  }
+  return bounds;
+}
+
+// If a process ends during a pass, its shared pages count for it and then again for the others. The
+// second pass removes that: each process counts with the lower of its two figures.
+uint64_t MemoryAbove(const std::vector<Kin>& processes, uint64_t limit_kib) {
+  std::vector<uint64_t> shares(processes.size(), UINT64_MAX);
+  uint64_t sum = 0;
+  for (int pass = 0; pass < 2; ++pass) {
+    sum = 0;
+    for (size_t i = 0; i < processes.size(); ++i) {
+      shares[i] = std::min(shares[i], ShareOfMemoryKib(processes[i]));
+      sum += shares[i];
+    }
+    if (sum <= limit_kib) return 0;
+  }
+  return sum;
 }
 
 }  // namespace fanmill

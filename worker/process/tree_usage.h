@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <vector>
 
 #include "lib/core/instant.h"
+#include "lib/os/kin.h"
 
 namespace fanmill {
 
@@ -23,10 +25,25 @@ struct AttemptUsage {
   }
 };
 
+// Returns the CPU time of the calling thread, with which it measures the cost of its samples.
+Duration ThreadCpuTime();
+
 // Returns `before`, raised to the CPU time so far and to the resident memory at this moment. A page
 // that several of the processes share counts once. The call may block, and takes time in
 // proportion to their memory. It returns `before` if `child` is no child of this process.
 AttemptUsage SampleTree(pid_t child, AttemptUsage before = {});
+
+// The next two functions measure the memory that counts for --memory, in KiB: anonymous and shared
+// memory. The pages of mapped files do not count, because the kernel can drop them. R166
+struct MemoryBounds {
+  uint64_t least = 0;
+  uint64_t most = 0;
+};
+// This call is quick. It reads only the kernel's counters, which do not show shared pages.
+MemoryBounds BoundMemory(const std::vector<Kin>& processes);
+// Returns the memory if it is above the limit, or else 0. A page that several of the processes
+// share counts once. The call takes time in proportion to their memory.
+uint64_t MemoryAbove(const std::vector<Kin>& processes, uint64_t limit_kib);
 
 }  // namespace fanmill
 

@@ -165,6 +165,15 @@ void ToolProcess::StopFor(Instant now, ToolEnd::Cause cause, std::string text) {
   end_.text = std::move(text);
 }
 
+void ToolProcess::KillForMemory(Instant now, const std::string& text) {
+  const bool is_first = IsUsable() || phase_ == Phase::kClosing;
+  Stop(now, true);
+  if (!is_first) return;
+  log_.Note(text);
+  end_.cause = ToolEnd::Cause::kTooMuchMemory;
+  end_.text = text;
+}
+
 void ToolProcess::Stop(Instant now, bool at_once) {
   if (phase_ == Phase::kSweeping || phase_ == Phase::kGone) return;
   const bool is_first = std::exchange(phase_, Phase::kStopping) != Phase::kStopping;

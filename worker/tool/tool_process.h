@@ -25,7 +25,7 @@
 namespace fanmill {
 
 struct ToolEnd {
-  enum class Cause { kDied, kFault, kTimedOut, kStopped };
+  enum class Cause { kDied, kFault, kTimedOut, kTooMuchMemory, kStopped };
 
   Cause cause = Cause::kDied;
   std::string text;  // what the tool did, and its last lines: "closed its stdout\n"
@@ -58,11 +58,14 @@ class ToolProcess {
 
   void Close(Instant now);  // asks it to end. REQUIRES: it has no task
   void Stop(Instant now, bool at_once);
+  // Kills it at once. `text` states what it did. An earlier reason to stop it stays the cause.
+  void KillForMemory(Instant now, const std::string& text);
   void Postpone(Duration pause);
 
   Phase phase() const { return phase_; }
   bool IsUsable() const { return phase_ == Phase::kStarting || phase_ == Phase::kReady; }
   pid_t pid() const { return child_.pid; }
+  const Child& child() const { return child_; }
   const ToolEnd& end() const { return end_; }  // REQUIRES: kGone
   void set_limits(Limits limits) { limits_ = limits; }
 

@@ -1,0 +1,38 @@
+#include "worker/exec/grant.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "lib/core/handlers.h"
+#include "lib/core/size_text.h"
+#include "worker/process/gpus.h"
+
+namespace fanmill {
+
+Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment) {
+  if (work.grant == nullptr) return command;
+  for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"}) {
+    // A tool of the worker gets no variables of the batch.
+    const bool is_set =
+        HasCommand(work.spec->handler()) && FindVariable(work.spec->env(), name).has_value();
+    if (work.grant->cpus == 0 || is_set) continue;
+    SetVariable(command.env, name, std::to_string(work.grant->cpus));
+  }
+  for (const auto& [resource, items] : work.grant->items) {
+    const std::string list = absl::StrJoin(items, ",");
+    SetVariable(command.env, "FANMILL_RESOURCE_" + absl::AsciiStrToUpper(resource), list);
+    if (resource != kGpuResource) continue;
+    for (const char* name : {kCudaVariable, kRocrVariable}) EraseVariable(command.env, name);
+    for (const char* name : GpuVariables(worker_environment)) SetVariable(command.env, name, list);
+  }
+  return command;
+}
+
+std::string MemoryExcessText(const Grant& grant) {
+  return "used more than --memory " + FormatSize(grant.memory_bytes);
+}
+
+std::string MemoryNote(const Grant& grant) {
+  return "fanmill: killed: it " + MemoryExcessText(grant) + "\n";
+}
+
+}  // namespace fanmill

@@ -1,0 +1,102 @@
+#include "worker/exec/memory_watch.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <system_error>
+
+#include "lib/os/clock.h"
+#include "worker/process/tree_usage.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kWatchMemoryEvery = Millis(200);
+// The walks through the page tables of one child take about a tenth of a CPU at most.
+constexpr int kWalkGapPerCost = 10;
+
+}  // namespace
+
+MemoryWatch::~MemoryWatch() {
+  if (!thread_.joinable()) return;
+  orders_.Put(Quit());
+  thread_.join();
+}
+
+bool MemoryWatch::Start() {
+  try {
+    if (!thread_.joinable()) thread_ = std::thread([this] { Serve(); });
+  } catch (const std::system_error&) {
+    return false;
+  }
+  return true;
+}
+
+void MemoryWatch::Add(uint64_t id, const Child& child, uint64_t limit_bytes) {
+  orders_.Put(Watched{id, child.pid, child.group, limit_bytes >> 10});
+}
+
+void MemoryWatch::Remove(uint64_t id) { orders_.Put(Removed{id}); }
+
+void MemoryWatch::Serve() {
+  std::map<uint64_t, Watched> all;
+  Instant due = kNever;
+  while (true) {
+    pollfd wanted{orders_.event_fd(), POLLIN, 0};
+    const auto wait = due == kNever ? -1 : std::max(due - Now(), Duration{0}) / Millis(1) + 1;
+    poll(&wanted, 1, static_cast<int>(wait));
+    for (const auto& order : orders_.Take()) {
+      if (std::holds_alternative<Quit>(order)) return;
+      if (const auto* added = std::get_if<Watched>(&order)) all.emplace(added->id, *added);
+      if (const auto* removed = std::get_if<Removed>(&order)) all.erase(removed->id);
+    }
+    const Instant now = Now();
+    if (due <= now) {
+      const Duration cpu = ThreadCpuTime();
+      SampleAll(all);
+      // With thousands of children, the thread still rests for half of the time.
+      due = now + std::max(kWatchMemoryEvery, 2 * (ThreadCpuTime() - cpu));
+    }
+    due = all.empty() ? kNever : due == kNever ? now + kWatchMemoryEvery : due;
+  }
+}
+
+// This process is a subreaper, so the orphans of a task are its children.
+void MemoryWatch::SampleAll(std::map<uint64_t, Watched>& all) {
+  const pid_t self = getpid();
+  std::map<pid_t, std::vector<pid_t>> by_group;
+  for (const pid_t child : ChildrenOf(self)) by_group[getpgid(child)].push_back(child);
+  for (auto it = all.begin(); it != all.end();) {
+    Watched& watched = it->second;
+    std::set<pid_t> roots = {watched.pid};
+    // After a setsid, the child leads a group of its own.
+    for (const pid_t group : {watched.group, watched.pid}) {
+      roots.insert(by_group[group].begin(), by_group[group].end());
+    }
+    std::vector<Kin> processes;
+    for (const pid_t root : roots) {
+      processes.push_back({root, self});
+      WalkKin(root, [&processes](const Kin& kin) { processes.push_back(kin); });
+    }
+    const uint64_t kib = Sample(watched, processes);
+    if (kib != 0) excesses_.Put({watched.id, kib});
+    it = kib != 0 ? all.erase(it) : std::next(it);
+  }
+}
+
+// Returns the memory in KiB if it is above the limit, or else 0.
+uint64_t MemoryWatch::Sample(Watched& watched, const std::vector<Kin>& processes) {
+  const MemoryBounds bounds = BoundMemory(processes);
+  if (bounds.least > watched.limit_kib) return bounds.least;
+  const Instant now = Now();
+  if (bounds.most <= watched.limit_kib || now < watched.next_walk) return 0;
+  const Duration cpu = ThreadCpuTime();
+  const uint64_t kib = MemoryAbove(processes, watched.limit_kib);
+  watched.next_walk = now + (ThreadCpuTime() - cpu) * kWalkGapPerCost;
+  return kib;
+}
+
+}  // namespace fanmill
