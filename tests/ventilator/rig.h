@@ -87,6 +87,7 @@ class Rig {
   // ---- the controller -------------------------------------------------------------------------
   pb::ClusterState state;
   std::vector<uint64_t> workers_before;  // that it welcomes the ventilator with
+  uint32_t controller_revision = 0;
   void Tell() {
     state.set_version(state.version() + 1);
     state.set_sink_epoch(sink_epoch);
@@ -97,6 +98,7 @@ class Rig {
     Say(PeerId{Channel::kControl}, pb::CONTROLLER, 1, [&](pb::Envelope& e) {
       if (first) {
         e.mutable_welcome()->set_cluster(kCluster);
+        e.mutable_welcome()->set_revision(controller_revision);
         e.mutable_welcome()->set_signal("tcp://127.0.0.1:21001");
         e.mutable_welcome()->set_heartbeat_us(1'000'000);
         *e.mutable_welcome()->mutable_state() = state;

@@ -1,0 +1,190 @@
+// Batches before their start: the queue, earlier batches, quiet batches, and the pages of a status.
+#include "lib/core/range_set.h"
+#include "tests/controller/fixture.h"
+
+namespace fanmill {
+namespace {
+
+class QueueTest : public ControllerTest {
+ protected:
+  void SetUp() override {
+    options_.line_width = 2;
+    options_.started_per_owner_max = 4;
+    options_.page_batches_max = 3;
+    Boot();
+    Assemble(1);
+  }
+
+  // Returns the progress of a sealed batch, which the next heartbeat lists.
+  pb::BatchProgress& Add(uint32_t batch, const std::string& owner = "alice") {
+    pb::BatchProgress& progress = told_[batch] = Progress(batch);
+    progress.set_sealed(true);
+    progress.set_owner(owner);
+    return progress;
+  }
+  void End(uint32_t batch, uint64_t failed) {
+    Summary(Closed(batch, 10 - failed, failed));
+    Give(101, Account(101, batch));
+  }
+  pb::BatchPhase Phase(uint32_t batch) { return Ask(pb::Command::STATUS, batch).states(0).phase(); }
+  pb::BatchProgress Shown(uint32_t batch) { return Ask(pb::Command::STATUS, batch).batches(0); }
+  // Sends a heartbeat that lists no batch. Returns the batches that the reply misses.
+  RangeSet BeatQuietly(uint32_t first, uint32_t last) {
+    RangeSet batches;
+    batches.Add(first, last + 1);
+    pb::Envelope beat = Beat(pb::VENTILATOR, 1);
+    *beat.mutable_heartbeat()->mutable_quiet() = batches.Pack();
+    Give(1, beat);
+    RangeSet::Unpack(heard_.missing(), UINT64_MAX, &batches);
+    return batches;
+  }
+};
+
+TEST_F(QueueTest, StartsTheNextBatchOfALineWhenAnEarlierOneHasNoTaskWaiting) {  // R173
+  for (uint32_t batch = 1; batch <= 4; ++batch) Add(batch);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(2), pb::RUNNING);
+  EXPECT_EQ(Phase(3), pb::FORMING);
+  EXPECT_EQ(Shown(3).wait_kind(), pb::WAIT_TURN);
+  told_[1].set_started(true);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(3), pb::RUNNING);
+  EXPECT_EQ(Phase(4), pb::FORMING);
+}
+
+TEST_F(QueueTest, StartsEnoughSmallBatchesToFillAllSlots) {  // R173
+  for (uint32_t batch = 1; batch <= 4; ++batch) Add(batch).set_tasks(1);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(4), pb::RUNNING);
+}
+
+TEST_F(QueueTest, OtherOwnersPrioritiesAndNeedsDoNotWaitInTheLine) {  // R173
+  for (uint32_t batch = 1; batch <= 3; ++batch) Add(batch);
+  Add(4, "");
+  Add(5).set_priority(1);
+  Add(6).mutable_needs()->set_cpus(2);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(3), pb::FORMING);
+  for (const uint32_t batch : {4, 5, 6}) EXPECT_EQ(Phase(batch), pb::RUNNING) << batch;
+  Add(7).set_priority(2);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(7), pb::FORMING) << "the owner is at the limit";
+}
+
+TEST_F(QueueTest, NamesTheClosestWorkerIfNoneSuits) {  // R164
+  Add(1).mutable_needs()->set_cpus(8);
+  Add(2).mutable_needs()->add_not_on("box");
+  VentilatorBeats();
+  EXPECT_EQ(Shown(1).waiting(), "no worker has 8 CPUs; the closest, box, has 4 CPUs");
+  EXPECT_EQ(Shown(1).wait_kind(), pb::WAIT_NO_WORKER);
+  EXPECT_EQ(Shown(2).waiting(), "no worker matches --not-on box");
+}
+
+TEST_F(QueueTest, StartsABatchWhenAllItsEarlierBatchesHaveSucceeded) {  // R169
+  Add(1);
+  Add(2);
+  pb::Order& order = *Add(3).mutable_order();
+  order.add_after(1);
+  order.add_after(2);
+  told_[3].set_tasks(0);
+  VentilatorBeats();
+  EXPECT_EQ(Shown(3).waiting(), "waiting for batch 1 to succeed, and for 1 more");
+  End(1, 0);
+  EXPECT_EQ(Shown(3).wait_kind(), pb::WAIT_EARLIER_BATCH);
+  End(2, 0);
+  EXPECT_EQ(Phase(3), pb::RUNNING);
+}
+
+TEST_F(QueueTest, AFailureCancelsTheChainWithADurableReasonAndReleasesAfterAny) {  // R169
+  Add(1);
+  Add(2).mutable_order()->add_after(1);
+  Add(3).mutable_order()->add_after(2);
+  Add(4).mutable_order()->add_after_any(1);
+  VentilatorBeats();
+  End(1, 1);
+  EXPECT_EQ(Phase(4), pb::RUNNING);
+  Boot();
+  VentilatorBeats();
+  EXPECT_EQ(Phase(2), pb::DRAINING);
+  EXPECT_EQ(Shown(2).cancel_reason(), "batch 1 failed");
+  Give(101, Receipt(101, 2, Ask(pb::Command::STATUS, 2).states(0).generation()));
+  pb::BatchSummary summary = Closed(2, 0);
+  summary.set_cancelled(true);
+  Summary(summary);
+  EXPECT_EQ(Phase(2), pb::BATCH_CANCELLED);
+  EXPECT_EQ(Shown(2).cancel_reason(), "batch 1 failed");
+  EXPECT_EQ(Shown(3).cancel_reason(), "batch 2 was cancelled");
+}
+
+TEST_F(QueueTest, CancelsABatchWhoseEarlierBatchIsLost) {  // R169
+  Add(2).mutable_order()->add_after(1);
+  VentilatorBeats();
+  EXPECT_EQ(Shown(2).cancel_reason(), "the end of batch 1 is unknown");
+}
+
+TEST_F(QueueTest, TheStartTimeoutCountsFromTheEndOfTheEarlierBatch) {  // R169
+  Add(1);
+  Add(2).mutable_order()->add_after(1);
+  told_[2].set_min_workers(2);
+  told_[2].set_start_timeout_us(1'000'000);
+  VentilatorBeats();
+  Wait(Seconds(2));
+  End(1, 0);
+  Wait(Millis(999));
+  EXPECT_EQ(Phase(2), pb::FORMING);
+  Wait(Millis(1));
+  EXPECT_EQ(Phase(2), pb::RUNNING);
+}
+
+TEST_F(QueueTest, ABatchWithAfterEachStartsWithItsEarlierBatch) {  // R173
+  Add(1).set_hold(true);
+  Add(2).mutable_order()->set_after_each(1);
+  VentilatorBeats();
+  EXPECT_EQ(Shown(2).waiting(), "waiting for batch 1 to start");
+  Ask(pb::Command::START, 1);
+  EXPECT_EQ(Phase(2), pb::RUNNING);
+}
+
+TEST_F(QueueTest, KeepsQuietBatchesAndAsksForThemAfterARestart) {  // R172
+  for (uint32_t batch = 1; batch <= 3; ++batch) Add(batch).set_hold(true);
+  VentilatorBeats();
+  EXPECT_TRUE(BeatQuietly(1, 3).empty());
+  EXPECT_EQ(Shown(3).wait_kind(), pb::WAIT_HELD);
+  BeatQuietly(1, 2);
+  EXPECT_EQ(Shown(3).waiting(), "the ventilator no longer has this batch");
+  Boot();
+  EXPECT_EQ(BeatQuietly(1, 2).size(), 2u);
+  EXPECT_FALSE(Ask(pb::Command::STATUS).knows_all_batches());
+  VentilatorBeats();
+  EXPECT_TRUE(Ask(pb::Command::STATUS).knows_all_batches());
+}
+
+TEST_F(QueueTest, ListsBatchesInPages) {  // R174
+  for (uint32_t batch = 1; batch <= 6; ++batch) Add(batch);
+  VentilatorBeats();
+  End(2, 0);
+  EXPECT_EQ(Ask(pb::Command::STATUS).batches_size(), 4);
+  pb::Envelope next = Command(pb::Command::STATUS);
+  next.mutable_command()->set_batches_from(Answer().batches_next());
+  Give(9, next);
+  ASSERT_EQ(Answer().batches_size(), 2);
+  EXPECT_EQ(Answer().batches(0).batch(), 5u);
+  EXPECT_EQ(Answer().batches_next(), 0u);
+}
+
+TEST_F(QueueTest, ABriefStatusCountsMostOfVeryManyBatches) {  // R174
+  options_.page_batches_max = 4096;
+  Boot();
+  for (uint32_t batch = 1; batch <= 2000; ++batch) Add(batch).set_hold(true);
+  VentilatorBeats();
+  pb::Envelope brief = Command(pb::Command::STATUS);
+  brief.mutable_command()->set_brief(true);
+  Give(9, brief);
+  EXPECT_EQ(Answer().batches_size(), 5);
+  ASSERT_EQ(Answer().omitted_size(), 1);
+  EXPECT_EQ(Answer().omitted(0).batches(), 1995u);
+  EXPECT_EQ(Answer().omitted(0).wait_kind(), pb::WAIT_HELD);
+}
+
+}  // namespace
+}  // namespace fanmill
