@@ -1,0 +1,145 @@
+// A task that was killed runs again with more memory. The look-ahead finds a task that is short
+// enough.
+#include <csignal>
+
+#include "tests/ventilator/steering_rig.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr uint64_t kGiB = uint64_t{1} << 30;
+
+// A started batch of four tasks with --memory 8G,20G.
+class MoreMemory : public testing::Test {
+ protected:
+  MoreMemory() {
+    pb::Spec& spec = *open_.mutable_spec();
+    spec.set_handler("exec");
+    spec.mutable_needs()->set_memory_bytes(8 * kGiB);
+    spec.mutable_needs()->set_memory_max_bytes(20 * kGiB);
+  }
+
+  Batch& Start() {
+    batch_.emplace(1, open_, options_, now_, ready_);
+    pb::AppendTasks append;
+    append.set_count(4);
+    batch_->blocks.Append(append, 1);
+    batch_->life.MakeDurable(4);
+    batch_->life.Start();
+    batch_->fresh.SetFrontier(4);
+    batch_->fresh.Take(0, 4);
+    return *batch_;
+  }
+  static pb::AttemptFailure Failure(uint64_t task, uint32_t attempt, pb::Status status, int code) {
+    pb::AttemptFailure failure;
+    failure.set_task(task);
+    failure.set_attempt(attempt);
+    failure.set_status(status);
+    failure.set_code(code);
+    return failure;
+  }
+  // Ends an attempt as an ack does.
+  void End(uint64_t task, pb::Status status = pb::SIGNALLED, int code = SIGKILL) {
+    batch_->waiting.Adopt(task);
+    const auto failure = Failure(task, batch_->troubles.NextAttempt(task), status, code);
+    batch_->AttemptFailed(failure);
+    batch_->AttemptFailed(failure);  // The facts repeat it.
+    batch_->Lose(now_, task, failure.attempt(), batch_->JudgeFailure(now_, "h1", failure), "");
+    batch_->CheckInvariants();
+  }
+
+  const Instant now_{Seconds(1000)};
+  const DispatcherOptions options_ = RigOptions();
+  ReadyHosts ready_;
+  pb::OpenBatch open_;
+  std::optional<Batch> batch_;
+};
+
+TEST_F(MoreMemory, AKillDoublesTheMemoryUpToTheLargestSize) {  // R167
+  Batch& batch = Start();
+  End(0);
+  EXPECT_EQ(batch.MemoryOf(0), 16 * kGiB);
+  EXPECT_EQ(batch.MemoryOf(1), 8 * kGiB);
+  End(0, pb::FAILED, 137);
+  EXPECT_EQ(batch.MemoryWanted(), 20 * kGiB);
+  EXPECT_EQ(batch.Startable(), 1u);
+  End(0);
+  EXPECT_EQ(batch.waiting.finalising().at(0).attempt(), 3u);
+  EXPECT_EQ(batch.memory_retries(), 2u);
+  EXPECT_EQ(batch.MemoryWanted(), 0u);
+}
+
+TEST_F(MoreMemory, OtherFailuresRaiseNothing) {  // R167
+  Batch& batch = Start();
+  End(0, pb::FAILED, SIGKILL);
+  End(1, pb::SIGNALLED, SIGSEGV);
+  End(2, pb::TIMED_OUT, SIGKILL);
+  EXPECT_EQ(batch.waiting.finalising().size(), 3u);
+}
+
+TEST_F(MoreMemory, AKillIgnoresTheOptionsOfRetries) {  // R167, R107, R108
+  open_.mutable_spec()->set_retries(1);
+  open_.mutable_spec()->set_retry_delay_us(1'000'000);
+  *open_.mutable_spec()->mutable_retry_on()->mutable_codes() = RangeOf(75, 76);
+  Batch& batch = Start();
+  End(0);
+  EXPECT_TRUE(batch.HasWork());
+  End(0, pb::FAILED, 75);
+  EXPECT_TRUE(batch.waiting.back_off().Contains(0));
+  EXPECT_EQ(batch.MemoryOf(0), 16 * kGiB);
+}
+
+TEST_F(MoreMemory, NoRerunForbidsASecondStart) {  // R167, R151
+  open_.mutable_spec()->set_no_rerun(true);
+  Batch& batch = Start();
+  End(0);
+  EXPECT_TRUE(batch.waiting.finalising().contains(0));
+}
+
+TEST_F(MoreMemory, AWorkerGetsTheLargestTaskThatFits) {  // R167
+  Batch& batch = Start();
+  batch.Lose(now_, 0, 1, Loss::kReturned, "");
+  End(1);
+  End(2);
+  End(2);
+  EXPECT_EQ(batch.waiting.PeekAgain(now_, "h1").first, 2u);
+  EXPECT_EQ(batch.waiting.PeekAgain(now_, "h1", 19 * kGiB).first, 1u);
+  EXPECT_EQ(batch.waiting.PeekAgain(now_, "h1", 8 * kGiB).second, 1u);
+}
+
+TEST_F(MoreMemory, TheFactsOfTheSinkRestoreTheSize) {  // R167, R71
+  Batch& batch = Start();
+  batch.Lose(now_, 0, 0, Loss::kLost, "");
+  batch.AttemptFailed(Failure(0, 1, pb::SIGNALLED, SIGKILL));
+  EXPECT_EQ(batch.MemoryWanted(), 16 * kGiB);
+  batch.AttemptFailed(Failure(0, 2, pb::SIGNALLED, SIGKILL));
+  EXPECT_EQ(batch.MemoryWanted(), 20 * kGiB);
+  batch.CheckInvariants();
+}
+
+TEST(LookAhead, FindsTheLongestTaskThatIsShortEnough) {  // R168
+  LookAhead ahead;
+  for (uint64_t task = 0; task < 100; ++task) ahead.Add({task * 37 % 100, task});
+  for (const uint64_t most : {49, 99}) {
+    for (uint64_t cost = most + 1; cost-- > most - 49;) {
+      ASSERT_EQ(ahead.Longest(most)->cost_us, cost);
+      ahead.Remove(ahead.Longest(most));
+    }
+    EXPECT_EQ(ahead.Longest(most), nullptr);
+  }
+  EXPECT_EQ(ahead.cost_us(), 0u);
+}
+
+TEST(TaskCosts, KeepsACostOfManyHours) {  // R168
+  pb::OpenBatch open;
+  open.mutable_spec()->set_expected_us(7'200'000'000);
+  const ReadyHosts ready;
+  Batch batch(1, open, RigOptions(), Instant(), ready);
+  pb::AppendTasks append;
+  append.set_count(1);
+  batch.blocks.Append(append, 1);
+  EXPECT_EQ(batch.costs.CostNs(0), 7'200'000'000'000u);
+}
+
+}  // namespace
+}  // namespace fanmill::ventilator
