@@ -40,7 +40,7 @@ class Error : public std::runtime_error {
     kUnreachable,  // a server did not reply within ClusterOptions::patience, or has left
     kRefused,      // the cluster rejected the request, or was shut down
     kNotFound,     // there is no such batch
-    kCancelled,    // another client cancelled the batch, or its --halt stopped it
+    kCancelled,    // another client, --halt or a failed batch of Job::after stopped the batch
     kDataLost,     // results or tasks were deleted or damaged
   };
 
@@ -82,11 +82,23 @@ struct Job {
   std::string name = {};                                      // in lists and reports
   // Never starts a task twice. A task whose worker is lost ends as kLost. Excludes `retries`.
   bool no_rerun = false;
+
+  // The fields below are the options of `fanmill submit` with the same names.
+  uint32_t cpus = 0;                     // slots of each task, and its OMP_NUM_THREADS; 0: one slot
+  std::string memory = {};               // "8G", or "8G,32G" to run a killed task again with more
+  std::vector<std::string> need = {};    // "gpu" or "gpu=2"
+  std::vector<std::string> on = {};      // The worker has a tag of each entry, such as "ssd,node7".
+  std::vector<std::string> not_on = {};  // The worker has none of these tags.
+  int32_t priority = 0;                  // among the batches of this user
+  uint32_t max_running = 0;              // tasks at once; 0: no limit
+  std::vector<uint32_t> after = {};      // The batch starts when these batches have succeeded.
+  std::vector<uint32_t> after_any = {};  // The batch starts when these batches have ended.
+  uint32_t after_each = 0;  // Each task follows the task with its number in this batch; 0: none.
 };
 
 // The end of one task.
 struct Result {
-  // kCancelled: `fanmill cancel` ended this task, and the batch continued.
+  // kCancelled: `fanmill cancel` or Job::after_each ended this task, and the batch continued.
   enum class Status { kOk, kFailed, kSignalled, kTimedOut, kNotStarted, kLost, kCancelled };
 
   uint64_t task = 0;  // the position of its value in the batch, from 0
@@ -121,6 +133,9 @@ struct BatchProgress {
   uint64_t cancelled = 0;
   bool ended = false;
   std::string waiting;  // why the batch makes no progress, such as a pause; empty if it does
+  std::string cancel_reason = {};  // such as "batch 12 failed", for Job::after
+  uint64_t blocked = 0;            // tasks that wait for Job::after_each
+  uint64_t memory_retries = 0;     // attempts with more memory
 };
 
 // The timing report of `fanmill report`. It lacks the advice on the order of the tasks, and for a

@@ -6,7 +6,9 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "lib/api/errors.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
@@ -78,7 +80,20 @@ void SetEnvironment(const Job& job, pb::Spec& spec) {
     ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
 }
 
+void SetTerms(const Job& job, pb::Spec& spec) {
+  OrThrow(WriteTerms(
+      {job.cpus, job.memory, job.need, job.on, job.not_on, job.priority, job.max_running}, spec,
+      FieldOfJob));
+  for (const uint32_t batch : job.after) spec.mutable_order()->add_after(batch);
+  for (const uint32_t batch : job.after_any) spec.mutable_order()->add_after_any(batch);
+  if (job.after_each != 0) spec.mutable_order()->set_after_each(job.after_each);
+}
+
 }  // namespace
+
+std::string FieldOfJob(const std::string& option) {
+  return "Job::" + absl::StrReplaceAll(option.substr(2), {{"-", "_"}});
+}
 
 Options OptionsOf(const ClusterOptions& given) {
   Options options;
@@ -109,6 +124,7 @@ pb::Spec SpecOf(const Job& job) {
   } else {
     SetHandler(job, spec);
   }
+  SetTerms(job, spec);
   return spec;
 }
 

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "fanmill/client.h"
@@ -18,6 +19,8 @@ inline constexpr std::chrono::milliseconds kLongestDuration = std::chrono::days(
 
 // Finds the address and the key as the fanmill command does.
 Options OptionsOf(const ClusterOptions& given);
+// Returns "Job::not_on" for "--not-on".
+std::string FieldOfJob(const std::string& option);
 pb::Spec SpecOf(const Job& job);
 void CheckValue(uint64_t task, std::string_view value);
 

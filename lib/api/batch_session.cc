@@ -9,6 +9,7 @@
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_terms.h"
 #include "lib/command/values.h"
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
@@ -30,11 +31,20 @@ std::string JoinedByTabs(const std::string& packed) {
 }
 
 std::string CancelledText(uint32_t id, const absl::StatusOr<BatchStatus>& batch) {
+  if (batch.ok() && !batch->progress.cancel_reason().empty()) {
+    return absl::StrCat("batch ", id, " was cancelled, because ",
+                        Printable(batch->progress.cancel_reason(), kMessageBytesMax));
+  }
   if (!batch.ok() || !batch->progress.has_halted()) {
     return absl::StrCat("batch ", id, " was cancelled");
   }
   return absl::StrCat("batch ", id, " was stopped by --halt (",
                       Printable(batch->progress.halted().why(), kMessageBytesMax), ")");
+}
+
+std::unique_ptr<BatchWriter> OpenWriter(Cluster& cluster, const pb::Spec& spec) {
+  OrThrow(RequireTerms(cluster, spec, FieldOfJob));
+  return OrThrow(BatchWriter::Open(cluster, spec));
 }
 
 }  // namespace
@@ -44,7 +54,7 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
 
 BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec)
     : session_(std::move(session)),
-      writer_(OrThrow(BatchWriter::Open(session_->cluster(), spec))),
+      writer_(OpenWriter(session_->cluster(), spec)),
       id_(writer_->batch()) {
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
   writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
@@ -110,8 +120,9 @@ api::BatchProgress BatchSession::Progress() {
                 absl::StrCat("batch ", id_, " has ended (", std::string(PhaseName(phase)),
                              "), and the controller no longer has its counts"));
   }
-  return {batch.tasks(),           batch.ok(),   batch.failed(),
-          batch.cancelled_tasks(), IsEnd(phase), batch.waiting()};
+  return {batch.tasks(),           batch.ok(),      batch.failed(),
+          batch.cancelled_tasks(), IsEnd(phase),    batch.waiting(),
+          batch.cancel_reason(),   batch.blocked(), batch.memory_retries()};
 }
 
 api::BatchReport BatchSession::Report() {
@@ -210,7 +221,9 @@ void BatchSession::DropWriter() {
 }
 
 WaitObserver BatchSession::Observer() {
-  return {[this](const pb::BatchProgress& batch) { OnWaiting(batch.waiting()); },
+  return {[this](const pb::BatchProgress& batch) {
+            if (reasons_.IsNew(batch)) session_->ReportWaiting(id_, batch.waiting());
+          },
           [this](const char* server, bool silent) { OnWaiting(OutageText(server, silent)); }};
 }
 

@@ -61,8 +61,7 @@ class TermWriter {
     const std::string shown = Shown("--memory", terms.memory);
     const std::vector<std::string> parts = AtCommas(terms.memory);
     for (const std::string& part : parts) {
-      if (!ParseSize(part).has_value() && ParseSize(part + "M").has_value() &&
-          absl::ascii_isdigit(part.back())) {
+      if (ParseSize(part + "G").has_value()) {
         return absl::StrCat(shown, ": a size needs a unit (K, M, G or T), such as ", part, "M or ",
                             part, "G");
       }
@@ -118,10 +117,11 @@ class TermWriter {
 
   std::string WhyNoResource(const std::string& name) const {
     const std::string lower = absl::AsciiStrToLower(name);
-    for (const auto& [reserved, option] : {std::pair(kScarceCpus + 0, "--cpus"),
-                                           {kScarceMemory, "--memory"},
-                                           {kScarceTime, "--expect"},
-                                           {kScarceTags, "--on"}}) {
+    for (const auto& [reserved, option] :
+         {std::pair<const char*, const char*>(kScarceCpus, "--cpus"),
+          {kScarceMemory, "--memory"},
+          {kScarceTime, "--expect"},
+          {kScarceTags, "--on"}}) {
       if (lower != reserved) continue;
       return absl::StrCat("the name ", lower, " is reserved; use ", name_(option), " instead");
     }

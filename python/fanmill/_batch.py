@@ -26,9 +26,14 @@ class Report:
     cancelled: int
     elapsed: float
     run_time: float  # the sum over all tasks
-    efficiency: float | None  # run_time / the time of all slots; None until all workers report
+    efficiency: float | None  # the used part of the time of all slots; None until all report
     workers: dict[str, int]  # the number of tasks that each worker finished
     halted: str = ""  # the reason, if --halt stopped the batch
+    cancel_reason: str = ""  # such as "batch 12 failed", if the batch followed that one
+    memory_retries: int = 0  # attempts with more memory
+    # The time of the slots that were idle for the causes limited, unfit, reserved and blocked.
+    idle_time: dict[str, float] = dataclasses.field(default_factory=dict)
+    scarce: str = ""  # the resource that the workers lacked for most of the time "unfit"
 
 
 class Batch:
@@ -71,11 +76,17 @@ class Batch:
         workers: dict[str, int] = {}
         for each in report.workers:
             workers[each.name] = workers.get(each.name, 0) + each.tasks
+        accounts = [each.account for each in report.workers]
+        idle = {cause: sum(getattr(each, cause + "_us") for each in accounts) / 1e6
+                for cause in ("limited", "unfit", "reserved", "blocked")}
+        _, scarce = max(((each.unfit_us, each.scarce) for each in accounts), default=(0, ""))
+        used = summary.run_us * max(1, report.needs.cpus)
         return Report(pb.BatchPhase.Name(report.phase).removeprefix("BATCH_").lower(), summary.ok,
                       summary.failed, summary.cancelled_tasks, summary.elapsed_us / 1e6,
                       summary.run_us / 1e6,
-                      summary.run_us / capacity if report.complete and capacity else None, workers,
-                      printable(report.halted.why))
+                      used / capacity if report.complete and capacity else None, workers,
+                      printable(report.halted.why), printable(report.cancel_reason),
+                      report.memory_retries, idle, printable(scarce))
 
     def cancel(self, *, timeout: float | None = None) -> bool:
         """Stops the batch, and waits until the workers confirm that none of its tasks runs.

@@ -19,6 +19,7 @@ from ._errors import Cancelled, Error, TaskFailed, printable
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._spec import Work, batch_spec, codec_for
+from ._terms import require_terms
 from ._watch import Watch, log
 from ._writer import Source, Writer, check_size
 
@@ -31,7 +32,8 @@ class Cluster:
 
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
     default for a function) or "bytes". The `options` are name, retries, no_rerun, task_timeout,
-    grace, min_workers, cwd, env and python.
+    grace, min_workers, cwd, env and python; cpus, memory, need, on, not_on, priority and
+    max_running; and after, after_any and after_each, which take a Batch or its number.
     """
 
     def __init__(self, connection: Connection, on_close: Callable[[], None] = lambda: None) -> None:
@@ -153,7 +155,8 @@ class Cluster:
             if not writer.is_sealed:  # a restarted ventilator may have finished the batch
                 status = ask_about(self._connection, pb.Command.STATUS, writer.batch)
                 if not any(state.phase in (pb.DONE, pb.BATCH_FAILED) for state in status.states):
-                    raise Cancelled(writer.refusal)
+                    has_reason = any(progress.cancel_reason for progress in status.batches)
+                    raise watch.cancellation() if has_reason else Cancelled(writer.refusal)
         return Batch(self._connection, writer.batch, submission.codec, self)
 
     def batch(self, number: int, *, codec: str = "bytes") -> Batch:
@@ -185,6 +188,7 @@ class Cluster:
         """Opens the batch, and cancels it if the block ends with an exception."""
         connection = self._connection
         connection.claim()
+        require_terms(connection, submission.request.spec)
         try:
             self._unfinished.add(submission)
             opened = submission.open(connection, connection.patience)

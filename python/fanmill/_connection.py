@@ -172,6 +172,12 @@ class Connection:
             self.command(pb.Command.ENDPOINTS)
         return self._endpoints[peer]
 
+    def revision(self) -> int:
+        """Returns the lowest revision of the controller, the ventilator and the sink (R153)."""
+        for peer in "ventilator", "sink":
+            self.endpoint_of(peer)
+        return self.command(pb.Command.ENDPOINTS).revision
+
     def is_ending(self) -> bool:
         """Returns True if the cluster is shutting down, or has shut down."""
         return bool(self._wish != pb.RUN or self._signals.poll(0) or self._has_ended())

@@ -10,6 +10,7 @@ from typing import Any, Callable, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._function import locate
+from ._terms import add_terms
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
@@ -42,10 +43,10 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
                task_timeout: float | None = None, grace: float = 5.0, min_workers: int = 1,
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str = sys.executable, no_rerun: bool = False,
-               **unknown: object) -> pb.Spec:
-    for option in unknown:
+               **terms: Any) -> pb.Spec:
+    for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
-                        + ", ".join(batch_spec.__kwdefaults__))
+                        + ", ".join(batch_spec.__kwdefaults__ | add_terms.__kwdefaults__))
     if no_rerun and retries:
         raise ValueError("no_rerun excludes retries; drop one of them")
     spec = pb.Spec(name=name, retries=retries, no_rerun=no_rerun, min_workers=min_workers,
@@ -57,6 +58,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
         if env or cwd != ".":
             raise ValueError(f"cwd and env do not apply to {work!r}, a handler of the workers")
         spec.handler = work
+        add_terms(spec, **terms)
         return spec
     if callable(work):
         source, function = locate(work)
@@ -69,6 +71,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
         raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
                         f"fanmill.Command, not {type(work).__name__}")
     spec.handler = "tool" if isinstance(work, Tool) else "exec"
+    add_terms(spec, **terms)
     spec.argv.extend(work.argv)
     spec.cwd = os.fsencode(os.path.abspath(cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())

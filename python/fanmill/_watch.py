@@ -14,6 +14,8 @@ from ._errors import Cancelled, Error, Timeout, Unavailable, printable
 log = logging.getLogger("fanmill")
 
 ENDS = (pb.DONE, pb.BATCH_FAILED, pb.BATCH_CANCELLED)
+# The text of these waits changes whenever another batch starts or ends.
+_WARNED_ONCE = {pb.WAIT_TURN, pb.WAIT_EARLIER_BATCH}
 _STILL_S = 2.0
 _PATIENCE_S = 1.0
 
@@ -24,6 +26,8 @@ class Watch:
         self.is_cancelled = False
         self._connection = connection
         self.batch = batch
+        self._wait_kind = pb.WAIT_NONE
+        self._warned: set[int] = set()
         self._timeout = timeout
         self._deadline = math.inf if timeout is None else time.monotonic() + timeout
         self.on_progress()
@@ -43,15 +47,18 @@ class Watch:
             if gist != self._logged:
                 self._logged = gist
                 log.log(level, "fanmill: batch %d is waiting: %s", self.batch, reason)
+                self._warned |= {self._wait_kind} & _WARNED_ONCE
         if now >= self._deadline:
             raise Timeout(f"batch {self.batch} did not finish within {self._timeout:g} s: {reason}")
 
     def cancellation(self) -> Cancelled:
-        """Returns the error for a cancelled batch. It names the reason of a halt (R156)."""
+        """Returns the error for a cancelled batch. It names the reason (R156, R169)."""
         with contextlib.suppress(Error):
             status = self._connection.command(pb.Command.STATUS, self.batch, _PATIENCE_S)
             if why := "".join(progress.halted.why for progress in status.batches):
                 return Cancelled(f"batch {self.batch} was stopped by --halt ({printable(why)})")
+            if why := "".join(progress.cancel_reason for progress in status.batches):
+                return Cancelled(f"batch {self.batch} was cancelled, because {printable(why)}")
         return Cancelled(f"batch {self.batch} was cancelled")
 
     def look(self) -> tuple[int, str]:
@@ -72,5 +79,6 @@ class Watch:
             return logging.WARNING, "it has ended, but its results have not all arrived"
         if not progress.waiting:
             return logging.INFO, f"workers hold {progress.outstanding} of its tasks"
-        is_harmless = progress.passing and state.started
+        self._wait_kind = progress.wait_kind
+        is_harmless = (progress.passing and state.started) or self._wait_kind in self._warned
         return logging.INFO if is_harmless else logging.WARNING, printable(progress.waiting)

@@ -56,6 +56,51 @@ class Client : public testing::Test {
   const Job echo{.command = {"printf", "%s"}};
 };
 
+TEST_F(Client, GivesTasksTheirNeeds) {  // R164
+  const Job job{.command = {"printenv"},
+                .cpus = 1,
+                .memory = "100M,1G",
+                .not_on = {"absent"},
+                .priority = -1,
+                .max_running = 1};
+  EXPECT_EQ(ByTask(cluster.Submit(job, {"FANMILL_CPUS"}))[0].value, "1\n");
+  Batch unfit = cluster.Submit({.command = {"true"}, .need = {"absent=2"}}, {""});
+  EXPECT_TRUE(WaitUntil([&] {
+    return unfit.Progress().waiting.find("no worker has 2 absent") != std::string::npos;
+  }));
+}
+
+TEST_F(Client, CancelsWhatFollowsAFailure) {  // R169, R170
+  Batch first = cluster.Open({.command = {"test"}});
+  Batch each = cluster.Submit({.handler = "noop", .after_each = first.id()}, {"", ""});
+  Batch all = cluster.Submit({.handler = "noop", .after = {first.id()}}, {""});
+  Batch any = cluster.Submit({.handler = "noop", .after_any = {first.id(), all.id()}}, {""});
+  EXPECT_TRUE(WaitUntil([&] { return each.Progress().blocked == 2; }));
+  first.Add("x");
+  first.Add("");
+  first.Close();
+  auto results = ByTask(each);
+  EXPECT_TRUE(results[0].ok());
+  EXPECT_EQ(results[1].status, Result::Status::kCancelled);
+  ExpectError(kCancelled, "because batch 1 failed", [&] { all.Next(); });
+  EXPECT_THAT(all.Progress().cancel_reason, HasSubstr("batch 1 failed"));
+  EXPECT_EQ(ByTask(any).size(), 1);
+}
+
+TEST_F(Client, NamesTheFieldOfAWrongTerm) {
+  const auto expect = [this](Error::Kind kind, const char* text, const Job& job) {
+    ExpectError(kind, text, [&] { cluster.Open(job); });
+  };
+  expect(kInvalid, "Job::memory '8': a size needs a unit", {.handler = "noop", .memory = "8"});
+  expect(kInvalid, "Job::cpus must be at most", {.handler = "noop", .cpus = 1'000'000});
+  expect(kInvalid, "Job::priority must be from", {.handler = "noop", .priority = INT32_MIN});
+  expect(kInvalid, "invalid Job::not_on 'a b'", {.handler = "noop", .not_on = {"a b"}});
+  expect(kInvalid, "Job::need does not work with Job::handler", {.handler = "x", .need = {"gpu"}});
+  expect(kInvalid, "Job::after: the numbers", {.handler = "noop", .after = {0}});
+  expect(kInvalid, "the limit is 1024", {.handler = "noop", .after = std::vector(1025, 1u)});
+  expect(kNotFound, "Job::after_each: ", {.handler = "noop", .after_each = 99});
+}
+
 TEST_F(Client, ReturnsEachKindOfEnd) {
   Batch batch =
       cluster.Submit({.command = {"sh", "-c", "{}"}, .cwd = "/", .env = {"WORD=hi"}, .retries = 1},

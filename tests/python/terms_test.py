@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""The options for needs, priority, limit and order."""
+import gzip
+import json
+import unittest
+import unittest.mock
+
+import fanmill
+import rig
+from fanmill._spec import batch_spec
+from functions import act, same
+
+SHELL = fanmill.Command("sh", "-c", "{}")
+
+
+class Checks(unittest.TestCase):
+    def test_the_options_become_the_spec(self):
+        spec = batch_spec(SHELL, "bytes", cpus=4, memory="1.5g,2GiB", need={"gpu": 2, "key": 1},
+                          on=["a,b", "c"], not_on="a", priority=-5, max_running=3,
+                          after=[7, 5, 7], after_any=6, after_each=8)
+        needs, order = spec.needs, spec.order
+        self.assertEqual((needs.cpus, needs.memory_bytes, needs.memory_max_bytes),
+                         (4, 3 << 29, 2 << 30))
+        self.assertEqual([(each.name, each.count) for each in needs.items],
+                         [("gpu", 2), ("key", 1)])
+        self.assertEqual(([tags.any for tags in needs.on], needs.not_on),
+                         ([["a", "b"], ["c"]], ["a"]))
+        self.assertEqual((spec.priority, spec.max_running), (-5, 3))
+        self.assertEqual((order.after, order.after_any, order.after_each), ([5, 7], [6], 8))
+
+    def test_empty_lists_add_nothing(self):
+        spec = batch_spec(SHELL, "bytes", need={}, on=[], not_on=[], after=[], after_any=())
+        self.assertFalse(spec.HasField("needs") or spec.HasField("order"))
+
+    def test_a_wrong_value_is_named(self):
+        for text, options in (
+                ("with a unit", {"memory": "8"}), ("must come last", {"memory": "32G,8G"}),
+                ("1024T", {"memory": "1025T"}), ("from 1 to 4096", {"cpus": 0}),
+                ("count of gpu", {"need": "gpu=0"}), ("lower-case", {"need": "GPU=1"}),
+                ("reserved", {"need": {"memory": 4}}), ("twice", {"need": ["gpu", "gpu=2"]}),
+                ("16 kinds", {"need": [f"r{n}" for n in range(17)]}),
+                ("without spaces", {"on": "a b"}), ("invalid not_on", {"not_on": ""}),
+                ("256 tags", {"on": map(str, range(257))}),
+                ("every worker", {"on": "a", "not_on": "a,b"}),
+                ("priority", {"priority": 10**7}), ("max_running", {"max_running": 0}),
+                ("after_each", {"after_each": 0}), ("limit is 1024", {"after": range(1, 1026)})):
+            with self.subTest(options), self.assertRaisesRegex(ValueError, text):
+                batch_spec(SHELL, "bytes", **options)
+        for options in ({"memory": 8}, {"cpus": 1.5}, {"need": 1}, {"after": "12"},
+                        {"after_each": [1]}):
+            with self.subTest(options), self.assertRaisesRegex(TypeError, next(iter(options))):
+                batch_spec(SHELL, "bytes", **options)
+        with self.assertRaisesRegex(ValueError, "a handler of the workers"):
+            batch_spec("resize", "bytes", memory="1G")
+        with self.assertRaisesRegex(TypeError, "no option 'gpus'.*retries.*after_each"):
+            batch_spec(SHELL, "bytes", gpus=1)
+
+
+class Terms(rig.LocalTest):
+    def test_a_task_gets_its_cpus_and_the_report_counts_them(self):  # R164
+        batch = self.cluster.submit(SHELL, ["sleep 0.2; echo $FANMILL_CPUS"], cpus=2, memory="1G")
+        self.assertEqual([result.value for result in batch.results()], [b"2\n"])
+        rig.until(lambda: batch.report().efficiency is not None)
+        printed = json.loads(self.command("report", "--json", str(batch.id)).stdout)
+        self.assertAlmostEqual(batch.report().efficiency, printed["efficiency"], 2)
+
+    def test_the_report_counts_retries_with_more_memory(self):  # R167
+        once = f"mkdir {self.folder}/once && kill -9 $$; true"
+        batch = self.cluster.submit(SHELL, [once], memory="100M,200M", max_running=1)
+        self.assertEqual([result.ok for result in batch.results()], [True])
+        rig.until(lambda: batch.report().memory_retries == 1)
+        self.assertCountEqual(batch.report().idle_time, ["limited", "unfit", "reserved", "blocked"])
+
+    def test_a_failure_cancels_what_follows_it(self):  # R169, R170
+        first = self.cluster.submit(act, [("", 1), ("fail", 2)])
+        each = self.cluster.submit(same, [1, 2], after_each=first)
+        results = sorted(each.results(), key=lambda result: result.task)
+        self.assertEqual([result.status for result in results], ["ok", "cancelled"])
+        self.assertEqual(list(self.cluster.map(same, [3], after_any=[first, each.id])), [3])
+        with self.assertRaisesRegex(fanmill.Cancelled, f"because batch {first.id} failed"):
+            list(self.cluster.map(same, [4], after=first))
+        self.assertIn(f"batch {first.id} failed",
+                      self.cluster.batch(each.id + 2).report().cancel_reason)
+
+    def test_a_timeout_names_the_reason_of_the_wait(self):
+        unfit = self.cluster.submit(same, [1], need="absent")
+        self.addCleanup(unfit.cancel)
+        later = self.cluster.submit(same, [1], after=unfit)
+        for batch, text in (unfit, "no worker has 1 absent"), (later, f"batch {unfit.id} to"):
+            def has_reason():
+                with self.assertRaises(fanmill.Timeout) as raised:
+                    next(batch.results(timeout=0))
+                return text in str(raised.exception)
+            rig.until(has_reason)
+
+    def test_an_unknown_batch_and_an_older_cluster_are_refused(self):  # R153
+        with self.assertRaisesRegex(fanmill.Error, "batch 9999"):
+            self.cluster.submit(same, [1], after=9999)
+        with unittest.mock.patch("fanmill._terms._REVISION", 1000):
+            with self.assertRaisesRegex(fanmill.Error, "too old for the option priority"):
+                self.cluster.submit(same, [1], priority=1)
+
+    def test_the_example(self):
+        (self.folder / "a").write_text("2\n1\n")
+        script = rig.ROOT / "examples/stages.py"
+        self.assertRegex(rig.run(script, "a", cwd=self.folder).stdout, r"^\w{64}  a.sorted.gz\n$")
+        self.assertEqual(gzip.decompress((self.folder / "a.sorted.gz").read_bytes()), b"1\n2\n")
+        self.assertIn("was cancelled, because batch 2",
+                      rig.run(script, "a", "absent", cwd=self.folder, code=1).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
