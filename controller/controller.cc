@@ -199,6 +199,7 @@ void Controller::Tick(Instant now, Outbox& outbox) {
   admission_.Sweep(now, outbox);
   updates_.Tick(now, outbox);
   sink_.TellReports(now, 0, outbox);
+  shutdowns_.Tick(now, outbox);
   done_ = done_ || shutdowns_.Leave(now);
 }
 

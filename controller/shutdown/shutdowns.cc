@@ -73,10 +73,7 @@ void Shutdowns::ApplyClusterWish(Instant now, const pb::ClusterWish& wish, Outbo
     return;
   }
   if (!state_.wishes.Apply(wish)) return;
-  state_.Send(
-      {Signal::Topic::kAll, 0, wish.wish() == pb::KILL ? Signal::Verb::kKill : Signal::Verb::kDrain,
-       wish.generation()},
-      outbox);
+  SignalWish(outbox);
   state_.view.Changed();
   state_.Count(wish.wish() == pb::KILL ? "R101" : "R100");
   for (auto& [incarnation, worker] : state_.members.workers()) {
@@ -103,6 +100,7 @@ void Shutdowns::AdvanceShutdown(Instant now, Outbox& outbox) {
   }
   if (!state_.wishes.over() || over_since_ != kNever) return;
   over_since_ = now;
+  repeat_at_ = now + state_.options.farewell * 3 / 4;
   pb::BookRecord record;
   record.mutable_whole()->set_wish(pb::RUN);
   record.mutable_whole()->set_generation(state_.wishes.last_generation());
@@ -119,6 +117,18 @@ bool Shutdowns::WaitsForTheOthers(PeerId from, const Member& member, uint64_t se
   return waits;
 }
 
+void Shutdowns::SignalWish(Outbox& outbox) {
+  const auto verb = state_.wishes.wish() == pb::KILL ? Signal::Verb::kKill : Signal::Verb::kDrain;
+  state_.Send({Signal::Topic::kAll, 0, verb, state_.wishes.generation()}, outbox);
+}
+
+// R102. A client whose subscription was under way has missed the signal, and sends no heartbeats.
+void Shutdowns::Tick(Instant now, Outbox& outbox) {
+  if (now < repeat_at_) return;
+  repeat_at_ = kNever;
+  SignalWish(outbox);
+}
+
 bool Shutdowns::Leave(Instant now) {
   if (over_since_ == kNever || !over_durable_) return false;
   const bool told = told_ != kNever && now >= After(told_, state_.options.farewell);
@@ -133,7 +143,7 @@ bool Shutdowns::Leave(Instant now) {
 
 Instant Shutdowns::NextDeadline() const {
   const Instant untold = over_since_ == kNever ? kNever : After(over_since_, state_.options.untold);
-  return told_ == kNever ? untold : std::min(untold, After(told_, state_.options.farewell));
+  return std::min({untold, repeat_at_, After(told_, state_.options.farewell)});
 }
 
 bool Shutdowns::DrainWorkers(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,

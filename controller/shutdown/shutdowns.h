@@ -25,6 +25,7 @@ class Shutdowns {
   void AdvanceShutdown(Instant now, Outbox& outbox);
   // Returns true if the reply to this heartbeat is sent later, with those to the other workers.
   bool WaitsForTheOthers(PeerId from, const Member& member, uint64_t sequence);
+  void Tick(Instant now, Outbox& outbox);
   // Returns true if the controller exits now.
   bool Leave(Instant now);
   Instant NextDeadline() const;
@@ -32,6 +33,7 @@ class Shutdowns {
   bool over_durable() const { return over_durable_; }
 
  private:
+  void SignalWish(Outbox& outbox);
   void WriteWorkerWish(const Member& worker, pb::Wish wish, Outbox& outbox);
 
   ControllerState& state_;
@@ -39,6 +41,7 @@ class Shutdowns {
   std::map<PeerId, uint64_t> farewells_;  // heartbeats of killed workers that wait for an answer
   Instant over_since_ = kNever;
   Instant told_ = kNever;
+  Instant repeat_at_ = kNever;
   bool over_durable_ = false;
 };
 

@@ -33,7 +33,7 @@ TEST_F(ShutdownTest, GoesInStagesAndEndsWhenAPersonWasTold) {
     EXPECT_TRUE(member.gone());
     EXPECT_TRUE(member.confirmed());
   }
-  Wait(Millis(199));
+  EXPECT_EQ(Wait(Millis(199)), Lines{"signal all DRAIN 1"}) << "for clients that subscribed late";
   EXPECT_FALSE(controller_->Done()) << "the reply must get out";
   Wait(Millis(1));
   EXPECT_TRUE(controller_->Done());
