@@ -21,8 +21,12 @@ add_executable(round_trip round_trip.cc)
 target_link_libraries(round_trip PRIVATE fanmill_client)
 
 # The ventilator and thousands of workers under a virtual clock.
-add_executable(scale_sim scale_sim.cc virtual_cluster.cc workload.cc)
-target_link_libraries(scale_sim PRIVATE ventilator_core worker_core fanmill_flags)
+add_library(virtual_cluster STATIC virtual_cluster.cc workload.cc)
+target_link_libraries(virtual_cluster PUBLIC ventilator_core worker_core)
+add_executable(scale_sim scale_sim.cc)
+target_link_libraries(scale_sim PRIVATE virtual_cluster fanmill_flags)
+add_executable(sharing_sim sharing_sim.cc)
+target_link_libraries(sharing_sim PRIVATE virtual_cluster fanmill_flags)
 
 # Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
 add_executable(forecast_tape forecast_tape.cc)

@@ -46,21 +46,24 @@ constexpr Row kRows[] = {
 Workload Draw(const Row& row, const Options& options) {
   Random random(options.seed);
   Workload workload;
-  workload.declared = row.declared;
   workload.machines = row.uneven ? UnevenMachines(options.workers, random)
                                  : EvenMachines(options.workers, options.slots);
   uint64_t slots = 0;
   for (const Machine& machine : workload.machines) slots += machine.slots;
-  workload.costs_us =
-      DrawCosts(row.lengths, options.tasks == 0 ? 50 * slots : options.tasks, random);
+  BatchLoad& batch = workload.batches.emplace_back();
+  batch.declared = row.declared;
+  batch.tasks = options.tasks == 0 ? 50 * slots : options.tasks;
+  batch.costs_us = DrawCosts(row.lengths, batch.tasks, random);
   return workload;
 }
 
 void Print(const Row& row, const Workload& workload, const Outcome& outcome) {
-  const double bound = LowerBound(workload);
-  const auto tasks = static_cast<double>(workload.costs_us.size());
+  const BatchLoad& batch = workload.batches.front();
+  const double bound = LowerBound(batch, workload.machines);
+  const auto tasks = static_cast<double>(batch.tasks);
   std::printf("| %s | %.1f | %.3f | %.3f | %.2f | %.2f | %.0f %% | %.2f %% |\n", row.name,
-              outcome.makespan_s, outcome.makespan_s / bound, ListSchedule(workload) / bound,
+              outcome.makespan_s, outcome.makespan_s / bound,
+              ListSchedule(batch, workload.machines) / bound,
               static_cast<double>(outcome.messages) / tasks, outcome.batch_cpu_s / tasks * 1e6,
               outcome.batch_cpu_s / outcome.makespan_s * 100, outcome.idle_cores * 100);
   std::fflush(stdout);

@@ -1,16 +1,18 @@
 #include "bench/virtual_cluster.h"
 
-#include <time.h>
-
 #include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "bench/actor.h"
 #include "lib/core/bitmap.h"
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
+#include "lib/core/needs.h"
 #include "lib/core/task_set.h"
 #include "lib/core/wire.h"
 #include "tests/sim/scheduler.h"
@@ -26,14 +28,9 @@ constexpr Duration kArrivals = Seconds(1);  // within which all workers start
 constexpr Duration kIdle = Seconds(10);     // that are looked at
 constexpr uint64_t kCluster = 99;
 constexpr uint64_t kEpoch = 7;  // of controller, ventilator and sink
-constexpr uint32_t kBatch = 1;
 constexpr uint64_t kCostsPerAppend = 65536;
 
-double ThreadSeconds() {
-  timespec spent{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &spent);
-  return static_cast<double>(spent.tv_sec) + static_cast<double>(spent.tv_nsec) / 1e9;
-}
+double InSeconds(Duration duration) { return static_cast<double>(duration.count()) / 1e6; }
 
 Wire Say(pb::Role role, const std::function<void(pb::Envelope&)>& fill) {
   pb::Envelope envelope = NewEnvelope({role, kEpoch, kCluster});
@@ -41,58 +38,10 @@ Wire Say(pb::Role role, const std::function<void(pb::Envelope&)>& fill) {
   return {std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
 }
 
-// A node under the virtual clock.
-class Actor {
- public:
-  using Route = std::function<void(const Outgoing&)>;
-
-  Actor(sim::Scheduler& scheduler, std::unique_ptr<Node> node, Route route)
-      : scheduler_(scheduler), node_(std::move(node)), route_(std::move(route)) {}
-
-  void Start() {
-    Step([this](Outbox& outbox) { node_->Start(scheduler_.now(), outbox); });
-  }
-  void Give(PeerId from, const Message& message) {
-    Step([&](Outbox& outbox) { node_->Handle(scheduler_.now(), from, message, outbox); });
-  }
-  void Measure() { measured_ = true; }
-  double cpu_s() const { return cpu_s_; }
-
- private:
-  template <class Act>
-  void Step(const Act& act) {
-    Outbox outbox;
-    const double begin = measured_ ? ThreadSeconds() : 0;
-    act(outbox);
-    const Instant due = node_->NextDeadline();
-    if (measured_) cpu_s_ += ThreadSeconds() - begin;
-    for (const Outgoing& outgoing : outbox.Take()) route_(outgoing);
-    WakeAt(due);
-  }
-  void WakeAt(Instant due) {
-    if (due >= armed_) return;  // who wakes too early asks again
-    armed_ = std::max(due, scheduler_.now());
-    scheduler_.At(armed_, [this, at = armed_] { Wake(at); });
-  }
-  void Wake(Instant at) {
-    if (at != armed_) return;
-    armed_ = kNever;
-    const Instant due = node_->NextDeadline();
-    if (due > at) return WakeAt(due);
-    Step([&](Outbox& outbox) { node_->Tick(at, outbox); });
-  }
-
-  sim::Scheduler& scheduler_;
-  const std::unique_ptr<Node> node_;
-  const Route route_;
-  Instant armed_ = kNever;
-  bool measured_ = false;
-  double cpu_s_ = 0;
-};
-
 class Cluster {
  public:
-  Cluster(const Workload& workload, uint64_t seed) : workload_(workload), random_(seed) {
+  Cluster(const Workload& workload, uint64_t seed)
+      : workload_(workload), random_(seed), batches_(workload.batches.size()) {
     state_.set_version(1);
     state_.set_ventilator_epoch(kEpoch);
     state_.mutable_ventilator()->set_lease("ventilator");
@@ -107,28 +56,40 @@ class Cluster {
     Outcome outcome;
     RunUntil([this] { return ready_ == workers_.size(); });
     outcome.joining_cpu_s = ventilator_->cpu_s();
-    const Instant rested = scheduler_.now() + kIdle;
-    while (scheduler_.Step(rested)) {
-    }
-    outcome.idle_cores =
-        (ventilator_->cpu_s() - outcome.joining_cpu_s) / (static_cast<double>(kIdle.count()) / 1e6);
-    Submit();
-    const Instant started = scheduler_.now();
+    RunFor(kIdle);
+    outcome.idle_cores = (ventilator_->cpu_s() - outcome.joining_cpu_s) / InSeconds(kIdle);
+    for (uint32_t batch = 1; batch <= batches_.size(); ++batch) Submit(batch);
+    began_ = scheduler_.now();
     const double before = ventilator_->cpu_s();
     messages_ = 0;
-    state_.add_batches()->set_batch(kBatch);
-    state_.mutable_batches(0)->set_started(true);
-    TellNewState();
-    RunUntil([this] { return acked_ == workload_.costs_us.size(); });
-    outcome.makespan_s = static_cast<double>((last_end_ - started).count()) / 1e6;
+    for (uint32_t batch = 1; batch <= batches_.size(); ++batch) {
+      scheduler_.In(LoadOf(batch).arrives, [this, batch] { Start(batch); });
+    }
+    const bool runs_to_end = workload_.until == Duration{0};
+    runs_to_end ? RunUntil([this] { return acked_ == tasks_; }) : RunFor(workload_.until);
     outcome.batch_cpu_s = ventilator_->cpu_s() - before;
     outcome.messages = messages_;
-    TellNewState();
-    RunUntil([this] { return known_ok_ == workload_.costs_us.size(); });
+    for (const BatchRun& batch : batches_) {
+      outcome.batches.push_back(batch.outcome);
+      outcome.makespan_s = std::max(outcome.makespan_s, batch.outcome.last_end_s);
+    }
+    if (runs_to_end) RunUntil([this] { return state_.batches().empty(); });
     return outcome;
   }
 
  private:
+  struct BatchRun {
+    Bitmap ran;
+    uint64_t results = 0;  // that have reached the sink
+    BatchOutcome outcome;
+  };
+
+  const BatchLoad& LoadOf(uint32_t batch) const { return workload_.batches[batch - 1]; }
+  void RunFor(Duration duration) {
+    const Instant end = scheduler_.now() + duration;
+    while (scheduler_.Step(end)) {
+    }
+  }
   void RunUntil(const std::function<bool()>& condition) {
     while (!condition()) FANMILL_CHECK(scheduler_.Step(kNever), "nothing happens any more");
   }
@@ -189,8 +150,9 @@ class Cluster {
       case Channel::kFacts:
         return AnswerFacts(wire->envelope->facts_request());
       case Channel::kIntake:
+        if (wire->envelope->has_batch_opened()) opened_ = wire->envelope->batch_opened().batch();
+        if (wire->envelope->appended().batch() != opened_) return;
         durable_ = std::max(durable_, wire->envelope->appended().tasks());
-        opened_ = opened_ || wire->envelope->has_batch_opened();
         return;
       default:
         return;
@@ -198,31 +160,34 @@ class Cluster {
   }
 
   // ---- the client -----------------------------------------------------------------------------
-  void Submit() {
-    const uint64_t tasks = workload_.costs_us.size();
-    ToIntake([](pb::Envelope& envelope) {
-      envelope.mutable_open_batch()->set_token_low(1);
+  void Submit(uint32_t batch) {
+    const BatchLoad& load = LoadOf(batch);
+    ToIntake([&](pb::Envelope& envelope) {
+      envelope.mutable_open_batch()->set_token_low(batch);
+      *envelope.mutable_open_batch()->mutable_spec() = load.spec;
       envelope.mutable_open_batch()->mutable_spec()->set_handler("exec");
     });
-    RunUntil([this] { return opened_; });
-    const uint64_t step = workload_.declared ? kCostsPerAppend : tasks;
-    while (durable_ < tasks) {
-      const uint64_t end = std::min(durable_ + step, tasks);
-      ToIntake([&](pb::Envelope& envelope) { Append(durable_, end, *envelope.mutable_append()); });
+    RunUntil([&] { return opened_ != batch - 1; });
+    FANMILL_CHECK(opened_ == batch, "the ventilator refused a batch");
+    const uint64_t step = load.declared ? kCostsPerAppend : load.tasks;
+    for (durable_ = 0; durable_ < load.tasks;) {
+      const uint64_t end = std::min(durable_ + step, load.tasks);
+      ToIntake([&](pb::Envelope& envelope) { Append(batch, end, *envelope.mutable_append()); });
       RunUntil([&] { return durable_ >= end; });
     }
     ToIntake([&](pb::Envelope& envelope) {
-      envelope.mutable_seal()->set_batch(kBatch);
-      envelope.mutable_seal()->set_tasks(tasks);
+      envelope.mutable_seal()->set_batch(batch);
+      envelope.mutable_seal()->set_tasks(load.tasks);
     });
+    tasks_ += load.tasks;
   }
-  void Append(uint64_t begin, uint64_t end, pb::AppendTasks& append) const {
-    append.set_batch(kBatch);
-    append.set_first(begin);
-    append.set_count(end - begin);
-    if (!workload_.declared) return;
-    append.mutable_cost_us()->Add(workload_.costs_us.begin() + static_cast<int64_t>(begin),
-                                  workload_.costs_us.begin() + static_cast<int64_t>(end));
+  void Append(uint32_t batch, uint64_t end, pb::AppendTasks& append) const {
+    append.set_batch(batch);
+    append.set_first(durable_);
+    append.set_count(end - durable_);
+    if (!LoadOf(batch).declared) return;
+    for (uint64_t task = durable_; task < end; ++task)
+      append.add_cost_us(LoadOf(batch).CostUs(task));
   }
   void ToIntake(const std::function<void(pb::Envelope&)>& fill) {
     ToVentilator(PeerId{Channel::kIntake, 1}, Say(pb::CLIENT, fill));
@@ -235,19 +200,34 @@ class Cluster {
       return reply(Say(pb::CONTROLLER, [&](pb::Envelope& answer) {
         answer.mutable_welcome()->set_cluster(kCluster);
         answer.mutable_welcome()->set_number(number);
+        answer.mutable_welcome()->set_revision(kRevision);
         *answer.mutable_welcome()->mutable_state() = state_;
       }));
     }
     const pb::Heartbeat& heartbeat = envelope.heartbeat();
     if (number == 0) {
       ready_ = static_cast<uint64_t>(heartbeat.ready_size());
-      if (heartbeat.batches_size() > 0) known_ok_ = heartbeat.batches(0).ok();
+      for (const pb::BatchProgress& progress : heartbeat.batches()) {
+        if (progress.closed()) Forget(progress.batch());
+      }
     }
     reply(Say(pb::CONTROLLER, [&](pb::Envelope& answer) {
       answer.mutable_heartbeat_reply()->set_sequence(heartbeat.sequence());
       if (heartbeat.state_version() == state_.version()) return;
       *answer.mutable_heartbeat_reply()->mutable_state() = state_;
     }));
+  }
+  void Start(uint32_t batch) {
+    pb::BatchState& state = *state_.add_batches();
+    state.set_batch(batch);
+    state.set_started(true);
+    TellNewState();
+  }
+  void Forget(uint32_t batch) {
+    const auto found = std::ranges::find(state_.batches(), batch, &pb::BatchState::batch);
+    if (found == state_.batches().end()) return;
+    state_.mutable_batches()->erase(found);
+    TellNewState();
   }
   void TellNewState() {
     state_.set_version(state_.version() + 1);
@@ -259,6 +239,7 @@ class Cluster {
     SessionOptions options;
     options.incarnation = random_.Next() | 1;
     options.slots = workload_.machines[index].slots;
+    options.resources = workload_.machines[index].resources;
     options.handlers = {"exec"};
     workers_.push_back(std::make_unique<Actor>(
         scheduler_, std::make_unique<Session>(options),
@@ -272,6 +253,8 @@ class Cluster {
       if (connect->channel == Channel::kLane) worker_of_lane_[connect->lane] = index;
     } else if (const auto* run = std::get_if<RunTasks>(&outgoing.message)) {
       RunSlot(index, *run);
+    } else if (const auto* stop = std::get_if<StopTasks>(&outgoing.message)) {
+      ToWorker(index, PeerId{Channel::kExecutor}, TasksStopped{stop->batch});
     } else if (const auto* wire = std::get_if<Wire>(&outgoing.message)) {
       if (outgoing.to.channel == Channel::kLease) {
         ToVentilator(PeerId{Channel::kLease, index + 1}, *wire);
@@ -286,10 +269,11 @@ class Cluster {
   }
 
   void RunSlot(uint32_t index, const RunTasks& run) {
+    BatchRun& batch = batches_[run.batch - 1];
     double took_us = 0;
     for (const TaskToRun& task : run.tasks) {
-      FANMILL_CHECK(ran_.Set(task.task), "without faults no task runs twice");
-      took_us += workload_.TimeUs(task.task, workload_.machines[index]);
+      FANMILL_CHECK(batch.ran.Set(task.task), "without faults no task runs twice");
+      took_us += LoadOf(run.batch).CostUs(task.task) / workload_.machines[index].speed;
     }
     const Duration took = Micros(static_cast<int64_t>(took_us));
     const Instant began = scheduler_.now();
@@ -302,9 +286,17 @@ class Cluster {
                        {},
                        began,
                        began + took};
-    last_end_ = std::max(last_end_, ran.ended);
+    Account(began - began_, ran.ended - began_, CpusOf(run.spec->needs()), batch.outcome);
     scheduler_.At(ran.ended,
                   [this, index, ran] { workers_[index]->Give(PeerId{Channel::kExecutor}, ran); });
+  }
+
+  void Account(Duration begin, Duration end, uint32_t cpus, BatchOutcome& outcome) const {
+    outcome.first_start_s = std::min(outcome.first_start_s, InSeconds(begin));
+    outcome.last_end_s = std::max(outcome.last_end_s, InSeconds(end));
+    const Duration measured = std::min(end, workload_.until) - std::max(begin, workload_.from);
+    if (measured <= Duration{0}) return;
+    outcome.slots += cpus * InSeconds(measured) / InSeconds(workload_.until - workload_.from);
   }
 
   // ---- the sink -------------------------------------------------------------------------------
@@ -313,6 +305,7 @@ class Cluster {
     if (envelope.has_results()) {
       const pb::ResultChunk& results = envelope.results();
       acked_next_ += results.tasks().count();
+      batches_[results.batch() - 1].results += results.tasks().count();
       if (results.whole()) {
         whole_.push_back(results.chunk());
       } else {
@@ -333,27 +326,37 @@ class Cluster {
                  }));
   }
   void AnswerFacts(const pb::FactsRequest& request) {
+    pb::FactsReply reply;
+    reply.set_sequence(request.sequence());
+    reply.set_room_bytes(1 << 30);
+    for (const pb::BatchFacts& facts : request.batches()) {
+      pb::KnownFacts& known = *reply.add_batches();
+      known.set_batch(facts.batch());
+      const uint64_t results = batches_[facts.batch() - 1].results;
+      if (!facts.sealed() || facts.keep_open() || results < facts.tasks()) continue;
+      known.mutable_closed()->set_batch(facts.batch());
+      known.mutable_closed()->set_ok(results);
+    }
     ToVentilator(PeerId{Channel::kFacts}, Say(pb::SINK, [&](pb::Envelope& envelope) {
-                   envelope.mutable_facts_reply()->set_sequence(request.sequence());
-                   envelope.mutable_facts_reply()->set_room_bytes(1 << 30);
+                   *envelope.mutable_facts_reply() = std::move(reply);
                  }));
   }
 
   const Workload& workload_;
   Random random_;
+  std::vector<BatchRun> batches_;  // The number of a batch is its index plus 1.
   sim::Scheduler scheduler_;
   pb::ClusterState state_;
   std::unique_ptr<Actor> ventilator_;
   std::vector<std::unique_ptr<Actor>> workers_;
   absl::flat_hash_map<uint64_t, uint32_t> worker_of_lane_;
   uint64_t messages_ = 0;
-  uint64_t ready_ = 0;     // workers, as the ventilator says
-  uint64_t known_ok_ = 0;  // tasks, likewise
-  bool opened_ = false;
-  uint64_t durable_ = 0;  // tasks of the manifest
-  Bitmap ran_;
-  Instant last_end_{};
-  pb::Ack ack_;  // what the disk is to have first
+  uint64_t ready_ = 0;    // workers, as the ventilator says
+  uint32_t opened_ = 0;   // the batch that was opened last
+  uint64_t durable_ = 0;  // its tasks in the manifest
+  uint64_t tasks_ = 0;    // in all batches
+  Instant began_{};       // The times of the workload count from here.
+  pb::Ack ack_;           // what the disk is to have first
   std::vector<uint64_t> whole_;
   bool commits_ = false;
   uint64_t acked_next_ = 0;

@@ -57,27 +57,27 @@ std::vector<Machine> UnevenMachines(uint32_t workers, Random& random) {
   return machines;
 }
 
-double LowerBound(const Workload& workload) {
+double LowerBound(const BatchLoad& batch, const std::vector<Machine>& machines) {
   double work = 0;
-  for (const uint32_t cost : workload.costs_us) work += cost;
+  for (const uint32_t cost : batch.costs_us) work += cost;
   double speed = 0;
   double fastest = 0;
-  for (const Machine& machine : workload.machines) {
+  for (const Machine& machine : machines) {
     speed += machine.slots * machine.speed;
     fastest = std::max(fastest, machine.speed);
   }
-  const uint32_t longest = *std::max_element(workload.costs_us.begin(), workload.costs_us.end());
+  const uint32_t longest = *std::max_element(batch.costs_us.begin(), batch.costs_us.end());
   return std::max(work / speed, longest / fastest) / kSecond;
 }
 
-double ListSchedule(const Workload& workload) {
+double ListSchedule(const BatchLoad& batch, const std::vector<Machine>& machines) {
   using Slot = std::pair<double, double>;  // free from, and how much longer tasks take there
   std::priority_queue<Slot, std::vector<Slot>, std::greater<>> slots;
-  for (const Machine& machine : workload.machines) {
+  for (const Machine& machine : machines) {
     for (uint32_t slot = 0; slot < machine.slots; ++slot) slots.emplace(0, 1 / machine.speed);
   }
-  std::vector<uint32_t> costs = workload.costs_us;
-  if (workload.declared) std::sort(costs.begin(), costs.end(), std::greater<>());
+  std::vector<uint32_t> costs = batch.costs_us;
+  if (batch.declared) std::sort(costs.begin(), costs.end(), std::greater<>());
   double end = 0;
   for (const uint32_t cost : costs) {
     const auto [free, slowness] = slots.top();
