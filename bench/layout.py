@@ -84,6 +84,9 @@ TABLES = {
         Command("build/bin/scale_sim --workers 4096 --tasks 300000 --only '1 s, declared'",
                 "build/bin/scale_sim --workers 4096 --tasks 1000 --only '1 s, declared'", 15,
                 simulated("4,096"))],
+    "shares": [Command("build/bin/sharing_sim", "build/bin/sharing_sim --only '4 slots: five'",
+                       40)],
+    "sharing": [Command("bench/sharing.py", "bench/sharing.py --scale 0.01", 200)],
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "restart": [
