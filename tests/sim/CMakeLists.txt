@@ -1,8 +1,9 @@
 # The simulator: the four real machines, none of the shells.
-add_library(fanmill_simulator STATIC checker.cc checker_details.cc client.cc cluster.cc copy_checker.cc
-            disk.cc doctor.cc executor.cc faults.cc network.cc plan.cc process.cc roles.cc steering.cc)
+add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
+            cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc grant_checker.cc
+            lister.cc network.cc plan.cc process.cc roles.cc sharing_plan.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
-                      fanmill_doctor fanmill_health_reporter)
+                      fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
 
 add_executable(fanmill-sim main.cc)
@@ -11,7 +12,7 @@ add_test(NAME sim_version COMMAND fanmill-sim --version)
 set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
                      "^fanmill-sim ${PROJECT_VERSION}\n$")
 
-add_executable(sim_test sim_test.cc)
+add_executable(sim_test sharing_test.cc sim_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 add_test(NAME sim_test COMMAND sim_test)
 

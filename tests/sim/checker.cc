@@ -1,6 +1,8 @@
 #include "tests/sim/checker.h"
 
 #include <algorithm>
+#include <csignal>
+#include <utility>
 
 #include "lib/core/names.h"
 #include "lib/core/outcome_code.h"
@@ -30,6 +32,7 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
     Fail(Text(plan_index, "task " + std::to_string(task) + " started twice despite no_rerun"));
   }
   CheckSteeredStart(incarnation, plan_index, task);
+  CheckOrderedStart(plan_index, task);
   if (!started_.contains(batch)) Fail(Text(plan_index, "a task ran before START was durable"));
   if (plan_.batches[plan_index].hold && !seen.start_asked) {
     Fail(Text(plan_index, "a task of a held batch ran, though nobody asked for its start"));
@@ -41,7 +44,7 @@ void Checker::OnTaskStarts(uint64_t incarnation, uint32_t batch, uint32_t plan_i
 
 void Checker::OnTaskEnds(uint32_t plan_index, uint64_t task, uint32_t machine, uint32_t slot,
                          Instant began) {
-  seen_[plan_index].attempts.emplace(task, "machine-" + std::to_string(machine), slot + 1,
+  seen_[plan_index].attempts.emplace(task, HostNameOf(machine), slot + 1,
                                      began.time_since_epoch().count());
 }
 
@@ -56,6 +59,11 @@ void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task)
 void Checker::OnOutputLost(uint32_t plan_index, uint64_t task) {
   seen_[plan_index].output_lost.insert(task);
   coverage_.Count("fault.output_lost");
+}
+
+void Checker::OnOutOfMemory(uint32_t plan_index, uint64_t task) {
+  ++seen_[plan_index].memory_kills[task];
+  coverage_.Count("fault.out_of_memory");
 }
 
 void Checker::OnMachineWorks(uint32_t machine, uint32_t plan_index) {
@@ -118,7 +126,7 @@ void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
     Fail(Text(plan_index, "one token got two batches"));
   }
   seen.batch = batch;
-  if (plan_.batches[plan_index].MayHalt()) seen.cancel_asked = true;
+  if (plan_.batches[plan_index].MayHalt()) OnCancelAsked(plan_index);
   const auto [entry, fresh] = plan_of_.emplace(batch, plan_index);
   const bool lost = plan_.batches[plan_index].may_be_lost;  // its number is given again
   if (!fresh && entry->second != plan_index && !lost)
@@ -127,7 +135,9 @@ void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
 
 void Checker::OnStartAsked(uint32_t plan_index) { seen_[plan_index].start_asked = true; }
 
-void Checker::OnCancelAsked(uint32_t plan_index) { seen_[plan_index].cancel_asked = true; }
+void Checker::OnCancelAsked(uint32_t plan_index) {
+  if (!std::exchange(seen_[plan_index].cancel_asked, true)) AllowCancelOfLater(plan_index);
+}
 
 void Checker::OnAppendAcked(uint32_t plan_index, uint64_t tasks) {
   Seen& seen = seen_[plan_index];
@@ -199,6 +209,7 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
   if (row.status() == v1::CANCELLED && seen.cancels_asked.Contains(row.task())) {
     return coverage_.Count("seen.cancelled_task");
   }
+  if (row.status() == v1::CANCELLED && plan.after_each.has_value()) return;  // CheckAfterEach
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
   if (row.code() == kOutputLostCode && seen.output_lost.contains(row.task())) return;
@@ -215,13 +226,22 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
       }
       coverage_.Count("seen.quarantine");
       return;
+    case v1::SIGNALLED:  // R167
+      if (row.code() != SIGKILL || plan.MemoryUsed(row.task()) <= plan.MemoryMax()) {
+        Fail(Text(plan_index, task + " ended as killed, although it could have had enough memory"));
+      }
+      coverage_.Count("seen.final_out_of_memory");
+      return;
     case v1::FAILED: {
       const Fate fate = plan.FateOf(row.task());
       if (fate == Fate::kOk || fate == Fate::kPoison) {
         Fail(Text(plan_index, task + " does not fail, yet it failed"));
       }
       const bool tried_again = fate != Fate::kFails || !plan.hopeless;  // R107
-      if (tried_again && starts->second <= plan.retries) {
+      const auto kills = seen.memory_kills.find(row.task());            // R167
+      const uint32_t tries =
+          starts->second - (kills == seen.memory_kills.end() ? 0 : kills->second);
+      if (tried_again && tries <= plan.retries) {
         Fail(Text(plan_index, task + " failed for good with retries left"));
       }
       coverage_.Count("seen.final_failed");
@@ -246,6 +266,7 @@ void Checker::CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::Termin
   if (fate == Fate::kFails) Fail(Text(plan_index, task + " fails, yet its result is OK"));
   if (fate == Fate::kPoison) Fail(Text(plan_index, task + " is poison, yet its result is OK"));
   if (plan.plain) return;
+  if (plan.IsGreedy(row.task())) coverage_.Count("seen.ok_with_more_memory");
   if (row.value() != plan.Payload(row.task())) {
     Fail(Text(plan_index, task + " has the value of another: " + row.value()));
   }
@@ -321,6 +342,7 @@ void Checker::OnReport(uint32_t plan_index, const v1::BatchReport& report) {
     Fail(Text(plan_index, "its report counts otherwise than its end"));
   }
   CheckHalted(plan_index, report);
+  CheckTiming(plan_index, report);
   uint64_t tasks = 0;
   for (const v1::WorkerReport& worker : report.workers()) {
     tasks += worker.tasks();
@@ -330,20 +352,6 @@ void Checker::OnReport(uint32_t plan_index, const v1::BatchReport& report) {
     Fail(Text(plan_index, "its workers did more tasks than it has"));
   }
   if (report.complete()) coverage_.Count("seen.complete_report");
-}
-
-// Every slot is at each moment in exactly one state.
-void Checker::CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker) {
-  const v1::SlotAccount& a = worker.account();
-  const uint64_t parts = a.run_us() + a.retrying_us() + a.other_us() + a.starting_us() +
-                         a.transferring_us() + a.waiting_us() + a.tail_us() + a.draining_us() +
-                         a.stopped_us() + a.backing_off_us();
-  if (a.paused_us() > a.waiting_us()) Fail(Text(plan_index, "a pause is longer than the waits"));
-  if (a.paused_us() > 0) coverage_.Count("seen.paused_slots");
-  if (parts == a.slots() * a.window_us()) return;
-  Fail(Text(plan_index, "the parts of worker " + std::to_string(worker.number()) +
-                            "'s slot account are " + std::to_string(parts) + " us, not " +
-                            std::to_string(a.slots() * a.window_us())));
 }
 
 // ---- The end -----------------------------------------------------------------------------------
@@ -360,6 +368,8 @@ void Checker::CheckEnd() {
       Fail(Text(plan.index, "has no report"));
     }
     CheckTotals(plan.index, seen->second);
+    CheckAfter(plan, seen->second);
+    CheckAfterEach(plan, seen->second);
   }
 }
 
@@ -421,7 +431,7 @@ void Checker::CheckFaultFree(uint64_t redeliveries) {
       const Fate fate = plan.FateOf(task);
       if (seen.not_started.contains(task) || seen.output_lost.contains(task)) continue;
       const bool once = fate == Fate::kOk || (fate == Fate::kFails && plan.hopeless);
-      if (once && times != 1) {
+      if (once && !plan.IsGreedy(task) && times != 1) {
         Fail(Text(plan_index, "without a fault task " + std::to_string(task) + " ran " +
                                   std::to_string(times) + " times"));
       }

@@ -27,6 +27,8 @@ class Checker {
                   Instant began);
   void OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task);  // it lacks something
   void OnOutputLost(uint32_t plan_index, uint64_t task);
+  void OnOutOfMemory(uint32_t plan_index, uint64_t task);
+  void OnTaskSucceeds(uint32_t plan_index, uint64_t task);
   void OnMachineWorks(uint32_t machine, uint32_t plan_index);   // and has started a task of it
   void OnRuns(uint64_t incarnation, uint32_t batch, int more);  // so many more tasks run now
   void OnReceipt(uint64_t incarnation, uint32_t batch);         // batch 0: of everything
@@ -38,6 +40,7 @@ class Checker {
   void OnBookLost();
 
   // ---- what the sink does ---------------------------------------------------------------------
+  void OnSinkCloses(uint32_t batch, const v1::BatchClosed& closed);
   void OnReadToEnd(uint32_t batch);
   void OnDropped(uint32_t batch);  // it deletes the results
 
@@ -79,7 +82,7 @@ class Checker {
     std::optional<uint32_t> batch;
     uint64_t accepted = 0;
     bool start_asked = false;
-    bool cancel_asked = false;  // by its client, or by a condition that may halt it
+    bool cancel_asked = false;  // by its client, by --halt, or by the end of an earlier batch
     bool paused = false;
     std::set<uint64_t> informed;  // workers that have had a LeaseReply since the last request
     RangeSet cancels_asked;       // tasks
@@ -90,7 +93,10 @@ class Checker {
     std::map<uint64_t, std::set<uint32_t>> not_started;  // task -> machines that could not
     std::set<uint64_t> ran;                              // tasks that really started
     std::set<uint64_t> output_lost;                      // tasks that met a full disk
-    std::set<uint32_t> works;                            // machines that started a task of it
+    std::map<uint64_t, uint32_t> memory_kills;           // task -> times
+    RangeSet succeeded;                                  // tasks, on any worker
+    std::optional<v1::BatchClosed> closed_at_sink;
+    std::set<uint32_t> works;      // machines that started a task of it
     std::set<uint64_t> had_other;  // tasks that one of these might have started instead
     std::map<uint64_t, v1::TerminalRow> terminal;
     std::vector<uint64_t> order;         // of their tasks
@@ -105,11 +111,17 @@ class Checker {
     std::optional<v1::BatchReport> report;
   };
   void CheckSteeredStart(uint64_t incarnation, uint32_t plan_index, uint64_t task);
+  // These four check the order between batches: checker_order.cc.
+  void AllowCancelOfLater(uint32_t plan_index);
+  void CheckOrderedStart(uint32_t plan_index, uint64_t task);
+  void CheckAfter(const BatchPlan& plan, const Seen& seen);
+  void CheckAfterEach(const BatchPlan& plan, const Seen& seen);
   void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);
   void CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckTotals(uint32_t plan_index, const Seen& seen);
+  void CheckTiming(uint32_t plan_index, const v1::BatchReport& report);
   void CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker);
 
   const ClusterPlan& plan_;

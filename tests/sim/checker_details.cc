@@ -1,8 +1,12 @@
-// The details of an ended batch agree with its results, through every crash of the sink. R142
+// The details of an ended batch agree with its results, through every crash of the sink, and the
+// accounts of its report add up. R95, R142
 #include <algorithm>
 #include <numeric>
+#include <string>
+#include <utility>
 
 #include "lib/details/causes.h"
+#include "lib/report/timing_report.h"
 #include "tests/sim/checker.h"
 
 namespace fanmill::sim {
@@ -52,6 +56,47 @@ void Checker::OnDetails(uint32_t plan_index, const v1::BatchDetails& details) {
     expect(row.worker() == 0 || ended.contains(task),
            "task " + std::to_string(task) + " has no end");
   }
+}
+
+void Checker::CheckTiming(uint32_t plan_index, const v1::BatchReport& report) {
+  const TimingReport timing = MakeTimingReport(report);
+  const uint64_t parts =
+      std::accumulate(timing.lost_us.begin(), timing.lost_us.end(), timing.run_us);
+  if (!timing.complete || parts == timing.capacity_us) return;
+  Fail("plan " + std::to_string(plan_index) + ": the parts of its report are " +
+       std::to_string(parts) + " us, not " + std::to_string(timing.capacity_us));
+}
+
+// Every slot is at each moment in exactly one state.
+void Checker::CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker) {
+  const auto expect = [&](bool holds, const std::string& what) {
+    if (!holds) Fail("plan " + std::to_string(plan_index) + ": " + what);
+  };
+  const v1::SlotAccount& a = worker.account();
+  const uint64_t parts = a.run_us() + a.retrying_us() + a.other_us() + a.starting_us() +
+                         a.transferring_us() + a.waiting_us() + a.tail_us() + a.draining_us() +
+                         a.stopped_us() + a.backing_off_us();
+  expect(parts == a.slots() * a.window_us(),
+         "the parts of worker " + std::to_string(worker.number()) + "'s slot account are " +
+             std::to_string(parts) + " us, not " + std::to_string(a.slots() * a.window_us()));
+  const std::pair<std::string, uint64_t> causes[] = {{"paused", a.paused_us()},  // R155, R171
+                                                     {"limited", a.limited_us()},
+                                                     {"unfit", a.unfit_us()},
+                                                     {"reserved", a.reserved_us()},
+                                                     {"blocked", a.blocked_us()}};
+  uint64_t explained_us = 0;
+  for (const auto& [cause, us] : causes) {
+    explained_us += us;
+    if (us > 0) coverage_.Count("seen." + cause + "_slots");
+  }
+  expect(explained_us <= a.waiting_us(), "the causes of the waits are longer than the waits");
+  const BatchPlan& plan = plan_.batches[plan_index];
+  expect(a.limited_us() == 0 || plan.max_running != 0, "slots waited for a limit that it lacks");
+  expect(a.blocked_us() == 0 || plan.after_each.has_value(), "slots waited for no earlier batch");
+  uint64_t others_us = 0;
+  for (const v1::OwnerTime& other : a.others()) others_us += other.us();
+  if (others_us > 0) coverage_.Count("seen.slots_of_other_owners");
+  expect(others_us <= a.other_us(), "the other owners had more time than the other batches");
 }
 
 }  // namespace fanmill::sim

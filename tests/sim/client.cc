@@ -86,6 +86,8 @@ void Client::AskIntake(Outbox& outbox) {
   if (batch_ != 0 && !sealed_) Append(outbox);
   const bool again = plan_.clumsy && random_.Uniform(10) == 0;
   if (batch_ != 0 && !again) return;
+  const std::optional<pb::Order> order = KnownOrder();
+  if (!order.has_value()) return;
   pb::Envelope envelope = NewEnvelope(self_);
   pb::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(plan_.seed);
@@ -108,7 +110,27 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_start_timeout_us(5'000'000);
   spec.set_hold(plan_.hold);
   if (plan_.MayHalt()) *spec.mutable_halt() = plan_.halt;
+  spec.set_owner(plan_.owner);
+  spec.set_priority(plan_.priority);
+  spec.set_max_running(plan_.max_running);
+  if (plan_.needs.ByteSizeLong() > 0) *spec.mutable_needs() = plan_.needs;
+  if (order->ByteSizeLong() > 0) *spec.mutable_order() = *order;
+  if (!plan_.numbers.empty()) *spec.mutable_numbers() = plan_.numbers.Pack();
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+}
+
+// Returns nothing until each earlier batch has its number.
+std::optional<pb::Order> Client::KnownOrder() {
+  bool is_known = true;
+  const auto batch_of = [&](uint32_t plan_index) {
+    is_known = is_known && checker_.BatchOf(plan_index).has_value();
+    return checker_.BatchOf(plan_index).value_or(0);
+  };
+  pb::Order order;
+  for (const uint32_t earlier : plan_.after) order.add_after(batch_of(earlier));
+  for (const uint32_t earlier : plan_.after_any) order.add_after_any(batch_of(earlier));
+  if (plan_.after_each.has_value()) order.set_after_each(batch_of(*plan_.after_each));
+  return is_known ? std::optional(order) : std::nullopt;
 }
 
 void Client::Append(Outbox& outbox) {
@@ -297,7 +319,8 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
   if (!appended.error().empty()) {
     disowned_ = plan_.may_be_lost;
     if (disowned_) return;
-    if (!plan_.cancel_after.has_value() && !plan_.MayHalt() && !plan_.clumsy) {
+    if (!plan_.cancel_after.has_value() && !plan_.MayHalt() && !plan_.clumsy &&
+        plan_.after.empty()) {
       checker_.Fail("append was refused: " + appended.error());
     }
     return;

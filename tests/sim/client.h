@@ -9,6 +9,7 @@
 #define FANMILL_TESTS_SIM_CLIENT_H_
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "lib/core/node.h"
@@ -44,6 +45,7 @@ class Client final : public Node {
   void Reconnect(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);
   void MindSilence(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);
   void AskIntake(Outbox& outbox);
+  std::optional<pb::Order> KnownOrder();
   void AskController(Instant now, Outbox& outbox);
   void Append(Outbox& outbox);
   void AppendAt(uint64_t first, Outbox& outbox);

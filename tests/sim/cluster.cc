@@ -32,15 +32,16 @@ class Cluster {
         random_(run.seed),
         checker_(run_.plan, coverage_),
         copies_(scheduler_, checker_, coverage_),
+        grants_(scheduler_, run_.plan, checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
-        world_{scheduler_, random_, run_.faults, run_.plan, coverage_,
-               checker_,   copies_, network_,    bodies_,   transcript} {
-    roles_ = {Add(ControllerSetup(run_.faults)), Add(VentilatorSetup(run_.plan, run_.faults)),
-              Add(SinkSetup(run_.plan, run_.faults))};
+        world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_,
+               copies_,    grants_, network_,    bodies_,   transcript} {
+    roles_ = {Add(ControllerSetup(run_.plan, run_.faults)),
+              Add(VentilatorSetup(run_.plan, run_.faults)), Add(SinkSetup(run_.plan, run_.faults))};
     for (Process* role : roles_) StartAfter(DrawDelay(2'000'000), role);
     for (uint32_t i = 0; i < run_.plan.workers.size(); ++i) AddWorker(i);
     for (const BatchPlan& plan : run_.plan.batches) {
@@ -48,6 +49,7 @@ class Cluster {
       StartAfter(plan.opens, clients_.back());
       if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
     }
+    if (run_.plan.page_batches_max > 0) StartAfter(Seconds(1), Add(ListerSetup(checker_)));
     if (run_.plan.impostors) AddImpostors();
     if (run_.has_doctor) {
       clients_.push_back(Add(DoctorSetup(kDoctorHost, kControllerHost)));
@@ -217,6 +219,7 @@ class Cluster {
   Coverage coverage_;
   Checker checker_;
   CopyChecker copies_;
+  GrantChecker grants_;
   Network network_;
   std::array<uint64_t, 128> bodies_{};
   World world_;

@@ -67,7 +67,7 @@ std::unique_ptr<Node> WithHealth(std::unique_ptr<Node> node) {
 
 Process::Setup DoctorSetup(HostId host, HostId controller) {
   Process::Setup setup{host, "doctor", pb::CLIENT};
-  setup.make = [controller](uint64_t, uint64_t seed) {
+  setup.make = [controller](uint64_t, uint64_t seed, Instant) {
     return std::make_unique<Doctor>(
         doctor::ExaminationOptions{Process::Endpoint(controller, Channel::kControl), seed | 1, ""});
   };

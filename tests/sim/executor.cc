@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <utility>
 
 #include "lib/core/check.h"
@@ -29,12 +30,13 @@ TaskOutcome OutcomeFor(const TaskToRun& task) {
 }  // namespace
 
 Executor::Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-                   CopyChecker& copies, uint64_t incarnation, Seams seams)
+                   CopyChecker& copies, GrantChecker& grants, uint64_t incarnation, Seams seams)
     : scheduler_(scheduler),
       random_(random),
       plan_(plan),
       checker_(checker),
       copies_(copies),
+      grants_(grants),
       incarnation_(incarnation),
       seams_(std::move(seams)) {}
 
@@ -93,6 +95,7 @@ void Executor::Begin(uint32_t slot_number) {
     if (task.payload != plan.Payload(task.task)) {
       checker_.Fail("a task was given the payload of another: " + std::string(task.payload));
     }
+    if (task.number != plan.NumberOf(task.task)) checker_.Fail("a task has a wrong number");
     if (plan.CanStartOn(seams_.machine)) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
@@ -103,6 +106,8 @@ void Executor::Begin(uint32_t slot_number) {
     }
   }
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));
+  grants_.OnStart({incarnation_, slot_number}, plan, slot.work.tasks[slot.next].task,
+                  slot.work.grant);
   scheduler_.In(run, [this, alive = alive_, slot_number, turn] {
     if (!*alive) return;
     const Slot& slot = slots_[slot_number];
@@ -115,6 +120,9 @@ void Executor::EndPlainSpan(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   const auto count = static_cast<uint32_t>(slot.work.tasks.size());
   checker_.OnRuns(incarnation_, slot.work.batch, -static_cast<int>(count));
+  grants_.OnEnd({incarnation_, slot_number});
+  const uint32_t plan_index = PlanOf(*slot.work.spec).index;
+  for (const TaskToRun& task : slot.work.tasks) checker_.OnTaskSucceeds(plan_index, task.task);
   slot.busy = false;
   // One word per run of consecutive indexes of a chunk, as the real executor tells it.
   const Instant ended = seams_.local_now();
@@ -136,7 +144,7 @@ void Executor::EndPlainSpan(uint32_t slot_number) {
   }
 }
 
-TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task) {
+TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, const Grant* grant) {
   TaskOutcome outcome = OutcomeFor(task);
   if (!plan.CanStartOn(seams_.machine)) {
     outcome.status = v1::NOT_STARTED;
@@ -145,6 +153,13 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task) {
     return outcome;
   }
   outcome.run = plan.Run(task.task);
+  if (grant != nullptr && plan.MemoryUsed(task.task) > grant->memory_bytes) {  // R166
+    checker_.OnOutOfMemory(plan.index, task.task);
+    outcome.status = v1::SIGNALLED;
+    outcome.code = SIGKILL;
+    outcome.err = "it used too much memory";
+    return outcome;
+  }
   const Fate fate = plan.FateOf(task.task);
   if (fate == Fate::kFails || (fate == Fate::kFlaky && task.attempt == 1)) {
     outcome.status = v1::FAILED;
@@ -159,6 +174,7 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task) {
     outcome.err = "the disk: failed";
     return outcome;
   }
+  checker_.OnTaskSucceeds(plan.index, task.task);
   outcome.value = plan.Payload(task.task);
   if (const uint64_t large = plan.LargeBytes(task.task); large > 0) {
     outcome.out_spill = SpilledOutput{next_handle_, large, 0};
@@ -175,8 +191,9 @@ void Executor::End(uint32_t slot_number) {
   if (started && plan.FateOf(task.task) == Fate::kPoison) return seams_.poison();
   checker_.OnRuns(incarnation_, slot.work.batch, -1);
   copies_.OnEnd({incarnation_, slot_number});
+  grants_.OnEnd({incarnation_, slot_number});
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
-  ran.outcomes.push_back(OutcomeOf(plan, task));
+  ran.outcomes.push_back(OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;
   checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
   ran.idle = ++slot.next == slot.work.tasks.size();
@@ -233,6 +250,7 @@ void Executor::Stopped(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   checker_.OnRuns(incarnation_, slot.work.batch, -static_cast<int>(RunningEnd(slot) - slot.next));
   copies_.OnEnd({incarnation_, slot_number});
+  grants_.OnEnd({incarnation_, slot_number});
   slot.busy = slot.stopping = false;
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.idle = true;

@@ -12,6 +12,7 @@
 #include "lib/core/random.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/copy_checker.h"
+#include "tests/sim/grant_checker.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/scheduler.h"
 
@@ -26,8 +27,11 @@ class Executor {
     std::function<void()> poison;        // the worker dies of what runs
   };
   Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-           CopyChecker& copies, uint64_t incarnation, Seams seams);
-  ~Executor() { *alive_ = false; }
+           CopyChecker& copies, GrantChecker& grants, uint64_t incarnation, Seams seams);
+  ~Executor() {
+    *alive_ = false;
+    grants_.OnGone(incarnation_);
+  }
 
   void Deliver(const Message& message);
   // Stops the tasks as StopTasks does, but sends no TasksStopped.
@@ -51,7 +55,7 @@ class Executor {
   void Begin(uint32_t slot);
   void End(uint32_t slot);
   void EndPlainSpan(uint32_t slot);
-  TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task);
+  TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task, const Grant* grant);
   void StopCopy(const StopAttempt& stop);
   void StopSlot(uint32_t slot, bool now);
   void Stopped(uint32_t slot);
@@ -66,6 +70,7 @@ class Executor {
   const ClusterPlan& plan_;
   Checker& checker_;
   CopyChecker& copies_;
+  GrantChecker& grants_;
   uint64_t incarnation_;
   Seams seams_;
   std::map<uint32_t, Slot> slots_;

@@ -16,8 +16,6 @@ Duration DrawMillis(Random& random, uint64_t most) {
   return Millis(static_cast<int64_t>(random.Uniform(most)));
 }
 
-bool OneIn(Random& random, uint64_t n) { return random.Uniform(n) == 0; }
-
 void DrawRetries(BatchPlan& plan) {
   Random random(plan.seed);
   plan.hopeless = OneIn(random, 3);
@@ -123,6 +121,19 @@ bool BatchPlan::LosesOutputOn(uint32_t machine, uint64_t task) const {
   return (full >> machine & 1) != 0 && TaskHash(seed, task, 5) % 4 == 0;
 }
 
+uint64_t BatchPlan::MemoryUsed(uint64_t task) const {
+  if (TaskHash(seed, task, 6) % 100 >= greedy_percent) return needs.memory_bytes();
+  return needs.memory_bytes() * (2 + TaskHash(seed, task, 7) % 4);
+}
+
+std::optional<uint64_t> BatchPlan::TaskWithNumber(uint64_t number) const {
+  RangeSet wanted;
+  wanted.Add(number);
+  const RangeSet found = TaskNumbers(numbers.Pack()).PositionsOf(wanted);
+  if (found.empty() || found.ranges().begin()->first >= tasks) return std::nullopt;
+  return found.ranges().begin()->first;
+}
+
 BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
   BatchPlan plan;
   plan.index = index;
@@ -195,6 +206,8 @@ ClusterPlan ClusterPlan::Draw(Random& random) {
   if (OneIn(random, 12)) plan.Forgetful();
   plan.checkpoint_rows = 1 + random.Uniform(OneIn(random, 2) ? 8 : 64);
   plan.loses_book = !plan.impostors && OneIn(random, 8);
+  Random sharing(plan.batches[0].seed ^ 5);
+  if (OneIn(sharing, 2)) DrawSharing(plan, sharing);
   return plan;
 }
 

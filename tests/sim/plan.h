@@ -3,6 +3,7 @@
 #ifndef FANMILL_TESTS_SIM_PLAN_H_
 #define FANMILL_TESTS_SIM_PLAN_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,9 +12,14 @@
 #include "lib/core/instant.h"
 #include "lib/core/random.h"
 #include "lib/core/range_set.h"
+#include "lib/core/resources.h"
+#include "lib/core/task_numbers.h"
 #include "worker/departure.h"
 
 namespace fanmill::sim {
+
+inline std::string WorkerNameOf(uint32_t index) { return "worker-" + std::to_string(index); }
+inline std::string HostNameOf(uint32_t machine) { return "machine-" + std::to_string(machine); }
 
 enum class Fate : uint8_t { kOk, kFails, kFlaky, kPoison };
 
@@ -51,6 +57,16 @@ struct BatchPlan {
   std::optional<Duration> cancel_after;
   std::vector<SteerStep> steps;
   v1::Halt halt;  // by a count
+  std::string owner;
+  int32_t priority = 0;
+  uint32_t max_running = 0;
+  v1::Needs needs;
+  uint32_t greedy_percent = 0;  // of its tasks use more memory than they get at first
+  RangeSet numbers;             // of its tasks, as in a retry; empty: from 1 on
+  // These three name earlier plans by their index.
+  std::vector<uint32_t> after;
+  std::vector<uint32_t> after_any;
+  std::optional<uint32_t> after_each;
 
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : "exec"; }
@@ -62,6 +78,11 @@ struct BatchPlan {
   uint64_t LargeBytes(uint64_t task) const;  // 0: small
   bool CanStartOn(uint32_t machine) const { return (lacking >> machine & 1) == 0; }
   bool LosesOutputOn(uint32_t machine, uint64_t task) const;
+  uint64_t MemoryUsed(uint64_t task) const;
+  bool IsGreedy(uint64_t task) const { return MemoryUsed(task) > needs.memory_bytes(); }
+  uint64_t MemoryMax() const { return std::max(needs.memory_bytes(), needs.memory_max_bytes()); }
+  uint64_t NumberOf(uint64_t task) const { return TaskNumbers(numbers.Pack()).NumberOf(task); }
+  std::optional<uint64_t> TaskWithNumber(uint64_t number) const;
   bool MayHalt() const { return halt.count() > 0; }
   bool IsLong() const { return run_min >= Seconds(1); }  // its tasks outlast a lease
 
@@ -76,6 +97,12 @@ struct WorkerPlan {
   std::optional<Duration> leaves;  // a person asks it to stop then; a new one comes later
   bool impatient = false;          // ... and asks once more soon after
   std::optional<worker::DepartureOptions> limits;  // of its first process; a new one follows
+  bool is_job = false;  // The ventilator learns when the lifetime of `limits` ends.
+  Resources resources;
+
+  Duration TimeLeft() const {
+    return is_job && limits.has_value() ? limits->lifetime : Duration::max();
+  }
 };
 
 // How the cluster is told to end.
@@ -101,11 +128,20 @@ struct ClusterPlan {
   bool forgetful = false;        // ventilator's and sink's journals do not survive a crash
   bool loses_book = false;       // the controller's journal does not
   bool impostors = false;        // a second ventilator and a second sink try to join
-  void Forgetful();              // makes it so
+  // These three are limits of the controller; 0: as shipped.
+  uint32_t line_width = 0;
+  uint32_t started_per_owner_max = 0;
+  uint32_t page_batches_max = 0;
+  void Forgetful();  // makes it so
   bool midway() const { return ending == Ending::kDrainMidway || ending == Ending::kKillMidway; }
 
   static ClusterPlan Draw(Random& random);
 };
+
+// Adds small batches, and draws owners, needs, offers and an order: sharing_plan.cc.
+void DrawSharing(ClusterPlan& plan, Random& random);
+
+inline bool OneIn(Random& random, uint64_t n) { return random.Uniform(n) == 0; }
 
 }  // namespace fanmill::sim
 

@@ -120,14 +120,16 @@ void Process::Start() {
   clock_base_us_ = static_cast<int64_t>(world_.random.Uniform(1'000'000'000));
   clock_drift_ppm_ = static_cast<int64_t>(world_.random.Uniform(200)) - 100;
   if (noting()) Note("starts epoch=" + std::to_string(epoch_));
-  node_ = setup_.make(epoch_, world_.random.Next());
+  node_ = setup_.make(epoch_, world_.random.Next(), LocalNow());
   if (setup_.role != pb::CLIENT) node_ = WithHealth(std::move(node_));
   if (worker) {
     const PeerId executor{Channel::kExecutor};
+    world_.grants.OnWorker(epoch_, setup_.worker);
     executor_ = std::make_unique<Executor>(
-        world_.scheduler, world_.random, world_.plan, world_.checker, world_.copies, epoch_,
+        world_.scheduler, world_.random, world_.plan, world_.checker, world_.copies, world_.grants,
+        epoch_,
         Executor::Seams{
-            setup_.machine,
+            world_.plan.workers[setup_.worker].machine,
             [this, executor](Message reply) { Local(Micros(5), executor, std::move(reply)); },
             [this] { return LocalNow(); },
             [this] {
@@ -433,7 +435,9 @@ void Process::WatchClose(const JournalWrite& write) {
   if (setup_.role != pb::SINK || world_.plan.forgetful || !record.ParseFromString(write.record)) {
     return;
   }
-  if (record.has_closed()) world_.copies.OnClosed(write.batch, record.closed().cancelled());
+  if (!record.has_closed()) return;
+  world_.copies.OnClosed(write.batch, record.closed().cancelled());
+  world_.checker.OnSinkCloses(write.batch, record.closed());
 }
 
 void Process::WatchBook(uint64_t before, uint64_t through) {

@@ -20,6 +20,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/grant_checker.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scheduler.h"
 
@@ -34,6 +35,7 @@ struct World {
   Coverage& coverage;
   Checker& checker;
   CopyChecker& copies;
+  GrantChecker& grants;
   Network& network;
   std::array<uint64_t, 128>& bodies;     // messages that arrived, by the envelope's body
   std::vector<std::string>* transcript;  // null: none wanted
@@ -48,10 +50,11 @@ class Process {
     std::vector<Channel> binds = {};  // at Endpoint(host, channel)
     bool may_crash = false;
     bool comes_back = true;   // after a crash
-    uint32_t machine = 0;     // of a worker
+    uint32_t worker = 0;      // its index in the plan, if it is one
     uint64_t disk_bytes = 0;  // of its disk, which grows after it was full for a while; 0: endless
-    // A fresh node. `epoch`: which start this is; of a worker, its incarnation.
-    std::function<std::unique_ptr<Node>(uint64_t epoch, uint64_t seed)> make = {};
+    // A fresh node. `epoch`: which start this is; of a worker, its incarnation. `now` is by its own
+    // clock.
+    std::function<std::unique_ptr<Node>(uint64_t epoch, uint64_t seed, Instant now)> make = {};
   };
   Process(World world, Setup setup);
 

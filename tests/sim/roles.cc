@@ -3,6 +3,7 @@
 #include "controller/controller.h"
 #include "sink/ledger.h"
 #include "tests/sim/client.h"
+#include "tests/sim/lister.h"
 #include "tests/sim/steering.h"
 #include "ventilator/dispatcher.h"
 #include "worker/session.h"
@@ -16,7 +17,6 @@ constexpr uint64_t kImpostorDirectories = 900;
 constexpr uint32_t kLanesMax = 64;
 constexpr uint64_t kCheckpointPieceBytes = 128;
 
-std::string WorkerNameOf(uint32_t index) { return "worker-" + std::to_string(index); }
 std::string ControllerEndpoint() { return Process::Endpoint(kControllerHost, Channel::kControl); }
 
 // What all roles but the controller have in common.
@@ -36,7 +36,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
                             uint64_t intake_bytes) {
   Process::Setup setup{host, name, pb::VENTILATOR};
   setup.binds = {Channel::kAcks, Channel::kLease, Channel::kIntake};
-  setup.make = [=](uint64_t epoch, uint64_t seed) {
+  setup.make = [=](uint64_t epoch, uint64_t seed, Instant) {
     auto options = OptionsOf<DispatcherOptions>(name, seed);
     options.epoch = epoch;
     options.directory = directory;
@@ -67,7 +67,7 @@ Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory, 
                       uint64_t disk_bytes, uint64_t checkpoint_rows) {
   Process::Setup setup{host, name, pb::SINK};
   setup.binds = {Channel::kResults, Channel::kFacts};
-  setup.make = [=](uint64_t epoch, uint64_t seed) {
+  setup.make = [=](uint64_t epoch, uint64_t seed, Instant) {
     auto options = OptionsOf<LedgerOptions>(name, seed);
     options.epoch = epoch;
     options.directory = directory;
@@ -83,11 +83,11 @@ Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory, 
 
 }  // namespace
 
-Process::Setup ControllerSetup(const Faults& faults) {
+Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
   Process::Setup setup{kControllerHost, "controller", pb::CONTROLLER};
   setup.binds = {Channel::kControl, Channel::kSignal};
   setup.may_crash = faults.crash_controller;
-  setup.make = [](uint64_t epoch, uint64_t seed) {
+  setup.make = [&plan](uint64_t epoch, uint64_t seed, Instant) {
     ControllerOptions options;
     options.epoch = epoch;
     options.directory = kRealDirectories + kControllerHost;
@@ -98,6 +98,9 @@ Process::Setup ControllerSetup(const Faults& faults) {
     options.name = "controller";
     options.signal = Process::Endpoint(kControllerHost, Channel::kSignal);
     options.boot = epoch / 2;  // with every other start the machine starts anew
+    if (plan.line_width > 0) options.line_width = plan.line_width;
+    if (plan.started_per_owner_max > 0) options.started_per_owner_max = plan.started_per_owner_max;
+    if (plan.page_batches_max > 0) options.page_batches_max = plan.page_batches_max;
     return std::make_unique<Controller>(std::move(options));
   };
   return setup;
@@ -124,13 +127,15 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
   Process::Setup setup{kFirstWorkerHost + index, name, pb::WORKER};
   setup.may_crash = faults.crash_workers;
   setup.comes_back = index == 0 || !faults.deaths_for_good;
-  setup.machine = worker.machine;
-  setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](uint64_t epoch,
-                                                                           uint64_t seed) mutable {
+  setup.worker = index;
+  setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](
+                   uint64_t epoch, uint64_t seed, Instant now) mutable {
     auto options = OptionsOf<SessionOptions>(name, seed);
+    if (limits.has_value()) options.stopped_at = After(now, worker.TimeLeft());
     options.departure = std::exchange(limits, std::nullopt).value_or(options.departure);
     options.incarnation = epoch;
-    options.host = "machine-" + std::to_string(worker.machine);
+    options.host = HostNameOf(worker.machine);
+    options.resources = worker.resources;
     options.slots = worker.slots;
     options.handlers = {"noop", "sleep"};
     if (!worker.only_noop) options.handlers.push_back("exec");
@@ -143,7 +148,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker) {
   Process::Setup setup{kFirstClientHost + plan.index, "client-" + std::to_string(plan.index),
                        pb::CLIENT};
-  setup.make = [&plan, &checker](uint64_t epoch, uint64_t seed) {
+  setup.make = [&plan, &checker](uint64_t epoch, uint64_t seed, Instant) {
     return std::make_unique<Client>(
         ClientOptions{plan, checker, epoch, seed, ControllerEndpoint()});
   };
@@ -153,16 +158,24 @@ Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker) {
 Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker) {
   Process::Setup setup{kFirstSteererHost + plan.index, "steerer-" + std::to_string(plan.index),
                        pb::CLIENT};
-  setup.make = [&plan, &checker](uint64_t epoch, uint64_t) {
+  setup.make = [&plan, &checker](uint64_t epoch, uint64_t, Instant) {
     return std::make_unique<Steerer>(plan, checker, epoch,
                                      Process::Endpoint(kVentilatorHost, Channel::kIntake));
   };
   return setup;
 }
 
+Process::Setup ListerSetup(Checker& checker) {
+  Process::Setup setup{kListerHost, "lister", pb::CLIENT};
+  setup.make = [&checker](uint64_t epoch, uint64_t, Instant) {
+    return std::make_unique<Lister>(checker, epoch, ControllerEndpoint());
+  };
+  return setup;
+}
+
 Process::Setup OperatorSetup(bool kill) {
   Process::Setup setup{kOperatorHost, "operator", pb::CLIENT};
-  setup.make = [kill](uint64_t epoch, uint64_t) {
+  setup.make = [kill](uint64_t epoch, uint64_t, Instant) {
     return std::make_unique<Operator>(kill, epoch, ControllerEndpoint());
   };
   return setup;
@@ -171,7 +184,7 @@ Process::Setup OperatorSetup(bool kill) {
 Process::Setup DrainerSetup(uint32_t worker, int times) {
   const HostId host = kFirstDrainerHost + 2 * worker + static_cast<HostId>(times - 1);
   Process::Setup setup{host, "drainer-" + std::to_string(host), pb::CLIENT};
-  setup.make = [worker, times](uint64_t epoch, uint64_t) {
+  setup.make = [worker, times](uint64_t epoch, uint64_t, Instant) {
     return std::make_unique<Drainer>(WorkerNameOf(worker), times > 1, epoch, ControllerEndpoint());
   };
   return setup;

@@ -16,14 +16,16 @@ inline constexpr HostId kFirstClientHost = 1000;
 inline constexpr HostId kFirstSteererHost = 1500;
 inline constexpr HostId kOperatorHost = 2000;
 inline constexpr HostId kDoctorHost = 2001;
+inline constexpr HostId kListerHost = 2002;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 
-Process::Setup ControllerSetup(const Faults& faults);
+Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults& faults);
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker);
+Process::Setup ListerSetup(Checker& checker);
 Process::Setup OperatorSetup(bool kill);
 // `times`: 1, or 2 for a person who does not wait for the running tasks any more.
 Process::Setup DrainerSetup(uint32_t worker, int times);

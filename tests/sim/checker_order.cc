@@ -1,0 +1,98 @@
+// No task starts before the tasks that it follows, and a failure cancels exactly the batches and
+// tasks that depend on it. R169, R170
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tests/sim/checker.h"
+
+namespace fanmill::sim {
+namespace {
+
+bool IsSuccess(const std::optional<v1::BatchClosed>& closed) {
+  return closed.has_value() && !closed->cancelled() && closed->failed() == 0;
+}
+
+std::string TaskText(uint32_t plan_index, uint64_t task) {
+  return "plan " + std::to_string(plan_index) + ": task " + std::to_string(task);
+}
+
+}  // namespace
+
+void Checker::OnTaskSucceeds(uint32_t plan_index, uint64_t task) {
+  seen_[plan_index].succeeded.Add(task);
+}
+
+void Checker::OnSinkCloses(uint32_t batch, const v1::BatchClosed& closed) {
+  const auto plan = plan_of_.find(batch);
+  if (plan == plan_of_.end()) return;
+  seen_[plan->second].closed_at_sink = closed;
+  if (!IsSuccess(closed)) AllowCancelOfLater(plan->second);
+}
+
+void Checker::AllowCancelOfLater(uint32_t plan_index) {
+  for (const BatchPlan& later : plan_.batches) {
+    if (std::ranges::count(later.after, plan_index) > 0) OnCancelAsked(later.index);
+  }
+}
+
+void Checker::CheckOrderedStart(uint32_t plan_index, uint64_t task) {
+  const BatchPlan& plan = plan_.batches[plan_index];
+  for (const uint32_t earlier : plan.after) {
+    coverage_.Count("seen.start_after");
+    if (IsSuccess(seen_[earlier].closed_at_sink)) continue;
+    Fail(TaskText(plan_index, task) + " started before a batch of --after had succeeded");
+  }
+  for (const uint32_t earlier : plan.after_any) {
+    coverage_.Count("seen.start_after_any");
+    // A cancelled batch can end without the sink.
+    if (seen_[earlier].closed_at_sink.has_value() || seen_[earlier].cancel_asked) continue;
+    Fail(TaskText(plan_index, task) + " started before a batch of --after-any had ended");
+  }
+  if (!plan.after_each.has_value()) return;
+  coverage_.Count(plan.numbers.empty() ? "seen.start_after_each" : "seen.retry_after_each");
+  const auto first = plan_.batches[*plan.after_each].TaskWithNumber(plan.NumberOf(task));
+  if (first.has_value() && seen_[*plan.after_each].succeeded.Contains(*first)) return;
+  Fail(TaskText(plan_index, task) + " started before its task of --after-each had succeeded");
+}
+
+void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
+  const std::string text = "plan " + std::to_string(plan.index);
+  const bool is_blocked = std::ranges::any_of(
+      plan.after, [&](uint32_t earlier) { return !IsSuccess(seen_[earlier].closed_at_sink); });
+  if (is_blocked && !seen.closed->cancelled()) {
+    Fail(text + " was not cancelled, although a batch of --after did not succeed");
+  }
+  if (!seen.report.has_value() || plan.after.empty()) return;
+  if (!seen.report->cancel_reason().empty()) {
+    coverage_.Count("seen.cancelled_after_failure");
+    if (!is_blocked) Fail(text + " was cancelled: " + seen.report->cancel_reason());
+  } else if (is_blocked && !plan.cancel_after.has_value() && !plan_.loses_book) {
+    Fail(text + " was cancelled without a reason");
+  }
+}
+
+void Checker::CheckAfterEach(const BatchPlan& plan, const Seen& seen) {
+  if (!plan.after_each.has_value()) return;
+  const Seen& earlier = seen_[*plan.after_each];
+  // Returns the end of the task that this one follows, if the client has read one.
+  const auto end_before = [&](uint64_t task) -> std::optional<v1::Status> {
+    const auto first = plan_.batches[*plan.after_each].TaskWithNumber(plan.NumberOf(task));
+    const auto row = first.has_value() ? earlier.terminal.find(*first) : earlier.terminal.end();
+    return row == earlier.terminal.end() ? std::nullopt : std::optional(row->second.status());
+  };
+  for (const auto& [task, times] : seen.starts) {
+    if (end_before(task).value_or(v1::OK) == v1::OK) continue;
+    Fail(TaskText(plan.index, task) + " ran, although its task of --after-each failed");
+  }
+  for (const auto& [task, row] : seen.terminal) {
+    if (row.status() != v1::CANCELLED || seen.cancels_asked.Contains(task)) continue;
+    coverage_.Count("seen.cancelled_after_each");
+    if (end_before(task) != v1::OK) continue;
+    if (dropped_.contains(*earlier.batch) && !IsSuccess(earlier.closed_at_sink)) continue;
+    Fail(TaskText(plan.index, task) + " was cancelled, although its task of --after-each is OK");
+  }
+}
+
+}  // namespace fanmill::sim

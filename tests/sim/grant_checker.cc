@@ -1,0 +1,117 @@
+#include "tests/sim/grant_checker.h"
+
+#include <algorithm>
+#include <string>
+
+#include "lib/core/needs.h"
+
+namespace fanmill::sim {
+namespace {
+
+// A hello and a chunk may each be slow, and the ventilator does not know for how long.
+constexpr Duration kJobEndSlack = Seconds(1);
+
+const char* CheckTags(uint32_t index, const WorkerPlan& worker, const v1::Needs& needs) {
+  const auto has = [&](const std::string& tag) {
+    return tag == WorkerNameOf(index) || tag == HostNameOf(worker.machine) ||
+           std::ranges::count(worker.resources.tags, tag) > 0;
+  };
+  for (const v1::Tags& tags : needs.on()) {
+    if (std::ranges::none_of(tags.any(), has)) return "its worker has no tag of --on";
+  }
+  return std::ranges::any_of(needs.not_on(), has) ? "its worker has a tag of --not-on" : nullptr;
+}
+
+const char* CheckGrant(const BatchPlan& batch, uint64_t task, const Grant* grant) {
+  const v1::Needs& needs = batch.needs;
+  if (!NeedsGrant(needs)) return grant == nullptr ? nullptr : "it has a grant without needs";
+  if (grant == nullptr) return "it has no grant";
+  if (std::max(1u, grant->cpus) != CpusOf(needs)) return "it has the wrong number of CPUs";
+  const uint64_t memory_max = batch.IsGreedy(task) ? batch.MemoryMax() : needs.memory_bytes();
+  if (grant->memory_bytes < needs.memory_bytes() || grant->memory_bytes > memory_max) {
+    return "it has the wrong amount of memory";
+  }
+  std::map<std::string, size_t> needed;
+  std::map<std::string, size_t> granted;
+  for (const v1::Amount& amount : needs.items()) needed[amount.name()] = amount.count();
+  for (const auto& [name, items] : grant->items) granted[name] = items.size();
+  return needed == granted ? nullptr : "it has the wrong number of items";
+}
+
+}  // namespace
+
+void GrantChecker::OnWorker(uint64_t incarnation, uint32_t index) {
+  const bool is_first = has_started_.insert(index).second;
+  const Instant job_ends = After(scheduler_.now(), plan_.workers[index].TimeLeft());
+  workers_[incarnation] = {index, is_first ? job_ends : kNever};
+}
+
+void GrantChecker::OnGone(uint64_t incarnation) {
+  std::erase_if(running_, [&](const auto& entry) { return entry.first.first == incarnation; });
+}
+
+void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
+                           const std::shared_ptr<const Grant>& grant) {
+  running_[place] = {batch.index, grant};
+  const Worker& worker = workers_.at(place.first);
+  if (grant != nullptr && !grant->items.empty()) coverage_.Count("seen.task_with_items");
+  for (const char* broken : {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
+                             CheckGrant(batch, task, grant.get()), CheckRoom(place.first),
+                             CheckLimit(batch), CheckTime(worker, batch, task)}) {
+    if (broken == nullptr) continue;
+    checker_.Fail("plan " + std::to_string(batch.index) + ": task " + std::to_string(task) +
+                  " started, but " + broken);
+  }
+}
+
+const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
+  const WorkerPlan& worker = plan_.workers[workers_.at(incarnation).index];
+  uint32_t cpus = 0;
+  uint64_t memory_bytes = 0;
+  std::set<std::pair<std::string, std::string>> held;
+  for (const auto& [place, running] : running_) {
+    if (place.first != incarnation) continue;
+    cpus += CpusOf(plan_.batches[running.plan_index].needs);
+    if (running.grant == nullptr) continue;
+    memory_bytes += running.grant->memory_bytes;
+    for (const auto& [name, items] : running.grant->items) {
+      const auto offered = worker.resources.items.find(name);
+      for (const std::string& item : items) {
+        if (offered == worker.resources.items.end() ||
+            std::ranges::count(offered->second, item) == 0) {
+          return "its worker does not offer its item";
+        }
+        if (!held.emplace(name, item).second) return "another task has its item";
+      }
+    }
+  }
+  if (cpus > worker.slots) return "its worker has too few CPUs";
+  return memory_bytes > worker.resources.memory_bytes ? "its worker has too little memory"
+                                                      : nullptr;
+}
+
+const char* GrantChecker::CheckLimit(const BatchPlan& batch) {
+  if (batch.max_running == 0) return nullptr;
+  const auto running = std::ranges::count_if(
+      running_, [&](const auto& entry) { return entry.second.plan_index == batch.index; });
+  if (running == batch.max_running) coverage_.Count("seen.at_max_running");
+  return running > batch.max_running && !WasAnyCutOff() ? "its batch is above --max-running"
+                                                        : nullptr;
+}
+
+const char* GrantChecker::CheckTime(const Worker& worker, const BatchPlan& batch, uint64_t task) {
+  if (worker.job_ends == kNever || !batch.costs) return nullptr;
+  coverage_.Count("seen.task_in_job");
+  const bool fits = scheduler_.now() + batch.Run(task) <= worker.job_ends + kJobEndSlack;
+  return fits || WasAnyCutOff() ? nullptr : "it cannot end before its worker's job does";
+}
+
+// After one of these faults, a worker may run tasks that the ventilator does not count. Crashes do
+// not excuse that, unless the ventilator loses its manifest.
+bool GrantChecker::WasAnyCutOff() const {
+  constexpr const char* kCuts[] = {"fault.cut_off", "fault.severed", "fault.pause",
+                                   "fault.clock_jump", "fault.journal_lost"};
+  return std::ranges::any_of(kCuts, [&](const char* fault) { return coverage_.Of(fault) > 0; });
+}
+
+}  // namespace fanmill::sim

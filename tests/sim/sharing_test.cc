@@ -1,0 +1,167 @@
+// Scenarios in which batches share a cluster, and tests of the checks that guard them.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "tests/sim/checker.h"
+#include "tests/sim/cluster.h"
+#include "tests/sim/grant_checker.h"
+
+namespace fanmill::sim {
+namespace {
+
+// Returns two workers with four slots, 1,000 bytes and one GPU each, and batches without needs.
+ClusterPlan SharedPlan(uint32_t batches, uint64_t tasks) {
+  ClusterPlan plan;
+  plan.workers.resize(2);
+  for (WorkerPlan& worker : plan.workers) {
+    worker.slots = 4;
+    worker.resources = {1000, {{"gpu", {"0"}}}, {}};
+  }
+  for (uint32_t index = 0; index < batches; ++index) {
+    BatchPlan& batch = plan.batches.emplace_back();
+    batch.index = index;
+    batch.seed = 7 + index;
+    batch.tasks = tasks;
+    batch.run_min = Millis(20);
+    batch.run_max = Millis(200);
+  }
+  return plan;
+}
+
+// Runs the plan with several seeds, while every kind of process crashes.
+Coverage HoldsThroughCrashes(const ClusterPlan& plan) {
+  Scenario run;
+  run.plan = plan;
+  run.faults.until = Instant{} + Seconds(10);
+  run.faults.crash_controller = run.faults.crash_ventilator = true;
+  run.faults.crash_sink = run.faults.crash_workers = true;
+  run.faults.crash_per_send = 3'000;
+  Coverage met;
+  for (run.seed = 1; run.seed <= 8; ++run.seed) {
+    const Outcome outcome = Simulate(run);
+    for (const std::string& failure : outcome.failures)
+      ADD_FAILURE() << run.seed << ": " << failure;
+    met.Merge(outcome.coverage);
+  }
+  for (const std::string role : {"controller", "ventilator", "sink", "worker"}) {
+    EXPECT_GT(met.Of("fault.crash." + role), 0u) << role;
+  }
+  return met;
+}
+
+TEST(SharedCluster, KeepsToMaxRunningThroughCrashes) {  // R163
+  ClusterPlan plan = SharedPlan(2, 100);
+  plan.batches[0].max_running = 3;
+  EXPECT_GT(HoldsThroughCrashes(plan).Of("seen.at_max_running"), 100u);
+}
+
+TEST(SharedCluster, GivesOnlyGreedyTasksMoreMemory) {  // R167
+  ClusterPlan plan = SharedPlan(1, 100);
+  plan.batches[0].needs.set_memory_bytes(250);
+  plan.batches[0].needs.set_memory_max_bytes(1000);
+  plan.batches[0].greedy_percent = 30;
+  const Coverage met = HoldsThroughCrashes(plan);
+  EXPECT_GT(met.Of("seen.ok_with_more_memory"), 0u);
+  EXPECT_GT(met.Of("seen.final_out_of_memory"), 0u);
+}
+
+TEST(SharedCluster, CancelsTheChainBehindAFailedBatch) {  // R169
+  ClusterPlan plan = SharedPlan(4, 100);
+  plan.batches[0].fails_percent = 10;
+  plan.batches[1].after = {0};
+  plan.batches[2].after = {1};
+  plan.batches[3].after_any = {2};
+  const Coverage met = HoldsThroughCrashes(plan);
+  EXPECT_EQ(met.Of("seen.cancelled_after_failure"), met.Of("seen.done"));
+  EXPECT_GT(met.Of("seen.start_after_any"), 0u);
+}
+
+TEST(SharedCluster, RunsAPipelineOfThreeStagesThroughANarrowQueue) {  // R170, R173
+  ClusterPlan plan = SharedPlan(3, 60);
+  plan.line_width = 1;
+  plan.batches[0].fails_percent = 10;
+  plan.batches[1].after_each = 0;
+  plan.batches[2].after_each = 1;
+  const Coverage met = HoldsThroughCrashes(plan);
+  EXPECT_GT(met.Of("seen.start_after_each"), 0u);
+  EXPECT_GT(met.Of("seen.cancelled_after_each"), 0u);
+}
+
+class SharingChecks : public testing::Test {
+ protected:
+  SharingChecks() {
+    for (uint32_t index = 0; index < 2; ++index) {
+      grants_.OnWorker(index + 1, index);
+      checker_.OnBatchIs(index + 1, index);
+      checker_.OnStartDurable(index + 1);
+    }
+  }
+  // Starts two tasks of the first batch on the first worker, and returns the first failure.
+  std::string StartTwo(const std::shared_ptr<const Grant>& grant) {
+    for (uint32_t slot = 0; slot < 2; ++slot) grants_.OnStart({1, slot}, first_, slot, grant);
+    return Failure();
+  }
+  std::string Failure() { return checker_.failures().empty() ? "" : checker_.failures().front(); }
+
+  ClusterPlan plan_ = SharedPlan(2, 3);
+  BatchPlan& first_ = plan_.batches[0];
+  BatchPlan& second_ = plan_.batches[1];
+  Scheduler scheduler_;
+  Coverage coverage_;
+  Checker checker_{plan_, coverage_};
+  GrantChecker grants_{scheduler_, plan_, checker_, coverage_};
+};
+
+TEST_F(SharingChecks, FailTooManyCpus) {
+  first_.needs.set_cpus(3);
+  EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{3, 0, {}})),
+            "plan 0: task 1 started, but its worker has too few CPUs");
+}
+
+TEST_F(SharingChecks, FailTooMuchMemory) {
+  first_.needs.set_memory_bytes(501);
+  EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{0, 501, {}})),
+            "plan 0: task 1 started, but its worker has too little memory");
+}
+
+TEST_F(SharingChecks, FailAnItemInTwoTasks) {
+  first_.needs.add_items()->set_name("gpu");
+  first_.needs.mutable_items(0)->set_count(1);
+  EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{0, 0, {{"gpu", {"0"}}}})),
+            "plan 0: task 1 started, but another task has its item");
+}
+
+TEST_F(SharingChecks, FailAWrongWorker) {
+  first_.needs.add_not_on(WorkerNameOf(0));
+  EXPECT_EQ(StartTwo(nullptr), "plan 0: task 0 started, but its worker has a tag of --not-on");
+}
+
+TEST_F(SharingChecks, FailTooManyRunningTasksUnlessAWorkerWasCutOff) {
+  first_.max_running = 1;
+  coverage_.Count("fault.crash.ventilator");
+  EXPECT_EQ(StartTwo(nullptr), "plan 0: task 1 started, but its batch is above --max-running");
+  coverage_.Count("fault.cut_off");
+  grants_.OnStart({2, 0}, first_, 2, nullptr);
+  EXPECT_EQ(checker_.failures().size(), 1u);
+}
+
+TEST_F(SharingChecks, FailAStartBeforeTheEarlierBatchHasSucceeded) {
+  second_.after = {0};
+  checker_.OnTaskStarts(1, 2, 1, 0);
+  EXPECT_EQ(Failure(), "plan 1: task 0 started before a batch of --after had succeeded");
+}
+
+TEST_F(SharingChecks, FailAStartBeforeTheTaskWithTheSameNumberHasSucceeded) {
+  second_.after_each = 0;
+  second_.numbers.Add(2, 5);
+  checker_.OnTaskSucceeds(0, 1);
+  checker_.OnTaskStarts(1, 2, 1, 0);
+  checker_.OnTaskStarts(1, 2, 1, 1);
+  EXPECT_EQ(Failure(), "plan 1: task 1 started before its task of --after-each had succeeded");
+}
+
+}  // namespace
+}  // namespace fanmill::sim
