@@ -9,14 +9,15 @@
 #include <cstdlib>
 #include <ctime>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/limits.h"
+#include "lib/core/size_text.h"
 #include "lib/core/wrapped_node.h"
 #include "lib/daemon/cluster_key.h"
 #include "lib/daemon/flags.h"
@@ -29,6 +30,7 @@
 #include "lib/net/loop.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
+#include "lib/os/clock.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/person.h"
 #include "lib/os/process.h"
@@ -37,8 +39,10 @@
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
 #include "worker/handler_flags.h"
+#include "worker/offer_flags.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
+#include "worker/process/slurm_step.h"
 #include "worker/process/usable_cpus.h"
 #include "worker/session.h"
 
@@ -57,6 +61,7 @@ constexpr char kExamples[] =
     "  fanmill-worker                         # one slot per CPU\n"
     "  fanmill-worker --controller head:21000 --key cluster.key\n"
     "  fanmill-worker --tool resize='python3 resize.py'\n"
+    "  fanmill-worker --offer gpu=0,1 --memory 60G --tag ssd\n"
     "  fanmill-worker --slots 2 --handler sleep\n\n"
     "Ctrl-C or SIGTERM lets the running tasks finish, and returns the others. A second one kills "
     "them.\n\n"
@@ -64,6 +69,10 @@ constexpr char kExamples[] =
     "(also after --controller-timeout), 128+N stopped by a second signal N.";
 
 constexpr uint64_t kSpoolBytesMax = uint64_t{1} << 40;
+// The last tasks must end this long before the worker is killed, so that it can send their results.
+// A short job reserves only a part of its time.
+constexpr Duration kLastResultsTime = Seconds(30);
+constexpr int kLastResultsPart = 10;
 
 // /var/tmp comes first, because /tmp is memory on many hosts. A container or a diskless node may
 // have it read-only.
@@ -82,9 +91,13 @@ struct WorkerFlags {
   std::string name;
   HandlerFlags handlers;
   ExecutorOptions executor;  // what `handlers` say
+  OfferFlags offer;
+  Resources resources;  // from `offer`
   uint64_t spool_bytes = SessionOptions().spool_bytes;
   std::string spill_dir = UsualSpillDir();
   worker::DepartureOptions departure;
+  Duration time_limit = Duration::max();
+  Instant started = Now();
 };
 
 void AddTimeFlags(CommandSpec& app, worker::DepartureOptions& times) {
@@ -121,6 +134,8 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->ValueName("NAME")
       ->Default("HOST:PID");
   flags.handlers.AddTo(app);
+  app.option_group = kResourceOptions;
+  flags.offer.AddTo(app);
   app.option_group = kOutputOptions;
   app.AddOption("--spool-bytes", flags.spool_bytes,
                 "space for results that the sink does not have yet; when full, no more tasks start")
@@ -134,18 +149,30 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->Check(NotEmpty)
       ->ValueName("DIR");
   AddTimeFlags(app, flags.departure);
+  AddDuration(app, "--time-limit", flags.time_limit, Seconds(1),
+              "expect to be killed after this time, as at the end of a job, and take only tasks "
+              "that can end before. This option does not stop the worker; --lifetime does")
+      ->Default("the end of the Slurm job, or no limit");
   AddCommonFlags(app, flags.common);
 }
 
-// Slurm kills what still runs at the end of a job. Older versions do not set this variable.
+// Slurm kills what still runs at the end of a job.
 Duration LifetimeOf(const worker::DepartureOptions& departure) {
-  const char* const job_end = std::getenv("SLURM_JOB_END_TIME");  // in seconds since 1970
-  int64_t end = 0;
+  const std::optional<Duration> job = SlurmTimeLeft(OwnEnvironment(), std::time(nullptr));
   const bool is_limited = departure.lifetime != worker::DepartureOptions::kForever;
-  if (!is_limited || job_end == nullptr || !absl::SimpleAtoi(job_end, &end) || end <= 0) {
-    return departure.lifetime;
-  }
-  return worker::LifetimeInJob(departure.lifetime, end - std::time(nullptr));
+  if (!is_limited || !job.has_value()) return departure.lifetime;
+  return worker::LifetimeInJob(departure.lifetime, *job / Seconds(1));
+}
+
+// Returns the time by which the tasks must have ended. R168
+Instant EndOfTasks(const WorkerFlags& flags) {
+  const Instant now = Now();
+  Instant killed = After(flags.started, flags.time_limit);
+  // An end in the past belongs to another job, or the job was given more time.
+  const std::optional<Duration> job = SlurmTimeLeft(OwnEnvironment(), std::time(nullptr));
+  if (job > Duration{0}) killed = std::min(killed, After(now, *job));
+  if (killed == kNever) return kNever;
+  return killed - std::min(kLastResultsTime, (killed - now) / kLastResultsPart);
 }
 
 SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& controller) {
@@ -159,6 +186,8 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.controller = controller.Endpoint();
   options.slots = flags.slots;
   options.handlers = flags.executor.handlers;
+  options.resources = flags.resources;
+  options.stopped_at = EndOfTasks(flags);
   options.spool_bytes = flags.spool_bytes;
   options.departure = flags.departure;
   options.departure.lifetime = LifetimeOf(flags.departure);
@@ -170,6 +199,7 @@ ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
   options.spill_dir = flags.spill_dir;
   options.environment = OwnEnvironment();
   options.host = HostName();
+  options.memory_bytes = flags.resources.memory_bytes;
   return options;
 }
 
@@ -235,9 +265,11 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   HealthReporter reporter(guarded, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
   Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
-  spdlog::info("event=started version={} name={} slots={} handlers={} controller={}", Version(),
-               Quoted(flags.name), flags.slots, absl::StrJoin(flags.executor.handlers, ","),
-               controller->Endpoint());
+  spdlog::info(
+      "event=started version={} name={} slots={} handlers={} controller={} memory={} items={}",
+      Version(), Quoted(flags.name), flags.slots, absl::StrJoin(flags.executor.handlers, ","),
+      controller->Endpoint(), Quoted(SizeText(flags.resources.memory_bytes)),
+      ItemsText(flags.resources));
   WarnWithoutKey(flags.common, *controller);
   int code = 0;
   {
@@ -292,6 +324,7 @@ int Main(int argc, char** argv) {
   IgnoreHangupWithoutTerminal();
   absl::Status status = CheckKernel();
   if (status.ok()) status = flags.handlers.Fill(flags.executor);
+  if (status.ok()) status = flags.offer.Fill(OwnEnvironment(), flags.resources);
   if (status.ok()) status = OpenLog(flags.common.log_file);
   // Here, before there are guardians: they need the key as well.
   if (status.ok()) status = FindCluster(flags.common);

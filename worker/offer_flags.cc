@@ -1,0 +1,58 @@
+#include "worker/offer_flags.h"
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/printable.h"
+#include "lib/core/size_text.h"
+#include "lib/os/usable_memory.h"
+#include "worker/process/gpus.h"
+#include "worker/process/slurm_step.h"
+
+namespace fanmill {
+namespace {
+
+std::string IsMemorySize(const std::string& text) {
+  if (ParseSize(text).has_value()) return "";
+  return absl::StrCat("'", Printable(text, kTypedBytesShown),
+                      "' is not a size; write one with a unit, such as 512M or 60G");
+}
+
+}  // namespace
+
+void OfferFlags::AddTo(CommandSpec& app) {
+  app.AddOption("--memory", memory_, "offer this much memory to tasks with --memory")
+      ->Check(IsMemorySize)
+      ->ValueName("SIZE")
+      ->Default("that of the host, the cgroup or the Slurm job, whichever is least");
+  app.AddOption("--offer", offers_,
+                "offer these items to tasks with --need, such as gpu=0,1 or licence=1-4. gpu=auto "
+                "offers all GPUs that nvidia-smi lists, and gpu=none offers none")
+      ->ValueName("NAME=ITEMS")
+      ->Default("the GPUs in $CUDA_VISIBLE_DEVICES or $ROCR_VISIBLE_DEVICES");
+  app.AddOption("--tag", tags_,
+                "give the worker a tag for --on and --not-on. Its host and its name are tags too")
+      ->ValueName("TAG");
+}
+
+absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources) const {
+  for (const std::string& offer : offers_) {
+    const std::string error = resources.AddOffer(offer);
+    if (!error.empty()) return absl::InvalidArgumentError("--offer: " + error);
+  }
+  for (const std::string& tags : tags_) {
+    const std::string error = resources.AddTags(tags);
+    if (!error.empty()) return absl::InvalidArgumentError("--tag: " + error);
+  }
+  resources.memory_bytes = memory_.empty() ? UsableMemory() / SlurmTasksOnHost(environment)
+                                           : ParseSize(memory_).value_or(0);
+  return DetectGpus(environment, resources);
+}
+
+std::string ItemsText(const Resources& resources) {
+  std::string text;
+  for (const auto& [name, items] : resources.items) {
+    if (!items.empty()) absl::StrAppend(&text, text.empty() ? "" : ",", name, ":", items.size());
+  }
+  return text.empty() ? "none" : text;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,33 @@
+// The options of fanmill-worker that state its resources: memory, items and tags. It detects the
+// resources that they do not state. R164
+#ifndef FANMILL_WORKER_OFFER_FLAGS_H_
+#define FANMILL_WORKER_OFFER_FLAGS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "lib/core/resources.h"
+#include "lib/flags/command_spec.h"
+#include "worker/process/variables.h"
+
+namespace fanmill {
+
+class OfferFlags {
+ public:
+  void AddTo(CommandSpec& app);
+  // An error names the option.
+  absl::Status Fill(const Variables& environment, Resources& resources) const;
+
+ private:
+  std::vector<std::string> offers_;
+  std::vector<std::string> tags_;
+  std::string memory_;
+};
+
+// Returns "gpu:2,licence:4" for the log, or "none".
+std::string ItemsText(const Resources& resources);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_OFFER_FLAGS_H_
