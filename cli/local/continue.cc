@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -51,8 +52,9 @@ struct ContinueOptions {
   bool failed = false;
   bool list = false;
   bool all_output = false;
-  std::string file;    // -a; empty: as it was
-  uint32_t slots = 0;  // 0: as it was
+  std::string file;                 // -a; empty: as it was
+  uint32_t slots = 0;               // 0: as it was
+  std::vector<std::string> offers;  // empty: as they were
   bool progress = false;
   std::string state;
 };
@@ -119,6 +121,7 @@ absl::StatusOr<RunOrder> OrderOf(const ContinueOptions& options, const std::stri
   order.options.state = state;
   order.options.output.spool_directory = kept->path();
   if (options.slots > 0) order.options.slots = options.slots;
+  if (!options.offers.empty()) order.options.offers = options.offers;
   order.options.progress = order.options.progress || options.progress;
   order.facts = *std::move(facts);
   order.kept = *std::move(kept);
@@ -147,6 +150,7 @@ int Continue(const CommandLine& line, const ContinueOptions& options) {
   absl::StatusOr<RunOrder> order = OrderOf(options, StateWithRun(options.run, states));
   if (!order.ok()) return Complain(order.status());
   absl::Status fits = order->options.CheckStdout();
+  if (fits.ok()) fits = order->worker.FitTo(order->options);
   if (fits.ok()) fits = BeginAnewIfLost(*order);
   if (fits.ok() && options.failed) fits = BeginAgain(*order);
   if (fits.ok()) fits = ResumeOutputs(*order, options.all_output);
@@ -169,6 +173,7 @@ void AddContinue(CommandSpec& app, CommandLine& line) {
       command->AddFlag("--failed", options->failed,
                        "run the failed tasks again, once all tasks of the run have ended");
   AddSlots(*command, options->slots, "as before");
+  AddOffers(*command, options->offers, "as before");
   command->option_group = kOutputOptions;
   auto* all = command->AddFlag("--all-output", options->all_output,
                                "print the outputs of all tasks, also those that the run printed "

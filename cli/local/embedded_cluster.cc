@@ -241,6 +241,7 @@ void EmbeddedCluster::AddWorker() {
   options.slots = table_.slots();
   options.spool_bytes = std::min(options.spool_bytes, options_.spool_bytes_max);
   options.handlers = options_.executor.handlers;
+  options.resources = options_.resources;
   options.start_gap = options_.start_gap;
   // They live as long as the process.
   auto* session = new CountedSession(*new Session(options), running_, oldest_start_);

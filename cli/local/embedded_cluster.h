@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "lib/client/options.h"
 #include "lib/core/node.h"
+#include "lib/core/resources.h"
 #include "lib/journal/row_store.h"
 #include "lib/net/hub.h"
 #include "lib/os/file.h"
@@ -45,6 +46,7 @@ std::string JournalIn(const std::string& directory, const char* what);
 struct EmbeddedOptions {
   std::optional<EmbeddedState> state = {};  // none: nothing can be gone on with
   ExecutorOptions executor;                 // its spill_dir takes results too
+  Resources resources = {};                 // that the worker offers
   uint64_t pid = 0;                         // who hears signals, for people
   // That nobody has read yet, on disk: with more no task is handed out. With a state, results of
   // those that run are taken all the same, as far as the disk has room.

@@ -35,6 +35,7 @@ constexpr char kRunExamples[] =
     "  fanmill run --shell 'sort {} | uniq -c > {.}.count' ::: *.txt\n"
     "  fanmill run --csv --header -a hosts.csv ping -c1 {ip}\n"
     "  fanmill run -a urls.txt --retries 3 --timeout 10m curl -sSO\n"
+    "  fanmill run --offer gpu=0,1 --need gpu=1 --memory 8G ./train ::: a b c\n"
     "  ls *.png | fanmill run --tool python3 resize.py\n\n"
     "Ctrl-C lets the running tasks finish. A second Ctrl-C kills them, and so does one Ctrl-\\ or "
     "SIGTERM. Ctrl-Z also pauses the tasks. fanmill continue resumes a run that did not finish.\n\n"
@@ -70,6 +71,7 @@ int Run(const CommandLine& line, const RunOptions& options) {
   order.options = options;
   order.facts = FactsOf(line, options);
   if (options.batch.dry_run) return RunKept(std::move(order));
+  if (absl::Status fits = order.worker.FitTo(options); !fits.ok()) return Complain(fits);
   if (absl::Status kept = KeepOrder(order); !kept.ok()) return Complain(kept);
   return RunKept(std::move(order));
 }

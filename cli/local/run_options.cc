@@ -76,10 +76,20 @@ Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default) {
       ->Group(kExecutionOptions);
 }
 
+Option* AddOffers(CommandSpec& app, std::vector<std::string>& offers, const char* by_default) {
+  return app
+      .AddOption("--offer", offers,
+                 "name the items of this machine for --need, such as gpu=0,1 or licence=1-4. "
+                 "gpu=auto stands for all GPUs that nvidia-smi lists")
+      ->ValueName("NAME=ITEMS")
+      ->Default(by_default)
+      ->Group(kResourceOptions);
+}
+
 void RunOptions::AddTo(CommandSpec& app) {
-  slots = std::min<uint32_t>(static_cast<uint32_t>(UsableCpus()), kSlotsPerWorkerMax);
-  AddSlots(app, slots, "one per CPU");
+  AddSlots(app, slots, "one per CPU, or as many as fit with --cpus");
   batch.AddTo(app);
+  AddOffers(app, offers, "the GPUs in $CUDA_VISIBLE_DEVICES or $ROCR_VISIBLE_DEVICES");
   output.AddTo(app);
   app.AddFlag("--line-buffer", line_buffer, "print each line as soon as it is complete");
   app.AddFlag("-u,--ungroup", ungrouped, "let the tasks write to stdout and stderr directly");
@@ -179,6 +189,11 @@ absl::Status RunOptions::CheckStdout() const {
 
 absl::Status RunOptions::CheckForCluster() const {
   if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
+  if (!offers.empty()) {
+    return absl::InvalidArgumentError(
+        "the workers of the cluster offer their own items (fanmill-worker --offer): drop either "
+        "--offer or --controller");
+  }
   const bool here_alone = direct() || !delay.empty() || !report.empty() || !report_file.empty();
   if (!here_alone) return output.Check();
   return absl::InvalidArgumentError(

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,10 +23,13 @@ std::optional<uint32_t> ParseSlotCount(std::string text, uint32_t cpus);
 // -j. `by_default`: how many tasks run at once without it, for the help.
 Option* AddSlots(CommandSpec& app, uint32_t& slots, const char* by_default);
 
+Option* AddOffers(CommandSpec& app, std::vector<std::string>& offers, const char* by_default);
+
 struct RunOptions {
   BatchOptions batch;
   OutputOptions output;
-  uint32_t slots = 1;
+  uint32_t slots = 0;  // -j, which counts tasks; 0: as many as fit
+  std::vector<std::string> offers;
   bool ungrouped = false;
   bool line_buffer = false;
   std::string delay;  // least time between the starts of two tasks; empty: none

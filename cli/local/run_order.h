@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cli/local/kept_run.h"
+#include "cli/local/local_worker.h"
 #include "cli/local/run_facts.h"
 #include "cli/local/run_options.h"
 #include "cli/local/stdout_target.h"
@@ -15,6 +16,7 @@ namespace fanmill::cli {
 
 struct RunOrder {
   RunOptions options;
+  LocalWorker worker;
   RunFacts facts;
   std::optional<KeptRun> kept;  // none: in memory, and nothing can be gone on with
   bool goes_on = false;         // it was begun by another process

@@ -218,7 +218,7 @@ int LeftWith(const std::string& path) {
 
 int RunKept(RunOrder order) {
   WarnOfSharedDisk(order);
-  SlotTable table(order.options.slots);
+  SlotTable table(order.worker.slots);
   const pid_t outermost = getpid();
   GuardianHooks hooks;
   hooks.on_leftovers = [&](const auto& leftovers) { SayLeftovers(leftovers, table); };

@@ -121,7 +121,8 @@ absl::Status Running::LookAtInput() {
         "one, or choose one with --cwd");
   }
   spec_ = *std::move(spec);
-  spec_.clear_halt();  // Tally halts the worker instead, so that the batch can be resumed.
+  spec_.clear_halt();         // Tally halts the worker instead, so that the batch can be resumed.
+  spec_.clear_max_running();  // The worker has no slots for more tasks.
   absl::StatusOr<RunInput> input = goes_on()
                                        ? RunInput::GoOn(order_, progress_->last(), spec_, values_)
                                        : RunInput::Begin(options_, spec_);
@@ -231,6 +232,8 @@ EmbeddedOptions Running::ClusterOptions() {
   EmbeddedOptions embedded;
   embedded.pid = pid_;
   embedded.start_gap = options_.StartGap();
+  embedded.resources = order_.worker.resources;
+  embedded.executor.memory_bytes = embedded.resources.memory_bytes;
   embedded.executor.handlers = {options_.batch.handler};
   embedded.executor.spill_dir = options_.output.spool_directory;
   embedded.executor.environment = OwnEnvironment();
@@ -277,10 +280,11 @@ EmbeddedOptions Running::ClusterOptions() {
 }
 
 int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
-  const bool ends_are_final = spec_.handler() == "exec" && spec_.retries() == 0;
+  const bool ends_are_final = spec_.handler() == "exec" && spec_.retries() == 0 &&
+                              spec_.needs().memory_max_bytes() <= spec_.needs().memory_bytes();
   tally_.emplace(
       *Halt::Parse(options_.batch.halt), ends_are_final, cluster.epoch(),
-      [this] { events_.Tell(Events::kHalted); }, cluster, table_.slots());
+      [this] { events_.Tell(Events::kHalted); }, cluster, order_.worker.places);
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
   const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;
   resumed_ = goes_on() && !is_new_round;
