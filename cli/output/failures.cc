@@ -65,8 +65,7 @@ bool IsMeantForBash(std::string_view said) {
 // `attempt`: of all these tasks; 0: they differ.
 std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
-  if (status == pb::CANCELLED) return text;  // it has neither an attempt nor output
-  const bool has_run = status != pb::LOST && status != pb::NOT_STARTED;
+  const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {

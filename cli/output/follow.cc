@@ -27,7 +27,7 @@ namespace {
 
 constexpr Duration kWaitSlice = Millis(200);
 constexpr Duration kControllerLagMax = Seconds(2);
-constexpr size_t kHaltReasonBytesMax = 200;
+constexpr size_t kEndReasonBytesMax = 200;
 
 // Waits while the output is full, and says so.
 class Pause {
@@ -137,6 +137,8 @@ class Follower {
     if (watch_.on_result) watch_.on_result(result);
     const bool failed = !result.part && !result.ok();
     followed.failed += failed ? 1 : 0;
+    if (failed && result.status == pb::CANCELLED && !result.err.empty())
+      followed.has_skipped = true;
     if (failed && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
                             output_.HostOf(result));
@@ -173,6 +175,7 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
     followed.can_retry = true;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
+    followed.after_each = progress.order().after_each();
     followed.cancel_reason = progress.cancel_reason();
     if (progress.has_halted()) followed.halted = progress.halted();
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
@@ -183,8 +186,8 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
 int ConcludeHalt(uint32_t batch, const pb::Halted& halted, const client::BatchEnd& end) {
   if (!halted.on_ok() || CanRedraw()) {
     Say(absl::StrCat("batch ", batch, " was stopped by --halt, because ",
-                     Printable(halted.why(), kHaltReasonBytesMax), ": ", end.ok, " ok, ",
-                     end.failed, " failed, ", end.cancelled_tasks, " not done"));
+                     Printable(halted.why(), kEndReasonBytesMax), ": ", end.ok, " ok, ", end.failed,
+                     " failed, ", end.cancelled_tasks, " not done"));
   }
   return halted.on_ok() ? kExitOk : kExitCancelled;
 }
@@ -193,13 +196,19 @@ int ConcludeEnd(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
   if (followed.halted.has_value()) return ConcludeHalt(batch, *followed.halted, end);
   if (!end.cancelled) return end.failed > 0 ? kExitTaskFailed : kExitOk;
-  const std::string why = Printable(followed.cancel_reason, kHaltReasonBytesMax);
-  Say(absl::StrCat("batch ", batch, " was cancelled", why.empty() ? "" : ", because ", why, ": ",
-                   CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
+  const std::string reason = Printable(followed.cancel_reason, kEndReasonBytesMax);
+  Say(absl::StrCat("batch ", batch, " was cancelled", reason.empty() ? "" : ", because ", reason,
+                   ": ", CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
   return kExitCancelled;
 }
 
-void SayHowToRetry(uint32_t batch, const client::BatchEnd& end) {
+void SayHowToRetry(uint32_t batch, const Followed& followed) {
+  const client::BatchEnd& end = followed.end;
+  if (followed.has_skipped && followed.after_each != 0) {  // A plain retry would not wait.
+    Say(absl::StrCat("to run the cancelled tasks, retry those of batch ", followed.after_each,
+                     " first, then: fanmill retry --after-each NEW_BATCH ", batch));
+    return;
+  }
   const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
   Say(end.cancelled_tasks == 0
           ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
@@ -288,7 +297,7 @@ int Conclude(uint32_t batch, const Followed& followed) {
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
   const int code = ConcludeEnd(batch, followed);
-  if (code != kExitOk && end.failed > 0 && followed.can_retry) SayHowToRetry(batch, end);
+  if (code != kExitOk && end.failed > 0 && followed.can_retry) SayHowToRetry(batch, followed);
   return code;
 }
 

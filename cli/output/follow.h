@@ -55,7 +55,9 @@ struct Followed {
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
   std::optional<pb::Halted> halted;  // by --halt
-  std::string cancel_reason;         // as in BatchProgress
+  std::string cancel_reason;         // if the cause is a batch of --after
+  uint32_t after_each = 0;           // the batch that it follows
+  bool has_skipped = false;          // --after-each has cancelled a task
   bool can_retry = false;            // `fanmill retry` works for this batch
 };
 
