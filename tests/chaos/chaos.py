@@ -3,7 +3,8 @@
 restarts, workers that come and go, cancelled batches, connections cut in mid-frame, stalled, reset,
 doubled. Then the faults stop, every batch has to end,
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
-batch, and nothing may be left of anything.
+batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
+tasks have to obey.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -23,6 +24,7 @@ import time
 import faults
 import net_faults
 import parts
+import sharing
 import tcpfault
 import work
 
@@ -74,6 +76,8 @@ class Run:
             size = min(size, self.args.tasks - sum(len(b.tasks) for b in self.batches))
         batch = work.Batch(self.args.seed, len(self.batches) + 1, size, self.args.poison,
                            self.args.task_max)
+        earlier = [each for each in self.batches if each.id is not None]
+        sharing.draw(self.args.seed, batch, earlier[-1] if earlier else None, self.args.slots)
         batch.add_large_and_long()
         self.batches.append(batch)
         return batch
@@ -99,7 +103,7 @@ class Run:
         if not batch.was_cancelled:
             self.wrong += [f"{batch.name} has ended, and {name} still runs a task of it"
                            for name in self.cluster.copies_of(batch.id)]
-        if batch.was_cancelled and not batch.may_be_cancelled:
+        if batch.was_cancelled and not batch.may_be_cancelled and batch.order != "--after":
             self.wrong.append(f"{batch.name} was cancelled, and not by this: {said.strip()}")
 
     async def cancel_one(self, rng):
@@ -135,6 +139,7 @@ class Run:
             self.note(f"{kind} {net_faults.do(self.cluster, self.proxy, kind, rng)}")
         else:
             self.note(f"{kind} {faults.do(self.cluster, kind, rng)}")
+            self.cluster.add_missing_sides()
 
     async def storm(self):
         """Faults and new batches, until the time or the tasks are over."""
@@ -194,7 +199,9 @@ class Run:
         slots = self.args.slots * len(self.cluster.workers())
         left = [task for b in self.batches if not b.ended for task in b.tasks]
         deaths = 3 * sum(kind == "parent" for kind, _, _ in left)
-        return 3 * sum(seconds + 0.05 for _, seconds, _ in left) / slots + deaths * 2.0
+        seconds = sum((seconds + (1.5 if kind == "hungry" else 0.05)) / (1 if b.is_narrow else slots)
+                      for b in self.batches if not b.ended for kind, seconds, _ in b.tasks)
+        return 3 * seconds + deaths * 2.0
 
     async def cancel_unsealed(self):
         """A batch whose submit failed may be there, cancelled or never sealed; but once."""
@@ -228,7 +235,9 @@ class Run:
             if code != 0:
                 self.wrong.append(f"{batch.name}: its report: exit code {code}: {said.strip()}")
             verdict.judge(batch, work.rows_of(out), json.loads(told) if code == 0 else None, starts)
+            self.wrong += sharing.wrong_order(batch, starts)
             self.wrong += await work.verify_otherwise(self.cluster, batch)
+        self.wrong += sharing.wrong_grants(self.batches, self.folder)
         if verdict.figures["ok"] == 0:
             self.wrong.append("no task was ok: this run has shown nothing")
         self.wrong += verdict.wrong
@@ -260,7 +269,8 @@ class Run:
             subprocess.run([f"{self.args.bin}/fanmill", "keygen", os.environ["FANMILL_KEY"]],
                            check=True, stderr=subprocess.DEVNULL)
         self.cluster = parts.Cluster(self.args.bin, self.folder, self.args.workers, self.args.slots,
-                                     proxied=self.args.net, relayed=True)
+                                     proxied=self.args.net, relayed=True, offers=True)
+        self.cluster.add_missing_sides()
         try:
             if self.args.net:
                 self.proxy = tcpfault.Proxy(self.cluster.proxy_host, self.cluster.host,
@@ -300,6 +310,7 @@ def summary(run, args):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)
+    figures["options"] = dict(collections.Counter(name for b in run.batches for name in b.options))
     figures["readers_again"] = sum(max(0, b.readers - 1) for b in run.batches)
     figures["restarts"] = sum(p.starts - 1 for p in run.cluster.parts.values())
     figures["wrong"] = run.wrong

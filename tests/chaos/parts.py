@@ -2,6 +2,7 @@
 it dies, until it is not wanted any more. And what is left of a run: processes by their mark."""
 import asyncio
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -9,6 +10,8 @@ import re
 import signal
 import subprocess
 import time
+
+import sharing
 
 LEASE_S = 5.0
 MARK = "FANMILL_CHAOS_RUN"
@@ -162,14 +165,14 @@ class Part:
 
 class Cluster:
     """With `proxied`, the parts tell others an address where a proxy of the caller listens. With
-    `relayed`, every second worker is behind a relay."""
+    `relayed`, every second worker is behind a relay. With `offers`, workers have GPUs and tags."""
 
     def __init__(self, bin_dir, folder, workers, slots, proxied=False, environs=None,
-                 relayed=False):
+                 relayed=False, offers=False):
         self.bin_dir, self.folder = bin_dir, folder
         self.mark = f"{os.getpid()}-{random.SystemRandom().randrange(10**9)}"
         self.environ = {**os.environ, MARK: self.mark}
-        self.environs = environs or {}
+        self.environs, self.offers = environs or {}, offers
         # Loopback addresses of its own: whoever else tests on this machine is not in its way.
         rng = random.SystemRandom()
         net = f"{rng.randrange(256)}.{rng.randrange(1, 255)}"
@@ -219,10 +222,20 @@ class Cluster:
         changed = {"worker-1": name}
         if self.relay and self.next_worker % 2 == 0:
             changed[self.address] = self.relay
+        words = [changed.get(word, word) for word in self.worker_argv]
+        if self.offers:
+            if "--memory" in words:
+                del words[words.index("--memory"):words.index("--memory") + 2]
+            words += sharing.offer_of(self.next_worker)
+            self.environs[name] = itertools.repeat({"CHAOS_WORKER": str(self.next_worker)})
         self.next_worker += 1
         os.mkdir(f"{self.folder}/spill-{name}")
-        return self._add(name, [changed.get(word, word) for word in self.worker_argv] +
-                         ["--spill-dir", f"{self.folder}/spill-{name}"])
+        return self._add(name, words + ["--spill-dir", f"{self.folder}/spill-{name}"])
+
+    def add_missing_sides(self):
+        """Adds workers until each tag of sharing.py has one."""
+        while len({sharing.side_of(int(p.name.split("-")[1])) for p in self.workers()}) < 2:
+            self.add_worker()
 
     def copies_of(self, batch):
         """Returns the workers that run a task of the batch, though no fault hides them."""

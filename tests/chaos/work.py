@@ -10,7 +10,18 @@ SCRIPT = r"""
 me="$FANMILL_BATCH_ID $FANMILL_TASK_ID"
 trap 'exit 0' TERM  # as a program does that saves a checkpoint
 echo "$me start" >> "$CHAOS_FOLDER/starts"
+if [ -n "$CHAOS_WORKER" ]; then
+  # The task locks its GPUs. Its parent is the working process of its worker.
+  clash=
+  case $FANMILL_RESOURCE_GPU in *0*) exec 8> "$CHAOS_FOLDER/gpu-$PPID-0"
+    flock -n -E 99 8; [ $? != 99 ] || clash=0 ;; esac
+  case $FANMILL_RESOURCE_GPU in *1*) exec 9> "$CHAOS_FOLDER/gpu-$PPID-1"
+    flock -n -E 99 9; [ $? != 99 ] || clash=1 ;; esac
+  echo "$FANMILL_BATCH_ID;$FANMILL_TASK_ID;$CHAOS_WORKER;$FANMILL_CPUS;$FANMILL_RESOURCE_GPU;$clash" \
+    >> "$CHAOS_FOLDER/grants"
+fi
 [ "$1" != large ] || yes | head -c 200000
+[ "$1" != hungry ] || dd if=/dev/zero bs=48M count=1 2>/dev/null | sleep 0.6
 sleep "$2"
 case $1 in
   fail) echo "$me end" >> "$CHAOS_FOLDER/starts"; exit 3 ;;
@@ -19,7 +30,7 @@ case $1 in
          fi ;;
   self) kill -9 $$ ;;
   parent) case $(cat /proc/$PPID/comm) in fanmill*) kill -9 $PPID; sleep 60 ;; esac ;;
-  daemon) (setsid sh -c 'trap "" TERM HUP; exec sleep 1000' >/dev/null 2>&1 &) ;;
+  daemon) (setsid sh -c 'trap "" TERM HUP; exec sleep 1000' >/dev/null 2>&1 8>&- 9>&- &) ;;
 esac
 echo "$me end" >> "$CHAOS_FOLDER/starts"
 echo "$3 $FANMILL_BATCH_ID.$FANMILL_TASK_ID"
@@ -31,7 +42,8 @@ LONG_SECONDS = 8.0  # more than a lease, so that a silent worker's copy still ru
 POISON = ("fail", "flaky", "self", "parent", "daemon")
 # kind -> (status, code or None: any)
 ENDS = {"ok": ("ok", 0), "flaky": ("ok", 0), "daemon": ("ok", 0), "fail": ("failed", 3),
-        "self": ("signalled", 9), "parent": ("lost", None), "large": ("ok", 0)}
+        "self": ("signalled", 9), "parent": ("lost", None), "large": ("ok", 0),
+        "hungry": ("ok", 0)}
 # An innocent task is given up as "lost" after three deaths of its worker (R54); of these some may
 # have come before the task wrote its first line.
 DEATHS_OF_LOST = 1
@@ -51,6 +63,12 @@ class Batch:
         self.ended = self.was_cancelled = False
         self.rows = []            # as a reader got them who read through all faults
         self.readers = 0
+        self.options = {}         # sharing.py draws this field and the next three
+        self.is_narrow = False    # its options may let only one task run at a time
+        self.order = self.earlier = None
+
+    def ok_tasks(self):
+        return {row["task"] for row in self.rows if row["status"] == "ok"}
 
     def add_large_and_long(self):
         rng = random.Random(self.tasks[0][2])
@@ -64,7 +82,8 @@ class Batch:
         return "".join(f"{kind},{seconds},{token}\n" for kind, seconds, token in self.tasks)
 
     def words(self, script):
-        return ["submit", "--csv", "--name", self.name, "--retries", str(RETRIES), "--",
+        options = [f"{name}={value}" for name, value in self.options.items()]
+        return ["submit", "--csv", "--name", self.name, "--retries", str(RETRIES), *options, "--",
                 "sh", script, "{1}", "{2}", "{3}"]
 
 
@@ -81,12 +100,15 @@ class Starts:
 
     def __init__(self, path):
         self.began, self.ended = collections.Counter(), collections.Counter()
+        self.first_start, self.first_end = {}, {}  # the numbers of these lines
         if os.path.exists(path):
             with open(path, encoding="ascii") as file:
-                for line in file:
+                for index, line in enumerate(file):
                     batch, task, what = line.split()
                     counter = self.began if what == "start" else self.ended
                     counter[int(batch), int(task)] += 1
+                    first = self.first_start if what == "start" else self.first_end
+                    first.setdefault((int(batch), int(task)), index)
 
     def in_vain(self, batch, task):
         return self.began[batch, task] - self.ended[batch, task]
@@ -117,9 +139,14 @@ class Verdict:
             if task not in times and not batch.was_cancelled:
                 self.figures["lost"] += 1
                 self.wrong.append(f"{batch.name}: task {task} has no result")
+        may_run = batch.earlier.ok_tasks() if batch.order == "--after-each" else times
         for row in rows:
             ends["ok" if row["status"] == "ok" else "failed"] += 1
-            self._judge_row(batch, row, starts)
+            if row["task"] in may_run:
+                self._judge_row(batch, row, starts)
+            elif row["status"] != "cancelled" or f"batch {batch.earlier.id}" not in row["stderr"]:
+                self.wrong.append(f"{batch.name}: its task in {batch.earlier.name} has not "
+                                  f"succeeded, but it ended as {row}")
         self._judge_report(batch, report, ends, len(times))
         if batch.rows and not batch.was_cancelled:
             fresh = {row["task"]: row for row in rows}
