@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +23,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/net/keys.h"
 #include "lib/os/clock.h"
+#include "lib/os/kin.h"
 
 namespace fanmill::cli {
 namespace {
@@ -66,6 +68,20 @@ absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
   return typed;
 }
 
+// Several jobs may share a node, so only Slurm can give out its memory and its items.
+absl::Status KeepOfferFromJobs(fleet::Request& request) {
+  if (!request.slurm.has_value()) return absl::OkStatus();
+  fleet::WorkerSettings& worker = request.slurm->worker;
+  const fleet::WorkerSettings typed =
+      std::exchange(worker, worker.Without({"--offer", "--memory"}));
+  if (typed == worker || !request.hosts.empty() || request.settings.workers > 0u) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "--offer and --memory do not apply to Slurm jobs, which request the memory and the GPUs that "
+      "their tasks need; pass --memory or --need to fanmill submit");
+}
+
 absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request typed) {
   Requests requests{fleet::StateOfCluster(options.state), options.fresh,
                     RememberedRequest(options.state), std::move(typed)};
@@ -82,6 +98,7 @@ absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request
     const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
     if (known != nullptr && !options.fresh) host = host.WithDefaults(*known);
   }
+  if (absl::Status kept = KeepOfferFromJobs(requests.all); !kept.ok()) return kept;
   if (options.no_key && requests.all.IsRemote()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "this cluster has hosts or Slurm jobs, which need a key; drop --no-key. To start without "
@@ -175,9 +192,26 @@ std::vector<fleet::Host> HostsToVisit(const Requests& requests, const fleet::Mem
   return hosts;
 }
 
+// The first worker offers the GPUs in its environment, so its successor needs the same variables.
+void AdoptGpusOfWorker(const fleet::ClusterRecord& record) {
+  const std::vector<fleet::RecordedProcess> running = record.Running();
+  const auto worker = std::ranges::find(running, "worker-1", &fleet::RecordedProcess::name);
+  const std::optional<std::string> variables =
+      worker == running.end() ? std::nullopt : EnvironmentOf(worker->pid);
+  if (!variables.has_value()) return;
+  const std::string entries = '\0' + *variables;
+  for (const char* name : {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"}) {
+    const std::string start = '\0' + absl::StrCat(name, "=");
+    unsetenv(name);
+    const size_t at = entries.find(start);
+    if (at != std::string::npos) setenv(name, &entries[at + start.size()], 1);
+  }
+}
+
 // The new supervisor has the environment of this command, such as its ssh agent, and no pauses.
 absl::Status ReplaceSupervisor(const fleet::ClusterRecord& record, bool restarts) {
   fleet::StopSupervisor(record);
+  AdoptGpusOfWorker(record);
   absl::Status status = fleet::RecordLeft(record.state(), {});
   if (restarts) status.Update(fleet::StartSupervisor(record));
   return status;
@@ -324,6 +358,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "  fanmill up --workers 2 --slots 4\n"
       "  fanmill up node1 alice@node2\n"
       "  fanmill up --hosts hosts.txt           # lines such as: node3 slots=8\n"
+      "  fanmill up gpu1 gpu2 --offer gpu=auto --tag ssd\n"
       "  fanmill up --slurm --time 4h --max-workers 20 -- --partition=p1\n"
       "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
       "  fanmill down\n\n"

@@ -51,7 +51,9 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                      "; to change it: fanmill down", where, ", then fanmill up", where));
   }
   const bool has_other_settings =
-      fleet::Overridden(remembered.worker, typed.worker) != remembered.worker;
+      !fleet::Overridden(remembered.worker, typed.worker).IsSameAs(remembered.worker);
+  const bool has_more_workers = typed.workers > remembered.workers;
+  bool is_memory_only = true;
   const fleet::WorkersByName workers(&status.members());
   std::vector<std::string> outdated;
   size_t staying = 0;
@@ -59,16 +61,18 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
     const pb::Member* const worker = workers.Find(process.name);
     if (!process.IsWorker() || worker == nullptr || worker->gone() || worker->draining()) continue;
     ++staying;
-    if (has_other_settings || (typed.slots > 0 && typed.slots != worker->slots())) {
-      outdated.push_back(process.name);
-    }
+    const bool differs = has_other_settings || (typed.slots > 0 && typed.slots != worker->slots());
+    if (differs || has_more_workers) outdated.push_back(process.name);
+    if (differs) is_memory_only = false;
   }
   if (typed.workers.has_value() && staying > *typed.workers) {
     Say(absl::StrCat("this machine keeps its ", CountText(staying, "running worker"),
                      "; to stop one: fanmill drain NAME"));
   }
   if (outdated.empty()) return;
-  Say(absl::StrCat("the running workers here keep their earlier settings. To change them: ",
+  Say(absl::StrCat("the running workers here keep their ",
+                   is_memory_only ? "larger parts of the memory" : "earlier settings",
+                   ". To change them: ",
                    outdated.size() > kWorkersNamed || !where.empty()
                        ? "fanmill down" + where
                        : "fanmill drain " + absl::StrJoin(outdated, " "),

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <nlohmann/json.hpp>
 
@@ -76,6 +77,9 @@ fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
   const client::Options client = fleet::RecordedClient(record.state());
   fleet::Plan plan;
   fleet::Apply(settings, plan);
+  // A lower --workers stops no worker, and all of them divide the memory.
+  const auto workers = std::ranges::count_if(record.processes(), &fleet::RecordedProcess::IsWorker);
+  plan.workers = std::max(plan.workers, static_cast<uint32_t>(workers));
   plan.state = record.state();
   plan.journals = LocalJournals(record.state(), record.Id().value_or(""));
   plan.listen = client.controller;

@@ -14,6 +14,10 @@ set_tests_properties(hosts_test PROPERTIES TIMEOUT 180 LABELS cluster)
 add_test(NAME restart_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restart_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(restart_test PROPERTIES TIMEOUT 240 LABELS cluster)
 
+# The memory, the items and the tags that its workers offer.
+add_test(NAME offers_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/offers_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(offers_test PROPERTIES TIMEOUT 240 LABELS cluster)
+
 # A Slurm cluster on this machine. Skipped where Slurm is not installed.
 add_test(NAME slurm_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/slurm_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(slurm_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 400 LABELS cluster)

@@ -208,5 +208,17 @@ TEST(SshError, NamesTheCauseBehindAJumpHost) {
   }
 }
 
+TEST(Host, KeepsTheOffersThatAreNotGivenAgain) {  // R164
+  const Host recorded = Parsed("n1 offer=gpu=0,1 offer=licence=1-4 memory=60G tag=ssd tag=a,b");
+  EXPECT_TRUE(Parsed("n1").WithDefaults(recorded).HasSameWorker(recorded));
+  const Host changed = Parsed("n1 offer=gpu=2 tag=x tag=y").WithDefaults(recorded);
+  EXPECT_EQ(changed.Line(), "n1 memory=60G offer=gpu=2 offer=licence=1-4 tag=x tag=y");
+  EXPECT_FALSE(changed.HasSameWorker(recorded));
+  for (const char* line :
+       {"n1 memory=8", "n1 offer=gpu", "n1 offer=gpu=0 offer=gpu=1", "n1 tag=a,"}) {
+    EXPECT_FALSE(ParseHost(line).ok()) << line;
+  }
+}
+
 }  // namespace
 }  // namespace fanmill::fleet

@@ -37,9 +37,24 @@ TEST(Parts, OfAClusterAreWholeCommandLines) {
                           "/s/log/controller.log", "--key", "/s/cluster.key"));
   const Part worker = WorkerOf(plan, "127.0.0.1:21000", 3);
   EXPECT_EQ(worker.name, "worker-3");
-  EXPECT_THAT(worker.argv, ElementsAre("/opt/bin/fanmill-worker", "--controller", "127.0.0.1:21000",
-                                       "--name", "worker-3", "--log", "/s/log/worker-3.log",
-                                       "--key", "/s/cluster.key", "--slots", "4"));
+  EXPECT_THAT(worker.argv,
+              ElementsAre("/opt/bin/fanmill-worker", "--controller", "127.0.0.1:21000", "--name",
+                          "worker-3", "--log", "/s/log/worker-3.log", "--key", "/s/cluster.key",
+                          "--slots", "4", "--offer", "gpu=none"));
+}
+
+TEST(Parts, DivideTheMemoryAndOfferEachItemOnce) {  // R164
+  Plan plan = PlanAt("127.0.0.1:21000");
+  plan.workers = 4;
+  plan.worker.options = {"--offer", "licence=1-4", "--memory", "2G", "--tag", "ssd"};
+  const Part first = WorkerOf(plan, plan.listen, 1);
+  const Part second = *PartNamed(plan, "worker-2");
+  EXPECT_EQ(ValueOf(first, "--offer"), "licence=1-4");
+  EXPECT_THAT(second.argv, Not(Contains("licence=1-4")));
+  for (const Part& worker : {first, second}) {
+    EXPECT_EQ(ValueOf(worker, "--memory"), "512M");
+    EXPECT_EQ(ValueOf(worker, "--tag"), "ssd");
+  }
 }
 
 TEST(Parts, HaveNoKeyNoLogAndNoSlotsUnlessThePlanNamesThem) {

@@ -66,7 +66,7 @@ void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
     const auto takes = each.is_repeatable ? Option::Takes::kManyValues : Option::Takes::kOneValue;
     Option* const option = app.Add(each.name, takes, each.help);
     option->Check(NotEmpty)->Check(fleet::CheckHostSetting)->ValueName(each.value_name);
-    if (option->value_name == "SIZE") option->Check(Bytes(1, uint64_t{1} << 40));
+    if (option->Name() == "--spool-bytes") option->Check(Bytes(1, uint64_t{1} << 40));
     option->store = [&worker, name = each.name](const Option::Values& values) {
       for (const std::string& value : values) {
         worker.options.insert(worker.options.end(), {name, value});
@@ -136,6 +136,9 @@ void HostOptions::AddTo(CommandSpec& app) {
 }
 
 absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
+  if (const std::string error = worker.CheckResources(); !error.empty()) {
+    return absl::InvalidArgumentError(error);
+  }
   std::vector<fleet::Host> hosts;
   for (const std::string& word : words) {
     if (fleet::SplitHostLine(word).first.empty()) {
@@ -151,7 +154,13 @@ absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
         "--host-dir, --via and --tunnel apply to the hosts of this command; name a HOST");
   }
   const fleet::Host defaults = DefaultsOf(*this);
-  for (fleet::Host& host : hosts) host = host.WithDefaults(defaults);
+  for (fleet::Host& host : hosts) {
+    // The tags of a line add to those of the command.
+    for (const std::string& tags : worker.ValuesOf("--tag")) {
+      host.worker.options.insert(host.worker.options.end(), {"--tag", tags});
+    }
+    host = host.WithDefaults(defaults);
+  }
   return hosts;
 }
 

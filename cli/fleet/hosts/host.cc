@@ -1,7 +1,6 @@
 #include "cli/fleet/hosts/host.h"
 
 #include <algorithm>
-#include <map>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -16,7 +15,7 @@ namespace {
 constexpr char kBlanks[] = " \t\r";
 constexpr char kLineForm[] =
     "a line is: HOST [slots=N], and may also have setup=, host-dir=, route=, spill-dir=, "
-    "spool-bytes= and tool=";
+    "spool-bytes=, tool=, offer=, memory= and tag=";
 constexpr char kTunnelAt[] = "tunnel:";
 constexpr char kVia[] = "via:";
 constexpr uint32_t kTunnelPortMin = 1024;
@@ -111,20 +110,6 @@ absl::Status ReadSetting(const std::string& word, Host& host) {
   return error.empty() ? absl::OkStatus() : wrong("is wrong: " + error);
 }
 
-// Returns the options in a fixed order. Of two values for one option or one tool, the later counts.
-std::vector<std::string> MergedOptions(std::vector<std::string> earlier,
-                                       const std::vector<std::string>& later) {
-  earlier.insert(earlier.end(), later.begin(), later.end());
-  std::map<std::pair<std::string, std::string>, std::string> values;
-  for (size_t i = 0; i + 1 < earlier.size(); i += 2) {
-    const std::string& value = earlier[i + 1];
-    values[{earlier[i], earlier[i] == "--tool" ? value.substr(0, value.find('=')) : ""}] = value;
-  }
-  std::vector<std::string> merged;
-  for (const auto& [key, value] : values) merged.insert(merged.end(), {key.first, value});
-  return merged;
-}
-
 }  // namespace
 
 std::string Host::Line() const {
@@ -149,7 +134,7 @@ Host Host::WithDefaults(const Host& other) const {
   Host host = *this;
   if (slots == 0) host.slots = other.slots;
   if (worker.setup.empty()) host.worker.setup = other.worker.setup;
-  host.worker.options = MergedOptions(other.worker.options, worker.options);
+  host.worker.options = MergedOptions(other.worker, worker);
   if (dir.empty()) host.dir = other.dir;
   if (route.kind == Route::kAny) host.route = other.route;
   return host;
@@ -159,8 +144,7 @@ bool Host::HasSameWorker(const Host& other) const {
   const auto is_plain = [](const Route& each) {
     return each.kind == Route::kAny || each.kind == Route::kDirect;
   };
-  return slots == other.slots && dir == other.dir && worker.setup == other.worker.setup &&
-         MergedOptions({}, worker.options) == MergedOptions({}, other.worker.options) &&
+  return slots == other.slots && dir == other.dir && worker.IsSameAs(other.worker) &&
          (route == other.route || (is_plain(route) && is_plain(other.route)));
 }
 
@@ -177,6 +161,9 @@ absl::StatusOr<std::optional<Host>> ParseHost(std::string_view line) {
   Host host{name};
   for (const std::string& word : *words) {
     if (absl::Status read = ReadSetting(word, host); !read.ok()) return read;
+  }
+  if (const std::string error = host.worker.CheckResources(); !error.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("host ", name, ": ", error));
   }
   return host;
 }

@@ -38,12 +38,17 @@ std::map<std::string, std::string> MachinesOfWorkers(client::Cluster& cluster) {
 }
 
 // A new host gets the setup and the worker options on which all recorded hosts agree: without them,
-// the tasks of a batch would run in different environments.
+// the tasks of a batch would run in different environments. An offer describes only its own host.
 std::vector<Host> WithRecordedSettings(std::vector<Host> hosts, const std::vector<Host>& recorded) {
   Host common;
-  const auto is_like_first = [&](const Host& host) { return host.worker == recorded[0].worker; };
+  const auto general = [](const Host& host) {
+    return host.worker.Without({"--offer", "--memory", "--tag"});
+  };
+  const auto is_like_first = [&](const Host& host) {
+    return general(host) == general(recorded[0]);
+  };
   if (!recorded.empty() && std::ranges::all_of(recorded, is_like_first)) {
-    common.worker = recorded[0].worker;
+    common.worker = general(recorded[0]);
   }
   bool is_inherited = false;
   for (Host& host : hosts) {

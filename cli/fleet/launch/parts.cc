@@ -92,7 +92,8 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   if (plan.slots > 0) {
     worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
   }
-  worker.argv = WithSettings(std::move(worker.argv), plan.worker);
+  worker.argv =
+      WithSettings(std::move(worker.argv), ShareOfMachine(plan.worker, number, plan.workers));
   return worker;
 }
 

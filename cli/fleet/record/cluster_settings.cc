@@ -20,13 +20,9 @@ constexpr char kSettingsFile[] = "/settings";
 constexpr size_t kHostsDescribedMax = 5;
 constexpr size_t kDescriptionBytesMax = 600;
 
-// The options are pairs of a name and a value.
 WorkerSettings WithoutTyped(const WorkerSettings& earlier, const WorkerSettings& typed) {
-  WorkerSettings rest{typed.setup.empty() ? earlier.setup : "", {}};
-  for (size_t i = 0; i + 1 < earlier.options.size(); i += 2) {
-    if (std::ranges::count(typed.options, earlier.options[i]) > 0) continue;
-    rest.options.insert(rest.options.end(), {earlier.options[i], earlier.options[i + 1]});
-  }
+  WorkerSettings rest = earlier.Without(typed.options);
+  if (!typed.setup.empty()) rest.setup.clear();
   return rest;
 }
 

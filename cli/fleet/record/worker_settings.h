@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_FLEET_RECORD_WORKER_SETTINGS_H_
 #define FANMILL_CLI_FLEET_RECORD_WORKER_SETTINGS_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,15 @@ inline constexpr WorkerOption kWorkerOptions[] = {
      false},
     {"--tool", "NAME=COMMAND", "let each worker offer the handler NAME, which runs this tool",
      true},
+    {"--offer", "NAME=ITEMS",
+     "offer these items on each host to tasks with --need, such as gpu=0,1 or licence=1-4; "
+     "gpu=auto asks nvidia-smi, and gpu=none offers no GPU",
+     true},
+    {"--memory", "SIZE",
+     "offer this much memory on each host to tasks with --memory, instead of all; the workers of "
+     "this machine divide it",
+     false},
+    {"--tag", "TAGS", "give each worker these tags for --on and --not-on, such as ssd,fast", true},
 };
 
 bool IsWorkerOption(const std::string& name);
@@ -32,7 +42,22 @@ struct WorkerSettings {
 
   bool empty() const { return setup.empty() && options.empty(); }
   bool operator==(const WorkerSettings&) const = default;
+
+  // Returns true if both start the same worker. The order of the options does not count.
+  bool IsSameAs(const WorkerSettings& other) const;
+  std::vector<std::string> ValuesOf(const std::string& option) const;
+  WorkerSettings Without(const std::vector<std::string>& names) const;
+  // Returns why a worker would refuse the values of --offer, --memory or --tag, or an empty text.
+  std::string CheckResources() const;
 };
+
+// Returns the options in a fixed order. Of two values for one option, one tool or one resource, the
+// later counts. Later tags replace all earlier ones.
+std::vector<std::string> MergedOptions(const WorkerSettings& earlier, const WorkerSettings& later);
+
+// Returns the settings of one of the `workers` on this machine. Each has an equal part of the
+// memory, and only the one with `number` 1 has items.
+WorkerSettings ShareOfMachine(WorkerSettings settings, uint32_t number, uint32_t workers);
 
 // Returns the command line of a worker with these settings. The worker keeps the pid of that
 // command. A setup runs in a login shell, which defines commands such as `module`. It may change
