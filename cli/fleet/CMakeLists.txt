@@ -4,6 +4,7 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
   launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
   record/record_machine.cc record/recorded_process.cc record/worker_settings.cc slurm/allocation.cc
+  slurm/allocation_report.cc slurm/demand.cc slurm/job_shape.cc
   slurm/slurm.cc slurm/slurm_job.cc slurm/slurm_options.cc slurm/slurm_plan.cc slurm/slurm_report.cc
   supervisor/restarts.cc supervisor/supervisor_record.cc)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)

@@ -62,11 +62,15 @@ SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU
 SlurmdParameters=config_overrides
 MpiDefault=none
+GresTypes=gpu
+NodeName=DEFAULT RealMemory=1000
 NodeName=n1 NodeHostname=$host NodeAddr=127.0.1.1 Port=17001 CPUs=2
-NodeName=n[2-3] NodeHostname=$host NodeAddr=$address Port=[17002-17003] CPUs=2
+NodeName=n2 NodeHostname=$host NodeAddr=$address Port=17002 CPUs=2
+NodeName=n3 NodeHostname=$host NodeAddr=$address Port=17003 CPUs=2 Gres=gpu:1
 PartitionName=main Nodes=ALL Default=YES State=UP
 PartitionName=owners Nodes=ALL Hidden=YES State=UP
 CONFIG
+echo "NodeName=n3 Name=gpu File=/dev/full" >"$work/gres.conf" # any device can stand for a GPU
 
 failed=0
 check() { # check WHAT CONDITION...
@@ -108,6 +112,28 @@ check "jobs come with the tasks, on several nodes" timeout 60 fanmill submit --w
   ::: 1 2 3 4 5 6
 check "they have the user's partition and account" grep -qx "owners grant7" settings
 check "they end when they are idle" within 30 jobs_are 0
+
+# Each task reports its job. The CPU batch ends only after the GPU batch, so both have jobs at once.
+cat >"$work/task" <<'TASK'
+echo "$SLURM_CPUS_PER_TASK ${SLURM_MEM_PER_NODE:-all} ${CUDA_VISIBLE_DEVICES:-none}"
+[ "$1" = gpu ] || until [ -e "$HOME/gpu-ended" ]; do sleep 0.1; done
+TASK
+outputs_are() { fanmill wait "$1" --timeout 60s && [ "$(fanmill results "$1" | sort -u)" = "$2" ]; } # BATCH LINE
+refused=$(fanmill submit --need gpu=3 -- true ::: 1)
+licence=$(fanmill submit --need licence=1 -- true ::: 1)
+wide=$(fanmill submit --cpus 2 --memory 300M -- sh "$work/task" ::: cpu)
+gpu=$(fanmill submit --expect 1m --need gpu=1 -- sh "$work/task" ::: gpu gpu)
+check "a job has no more GPUs than a node, and its tasks get them" outputs_are "$gpu" "1 all 0"
+check "the comment of a job records its shape" \
+  within 30 eval 'squeue --all --format=%k | grep -qx fanmill:cpus=2:mem=300M'
+touch "$HOME/gpu-ended"
+check "another job has CPUs and memory" outputs_are "$wide" "2 556 none"
+check "status shows a refused shape" within 20 status_has "for tasks with 3 gpu: sbatch failed"
+check "and a batch that no job suits" status_has "batch $licence gets no jobs: it needs licence"
+fanmill cancel "$refused" >/dev/null
+fanmill cancel "$licence" >/dev/null
+check "an offer for all jobs is refused" grep -q "do not apply to Slurm jobs" <("${up[@]}" --offer gpu=0 2>&1)
+within 30 jobs_are 0
 
 # The first attempt waits for ever, and its job is cancelled.
 cat >"$work/task" <<TASK

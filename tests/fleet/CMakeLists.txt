@@ -5,7 +5,7 @@ add_executable(fleet_test allocation_test.cc cluster_record_test.cc host_test.cc
 target_link_libraries(fleet_test PRIVATE fanmill_fleet GTest::gmock GTest::gtest_main)
 add_dependencies(fleet_test fanmill-worker)
 target_compile_definitions(fleet_test PRIVATE FANMILL_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-target_sources(fleet_test PRIVATE cluster_settings_test.cc restarts_test.cc)
+target_sources(fleet_test PRIVATE cluster_settings_test.cc job_shapes_test.cc restarts_test.cc)
 add_test(NAME fleet_test COMMAND fleet_test)
 
 add_test(NAME host_script_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/host_script_test.sh ${PROJECT_SOURCE_DIR})

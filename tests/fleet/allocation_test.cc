@@ -4,11 +4,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
-#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "tests/fleet/allocation_rig.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -18,89 +17,6 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::SizeIs;
-
-constexpr Duration kMinute = Seconds(60);
-
-class AllocationTest : public ::testing::Test {
- protected:
-  // The caller's part: a look every 5 s, with the queue where it is needed.
-  Allocation::Step Look() {
-    now_ += Seconds(5);
-    const bool asks = allocation_.NeedsQueue(now_);
-    Allocation::Step step = allocation_.Next(now_, asks ? &queue_ : nullptr, status_);
-    queue_reads_ += asks ? 1 : 0;
-    std::erase_if(queue_, [&step](const Job& job) {
-      return std::ranges::count(step.cancel, job.id) + std::ranges::count(step.abandon, job.id) > 0;
-    });
-    std::vector<std::string> jobs;
-    if (step.submit > 0) ++arrays_;
-    for (uint32_t task = 1; task <= step.submit; ++task) {
-      jobs.push_back(absl::StrCat(arrays_, "_", task));
-      queue_.push_back({jobs.back(), "PENDING", "", "Priority"});
-    }
-    allocation_.OnSubmitted(jobs);
-    return step;
-  }
-  // Looks until the queue was read.
-  Allocation::Step LookAtQueue() {
-    Allocation::Step all;
-    for (int i = 0; i < 7; ++i) {
-      const Allocation::Step step = Look();
-      all.submit += step.submit;
-      all.failed.insert(all.failed.end(), step.failed.begin(), step.failed.end());
-      all.abandon.insert(all.abandon.end(), step.abandon.begin(), step.abandon.end());
-      all.cancel.insert(all.cancel.end(), step.cancel.begin(), step.cancel.end());
-    }
-    return all;
-  }
-  // All jobs start, and their workers join.
-  void StartJobs() {
-    for (Job& job : queue_) {
-      if (std::exchange(job.state, "RUNNING") != "PENDING") continue;
-      job.node = "n1";
-      AddWorker(WorkerNameOf(job.id));
-    }
-  }
-  void AddWorker(const std::string& name) {
-    pb::Member& worker = *status_.add_members();
-    worker.set_role(pb::WORKER);
-    worker.set_name(name);
-    worker.set_slots(4);
-    worker.set_ready(true);
-  }
-  pb::BatchProgress& AddBatch(uint64_t tasks, Duration cost) {
-    pb::BatchProgress& batch = *status_.add_batches();
-    batch.set_batch(status_.batches_size());
-    pb::BatchState& state = *status_.add_states();
-    state.set_batch(batch.batch());
-    state.set_phase(pb::RUNNING);
-    batch.set_tasks(tasks);
-    batch.set_cost_us(cost.count());
-    batch.set_age_us((10 * kMinute).count());
-    return batch;
-  }
-
-  std::string Summary() const { return absl::StrJoin(allocation_.Report(now_).summary, "\n"); }
-  std::vector<std::string> JobLines() const {
-    std::vector<std::string> lines;
-    for (const ReportedJob& job : allocation_.Report(now_).jobs) lines.push_back(job.Line());
-    return lines;
-  }
-  std::vector<std::string> Causes() const {
-    std::vector<std::string> causes;
-    for (const SlurmProblem& each : allocation_.Report(now_).problems) causes.push_back(each.cause);
-    return causes;
-  }
-
-  std::map<std::string, JobLog> logs_;  // by job
-  Allocation allocation_{{100, 240 * kMinute, "10.0.0.1:21000",
-                          [this](const std::string& job) { return logs_[job]; }}};
-  uint32_t queue_reads_ = 0;
-  pb::CommandReply status_;
-  std::vector<Job> queue_;
-  Instant now_ = Instant(Seconds(1000));
-  uint32_t arrays_ = 0;
-};
 
 TEST_F(AllocationTest, RequestsNothingWhileNoTaskWaits) {
   EXPECT_EQ(LookAtQueue().submit, 0u);

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -62,6 +63,62 @@ TEST(SlurmPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
               ElementsAre("--cpus-per-task=8", "--partition=p1", "--comment=a  b", "--time=6"));
 }
 
+std::vector<std::string> OptionsFor(const JobShape& shape, uint32_t tasks,
+                                    const std::vector<std::string>& options,
+                                    const std::vector<std::string>& variables = {}) {
+  SlurmPlan plan = MakePlan("/shared");
+  plan.options = options;
+  plan.variables = variables;
+  return JobsOf(plan, "10.0.0.1:21000", "/p/start", shape, tasks).options;
+}
+
+constexpr JobShape kLargeShape{3, uint64_t{1} << 30, 1};
+
+TEST(SlurmPlan, RequestsTheShapeForAsManyTasksAsFitIntoTheSlots) {
+  const SlurmPlan plan = MakePlan("/shared");
+  EXPECT_EQ(TasksPerJob(plan, kLargeShape), 2u);
+  EXPECT_EQ(TasksPerJob(plan, {.cpus = 9}), 1u);
+  EXPECT_THAT(OptionsFor(kLargeShape, 2, {}),
+              ElementsAre("--cpus-per-task=6", "--mem=2304M", "--gpus-per-node=2",
+                          "--comment=fanmill:cpus=3:mem=1G:gpus=1", "--time=240"));
+  EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", "/p/start", kLargeShape, 2).script,
+              HasSubstr(" --slots 6 "));
+}
+
+TEST(SlurmPlan, RequestsNoResourceThatTheUserHasChosen) {
+  using Words = std::vector<std::string>;
+  const auto requests = [](const char* option, const Words& options, const Words& variables = {}) {
+    const Words all = OptionsFor(kLargeShape, 1, options, variables);
+    return std::ranges::any_of(all.begin(), all.end() - 2 - std::ssize(options),
+                               [option](const auto& word) { return word.starts_with(option); });
+  };
+  for (const Words& words : {Words{"--mem", "0"}, {"--mem-per-cpu=1G"}, {"--mem-per-g=1G"}}) {
+    EXPECT_FALSE(requests("--mem=", words)) << words[0];
+  }
+  for (const Words& words : {Words{"--gres", "tmp:1,gpu:a100:1"}, {"-G1"}, {"--gpus=1"}}) {
+    EXPECT_FALSE(requests("--gpus-per-node=", words)) << words[0];
+  }
+  for (const Words& words : {Words{"-c", "4"}, {"-vc4"}, {"--cpus-per-gpu=4"}}) {
+    EXPECT_FALSE(requests("--cpus-per-task=", words)) << words[0];
+  }
+  EXPECT_FALSE(requests("--mem=", {}, {"SBATCH_MEM_PER_NODE=4G"}));
+  EXPECT_FALSE(requests("--gpus-per-node=", {}, {"SBATCH_GRES=gpu:1"}));
+  for (const char* option : {"--cpus-per-task=", "--mem=", "--gpus-per-node="}) {
+    EXPECT_TRUE(requests(option, {"--mem-bind=local", "--gres=tmp:1", "-p", "gpu", "-C", "gpu"},
+                         {"SBATCH_MEM_BIND=local", "SBATCH_GRES_FLAGS=x", "SBATCH_GPUS="}));
+  }
+}
+
+TEST(SlurmPlan, RecordsTheShapeBehindTheCommentOfTheUser) {
+  const std::string comment = "a | fanmill:cpus=9 fanmill:cpus=3:mem=1G:gpus=1";
+  EXPECT_THAT(OptionsFor(kLargeShape, 1, {"--comm", "a | fanmill:cpus=9"}),
+              ::testing::Contains("--comment=" + comment));
+  EXPECT_EQ(JobShape::InComment(comment + " site:gpus=7"), kLargeShape);
+  for (const char* other : {"", "(null)", "fanmill:cpus=0", "fanmill:cpus=2:gpus=x"}) {
+    EXPECT_TRUE(JobShape::InComment(other).IsPlain()) << other;
+  }
+}
+
 // Slurm runs it with the variables that are set here.
 TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
   const TempDir dir;
@@ -77,7 +134,7 @@ TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
   ASSERT_EQ(std::system(command.c_str()), 0);
   EXPECT_EQ(ReadFile(dir / "out"),
             "--controller\n10.0.0.1:21000\n--idle-timeout\n90s\n--controller-timeout\n10m\n"
-            "--drain-timeout\n10s\n--lifetime\n238m\n--key\n" +
+            "--drain-timeout\n10s\n--lifetime\n238m\n--time-limit\n4h\n--key\n" +
                 (dir / "it's/slurm-00c0ffee/key") + "\n--slots\n8\n--name\nslurm-7_2\n");
 }
 

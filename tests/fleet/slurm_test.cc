@@ -70,11 +70,13 @@ TEST_F(SlurmCommands, GetTheRecordedSettingsAndTheCredentialsOfTheCaller) {
 }
 
 TEST_F(SlurmCommands, ListsTheJobsOfAllPartitions) {
-  Mock("squeue", "printf '%s\\n' 'CLUSTER: a' '7_1|RUNNING|n1|None' '8|PENDING||a|b'");
+  Mock("squeue",
+       "printf '%s\\n' 'CLUSTER: a' '7_1|RUNNING|n1|None' '8|PENDING||a|b\tx|y fanmill:cpus=2'");
   const std::vector<Job> queue = slurm_.Queue().value();
   ASSERT_THAT(queue, SizeIs(2));
   EXPECT_EQ(queue[0].node + queue[0].reason, "n1");
   EXPECT_EQ(queue[1].reason, "a|b");
+  EXPECT_EQ(queue[1].shape.cpus, 2u);
   EXPECT_THAT(ReadFile(dir_ / "calls"), HasSubstr(" --all "));
 }
 

@@ -3,9 +3,12 @@
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <bit>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +23,7 @@
 #include "cli/fleet/slurm/slurm.h"
 #include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/core/printable.h"
+#include "lib/core/resources.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
@@ -33,12 +37,19 @@ constexpr Duration kLookEvery = Seconds(5);
 constexpr Duration kLookEveryIfAwaited = Seconds(1);  // the user watches the report
 constexpr Duration kSlurmSilentPause = Seconds(30);
 constexpr Duration kListenEvery = Millis(500);
+constexpr int kBatchesOfQuickLookMax = 1000;  // a longer list costs the controller too much
 constexpr size_t kLogBytesShown = 300;
 constexpr size_t kJobLogLinesRead = 50;
 
 fleet::JobLog ReadJobLog(const fleet::SlurmPlan& plan, const std::string& job) {
   const std::string path = plan.LogOf(job);
   return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
+}
+
+std::set<std::string> TagsOfJobs(const fleet::SlurmPlan& plan) {
+  Resources resources;
+  for (const std::string& tags : plan.worker.ValuesOf("--tag")) resources.AddTags(tags);
+  return {resources.tags.begin(), resources.tags.end()};
 }
 
 // Carries out what an Allocation decides.
@@ -50,7 +61,7 @@ class Allocator {
         cluster_(std::move(cluster)),
         slurm_(fleet::SlurmOf(plan_)),
         allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
-                     std::bind_front(ReadJobLog, plan_)}) {}
+                     std::bind_front(ReadJobLog, plan_), TagsOfJobs(plan_)}) {}
 
   // Returns the time until the next look.
   Duration Look(client::Cluster& cluster) {
@@ -76,11 +87,13 @@ class Allocator {
     const fleet::Allocation::Step step =
         allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status);
     Cancel(step);
+    if (!step.drain.empty()) Drain(cluster, status->members(), step.drain);
     // The queue shows whether the submission has really failed.
-    if (step.submit > 0 && !Submit(step.submit)) return Duration{0};
+    if (step.submit > 0 && !Submit(step)) return Duration{0};
     const fleet::SlurmReport report = allocation_.Report(Now());
     Write(report);
-    return report.is_awaited ? kLookEveryIfAwaited : kLookEvery;
+    const bool is_quick = report.is_awaited && status->batches_size() <= kBatchesOfQuickLookMax;
+    return is_quick ? kLookEveryIfAwaited : kLookEvery;
   }
 
   void CancelWaiting() { LogCancel(slurm_.CancelAllWaiting()); }
@@ -103,8 +116,30 @@ class Allocator {
     LogCancel(slurm_.CancelWaiting(step.cancel));
   }
 
+  // A later step repeats a request that fails.
+  static void Drain(client::Cluster& cluster, const client::Members& members,
+                    const std::string& name) {
+    client::Members workers;
+    for (const pb::Member& member : members) {
+      if (member.name() == name && !member.gone()) *workers.Add() = member;
+    }
+    spdlog::info("event=drain worker={}", Quote(name));
+    (void)cluster.Drain(workers, false);
+  }
+
+  // The nodes may have CPUs for more tasks than they have GPUs or memory for.
+  fleet::SlurmJobs LargestJobs(const fleet::Allocation::Step& step,
+                               const std::string& program) const {
+    const uint64_t tasks_max = step.shape.IsPlain() ? 1 : fleet::TasksPerJob(plan_, step.shape);
+    for (auto tasks = static_cast<uint32_t>(std::clamp<uint64_t>(step.tasks, 1, tasks_max));;
+         tasks = std::bit_floor(tasks - 1)) {
+      fleet::SlurmJobs jobs = fleet::JobsOf(plan_, cluster_.controller, program, step.shape, tasks);
+      if (tasks == 1 || !absl::IsFailedPrecondition(slurm_.Check(jobs))) return jobs;
+    }
+  }
+
   // Returns false if it got no job ids.
-  bool Submit(uint32_t count) {
+  bool Submit(const fleet::Allocation::Step& step) {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
     if (!program.ok()) {
@@ -113,10 +148,13 @@ class Allocator {
       return false;
     }
     const absl::StatusOr<std::vector<std::string>> jobs =
-        slurm_.Submit(fleet::JobsOf(plan_, cluster_.controller, *program), count);
+        slurm_.Submit(LargestJobs(step, *program), step.submit);
     if (!jobs.ok()) {
       Fail("slurm_refused", jobs.status(),
-           "if an option for sbatch is wrong, run fanmill up --slurm again with the right one");
+           step.shape.IsPlain()
+               ? "if an option for sbatch is wrong, run fanmill up --slurm again with the right one"
+               : "submit the tasks with smaller needs, or run fanmill up --slurm again with a "
+                 "partition that has such nodes; to see them: sinfo -o '%P %c %m %G'");
       return false;
     }
     spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());

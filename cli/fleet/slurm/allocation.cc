@@ -1,12 +1,11 @@
 #include "cli/fleet/slurm/allocation.h"
 
 #include <algorithm>
-#include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
-#include "lib/core/duration_text.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -18,58 +17,16 @@ constexpr Duration kLookGapMax = Seconds(10);       // after a longer one, worke
 constexpr Duration kPauseMax = 60 * kMinute;
 constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001
 
-// The tasks that no worker has.
-uint64_t WaitingOf(const pb::BatchProgress& batch) {
-  const uint64_t others = client::EndedOf(batch) + batch.outstanding();
-  return batch.tasks() > others ? batch.tasks() - others : 0;
-}
-
-// Returns true if further workers cannot cure the reason why a running batch waits. The workers of
-// Slurm jobs are all alike, so this includes a batch that no ready worker suits. R152
-bool IsBeyondWorkers(const pb::BatchProgress& batch) {
-  constexpr pb::WaitKind kKinds[] = {
-      pb::WAIT_NO_WORKER,     pb::WAIT_SERVER,   pb::WAIT_SINK_DISK, pb::WAIT_SINK_FULL,
-      pb::WAIT_SILENT_WORKER, pb::WAIT_BACK_OFF, pb::WAIT_SUBMITTER, pb::WAIT_SUBMITTER_GONE,
-      pb::WAIT_SHUTDOWN,      pb::WAIT_ENDING};
-  return std::ranges::count(kKinds, client::WaitKindOf(batch)) > 0;
-}
-
-const char* ReportedStateOf(const Job& job, bool joined, bool is_alive) {
-  if (job.phase() == JobPhase::kWaiting) return "waiting";
-  if (job.phase() == JobPhase::kSuspended) return "suspended";
-  if (job.phase() != JobPhase::kRunning) return "ending";
-  if (!joined) return "starting";
-  return is_alive ? "running" : "silent";
-}
-
-// "2 workers, 1 job starting, 3 jobs in the queue (Resources)"
-std::string CountLine(const std::vector<ReportedJob>& jobs) {
-  std::map<std::string, uint64_t> counts;  // by state
-  std::string reason;
-  for (const ReportedJob& job : jobs) {
-    ++counts[job.state];
-    if (reason.empty()) reason = job.reason;
-  }
-  std::string line = CountText(counts["running"], "worker");
-  for (const char* state : {"starting", "silent", "suspended", "ending"}) {
-    if (counts[state] > 0)
-      absl::StrAppend(&line, ", ", CountText(counts[state], "job"), " ", state);
-  }
-  if (counts["waiting"] == 0) return line;
-  return absl::StrCat(line, ", ", CountText(counts["waiting"], "job"), " in the queue",
-                      reason.empty() ? "" : absl::StrCat(" (", reason, ")"));
-}
+// The ventilator needs a moment to count a new worker.
+constexpr Duration kUsePatience = Seconds(10);
 
 }  // namespace
 
 bool Allocation::NeedsQueue(Instant now) const {
   if (!queue_read_.has_value()) return true;
-  return (!jobs_.empty() || before_doubt_.has_value()) && now - *queue_read_ >= queue_after_;
-}
-
-uint64_t Allocation::Joined() const {
-  return static_cast<uint64_t>(
-      std::ranges::count_if(jobs_, [](const auto& entry) { return entry.second.joined; }));
+  const bool has_doubt = std::ranges::any_of(
+      requests_, [](const auto& entry) { return entry.second.before_doubt.has_value(); });
+  return (!jobs_.empty() || has_doubt) && now - *queue_read_ >= queue_after_;
 }
 
 Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
@@ -78,26 +35,18 @@ Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
   const Duration passed = last_ == Instant{} ? Duration{0} : std::min(now - last_, kMinute);
   last_ = now;
   if (queue != nullptr) SeeQueue(now, *queue);
-  SeeWorkers(status);
+  std::map<std::string, JobShape> shapes;
+  for (const auto& [id, known] : jobs_) shapes[WorkerNameOf(id)] = known.job.shape;
+  demands_ = counter_.Count(status, shapes, passed);
+  SeeWorkers(now, passed, status);
   SeeCallingWorkers(passed, queue != nullptr);
   Step step;
   DropEnded(now, step);
-  const uint64_t joined = Joined();
-  const uint64_t coming = jobs_.size() - joined;
-  const uint64_t room = options_.workers_max - std::min<uint64_t>(joined, options_.workers_max);
-  uint64_t wanted = WantedWorkers(status, passed);
-  if (wanted > room) {
-    wanted = room;
-    why_enough_ = absl::StrCat("--max-workers allows ", CountText(options_.workers_max, "worker"));
-  }
+  const std::vector<JobShape> order = CountJobs();
+  DivideWorkers(now, order);
   if (!queue_read_.has_value() || !step.failed.empty()) return step;
-  if (coming > wanted) {
-    step.cancel = TakeWaiting(coming - wanted);
-  } else if (now >= record_.retry_due && !before_doubt_.has_value()) {
-    const uint64_t allowed =
-        std::min({wanted, std::max<uint64_t>(record_.proven, 1), kJobsAtOnceMax});
-    step.submit = static_cast<uint32_t>(allowed > coming ? allowed - coming : 0);
-  }
+  CancelWaiting(step);
+  ChooseSubmission(now, order, step);
   return step;
 }
 
@@ -112,50 +61,82 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
   for (const Job& job : queue) {
     if (!jobs_.contains(job.id)) {
       if (job.phase() == JobPhase::kEnding || job.phase() == JobPhase::kEnded) continue;
-      if (before_doubt_.has_value()) record_ = *before_doubt_;  // the submission has worked
-      before_doubt_.reset();
+      Request& request = requests_[job.shape];
+      // The submission has worked.
+      if (request.before_doubt.has_value()) request.record = *request.before_doubt;
+      request.before_doubt.reset();
+      jobs_[job.id].job = job;
     }
     KnownJob& known = jobs_[job.id];
-    known.job = job;
+    // The site or the user may have replaced the comment, so the first shape stays.
+    known.job = {job.id, job.state, job.node, job.reason, known.job.shape};
     if (job.phase() == JobPhase::kEnding && !std::exchange(known.was_ending, true)) {
       queue_after_ = kQueueAfterChange;
     }
+    if (job.phase() != JobPhase::kWaiting) continue;
     // Slurm may stop a job and put it back in the queue.
-    if (job.phase() == JobPhase::kWaiting && std::exchange(known.joined, false)) {
-      known.requeued = true;
-    }
+    if (known.joined) known = {.job = known.job, .requeued = true};
+    known.is_new = true;
   }
-  if (now >= record_.retry_due) before_doubt_.reset();
+  for (auto& [shape, request] : requests_) {
+    if (now >= request.record.retry_due) request.before_doubt.reset();
+  }
 }
 
-void Allocation::SeeWorkers(const pb::CommandReply& status) {
+void Allocation::SeeWorkers(Instant now, Duration passed, const pb::CommandReply& status) {
   std::set<std::string> alive;  // jobs
   std::map<std::string, KnownJob*> by_worker;
   for (auto& [id, job] : jobs_) by_worker[WorkerNameOf(id)] = &job;
-  ready_slots_ = 0;
-  ready_workers_ = 0;
+  has_ready_worker_ = std::ranges::any_of(status.members(), client::IsReadyWorker);
   for (const pb::Member& member : status.members()) {
-    if (member.role() != pb::WORKER) continue;
-    if (client::IsReadyWorker(member)) {
-      ready_slots_ += member.slots();
-      ++ready_workers_;
-    }
     const auto found = by_worker.find(member.name());
-    if (found == by_worker.end()) continue;
+    if (member.role() != pb::WORKER || found == by_worker.end()) continue;
     KnownJob& known = *found->second;
-    if (!member.gone()) alive.insert(known.job.id);
-    if (known.joined || (member.gone() && known.requeued)) continue;  // it was there the last time
-    known.joined = true;
-    if (known.job.phase() == JobPhase::kWaiting) {
-      known.job = {known.job.id, "RUNNING", member.host()};
+    if (member.gone() && known.requeued) continue;  // it was there the last time
+    if (!member.gone()) {
+      alive.insert(known.job.id);
+      known.is_draining = member.draining();
+      known.running = member.running();
     }
-    slots_ = std::max(member.slots(), 1u);
-    record_ = {.proven = record_.proven + 1};
+    if (!std::exchange(known.joined, true) && known.job.phase() == JobPhase::kWaiting) {
+      known.job = {known.job.id, "RUNNING", member.host(), "", known.job.shape};
+    }
+    if (!known.is_judged) Judge(now, passed, member, known);
   }
   for (auto& [id, known] : jobs_) {
     if (known.is_alive && !alive.contains(id)) queue_after_ = kQueueAfterChange;
     known.is_alive = alive.contains(id);
   }
+}
+
+// The user's options, the site or a long setup may leave a job too little for its tasks. Without a
+// pause, such jobs would come and go for ever.
+void Allocation::Judge(Instant now, Duration passed, const pb::Member& worker, KnownJob& known) {
+  const JobShape& shape = known.job.shape;
+  const auto found = demands_.shapes.find(shape);
+  const bool is_leaving = worker.gone() || worker.draining();
+  const bool is_used = !known.is_new || found == demands_.shapes.end() ||
+                       found->second.IsServedBy(worker) ||
+                       (is_leaving && known.unused.value_or(Duration{0}) == Duration{0});
+  if (is_used) {
+    Request& request = requests_[shape];
+    request.places = std::max(PlacesOn(worker, shape), 1u);
+    request.record = {.proven = request.record.proven + 1};
+    known.is_judged = true;
+    return;
+  }
+  if (client::IsReadyWorker(worker)) {
+    known.unused = known.unused.has_value() ? *known.unused + passed : Duration{0};
+    known.why_unused = found->second.WhyNotServedBy(worker);
+  }
+  if (!is_leaving && known.unused < kUsePatience) return;
+  known.is_judged = true;
+  OnFailure(now, shape,
+            {"slurm_job_unfit",
+             absl::StrCat("job ", known.job.id, " cannot run the tasks of batch ",
+                          found->second.batch, ": ", known.why_unused),
+             "run fanmill up --slurm again with options that fit these tasks; options for sbatch "
+             "replace the CPUs, the memory and the GPUs that Fanmill would request"});
 }
 
 // The setup commands before a worker may take any time, so its patience begins with its log.
@@ -172,6 +153,7 @@ void Allocation::SeeCallingWorkers(Duration passed, bool reads_logs) {
 }
 
 void Allocation::DropEnded(Instant now, Step& step) {
+  std::set<JobShape> paused;
   for (auto each = jobs_.begin(); each != jobs_.end();) {
     const KnownJob& known = each->second;
     const Job& job = known.job;
@@ -186,7 +168,7 @@ void Allocation::DropEnded(Instant now, Step& step) {
       step.failed.push_back({job.id, "failed", job.node, problem.text});
       problem.text =
           absl::StrCat("job ", job.id, " failed before its worker joined: ", problem.text);
-      if (step.failed.size() == 1) OnFailure(now, std::move(problem));
+      if (paused.insert(job.shape).second) OnFailure(now, job.shape, std::move(problem));
     }
     each = jobs_.erase(each);
   }
@@ -196,118 +178,142 @@ void Allocation::DropEnded(Instant now, Step& step) {
   }
 }
 
-// Without a known run time, two whole jobs without the end of a task show it.
-bool Allocation::IsTooLong(const pb::BatchProgress& batch, Duration passed) {
-  Pace& pace = paces_[batch.batch()];
-  const uint64_t ended = client::EndedOf(batch);
-  if (std::exchange(pace.ended, ended) != ended) pace.without_end = Duration{0};
-  if (batch.outstanding() > 0) pace.without_end += passed;
-  std::string why;
-  if (client::CostOf(batch) > options_.job_time) {
-    why = absl::StrCat("a task takes about ", AboutText(client::CostOf(batch)));
-  } else if (pace.without_end > 2 * options_.job_time) {
-    why = absl::StrCat("no task has ended for ", AboutText(pace.without_end));
-  } else {
-    return false;
+// The shape with more jobs wins a tie, so that no job moves back and forth between two shapes.
+std::vector<JobShape> Allocation::CountJobs() {
+  for (auto& [shape, request] : requests_) {
+    request.demand = nullptr;
+    request.judged = request.coming = request.share = 0;
   }
-  too_long_.push_back({"slurm_job_too_short",
-                       absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why,
-                                    ", and a job ends after ", AboutText(options_.job_time)),
-                       "run fanmill up --slurm again with a longer --time"});
-  return true;
-}
-
-// Enough workers for a minute of work in each slot, or a slot for each waiting task.
-uint64_t Allocation::WantedWorkers(const pb::CommandReply& status, Duration passed) {
-  too_long_.clear();
-  why_enough_.clear();
-  std::erase_if(paces_, [&status](const auto& entry) {
-    return std::ranges::none_of(status.batches(), [&entry](const pb::BatchProgress& batch) {
-      return batch.batch() == entry.first;
-    });
-  });
-  uint64_t waiting = 0;
-  double minutes = 0;
-  uint32_t barrier = 0;  // workers without which a batch does not start
-  for (const auto& [batch, phase] : client::BatchesOf(status)) {
-    if (IsEnd(phase) || client::IsHeld(batch) || phase == pb::DRAINING) continue;
-    if (batch.paused() || batch.has_halted()) continue;
-    if (phase == pb::RUNNING && ready_slots_ > 0 && IsBeyondWorkers(batch)) continue;
-    if (IsTooLong(batch, passed)) continue;
-    const uint64_t tasks = WaitingOf(batch);
-    if (tasks > 0 && phase == pb::FORMING) barrier = std::max(barrier, batch.min_workers());
-    waiting += tasks;
-    // The first minute of a batch shows whether its tasks are short.
-    const Duration unknown = client::AgeOf(batch) < kMinute ? Duration{0} : kMinute;
-    const Duration cost = client::CostOf(batch) > Duration{0} ? client::CostOf(batch) : unknown;
-    minutes += static_cast<double>(tasks + batch.outstanding()) *
-               (static_cast<double>(cost.count()) / static_cast<double>(kMinute.count()));
-  }
-  is_awaited_ = waiting > 0 && ready_workers_ < std::max(barrier, 1u);
-  if (waiting == 0) {
-    if (too_long_.empty()) why_enough_ = "no tasks are waiting for a worker";
-    return 0;
-  }
-  const double more = std::max(minutes - ready_slots_, 0.0);
-  uint64_t slots = more < static_cast<double>(waiting) ? static_cast<uint64_t>(more) : waiting;
-  if (ready_slots_ == 0) slots = std::max<uint64_t>(slots, 1);
-  const uint64_t for_barrier = barrier > ready_workers_ ? barrier - ready_workers_ : 0;
-  const uint64_t workers = std::max((slots + slots_ - 1) / slots_, for_barrier);
-  if (workers == 0) why_enough_ = "the workers need less than a minute for the waiting tasks";
-  return workers;
-}
-
-std::vector<std::string> Allocation::TakeWaiting(uint64_t count) {
-  std::vector<std::string> taken;
+  for (const auto& [shape, demand] : demands_.shapes) requests_[shape].demand = &demand;
   for (const auto& [id, known] : jobs_) {
-    if (known.job.phase() == JobPhase::kWaiting && taken.size() < count) taken.push_back(id);
+    Request& request = requests_[known.job.shape];
+    ++(known.is_judged ? request.judged : request.coming);
   }
-  for (const std::string& id : taken) jobs_.erase(id);
-  return taken;
+  std::erase_if(requests_, [](const auto& entry) {
+    return !entry.first.IsPlain() && entry.second.demand == nullptr && entry.second.jobs() == 0;
+  });
+  std::vector<JobShape> order;
+  order.reserve(requests_.size());
+  for (const auto& [shape, request] : requests_) order.push_back(shape);
+  std::ranges::stable_sort(order, {}, [this](const JobShape& shape) {
+    const Request& request = requests_.at(shape);
+    return std::tuple(UINT64_MAX - request.jobs(), request.submitted,
+                      request.demand == nullptr ? 0 : request.demand->batch);
+  });
+  return order;
+}
+
+void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) {
+  size_t shapes = 0;    // that get jobs
+  uint64_t needed = 0;  // jobs, without regard to any limit
+  why_enough_.clear();
+  for (const JobShape& shape : order) {
+    Request& request = requests_[shape];
+    request.wanted = request.judged;
+    needed += request.judged;
+    if (request.demand == nullptr) continue;
+    const uint64_t more = std::max<uint64_t>(
+        (request.demand->tasks + request.places - 1) / request.places, request.demand->workers_min);
+    needed += more;
+    const uint64_t at_once = std::clamp<uint64_t>(request.record.proven, 1, kJobsAtOnceMax);
+    const uint64_t allowed = std::max(request.coming, request.IsPaused(now) ? 0 : at_once);
+    if (std::min(more, allowed) == 0) continue;
+    if (++shapes <= kShapesAtOnceMax) {
+      request.wanted += std::min(more, allowed);
+    } else if (why_enough_.empty()) {
+      why_enough_ = absl::StrCat("batch ", request.demand->batch,
+                                 " gets jobs later: Fanmill requests "
+                                 "jobs for at most ",
+                                 kShapesAtOnceMax, " kinds of needs at a time");
+    }
+  }
+  uint64_t left = options_.workers_max;
+  for (uint64_t before = left + 1; left < before;) {
+    before = left;
+    for (const JobShape& shape : order) {
+      Request& request = requests_[shape];
+      if (left == 0 || request.share == request.wanted) continue;
+      ++request.share;
+      --left;
+    }
+  }
+  if (!why_enough_.empty()) return;
+  const auto wants_more = [](const auto& entry) {
+    return entry.second.tasks > 0 || entry.second.workers_min > 0;
+  };
+  if (demands_.shapes.empty()) {
+    if (demands_.without_jobs.empty()) why_enough_ = "no tasks are waiting for a worker";
+  } else if (std::ranges::none_of(demands_.shapes, wants_more)) {
+    why_enough_ = "the workers need less than a minute for the waiting tasks";
+  } else if (needed > options_.workers_max) {
+    why_enough_ = absl::StrCat("--max-workers allows ", CountText(options_.workers_max, "worker"));
+  }
+}
+
+void Allocation::CancelWaiting(Step& step) {
+  for (const auto& [id, known] : jobs_) {
+    Request& request = requests_[known.job.shape];
+    if (known.job.phase() != JobPhase::kWaiting || request.jobs() <= request.share) continue;
+    --request.coming;
+    step.cancel.push_back(id);
+  }
+  for (const std::string& id : step.cancel) jobs_.erase(id);
+}
+
+// The shape with the fewest jobs goes first. The others follow with the next steps.
+void Allocation::ChooseSubmission(Instant now, const std::vector<JobShape>& order, Step& step) {
+  Request* neediest = nullptr;
+  for (const JobShape& shape : order) {
+    Request& request = requests_[shape];
+    if (request.share <= request.jobs()) continue;
+    if (neediest != nullptr && neediest->jobs() <= request.jobs()) continue;
+    neediest = &request;
+    submitting_ = shape;
+  }
+  if (neediest == nullptr) return;
+  if (jobs_.size() >= options_.workers_max) {
+    // No worker leaves for a job that would only wait behind others, or would fail again.
+    if (neediest->coming == 0 && neediest->record.failures == 0) step.drain = WorkerToDrain();
+    return;
+  }
+  neediest->submitted = now;
+  step.submit = static_cast<uint32_t>(
+      std::min<uint64_t>(neediest->share - neediest->jobs(), options_.workers_max - jobs_.size()));
+  step.shape = submitting_;
+  step.tasks = neediest->demand->tasks;
+}
+
+std::string Allocation::WorkerToDrain() const {
+  const KnownJob* chosen = nullptr;
+  for (const auto& [id, known] : jobs_) {
+    if (known.is_draining) return "";  // its end makes room
+    const Request& request = requests_.at(known.job.shape);
+    if (!known.is_alive || request.jobs() <= request.share) continue;
+    if (chosen == nullptr || known.running < chosen->running) chosen = &known;
+  }
+  return chosen == nullptr ? "" : WorkerNameOf(chosen->job.id);
 }
 
 void Allocation::OnSubmitted(const std::vector<std::string>& jobs) {
-  for (const std::string& id : jobs) jobs_[id] = {.job = {id}};
+  for (const std::string& id : jobs) {
+    jobs_[id] = {.job = {.id = id, .shape = submitting_}, .is_new = true};
+  }
   // The user waits for the first job, or for the reason why it does not start.
-  if (is_awaited_ && !jobs.empty()) queue_after_ = kQueueAfterChange;
+  if (!jobs.empty() && requests_[submitting_].IsAwaited()) queue_after_ = kQueueAfterChange;
 }
 
 void Allocation::OnSubmitFailed(Instant now, SlurmProblem problem) {
-  before_doubt_ = record_;
+  Request& request = requests_[submitting_];
+  request.before_doubt = request.record;
   queue_after_ = Duration{0};
-  OnFailure(now, std::move(problem));
+  OnFailure(now, submitting_, std::move(problem));
 }
 
-void Allocation::OnFailure(Instant now, SlurmProblem problem) {
-  const uint32_t failures = record_.failures;
+void Allocation::OnFailure(Instant now, const JobShape& shape, SlurmProblem problem) {
+  Record& record = requests_[shape].record;
+  const uint32_t failures = record.failures;
   const Duration pause = std::min(kMinute * (int64_t{1} << std::min(failures, 6u)), kPauseMax);
-  record_ = {0, failures + 1, After(now, pause), std::move(problem)};
-}
-
-SlurmReport Allocation::Report(Instant now) const {
-  SlurmReport report;
-  std::map<std::string, SlurmProblem> obstacles;  // the first of each cause
-  for (const auto& [id, known] : jobs_) {
-    const Job& job = known.job;
-    report.jobs.push_back({id, ReportedStateOf(job, known.joined, known.is_alive), job.node,
-                           job.phase() == JobPhase::kWaiting ? job.reason : ""});
-    if (const auto obstacle = ObstacleOf(job)) obstacles.emplace(obstacle->cause, *obstacle);
-  }
-  report.summary = {CountLine(report.jobs)};
-  report.jobs.insert(report.jobs.end(), failed_.begin(), failed_.end());
-  report.is_awaited = is_awaited_;
-  for (const auto& [cause, obstacle] : obstacles) {
-    report.Add(obstacle, is_awaited_ || ready_workers_ == 0);
-  }
-  if (std::optional<SlurmProblem> failure = record_.failure) {
-    if (now < record_.retry_due) {
-      absl::StrAppend(&failure->text, "; next attempt in ", AboutText(record_.retry_due - now));
-    }
-    report.Add(*failure, is_awaited_);
-  }
-  for (const SlurmProblem& problem : too_long_) report.Add(problem, true);
-  if (!why_enough_.empty()) report.summary.push_back(why_enough_);
-  return report;
+  record = {0, failures + 1, After(now, pause), std::move(problem)};
 }
 
 }  // namespace fanmill::fleet

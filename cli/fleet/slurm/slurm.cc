@@ -112,13 +112,15 @@ absl::StatusOr<std::string> Slurm::Sbatch(const SlurmJobs& jobs, uint32_t array_
 absl::StatusOr<std::vector<Job>> Slurm::Queue() const {
   const absl::StatusOr<Words> lines =
       Run({"squeue", "--noheader", "--all", "--array", "--states=all", "--name=" + job_name_,
-           OwnUser(), "--format=%i|%T|%N|%r"});
+           OwnUser(), "--format=%i|%T|%N|%r\t%k"});
   if (!lines.ok()) return lines.status();
   std::vector<Job> jobs;
   for (const std::string& line : *lines) {
-    const Words fields = absl::StrSplit(line, absl::MaxSplits('|', 3));
+    const size_t tab = std::min(line.find('\t'), line.size());
+    const Words fields = absl::StrSplit(line.substr(0, tab), absl::MaxSplits('|', 3));
     if (fields.size() != 4) continue;  // "CLUSTER: NAME"
-    jobs.push_back({fields[0], fields[1], fields[2], fields[3] == "None" ? "" : fields[3]});
+    jobs.push_back({fields[0], fields[1], fields[2], fields[3] == "None" ? "" : fields[3],
+                    JobShape::InComment(line.substr(tab))});
   }
   return jobs;
 }

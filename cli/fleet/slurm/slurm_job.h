@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/fleet/slurm/job_shape.h"
 #include "cli/fleet/slurm/slurm_report.h"
 
 namespace fanmill::fleet {
@@ -16,6 +17,7 @@ struct Job {
   std::string state = "PENDING";
   std::string node = {};
   std::string reason = {};  // why it waits, in Slurm's words
+  JobShape shape = {};
 
   JobPhase phase() const;
   // Returns true if Slurm has put the job back after a failure, and will not start it again.

@@ -4,8 +4,11 @@
 #include <initializer_list>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
@@ -56,6 +59,8 @@ struct SbatchWord {
   const ReservedOption* reserved = nullptr;
   std::string value;
   bool takes_next = false;
+  std::string name;  // as typed: a long name, a prefix of one, or a letter
+  bool is_short = false;
 };
 
 template <typename Predicate>
@@ -70,14 +75,40 @@ SbatchWord ReadLongOption(const std::string& word) {
   const auto is_meant = [&name](std::string_view whole) { return whole.starts_with(name); };
   return {FindReserved([&](const ReservedOption& option) { return is_meant(option.name); }),
           equals == std::string::npos ? "" : word.substr(equals + 1),
-          equals == std::string::npos && std::ranges::none_of(kSbatchFlags, is_meant)};
+          equals == std::string::npos && std::ranges::none_of(kSbatchFlags, is_meant), name};
 }
 
 SbatchWord ReadShortOptions(const std::string& word) {
   const size_t at = word.find_first_not_of(kSbatchFlagLetters, 1);
   if (at == std::string::npos) return {};
   return {FindReserved([&](const ReservedOption& option) { return option.letter == word[at]; }),
-          word.substr(at + 1), at + 1 == word.size() && word[at] != 'k'};  // -k[off]
+          word.substr(at + 1), at + 1 == word.size() && word[at] != 'k',  // -k[off]
+          word.substr(at, 1), true};
+}
+
+// Reads the option at `at`, and moves `at` to its last word. REQUIRES: that word starts with "-".
+SbatchWord ReadSbatchOption(const std::vector<std::string>& options, size_t& at) {
+  const std::string& word = options[at];
+  SbatchWord read = word.starts_with("--") ? ReadLongOption(word) : ReadShortOptions(word);
+  if (read.takes_next && at + 1 < options.size() && !options[at + 1].starts_with('-')) {
+    read.value = options[++at];
+  }
+  return read;
+}
+
+void NoteChoice(const SbatchWord& word, SbatchChoices& choices) {
+  const auto is = [&word](std::string_view name, std::string_view letter = "") {
+    return !word.name.empty() &&
+           (word.is_short ? word.name == letter : name.starts_with(word.name));
+  };
+  const auto lists = [&word](const char* name) { return absl::StrContains(word.value, name); };
+  if (is("comment")) choices.comment = word.value;
+  if (is("cpus-per-task", "c") && !absl::SimpleAtoi(word.value, &choices.cpus)) choices.cpus = 0;
+  choices.has_cpus |= is("cpus-per-task", "c") || (is("tres-per-task") && lists("cpu"));
+  choices.has_cpus_per_gpu |= is("cpus-per-gpu");
+  choices.has_memory |= is("mem-per-cpu") || is("mem-per-gpu");  // also their prefix --mem
+  choices.has_gpus |= is("gpus-per-node", "G") || is("gpus-per-socket") || is("gpus-per-task") ||
+                      ((is("gres") || is("tres-per-task")) && lists("gpu"));
 }
 
 bool StartsWithAny(const std::string& name, std::initializer_list<std::string_view> prefixes) {
@@ -141,16 +172,32 @@ absl::Status CheckSbatchOptions(const std::vector<std::string>& options) {
           "'", shown,
           "' is not an option of sbatch; write for example: -- --partition=p1 --account=x"));
     }
-    SbatchWord read = word.starts_with("--") ? ReadLongOption(word) : ReadShortOptions(word);
-    if (read.takes_next && i + 1 < options.size() && !options[i + 1].starts_with('-')) {
-      read.value = options[++i];
-    }
+    const SbatchWord read = ReadSbatchOption(options, i);
     if (read.reserved == nullptr) continue;
     if (read.reserved->name == "nodes" && (read.value == "1" || read.value == "1-1")) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("cannot pass '", shown, "' to sbatch: ", read.reserved->why));
   }
   return absl::OkStatus();
+}
+
+// These variables have the names of their options, except that --mem has SBATCH_MEM_PER_NODE.
+SbatchChoices SbatchChoicesIn(const std::vector<std::string>& options,
+                              const std::vector<std::string>& variables) {
+  SbatchChoices choices;
+  for (const std::string& variable : variables) {
+    const bool is_choice =
+        StartsWithAny(variable, {"SBATCH_CPUS_PER_GPU=", "SBATCH_MEM_PER_", "SBATCH_GPUS",
+                                 "SBATCH_GRES=", "SBATCH_TRES_PER_TASK="});
+    if (!is_choice || variable.ends_with('=')) continue;
+    const std::string option =
+        absl::StrReplaceAll(variable, {{"SBATCH_", "--"}, {"MEM_PER_NODE", "MEM"}, {"_", "-"}});
+    NoteChoice(ReadLongOption(absl::AsciiStrToLower(option)), choices);
+  }
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (options[i].starts_with('-')) NoteChoice(ReadSbatchOption(options, i), choices);
+  }
+  return choices;
 }
 
 absl::StatusOr<SlurmVariables> SlurmVariablesOf(const std::vector<std::string>& environment) {
@@ -177,6 +224,7 @@ absl::StatusOr<SlurmVariables> SlurmVariablesOf(const std::vector<std::string>& 
 }
 
 bool IsWithheldFromSlurm(const std::string& name) {
+  if (name == "CUDA_VISIBLE_DEVICES" || name == "ROCR_VISIBLE_DEVICES") return true;
   return StartsWithAny(name, {"SLURM_", "SBATCH_", "SQUEUE_", "SCANCEL_", "SINFO_"}) &&
          !LocatesSlurm(name) && !IsSlurmCredential(name);
 }

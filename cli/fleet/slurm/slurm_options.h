@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_FLEET_SLURM_SLURM_OPTIONS_H_
 #define FANMILL_CLI_FLEET_SLURM_SLURM_OPTIONS_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,20 @@ std::optional<Duration> ParseSlurmTime(const std::string& text);
 // for its script. Reads the words as getopt_long does: "-Ot5", "--job=x", "--nodes 2".
 absl::Status CheckSbatchOptions(const std::vector<std::string>& options);
 
+// The user's own choices for the resources of a job. Fanmill then requests none of that kind,
+// because sbatch refuses pairs such as --mem and --mem-per-cpu, and its options beat its variables.
+struct SbatchChoices {
+  bool has_cpus = false;
+  bool has_cpus_per_gpu = false;
+  bool has_memory = false;
+  bool has_gpus = false;
+  uint32_t cpus = 0;  // of --cpus-per-task; 0: not given
+  std::string comment;
+};
+// `variables` are NAME=VALUE.
+SbatchChoices SbatchChoicesIn(const std::vector<std::string>& options,
+                              const std::vector<std::string>& variables);
+
 struct SlurmVariables {
   std::vector<std::string> settings;  // NAME=VALUE, sorted
   std::vector<std::string> ignored;   // a sentence for each setting that the jobs do not get
@@ -30,7 +45,8 @@ struct SlurmVariables {
 absl::StatusOr<SlurmVariables> SlurmVariablesOf(const std::vector<std::string>& environment);
 
 // Returns true if Slurm's commands must not inherit this variable. They get the recorded settings
-// instead, so that the jobs do not depend on the shell that runs a later command.
+// instead, so that the jobs do not depend on the shell that runs a later command. The GPUs of
+// this machine are not those of a job.
 bool IsWithheldFromSlurm(const std::string& name);
 
 }  // namespace fanmill::fleet

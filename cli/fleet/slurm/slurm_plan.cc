@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -14,9 +15,11 @@
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/program_folder.h"
 #include "cli/fleet/record/record_file.h"
-#include "cli/fleet/slurm/allocation.h"
+#include "cli/fleet/slurm/demand.h"
+#include "cli/fleet/slurm/slurm_options.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
 #include "lib/os/file.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -24,8 +27,7 @@
 namespace fanmill::fleet {
 namespace {
 
-// A worker takes no new tasks in the last minutes of its job.
-constexpr Duration kLastMinutes = 2 * kMinute;
+constexpr uint64_t kWorkerMemoryMib = 256;  // for the worker itself and its spool
 constexpr char kControllerTimeout[] = "10m";
 constexpr char kDrainTimeout[] = "10s";  // Slurm waits 30 s between SIGTERM and SIGKILL
 
@@ -67,6 +69,33 @@ absl::StatusOr<std::string> UnpackWorker(const std::string& shared, const std::s
 std::string Unescaped(const std::string& text) {
   std::string plain;
   return absl::CUnescape(text, &plain) ? plain : text;
+}
+
+// Returns the CPUs that Fanmill requests for a job, or 0 if it leaves them to the user or to Slurm.
+uint32_t CpusToRequest(const SlurmPlan& plan, const SbatchChoices& choices, const JobShape& shape,
+                       uint32_t tasks) {
+  const bool has_gpus = shape.gpus > 0 || choices.has_gpus;
+  if (choices.has_cpus_per_gpu && has_gpus) return 0;
+  if (shape.IsPlain()) return plan.slots;
+  return choices.has_cpus ? 0 : shape.cpus * tasks;
+}
+
+std::vector<std::string> SbatchOptionsOf(const SlurmPlan& plan, const SbatchChoices& choices,
+                                         const JobShape& shape, uint32_t tasks) {
+  std::vector<std::string> options;
+  if (const uint32_t cpus = CpusToRequest(plan, choices, shape, tasks); cpus > 0) {
+    options.push_back(absl::StrCat("--cpus-per-task=", cpus));
+  }
+  if (shape.memory_bytes > 0 && !choices.has_memory) {
+    const uint64_t mib = (shape.memory_bytes * tasks + (1 << 20) - 1) >> 20;
+    options.push_back(absl::StrCat("--mem=", mib + kWorkerMemoryMib, "M"));
+  }
+  if (shape.gpus > 0 && !choices.has_gpus) {
+    options.push_back(absl::StrCat("--gpus-per-node=", shape.gpus * tasks));
+  }
+  options.insert(options.end(), plan.options.begin(), plan.options.end());
+  if (!shape.IsPlain()) options.push_back("--comment=" + shape.Comment(choices.comment));
+  return options;
 }
 
 }  // namespace
@@ -111,8 +140,15 @@ Slurm SlurmOf(const SlurmPlan& plan) {
   return {plan.JobName(), plan.variables, {plan.directory, plan.shared}};
 }
 
+uint32_t TasksPerJob(const SlurmPlan& plan, const JobShape& shape) {
+  const uint32_t slots =
+      plan.slots > 0 ? plan.slots : SbatchChoicesIn(plan.options, plan.variables).cpus;
+  return std::max(std::min(slots, kSlotsPerWorkerMax) / shape.cpus, 1u);
+}
+
 // The worker takes the place of the shell, so that it receives Slurm's SIGTERM.
-SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program) {
+SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program,
+                 const JobShape& shape, uint32_t tasks) {
   std::vector<std::string> worker = {program,
                                      "--controller",
                                      controller,
@@ -124,18 +160,24 @@ SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std
                                      kDrainTimeout,
                                      "--lifetime",
                                      FormatDuration(plan.job_time - kLastMinutes),
+                                     "--time-limit",
+                                     FormatDuration(plan.job_time),
                                      "--key",
                                      plan.KeyFile()};
+  const SbatchChoices choices = SbatchChoicesIn(plan.options, plan.variables);
   // Slurm may give a job more processors than it requested, such as whole cores.
-  const std::string slots = plan.slots > 0 ? absl::StrCat(plan.slots) : "\"$SLURM_CPUS_ON_NODE\"";
+  const uint32_t cpus = CpusToRequest(plan, choices, shape, tasks);
+  const std::string slots =
+      plan.slots > 0 ? absl::StrCat(cpus > 0 ? cpus : plan.slots) : "\"$SLURM_CPUS_ON_NODE\"";
   SlurmJobs jobs;
+  // The setup uses up time too, and Slurm sets the end of the job only from version 23.02 on.
   jobs.script = absl::StrCat(
-      "#!/bin/sh\njob=${SLURM_ARRAY_JOB_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}\nexec ",
-      ShellQuote(WithSettings(worker, plan.worker)), " --slots ", slots, " --name \"",
-      WorkerNameOf("${job:-$SLURM_JOB_ID}"), "\"\n");
+      "#!/bin/sh\njob=${SLURM_ARRAY_JOB_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}\n"
+      "export SLURM_JOB_END_TIME=\"${SLURM_JOB_END_TIME:-$(($(date +%s) + ",
+      plan.job_time / Seconds(1), "))}\"\nexec ", ShellQuote(WithSettings(worker, plan.worker)),
+      " --slots ", slots, " --name \"", WorkerNameOf("${job:-$SLURM_JOB_ID}"), "\"\n");
   jobs.log_folder = plan.JobFolder();
-  if (plan.slots > 0) jobs.options.push_back(absl::StrCat("--cpus-per-task=", plan.slots));
-  jobs.options.insert(jobs.options.end(), plan.options.begin(), plan.options.end());
+  jobs.options = SbatchOptionsOf(plan, choices, shape, tasks);
   // Slurm counts in minutes.
   jobs.options.push_back(absl::StrCat("--time=", (plan.job_time + kMinute - Micros(1)) / kMinute));
   return jobs;

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/fleet/record/worker_settings.h"
+#include "cli/fleet/slurm/job_shape.h"
 #include "cli/fleet/slurm/slurm.h"
 #include "lib/core/instant.h"
 
@@ -48,8 +49,13 @@ inline constexpr char kSlurmStatusFile[] = "slurm.status";
 
 Slurm SlurmOf(const SlurmPlan& plan);
 
-// `program`: the worker as the nodes see it.
-SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program);
+// Returns the number of tasks of this shape that fit into the slots of a job, at least 1.
+uint32_t TasksPerJob(const SlurmPlan& plan, const JobShape& shape);
+
+// `program`: the worker as the nodes see it. Each job has room for `tasks` of the shape. A job of
+// the plain shape always has the slots of the plan.
+SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program,
+                 const JobShape& shape = {}, uint32_t tasks = 1);
 
 // Puts what the jobs need into the shared folder. Returns the worker program there. `key_file`: of
 // the cluster, or empty.

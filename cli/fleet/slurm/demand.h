@@ -1,0 +1,88 @@
+// DemandCounter: decides for each shape how many more tasks should run at once, and which batches
+// get no Slurm jobs. It does not consider --max-workers, nor the jobs in the queue. Pure.
+#ifndef FANMILL_CLI_FLEET_SLURM_DEMAND_H_
+#define FANMILL_CLI_FLEET_SLURM_DEMAND_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/fleet/slurm/job_shape.h"
+#include "cli/fleet/slurm/slurm_report.h"
+#include "lib/client/status.h"
+#include "lib/core/instant.h"
+#include "lib/core/suits.h"
+
+namespace fanmill::fleet {
+
+inline constexpr Duration kMinute = Seconds(60);  // the unit of Slurm's time limits
+// A worker takes no new tasks in the last minutes of its job. A task must be shorter than the job
+// by this time, so that the worker of a new job gets it (R168).
+inline constexpr Duration kLastMinutes = 2 * kMinute;
+// Batches with further needs count when earlier ones have ended.
+inline constexpr size_t kNeedsCountedMax = 64;
+inline constexpr size_t kBatchesWithoutJobsMax = 5;  // in a report; the others are only counted
+
+// The tasks of one shape that may start now.
+struct Demand {
+  uint32_t batch = 0;   // the oldest batch that has such tasks
+  Needs needs;          // of that batch, without its handler
+  std::string waiting;  // the reason why that batch waits
+
+  uint64_t tasks = 0;               // so many more should run at once
+  uint32_t workers_min = 0;         // a batch starts only with so many more workers
+  bool is_awaited = false;          // a batch has too few workers to go on
+  std::vector<Needs> running = {};  // the needs of the batches whose tasks some worker can get
+
+  // Returns true if the worker can get some of the tasks.
+  bool IsServedBy(const pb::Member& worker) const;
+  // Returns why it gets none.
+  std::string WhyNotServedBy(const pb::Member& worker) const;
+};
+
+// Returns the number of tasks of this shape that the worker can run at once.
+uint32_t PlacesOn(const pb::Member& worker, const JobShape& shape);
+
+struct Demands {
+  std::map<JobShape, Demand> shapes;
+  // Each problem names a batch. The flag is true if no other worker can run that batch.
+  std::vector<std::pair<SlurmProblem, bool>> without_jobs;
+  uint64_t further_without_jobs = 0;
+};
+
+class DemandCounter {
+ public:
+  // The worker of each job has the `tags`.
+  DemandCounter(Duration job_time, std::set<std::string> tags)
+      : job_time_(job_time), tags_(std::move(tags)) {}
+
+  // `passed`: since the last call. `shapes`: of the jobs, by the name of their worker.
+  Demands Count(const pb::CommandReply& status, const std::map<std::string, JobShape>& shapes,
+                Duration passed);
+
+ private:
+  // How long tasks of a batch have been running since the last one ended.
+  struct Pace {
+    uint64_t ended = 0;
+    Duration without_end{0};
+  };
+
+  // Returns a problem if the tasks of the batch do not fit into a job.
+  std::optional<SlurmProblem> WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
+                                         const Pace& pace) const;
+  // Returns a problem if the batch needs items or tags that no job has.
+  std::optional<SlurmProblem> WhyNoJobSuits(uint32_t batch, const Needs& needs) const;
+
+  const Duration job_time_;
+  const std::set<std::string> tags_;
+  std::map<uint32_t, Pace> paces_;  // by batch
+};
+
+}  // namespace fanmill::fleet
+
+#endif  // FANMILL_CLI_FLEET_SLURM_DEMAND_H_
