@@ -170,6 +170,33 @@ void AddUsage(PageFacts& facts) {
   *summary.mutable_peak_kib() = peaks.Pack();
 }
 
+void Widen(PageFacts& facts, uint32_t cpus) {
+  facts.report.mutable_needs()->set_cpus(cpus);
+  facts.report.mutable_needs()->set_memory_bytes(uint64_t{16} << 30);
+  for (pb::WorkerReport& worker : *facts.report.mutable_workers()) {
+    pb::SlotAccount& account = *worker.mutable_account();
+    account.set_slots(account.slots() * cpus);
+    account.set_run_us(account.run_us() * cpus);
+    account.set_retrying_us(account.retrying_us() * cpus);
+    account.set_transferring_us(account.transferring_us() * cpus);
+    account.set_tail_us(account.tail_us() * cpus);
+  }
+}
+
+void AddSharing(PageFacts& facts, const std::string& text) {
+  const uint64_t elapsed_us = facts.report.summary().elapsed_us();
+  for (pb::WorkerReport& worker : *facts.report.mutable_workers()) {
+    pb::SlotAccount& account = *worker.mutable_account();
+    account.set_slots(account.slots() + 4);
+    account.set_other_us(elapsed_us);
+    account.add_others()->set_owner("alice" + text);
+    account.mutable_others(0)->set_us(elapsed_us);
+    account.set_waiting_us(3 * elapsed_us);
+    account.set_unfit_us(3 * elapsed_us);
+    account.set_scarce("gpu" + text);
+  }
+}
+
 Plan EventfulPlan() {
   Plan plan;
   plan.tasks = 5000;

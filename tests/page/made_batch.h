@@ -31,6 +31,10 @@ struct Plan {
 PageFacts MakeBatch(const Plan& plan);
 // Gives the tasks 97 % of their run time as CPU time, and peaks of 1.9 GiB. The third has 6.2 GiB.
 void AddUsage(PageFacts& facts);
+// Gives each task `cpus` CPUs and 16 GiB, and each worker `cpus` times its slots.
+void Widen(PageFacts& facts, uint32_t cpus);
+// Adds four slots to each worker. Batches of alice hold one, and three lack a gpu.
+void AddSharing(PageFacts& facts, const std::string& text);
 
 // 5,000 tasks of different lengths on 4 workers, with failures, a slow worker and a death.
 Plan EventfulPlan();

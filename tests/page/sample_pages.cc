@@ -27,6 +27,10 @@ int main(int argc, char** argv) {
   samples["running"].report.mutable_summary()->set_closed(false);
   samples["running"].report.mutable_summary()->set_tasks(300);
   samples["no-details"].details.Clear();
+  samples["shared"] = samples["plain"];
+  AddUsage(samples["shared"]);
+  Widen(samples["shared"], 4);
+  AddSharing(samples["shared"], kHostileText);
   plan.tasks = 3;  // one slot stays empty
   samples["three-tasks"] = MakeBatch(plan);
   plan.tasks = 0;
