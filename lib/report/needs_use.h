@@ -12,7 +12,7 @@ namespace fanmill {
 // Each text is empty if the batch has no such need, or if the use is not known.
 struct NeedsUse {
   std::string cpus;     // "31 % of 4 CPUs"
-  std::string memory;   // "at most 6.2 GiB of 16.0 GiB"
+  std::string memory;   // "at most 6.2 GiB of 16 GiB"
   std::string options;  // "--cpus 2 --memory 8G"; empty: no smaller needs would do
 };
 

@@ -96,7 +96,7 @@ TEST(Sharing, KeepsThePauseOfAHaltedBatchUnlessTheWorkerIsOlder) {  // R156
 TEST(Sharing, ProposesSmallerNeeds) {
   pb::BatchReport report = WideBatch();
   EXPECT_THAT(ToText(MakeTimingReport(report)),
-              HasSubstr("The tasks used 31 % of 4 CPUs and at most 6.2 GiB of 16.0 GiB;\n"
+              HasSubstr("The tasks used 31 % of 4 CPUs and at most 6.2 GiB of 16 GiB;\n"
                         "  try --cpus 2 --memory 8G\n"));
   report.mutable_needs()->set_memory_max_bytes(uint64_t{32} << 30);
   EXPECT_EQ(Parsed(report)["smaller_needs"], "--cpus 2 --memory 8G,32G");
