@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/doctor/fleet_checks.h"
 #include "cli/doctor/ready_offers.h"
+#include "cli/fleet/slurm/demand.h"
 #include "cli/fleet/slurm/slurm_job.h"
 #include "lib/core/count_text.h"
 #include "lib/core/size_text.h"
@@ -86,10 +87,11 @@ Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
                    batch.batch())};
 }
 
-// Slurm jobs can have any CPUs, memory and GPUs, but no tags or other items.
+// Slurm jobs can have any CPUs, memory and GPUs, but no other items, and only the tags of the plan.
 bool MayGetSlurmJob(const FleetFacts& facts, const pb::Needs& needs) {
   const auto is_gpu = [](const pb::Amount& item) { return item.name() == "gpu"; };
-  return facts.slurm.has_value() && needs.on().empty() &&
+  return facts.slurm.has_value() &&
+         (needs.on().empty() || !facts.slurm->worker.ValuesOf("--tag").empty()) &&
          std::ranges::all_of(needs.items(), is_gpu);
 }
 
@@ -103,8 +105,9 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
   const auto lack = [&] {
     return unmet.empty() ? LackOfWorkers(facts, status) : UnmetNeed(batch, unmet);
   };
-  if ((unmet.empty() && CountReady(facts) >= needed) ||
-      needed > others + facts.slurm->workers_max) {
+  // The ready workers may have too little time left, or too little memory for a retry.
+  const bool awaits_job = !unmet.empty() || (batch.startable() > 0 && facts.report.is_awaited);
+  if ((!awaits_job && CountReady(facts) >= needed) || needed > others + facts.slurm->workers_max) {
     return {BatchVerdict::kBlocked, lack()};
   }
   const std::string name = absl::StrCat("batch ", batch.batch());
@@ -146,7 +149,8 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
     return {BatchVerdict::kWaits,
             {"", absl::StrCat(name, " is paused; to resume: fanmill resume ", batch.batch()), ""}};
   }
-  if (facts.slurm.has_value() && client::CostOf(batch) > facts.slurm->job_time &&
+  if (facts.slurm.has_value() &&
+      client::CostOf(batch) > facts.slurm->job_time - fleet::kLastMinutes &&
       client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};
