@@ -154,7 +154,8 @@ class Allocator {
            step.shape.IsPlain()
                ? "if an option for sbatch is wrong, run fanmill up --slurm again with the right one"
                : "submit the tasks with smaller needs, or run fanmill up --slurm again with a "
-                 "partition that has such nodes; to see them: sinfo -o '%P %c %m %G'");
+                 "partition that has such nodes; to see them: sinfo -o '%P %c %m %G'. If it shows "
+                 "1 as their memory, pass -- --mem=0");
       return false;
     }
     spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());

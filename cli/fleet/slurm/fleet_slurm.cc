@@ -278,7 +278,9 @@ std::string WaitingInFleet(const std::string& controller, const pb::BatchProgres
   const std::string& waiting = batch.waiting();
   if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
   if (SlurmPlanOf(controller).has_value()) {
-    return absl::StrReplaceAll(waiting, {{kAdvice, "none is ready; they run as Slurm jobs"}});
+    return absl::StrReplaceAll(
+        waiting, {{kAdvice, "none is ready; they run as Slurm jobs"},
+                  {"start one with a longer time limit", "it needs a new Slurm job"}});
   }
   const std::string state = OwnState();
   if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {
