@@ -104,7 +104,7 @@ void BatchStarts::Enqueue(Instant now, Batch& batch, Outbox& outbox) {
     if (state_.wishes.asked() == pb::RUN) Start(now, batch, outbox);
     return;
   }
-  const bool expects_news = batch.release_asked != batch.released || batch.ask_due != kNever ||
+  const bool expects_news = (batch.release_asked && !batch.released) || batch.ask_due != kNever ||
                             batch.closed || progress.closed() || order.is_unsure;
   if (!expects_news && order.failure.empty()) {
     state_.queue.Park(state_.batches, batch.id, order.awaited);

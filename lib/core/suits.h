@@ -65,7 +65,7 @@ std::string_view Scarce(const Amounts& room, const Amounts& task);
 // Returns the number of such tasks that fit into `room` together.
 uint32_t Places(const Amounts& room, const Amounts& task);
 
-// Returns "4 CPUs, 8.0 GiB of memory and 1 gpu". It omits a single CPU beside other resources.
+// Returns "4 CPUs, 8 GiB of memory and 1 gpu". It omits a single CPU beside other resources.
 std::string AmountsText(const Amounts& amounts);
 
 // Explains why no worker suits a batch. The caller adds each ready worker.
@@ -74,7 +74,7 @@ class Mismatch {
   explicit Mismatch(const Needs& needs) : needs_(needs) {}
 
   void Add(const Offer& offer, std::string_view name);
-  // Returns "no worker has 4 CPUs and 100.0 GiB of memory; the closest, h2, has 16 CPUs and ...".
+  // Returns "no worker has 4 CPUs and 100 GiB of memory; the closest, h2, has 16 CPUs and ...".
   // The text is empty if a worker suits the batch, or if none was added that has its handler.
   std::string Text() const;
 

@@ -58,8 +58,8 @@ TEST(Suits, ComparesAmountsAndTags) {
   Mismatch mismatch(needs);
   mismatch.Add(offer, "h2");
   EXPECT_EQ(mismatch.Text(),
-            "no worker has 4 CPUs and 100.0 GiB of memory; the closest, h2, has 16 CPUs and "
-            "60.0 GiB of memory");
+            "no worker has 4 CPUs and 100 GiB of memory; the closest, h2, has 16 CPUs and "
+            "60 GiB of memory");
   needs.not_on.emplace_back("ssd");
   EXPECT_EQ(Suits(offer, needs).lack, Suitability::Lack::kTags);
 }
