@@ -1,6 +1,7 @@
 #include "ventilator/activity.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <string>
 #include <string_view>
@@ -40,15 +41,17 @@ uint64_t SlotsFor(Instant now, const Mill& mill, const Lanes& lanes, const Batch
   for (const auto& [token, lane] : lanes.all()) {
     const bool stays = lane.ready && !lane.draining && !mill.IsLeaving(lane.number);
     if (!stays || !Suits(lane.offer, batch.needs)) continue;
-    slots += std::min<uint64_t>(lane.slots, batch.hosts.Share(now, lane.host));
+    slots += std::min<uint64_t>(Places(lane.offer.amounts, batch.needs.amounts),
+                                batch.hosts.Share(now, lane.host));
   }
-  return slots;
+  return batch.spec.max_running() == 0 ? slots
+                                       : std::min<uint64_t>(slots, batch.spec.max_running());
 }
 
 void AddBusiest(Instant now, const Mill& mill, const Lanes& lanes, uint32_t only_batch,
                 const std::vector<TaskInSlot>& tasks, pb::ActivityReply& reply) {
   std::map<uint32_t, pb::BatchActivity> running;
-  for (const auto& [id, batch] : mill.batches) {
+  for (const auto& [id, batch] : mill.active) {
     if (batch->life.IsRunning() && (only_batch == 0 || id == only_batch)) running[id].set_batch(id);
   }
   for (const TaskInSlot& task : tasks) {
@@ -66,6 +69,54 @@ void AddBusiest(Instant now, const Mill& mill, const Lanes& lanes, uint32_t only
   for (pb::BatchActivity* activity : order) {
     activity->set_slots(SlotsFor(now, mill, lanes, *mill.Find(activity->batch())));
     reply.add_batches()->Swap(activity);
+  }
+}
+
+void AddOwners(const Lanes& lanes, pb::ActivityReply& reply) {
+  struct Held {
+    double slots = 0;
+    uint64_t memory_bytes = 0;
+    std::map<std::string_view, uint32_t> items;
+  };
+  std::map<std::string_view, Held> by_owner;
+  for (const auto& [token, lane] : lanes.all()) {
+    if (!lane.ready || lane.cpus == 0) continue;
+    // Short tasks use the slots that are busy, also if they fill only a part of their places.
+    double places = 0;
+    double spare = 0;
+    for (const BatchWindows::Window& window : lane.windows.all()) {
+      places += window.Places();
+      spare += static_cast<double>(window.unfinished * window.cpus) - window.Places();
+    }
+    const double busy = static_cast<double>(std::min<uint64_t>(lane.slots, lane.cpus));
+    const double spare_used = spare > 0 ? std::max(0.0, busy - places) / spare : 0;
+    for (const BatchWindows::Window& window : lane.windows.all()) {
+      if (window.unfinished == 0) continue;
+      const Batch& batch = *window.shares->batch;
+      Held& held = by_owner[batch.spec.owner()];
+      const auto cpus = static_cast<double>(window.unfinished * window.cpus);
+      held.slots +=
+          window.Places() * std::min(1.0, busy / places) + (cpus - window.Places()) * spare_used;
+      held.memory_bytes += window.memory_bytes;
+      for (const auto& [name, count] : batch.needs.amounts.items) {
+        held.items[name] += static_cast<uint32_t>(window.unfinished) * count;
+      }
+    }
+  }
+  std::vector<std::pair<std::string_view, Held>> order(by_owner.begin(), by_owner.end());
+  std::ranges::stable_sort(order, {}, [](const auto& entry) { return -entry.second.slots; });
+  order.resize(std::min(order.size(), kActiveOwnersMax));
+  for (const auto& [name, held] : order) {
+    pb::OwnerActivity& owner = *reply.add_owners();
+    owner.set_owner(std::string(name));
+    owner.set_slots(static_cast<uint64_t>(std::llround(held.slots)));
+    owner.set_memory_bytes(held.memory_bytes);
+    for (const auto& [resource, count] : held.items) {
+      if (static_cast<size_t>(owner.items_size()) == kResourcesMax) break;
+      pb::Amount& amount = *owner.add_items();
+      amount.set_name(std::string(resource));
+      amount.set_count(count);
+    }
   }
 }
 
@@ -125,8 +176,9 @@ pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
     pb::WorkerActivity& worker = *reply.add_workers();
     worker.set_number(lane.number);
     // The report lacks the tasks that began after it.
-    worker.set_busy(static_cast<uint32_t>(std::min<uint64_t>(lane.slots, lane.unfinished)));
+    worker.set_busy(static_cast<uint32_t>(std::min<uint64_t>(lane.slots, lane.cpus)));
   }
+  AddOwners(lanes, reply);
   AddBusiest(now, mill, lanes, request.batch(), tasks, reply);
   if (request.has_tasks()) {
     RangeSet wanted;

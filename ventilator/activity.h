@@ -11,6 +11,7 @@
 namespace fanmill::ventilator {
 
 inline constexpr size_t kActiveBatchesMax = 16;
+inline constexpr size_t kActiveOwnersMax = 64;
 inline constexpr size_t kActiveTasksMax = 4096;
 inline constexpr size_t kActiveValueBytesMax = 200;  // of one task; an empty value counts as 1
 

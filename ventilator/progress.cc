@@ -6,6 +6,8 @@
 
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "ventilator/schedule/bids.h"
+#include "ventilator/schedule/turn_text.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -40,7 +42,8 @@ std::string WorkerText(const Lane& lane) {
 Reason WhySilent(const Lanes& lanes, const Batch& batch) {
   uint64_t tasks = 0;
   const Lane* silent = nullptr;
-  for (const auto& [token, lane] : lanes.all()) {
+  for (const uint64_t token : lanes.LanesOf(batch.id)) {
+    const Lane& lane = lanes.all().at(token);
     if (!lane.IsOverdue()) continue;
     for (const auto& [id, chunk] : lane.chunks) {
       if (chunk.batch != batch.id) continue;
@@ -62,26 +65,6 @@ Reason WhyOpen(const Lanes& lanes, const Batch& batch) {
             "all tasks have ended; waiting for a second copy of a task on " + WorkerText(lane)};
   }
   return {};
-}
-
-bool TakesTasks(const Mill& mill, const Lane& lane) {
-  return lane.ready && !lane.draining && !mill.IsLeaving(lane.number);
-}
-
-// Returns a reason if no worker may get the batch's tasks. R94, R153
-Reason WhyNoWorker(const Mill& mill, const Lanes& lanes, const Batch& batch) {
-  bool has_old = false;
-  for (const auto& [token, lane] : lanes.all()) {
-    if (!TakesTasks(mill, lane)) continue;
-    const Suitability suits = Suits(lane.offer, batch.needs);
-    if (suits) return {};
-    has_old = has_old || suits.lack == Suitability::Lack::kRevision;
-  }
-  const std::string workers =
-      "waiting for workers with handler '" + Printable(batch.needs.handler, 64) + "': ";
-  return {pb::WAIT_NO_WORKER,
-          workers + (has_old ? "all that are ready are too old for fanmill retry; update one"
-                             : "none is ready; start one")};
 }
 
 Reason WhyStopped(const Batch& batch) {
@@ -112,13 +95,23 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return {pb::WAIT_SHUTDOWN, kShuttingDown};
   if (batch.HasWork() || batch.AwaitsFrontier()) {
-    if (Reason why = WhyNoWorker(mill, lanes, batch); !why.text.empty()) return why;
+    std::string why = NoWorkerText(now, mill, batch);
+    if (!why.empty()) return {pb::WAIT_NO_WORKER, std::move(why)};
   }
   if (batch.IsBackingOff()) return {pb::WAIT_BACK_OFF, BackingOff(now, batch.waiting.back_off())};
   if (batch.waiting.resting() > 0) {
     return {pb::WAIT_SILENT_WORKER,
             "waiting for workers to reconnect after the ventilator's restart; they may hold " +
                 CountText(batch.waiting.resting(), "task")};
+  }
+  if (HasTasksToStart(batch)) {  // R162
+    std::string why = TurnText(lanes, batch);
+    return {why.empty() ? pb::WAIT_NONE : pb::WAIT_TURN, std::move(why)};
+  }
+  if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170
+    return {pb::WAIT_EARLIER_BATCH, "waiting for the tasks of batch " +
+                                        std::to_string(batch.spec.order().after_each()) +
+                                        " with the same numbers to succeed"};
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";
@@ -141,6 +134,25 @@ Reason WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room&
                               : "tasks of this batch fill its share of the ventilator's memory (" +
                                     std::to_string(batch.blocks.bytes() >> 10) + " KiB)");
   return why;
+}
+
+void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch,
+                pb::BatchProgress& progress) {
+  if (batch.spec.has_needs()) *progress.mutable_needs() = batch.spec.needs();
+  if (batch.spec.has_order()) *progress.mutable_order() = batch.spec.order();
+  progress.set_priority(batch.spec.priority());
+  progress.set_max_running(batch.spec.max_running());
+  progress.set_memory_retries(batch.memory_retries());
+  if (!batch.life.IsRunning()) return;
+  const BatchShares* shares = lanes.shares().Find(batch.id);
+  const uint64_t startable = batch.life.HandsOut() ? batch.Startable() : 0;
+  const Duration wanted = startable > 0 ? TimeWanted(batch) : Duration{0};
+  progress.set_startable(std::min(startable, RoomUnderLimit(batch, shares)));
+  progress.set_blocked(batch.blocked());
+  progress.set_places(mill.ready_hosts.PlacesUntil(batch.needs, now + wanted));
+  progress.set_time_wanted_us(static_cast<uint64_t>(wanted.count()));
+  progress.set_memory_wanted_bytes(batch.MemoryWanted());
+  if (shares != nullptr && progress.startable() > 0) progress.set_scarce(shares->scarce);
 }
 
 }  // namespace
@@ -179,10 +191,12 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   const bool disk_catches_up =
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();
   const bool more_may_come = IsHungry(batch) && !batch.life.deserted();
+  const Reason why = WaitingFor(now, mill, lanes, room, batch);
+  const bool is_queued = why.kind == pb::WAIT_TURN || why.kind == pb::WAIT_EARLIER_BATCH;
   progress.set_passing(batch.life.IsStopped()
                            ? batch.life.halted()
-                           : batch.IsBackingOff() || disk_catches_up || more_may_come);
-  const Reason why = WaitingFor(now, mill, lanes, room, batch);
+                           : batch.IsBackingOff() || disk_catches_up || more_may_come || is_queued);
+  AddSharing(now, mill, lanes, batch, progress);
   progress.set_waiting(why.text);
   progress.set_wait_kind(why.kind);  // R152
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));

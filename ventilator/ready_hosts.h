@@ -1,10 +1,13 @@
-// ReadyHosts: the hosts that have a ready worker which suits a batch. It names hosts, not workers,
-// because all workers on one host lack the same programs, folders and devices.
+// ReadyHosts: the ready workers that suit a batch, by host. It names hosts, not workers, because
+// all workers on one host lack the same programs, folders and devices. It keeps its answers up to
+// date, so a question costs one look-up however many workers there are.
 #ifndef FANMILL_VENTILATOR_READY_HOSTS_H_
 #define FANMILL_VENTILATOR_READY_HOSTS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "lib/core/instant.h"
@@ -18,38 +21,50 @@ class ReadyHosts {
 
   // Hosts join one by one. While they come and go, a host that is missing may still come.
   static constexpr Duration kSettledAfter = Seconds(5);
+  static constexpr size_t kAnswersMax = 2048;  // It keeps the answers for this many needs.
 
-  void Add(Instant now, const std::string& host, const Offer& offer) {
-    ++version_;
-    suiting_.clear();
-    if (++workers_[offer][host] == 1) settled_ = now + kSettledAfter;
-  }
-  // REQUIRES: was added.
-  void Remove(Instant now, const std::string& host, const Offer& offer) {
-    ++version_;
-    suiting_.clear();
-    Workers& workers = workers_.at(offer);
-    if (--workers.at(host) > 0) return;
-    settled_ = now + kSettledAfter;
-    workers.erase(host);
-    if (workers.empty()) workers_.erase(offer);
-  }
-  // Returns the workers that suit. The result is valid until the next Add or Remove.
-  const Workers& Of(const Needs& needs) const {
-    const auto [entry, is_new] = suiting_.try_emplace(needs);
-    for (const auto& [offer, workers] : workers_) {
-      if (!is_new || !Suits(offer, needs)) continue;
-      for (const auto& [host, count] : workers) entry->second[host] += count;
-    }
-    return entry->second;
-  }
+  // `ends` is the time at which the worker's tasks are stopped. R168
+  void Add(Instant now, const std::string& host, const Offer& offer, Instant ends = kNever,
+           const std::string& name = "");
+  // REQUIRES: a worker was added with these values.
+  void Remove(Instant now, const std::string& host, const Offer& offer, Instant ends = kNever,
+              const std::string& name = "");
+
+  // Returns the workers that suit. The result is valid until the next call with other arguments.
+  const Workers& Of(const Needs& needs) const { return AnswerFor(needs).hosts; }
+  // Returns the number of tasks that fit on the suiting workers which still run at `until`.
+  uint64_t PlacesUntil(const Needs& needs, Instant until) const;
+  // Returns the text of Mismatch for all workers.
+  const std::string& WhyNone(const Needs& needs) const;
+
   uint64_t version() const { return version_; }  // changes with each Add and Remove
   // When no host will have come or gone for a while, if none does until then.
   Instant settled() const { return settled_; }
 
  private:
-  std::map<Offer, Workers> workers_;
-  mutable std::map<Needs, Workers> suiting_;  // This is the cache of Of.
+  struct Worker {
+    std::string host;
+    std::string name;
+    Instant ends;
+    Offer offer;
+
+    auto operator<=>(const Worker&) const = default;
+  };
+  struct Answer {
+    Workers hosts;
+    uint64_t places = 0;
+    std::map<Instant, uint64_t> places_by_end;
+    std::optional<std::string> mismatch;
+
+    void Count(const Needs& needs, const Worker& worker, int workers);
+  };
+
+  void Count(Instant now, const Worker& worker, int workers);
+  Answer& AnswerFor(const Needs& needs) const;
+
+  std::map<Worker, uint32_t> workers_;
+  Workers hosts_;
+  mutable std::map<Needs, Answer> answers_;
   uint64_t version_ = 1;
   Instant settled_ = kNever;  // no host has come yet
 };

@@ -113,7 +113,8 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
     batch.AttemptFailed(failure);
   }
   if (batch.waiting.AwaitsEnds()) mill.facts_news = true;
-  for (auto& [token, lane] : lanes.all()) {
+  for (const uint64_t token : lanes.LanesOf(batch.id)) {
+    Lane& lane = lanes.all().at(token);
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       Chunk& chunk = it->second;
       if (chunk.batch != batch.id) {
@@ -137,8 +138,8 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
 
 void AddOverdue(Instant now, const Mill& mill, const Lanes& lanes, uint32_t batch,
                 RangeSet& tasks) {
-  for (const auto& [token, lane] : lanes.all()) {
-    for (const auto& [id, chunk] : lane.chunks) {
+  for (const uint64_t token : lanes.LanesOf(batch)) {
+    for (const auto& [id, chunk] : lanes.all().at(token).chunks) {
       const bool overdue = chunk.batch == batch && chunk.finished &&
                            now >= After(chunk.finished_at, mill.options.facts_every);
       if (!overdue) continue;

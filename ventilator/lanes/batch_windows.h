@@ -1,48 +1,68 @@
-// BatchWindows: the window of each batch on one lane, and the slot time that each batch has used
-// there. A window is measured in places: a lane has one place for each slot, and a place holds one
-// long task or many short ones. A batch may fill the places that the other batches leave. R24, R94
+// BatchWindows: the part of one lane that each batch fills. A window is measured in places: a lane
+// has one place for each slot, and a place holds one long task or many short ones. A task with
+// needs fills a place for each of its CPUs. A batch may fill the places that the others leave. R24
 #ifndef FANMILL_VENTILATOR_LANES_BATCH_WINDOWS_H_
 #define FANMILL_VENTILATOR_LANES_BATCH_WINDOWS_H_
 
 #include <cstdint>
-#include <map>
+#include <vector>
 
 namespace fanmill::ventilator {
 
+struct BatchShares;
+
+// The part of the cluster that tasks hold. Places and slots count in parts of kWhole, so that sums
+// stay exact.
+struct Holding {
+  static constexpr int64_t kWhole = int64_t{1} << 20;
+
+  int64_t tasks = 0;
+  int64_t places = 0;
+  int64_t slots = 0;  // These are the places, or the share of the lane's memory if that is more.
+
+  bool operator==(const Holding&) const = default;
+};
+
 class BatchWindows {
  public:
-  // Returns the number of the batch's tasks that wait or run on the lane.
-  uint64_t Unfinished(uint32_t batch) const;
-  // Returns the places that the tasks of all other batches fill.
-  double PlacesOfOthers(uint32_t batch) const;
-  // Returns the slot time by which the batch is ahead of an equal share. Each unfinished task
-  // counts with the mean run time on this lane, so a new batch has no lead until its first task has
-  // ended.
-  double LeadNs(uint32_t batch) const;
-
-  // Sets the number of batches that want the lane. REQUIRES: it is not 0.
-  void SetRivals(uint64_t rivals) { rivals_ = rivals; }
-  // Drops the time that the batch did not use while it was idle.
-  // REQUIRES: the batch's new chunk is not counted yet.
-  void OnTurn(uint32_t batch, double tasks_per_place);
-  void OnUnfinished(uint32_t batch, uint64_t before, uint64_t after);
-  void OnRan(uint32_t batch, uint64_t tasks, uint64_t run_us);
-  void Forget(uint32_t batch) { windows_.erase(batch); }
-
- private:
   struct Window {
-    double tasks_per_place = 1;
+    uint32_t batch = 0;
+    BatchShares* shares = nullptr;
+    uint32_t cpus = 1;  // of each task
+    uint64_t chunks = 0;
     uint64_t unfinished = 0;
-    double used_ns = 0;
-    double ended = 0;  // This many tasks have ended here, with the mean run time below.
-    double mean_ns = 0;
+    uint64_t memory_bytes = 0;  // of the unfinished tasks
+    double tasks_per_place = 1;
+    Holding counted = {};  // Shares knows this much.
 
-    double ExpectedNs() const { return static_cast<double>(unfinished) * mean_ns; }
+    double Places() const { return static_cast<double>(unfinished * cpus) / tasks_per_place; }
   };
 
-  std::map<uint32_t, Window> windows_;
-  double share_ns_ = 0;  // A batch that always had an equal share would have used this time.
-  uint64_t rivals_ = 1;
+  // Returns the number of the batch's tasks that wait or run on the lane.
+  uint64_t Unfinished(uint32_t batch) const {
+    for (const Window& window : windows_) {
+      if (window.batch == batch) return window.unfinished;
+    }
+    return 0;
+  }
+  // Returns the places that the tasks of all other batches fill.
+  double PlacesOfOthers(uint32_t batch) const {
+    double places = 0;
+    for (const Window& window : windows_) places += window.batch == batch ? 0 : window.Places();
+    return places;
+  }
+  // Returns null if the batch has no window.
+  Window* Find(uint32_t batch) {
+    for (Window& window : windows_) {
+      if (window.batch == batch) return &window;
+    }
+    return nullptr;
+  }
+  std::vector<Window>& all() { return windows_; }
+  const std::vector<Window>& all() const { return windows_; }
+
+ private:
+  std::vector<Window> windows_;
 };
 
 }  // namespace fanmill::ventilator

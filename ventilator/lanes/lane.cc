@@ -1,6 +1,7 @@
 #include "ventilator/lanes/lane.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/range_algebra.h"
@@ -50,15 +51,20 @@ uint64_t Lane::DurableThrough() const {
 Chunk& Lane::Add(Chunk chunk) {
   const auto [entry, fresh] = chunks.emplace(chunk.id, std::move(chunk));
   FANMILL_CHECK(fresh, "a chunk id is used once");
-  unfinished += entry->second.unfinished;
-  windows.OnUnfinished(entry->second.batch, 0, entry->second.unfinished);
+  ++windows.Find(entry->second.batch)->chunks;
+  SetUnfinished(entry->second, std::exchange(entry->second.unfinished, 0));
   undurable_bytes += entry->second.bytes;
   return entry->second;
 }
 
 void Lane::SetUnfinished(Chunk& chunk, uint64_t now_unfinished) {
-  unfinished += now_unfinished - chunk.unfinished;
-  windows.OnUnfinished(chunk.batch, chunk.unfinished, now_unfinished);
+  const uint64_t change = now_unfinished - chunk.unfinished;  // A decrease wraps around.
+  if (change == 0) return;
+  BatchWindows::Window& window = *windows.Find(chunk.batch);
+  unfinished += change;
+  cpus += change * window.cpus;
+  window.unfinished += change;
+  window.memory_bytes += change * chunk.memory_bytes;
   chunk.unfinished = now_unfinished;
 }
 
@@ -71,6 +77,7 @@ void Lane::Finish(Chunk& chunk, Instant now) {
 
 Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
   SetUnfinished(chunk->second, 0);
+  --windows.Find(chunk->second.batch)->chunks;
   undurable_bytes -= chunk->second.bytes;
   return chunks.erase(chunk);
 }

@@ -27,13 +27,14 @@ struct Chunk {
   uint32_t batch = 0;
   TaskList tasks;
   std::vector<uint32_t> attempts;  // empty: all 1
-  RangeSet gone;            // indexes that this chunk does not hold: ended, returned, elsewhere
-  uint64_t unfinished = 0;  // tasks that wait or run there: they fill the window
-  uint64_t bytes = 0;       // what its results are reckoned to take until they are durable
-  bool finished = false;    // no task of it waits or runs there
-  bool resent = false;      // was told RESEND
-  bool late = false;        // its tasks went elsewhere, yet its results count. R32
-  bool doubted = false;     // the net did not take some message of the lane since it was sent
+  RangeSet gone;              // indexes that this chunk does not hold: ended, returned, elsewhere
+  uint64_t unfinished = 0;    // tasks that wait or run there: they fill the window
+  uint64_t bytes = 0;         // what its results are reckoned to take until they are durable
+  uint64_t memory_bytes = 0;  // of each task
+  bool finished = false;      // no task of it waits or runs there
+  bool resent = false;        // was told RESEND
+  bool late = false;          // its tasks went elsewhere, yet its results count. R32
+  bool doubted = false;       // the net did not take some message of the lane since it was sent
   Instant sent{};
   Instant finished_at{};  // or when RESEND was told last
   Instant resent_at{};    // when RESEND was told first
@@ -45,6 +46,21 @@ struct Chunk {
 
 using Chunks = std::map<uint64_t, Chunk>;  // by id
 
+// The lane keeps room free for the next task of a batch. R162
+struct Reservation {
+  BatchShares* shares = nullptr;
+  double slots = 1;      // It counts as this many slots of the batch.
+  uint64_t awaited = 0;  // This many tasks fit now, and wait only for the frontier. R151
+};
+
+// The reason why the idle slots of a lane get no tasks of a batch. R171
+struct LaneCause {
+  uint32_t batch = 0;
+  std::string scarce;  // It is empty if the room is reserved.
+
+  bool operator==(const LaneCause&) const = default;
+};
+
 struct Lane {
   uint64_t token = 0;
   uint64_t incarnation = 0;
@@ -53,6 +69,7 @@ struct Lane {
   std::string name, host;
   uint32_t slots = 0;
   Offer offer;
+  Instant ends = kNever;     // Its tasks are stopped then. R168
   uint64_t spool_bytes = 0;  // 0: the worker did not say
 
   std::string endpoint;        // empty: the net has not opened it yet
@@ -67,8 +84,12 @@ struct Lane {
   Chunks chunks;
   uint64_t unfinished = 0;  // sums over the chunks, kept by Add, SetUnfinished and Remove
   uint64_t undurable_bytes = 0;
+  uint64_t cpus = 0;  // of the unfinished tasks
   BatchWindows windows;
-  uint64_t sent_through = 0;  // highest chunk sent on it
+  std::vector<Reservation> reservations;  // the oldest first
+  std::vector<LaneCause> causes;          // as the worker was last sent them
+  uint64_t pause = 0;                     // the newest LeaseReport.pause. R55
+  uint64_t sent_through = 0;              // highest chunk sent on it
   bool spool_full = false;
   bool draining = false;
   struct Running {
@@ -97,7 +118,7 @@ struct Lane {
   bool stripped = false;         // its unstarted tasks went elsewhere meanwhile. R51
 
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
-  bool IsIdle() const { return unfinished < slots; }
+  bool IsIdle() const { return cpus < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
   // Returns the chunk of a task of the last report, or null if the task is known to have left it.
   const Chunk* ChunkOf(const Running& task) const;
@@ -113,7 +134,7 @@ struct Lane {
   // Only a question makes silence count, so who has no work may be asked as rarely as one likes.
   Instant LeaseEnd(Duration lease) const { return After(asked, std::max(lease + grace, patience)); }
 
-  Chunk& Add(Chunk chunk);
+  Chunk& Add(Chunk chunk);  // REQUIRES: the chunk's batch has a window.
   void SetUnfinished(Chunk& chunk, uint64_t unfinished);
   void Finish(Chunk& chunk, Instant now);
   Chunks::iterator Remove(Chunks::iterator chunk);

@@ -30,17 +30,18 @@ void Lanes::Heard(Instant now, PeerId from, Lane& lane) {
 void Lanes::Close(Instant now, uint64_t token, const LossOf& loss_of, Outbox& outbox) {
   Lane& lane = lanes_.at(token);
   SetReady(now, lane, false);
-  for (auto& [id, chunk] : lane.chunks) {
-    lane_of_chunk_.erase(id);
+  for (auto& [id, chunk] : TakeChunks(lane)) {
     for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
       if (!chunk.gone.Contains(index)) LoseIndex(now, lane, chunk, index, loss_of(chunk, index));
     }
   }
   outbox.Send(PeerId{Channel::kNet}, CloseLane{token});
-  Erase(lane);
+  Erase(now, lane);
 }
 
-void Lanes::Erase(Lane& lane) {
+void Lanes::Erase(Instant now, Lane& lane) {
+  shares_.Recount(now, lane);
+  shares_.ReleaseAll(lane);
   if (ByPeer(lane.lease) == &lane) lane_of_peer_.erase(lane.lease.id);
   by_incarnation_.erase(lane.incarnation);
   wakes_.erase({lane.wake, lane.token});
@@ -50,6 +51,12 @@ void Lanes::Erase(Lane& lane) {
 Lane* Lanes::ByToken(uint64_t token) {
   const auto found = lanes_.find(token);
   return found == lanes_.end() ? nullptr : &found->second;
+}
+
+const std::set<uint64_t>& Lanes::LanesOf(uint32_t batch) const {
+  static const std::set<uint64_t> kNone;
+  const BatchShares* shares = shares_.Find(batch);
+  return shares == nullptr ? kNone : shares->lanes;
 }
 
 // ---- ready --------------------------------------------------------------------------------------
@@ -71,12 +78,21 @@ void Lanes::SetReady(Instant now, Lane& lane, bool ready) {
 
 // A worker that drains gets no tasks, so its host is no other host for them. R114
 void Lanes::CountHost(Instant now, Lane& lane) {
-  const bool counts = lane.ready && !lane.draining;
+  const bool counts = lane.ready && !lane.draining && !mill_.IsLeaving(lane.number);
   if (lane.is_counted == counts) return;
   lane.is_counted = counts;
-  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.offer);
-  mill_.ready_hosts.Remove(now, lane.host, lane.offer);
+  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.offer, lane.ends, lane.name);
+  mill_.ready_hosts.Remove(now, lane.host, lane.offer, lane.ends, lane.name);
+  shares_.ReleaseAll(lane);
   mill_.feed_all = true;  // tasks may have waited for this host
+}
+
+void Lanes::NoteWishes(Instant now) {
+  const pb::ClusterState& state = mill_.member.state();
+  if (std::exchange(wishes_version_, state.version()) == state.version()) return;
+  const bool has_wishes = !state.workers().empty() || mill_.IsShuttingDown();
+  if (!std::exchange(had_wishes_, has_wishes) && !has_wishes) return;
+  for (auto& [token, lane] : lanes_) CountHost(now, lane);
 }
 
 // R23: the lane lost something; nothing more is put on it before a probe came round again.
@@ -115,14 +131,22 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
 
 Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
   lane_of_chunk_[chunk.id] = &lane;
+  if (lane.windows.Find(chunk.batch) == nullptr) {
+    BatchShares& shares = shares_.Of(*mill_.Find(chunk.batch));
+    shares.lanes.insert(lane.token);
+    lane.windows.all().push_back({chunk.batch, &shares, shares.batch->needs.amounts.cpus});
+  }
   return lane.Add(std::move(chunk));
 }
 
 // The lane's chunks, which are outstanding on it no more; who holds their tasks is for the caller.
 Chunks Lanes::TakeChunks(Lane& lane) {
   for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
-  lane.unfinished = lane.undurable_bytes = 0;
-  lane.windows = {};
+  lane.unfinished = lane.undurable_bytes = lane.cpus = 0;
+  for (BatchWindows::Window& window : lane.windows.all()) {
+    window.chunks = window.unfinished = window.memory_bytes = 0;
+  }
+  MarkHungry(lane);
   return std::exchange(lane.chunks, {});
 }
 
@@ -136,17 +160,29 @@ Chunks::iterator Lanes::RemoveIfEmpty(Lane& lane, Chunks::iterator chunk) {
   if (chunk == lane.chunks.end()) return chunk;
   Chunk& here = chunk->second;
   if (here.live() == 0 && !(here.late && !AllTerminal(here))) return Remove(lane, chunk);
-  if (here.unfinished > here.live() && !here.late) lane.SetUnfinished(here, here.live());
+  if (here.unfinished > here.live() && !here.late) {
+    lane.SetUnfinished(here, here.live());
+    MarkHungry(lane);
+  }
   return std::next(chunk);
 }
 
 void Lanes::Forget(uint32_t batch) {
-  for (auto& [token, lane] : lanes_) {
+  const BatchShares* shares = shares_.Find(batch);
+  if (shares == nullptr) return;
+  while (!shares->reserved.empty()) {
+    Lane& lane = lanes_.at(*shares->reserved.begin());
+    shares_.Release(lane, *shares);
+    MarkHungry(lane);
+  }
+  while (!shares->lanes.empty()) {
+    Lane& lane = lanes_.at(*shares->lanes.begin());
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       it = it->second.batch == batch ? Remove(lane, it) : std::next(it);
     }
-    lane.windows.Forget(batch);
+    shares_.Recount(shares_.recounted(), lane);
   }
+  shares_.Forget(batch);
 }
 
 bool Lanes::AllTerminal(const Chunk& chunk) {

@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "ventilator/lanes/lane.h"
+#include "ventilator/lanes/shares.h"
 #include "ventilator/mill.h"
 
 namespace fanmill::ventilator {
@@ -30,7 +31,7 @@ class Lanes {
   Lane& Add(uint64_t token, uint64_t incarnation);
   void Heard(Instant now, PeerId from, Lane& lane);
   void Close(Instant now, uint64_t token, const LossOf& loss_of, Outbox& outbox);
-  void Erase(Lane& lane);  // REQUIRES: it is not ready, and HolderOf finds none of its chunks
+  void Erase(Instant now, Lane& lane);  // REQUIRES: it is not ready, and has no chunks
   std::map<uint64_t, Lane>& all() { return lanes_; }
   const std::map<uint64_t, Lane>& all() const { return lanes_; }
   // These four return null if there is no such lane.
@@ -38,11 +39,16 @@ class Lanes {
   Lane* ByIncarnation(uint64_t incarnation) { return Find(by_incarnation_, incarnation); }
   Lane* ByPeer(PeerId peer) { return Find(lane_of_peer_, peer.id); }
   Lane* HolderOf(uint64_t chunk) { return Find(lane_of_chunk_, chunk); }
+  // Returns the tokens of the lanes that may have chunks of the batch.
+  const std::set<uint64_t>& LanesOf(uint32_t batch) const;
+  Shares& shares() { return shares_; }
+  const Shares& shares() const { return shares_; }
 
   // ---- ready ----------------------------------------------------------------------------------
   void ProbeFrom(Instant now, Lane& lane);
   void SetReady(Instant now, Lane& lane, bool ready);
   void CountHost(Instant now, Lane& lane);
+  void NoteWishes(Instant now);  // Stops counting the workers that the controller sends away.
   void Doubt(Instant now, Lane& lane);
   uint64_t ready_slots() const { return ready_slots_; }  // of all lanes that are ready
   void FillReady(pb::Heartbeat& heartbeat) const;
@@ -53,7 +59,8 @@ class Lanes {
   Chunks TakeChunks(Lane& lane);
   Chunks::iterator Remove(Lane& lane, Chunks::iterator chunk);
   Chunks::iterator RemoveIfEmpty(Lane& lane, Chunks::iterator chunk);
-  void Forget(uint32_t batch);  // cancelled or closed: nothing of it is outstanding any more
+  // Call this when the batch is cancelled or closed: none of its chunks is outstanding any more.
+  void Forget(uint32_t batch);
   bool AllTerminal(const Chunk& chunk);
   void LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss);
   void LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss);
@@ -83,7 +90,10 @@ class Lanes {
   Mill& mill_;
   std::map<uint64_t, Lane> lanes_;  // by token; they stay where they are
   Index by_incarnation_, lane_of_chunk_, lane_of_peer_;
+  Shares shares_;
   std::vector<uint64_t> hungry_;
+  uint64_t wishes_version_ = 0;  // of the state that NoteWishes saw last
+  bool had_wishes_ = false;
   uint64_t ready_slots_ = 0;
   // When which lane (token) is looked at next. Thousands are pinged, each in its turn: nobody looks
   // through all of them for the one that is due.

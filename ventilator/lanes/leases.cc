@@ -1,7 +1,9 @@
 #include "ventilator/lanes/leases.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <string_view>
 
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
@@ -35,12 +37,40 @@ pb::Envelope Leases::Reply(const Lane& lane) const {
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   reply.set_durable_through(lane.DurableThrough());
   reply.set_ready(lane.ready);
-  if (!dry_.empty()) *reply.mutable_dry() = dry_.Pack();
-  if (!backing_off_.empty()) *reply.mutable_backing_off() = backing_off_.Pack();
-  if (!mill_.stopped.empty()) *reply.mutable_paused() = mill_.stopped.Pack();  // R155
+  reply.set_pause(lane.pause);
+  AddCauses(lane, reply);
   AddCancelled(lane, reply);
   reply.set_state_version(mill_.member.state().version());
   return envelope;
+}
+
+void Leases::AddCauses(const Lane& lane, pb::LeaseReply& reply) const {
+  if (!still_.dry.empty()) *reply.mutable_dry() = still_.dry.Pack();
+  if (!still_.backing_off.empty()) *reply.mutable_backing_off() = still_.backing_off.Pack();
+  if (!mill_.stopped.empty()) *reply.mutable_paused() = mill_.stopped.Pack();  // R155
+  RangeSet halted;
+  for (const auto& [begin, end] : mill_.stopped.ranges()) {
+    for (auto at = mill_.active.lower_bound(static_cast<uint32_t>(begin));
+         at != mill_.active.end() && at->first < end; ++at) {
+      if (at->second->life.halted()) halted.Add(at->first);
+    }
+  }
+  if (!halted.empty()) *reply.mutable_halted() = halted.Pack();  // R156
+  const auto add = [&reply](pb::IdleCause::Kind kind, const RangeSet& batches,
+                            std::string_view scarce) {  // R171
+    if (batches.empty()) return;
+    pb::IdleCause& cause = *reply.add_idle();
+    cause.set_kind(kind);
+    *cause.mutable_batches() = batches.Pack();
+    cause.set_scarce(std::string(scarce));
+  };
+  add(pb::IdleCause::LIMITED, still_.limited, "");
+  add(pb::IdleCause::BLOCKED, still_.blocked, "");
+  std::map<std::string_view, RangeSet> by_scarce;
+  for (const LaneCause& cause : lane.causes) by_scarce[cause.scarce].Add(cause.batch);
+  for (const auto& [scarce, batches] : by_scarce) {
+    add(scarce.empty() ? pb::IdleCause::RESERVED : pb::IdleCause::UNFIT, batches, scarce);
+  }
 }
 
 void Leases::AddCancelled(const Lane& lane, pb::LeaseReply& reply) const {  // R154
@@ -82,15 +112,6 @@ uint64_t Leases::AskNow(Instant now, Lane& lane, Outbox& outbox) {
   Ping(now, lane, outbox);
   lanes_.Wake(lane, lanes_.DeadlineOf(lane));
   return lane.asks;
-}
-
-void Leases::TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off,
-                         Outbox& outbox) {
-  if (dry == dry_ && backing_off == backing_off_) return;
-  if (backing_off != backing_off_) mill_.member.News(now);  // people may ask why nothing moves
-  dry_ = dry;
-  backing_off_ = backing_off;
-  NotifyAll(outbox);
 }
 
 void Leases::NotifyAll(Outbox& outbox) const {

@@ -10,6 +10,11 @@
 
 namespace fanmill::ventilator {
 
+// The batches that give no tasks to any worker, by their cause. R108, R171
+struct StillBatches {
+  RangeSet dry, backing_off, limited, blocked;
+};
+
 class Leases {
  public:
   Leases(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
@@ -17,10 +22,8 @@ class Leases {
   pb::Envelope Reply(const Lane& lane) const;
   // Asks the worker for a report. Returns the sequence that the report will have.
   uint64_t AskNow(Instant now, Lane& lane, Outbox& outbox);
-  // Tells workers which batches have nothing left to hand out, and of which all that is left waits
-  // to be tried again, when that changed.
-  void TellWhyIdle(Instant now, const RangeSet& dry, const RangeSet& backing_off, Outbox& outbox);
-  void NotifyAll(Outbox& outbox) const;  // Sends a reply that asks nothing to each ready worker.
+  StillBatches& still() { return still_; }  // Each reply lists them.
+  void NotifyAll(Outbox& outbox) const;     // Sends a reply that asks nothing to each ready worker.
   // Asks the worker to return up to so many unstarted tasks of the batch. R43
   void Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) const;
   void OnUndeliverable(Instant now, const Undeliverable& failed);
@@ -31,6 +34,7 @@ class Leases {
 
  private:
   void AddCancelled(const Lane& lane, pb::LeaseReply& reply) const;
+  void AddCauses(const Lane& lane, pb::LeaseReply& reply) const;
   Duration PingQuiet() const;
   Duration PingEvery(Instant now, const Lane& lane) const;
   void Ping(Instant now, Lane& lane, Outbox& outbox);
@@ -44,7 +48,7 @@ class Leases {
 
   Mill& mill_;
   Lanes& lanes_;
-  RangeSet dry_, backing_off_;  // as the workers were told
+  StillBatches still_;
 };
 
 }  // namespace fanmill::ventilator

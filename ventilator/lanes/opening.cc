@@ -36,6 +36,7 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
                                            : pb::ADOPT);
   }
   for (auto& [id, chunk] : before) lanes_.LoseAll(now, *lane, chunk, Loss::kLost);  // not named
+  lanes_.MarkHungry(*lane);
   if (missing_.has_value()) missing_->erase(incarnation);
   if (!lane->endpoint.empty()) Grant(*lane, outbox);
 }
@@ -72,8 +73,9 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.name = hello.name();
   lane.host = hello.host();
   lane.slots = hello.slots();
-  lane.offer.handlers.assign(hello.handlers().begin(), hello.handlers().end());
-  lane.offer.revision = hello.revision();
+  lane.offer = OfferOf(hello);
+  const Duration left = Micros(static_cast<int64_t>(hello.time_left_us()));
+  lane.ends = left == Duration{0} ? kNever : now + left;  // R168
   lane.spool_bytes = hello.spool_bytes();
   lanes_.Heard(now, from, lane);
   lanes_.Changed(now, lane);
@@ -99,7 +101,7 @@ void Opening::OnFailed(Instant now, const LaneFailed& failed) {
   Chunks before = lanes_.TakeChunks(*lane);
   for (auto& [id, chunk] : before) lanes_.LoseAll(now, *lane, chunk, Loss::kLost);
   lanes_.SetReady(now, *lane, false);
-  lanes_.Erase(*lane);
+  lanes_.Erase(now, *lane);
 }
 
 void Opening::Grant(Lane& lane, Outbox& outbox) {
@@ -107,6 +109,7 @@ void Opening::Grant(Lane& lane, Outbox& outbox) {
   lane.grant.set_lane(lane.token);
   lane.grant.set_endpoint(lane.endpoint);
   lane.grant.set_lease_us(static_cast<uint64_t>(mill_.options.lease.count()));
+  lane.grant.set_revision(kRevision);
   *envelope.mutable_lease_grant() = lane.grant;
   outbox.Send(lane.lease, std::move(envelope));
   // The worker starts its adopted chunks at the grant. R154, R155

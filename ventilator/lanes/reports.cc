@@ -7,6 +7,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr Duration kDoubtAfter = Millis(300);  // R34 for a chunk that the net may not have taken
+constexpr uint64_t kRunUsMax = uint64_t{1} << 48;  // A longer run time is not believed.
 
 // A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
 // since it was last told RESEND.
@@ -63,6 +64,7 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
     chunk.batch = held.batch();
     chunk.tasks = TaskList(held.tasks());
     chunk.attempts.assign(held.attempt().begin(), held.attempt().end());
+    chunk.memory_bytes = std::max(held.memory_bytes(), batch->needs.amounts.memory_bytes);
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
   if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
@@ -86,6 +88,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
     return mill_.Count("unknown_lane");
   }
   lanes_.Heard(now, from, *lane);
+  lane->pause = std::max(lane->pause, report.pause());  // R55
   lane->draining = report.draining();
   lanes_.CountHost(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
@@ -268,14 +271,17 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     if (found != lane->chunks.end() && !awaits_ack) lane->Finish(found->second, now);
   }
   lane->counts_failed = lane->counts_failed || finished.failed() > 0;
-  lane->windows.OnRan(finished.batch(), finished.tasks(), finished.run_us());
+  if (const auto* window = lane->windows.Find(finished.batch()); window && finished.tasks() > 0) {
+    const uint64_t mean_us = std::min(finished.run_us() / finished.tasks(), kRunUsMax);
+    window->shares->owner->OnRan(now, Micros(static_cast<int64_t>(mean_us)));
+  }
   if (batch != nullptr) batch->OnFinished(now, lane->host, finished);
   lanes_.MarkHungry(*lane);
 }
 
 void Reports::CheckCopies(Instant now, bool workers_may_return, Outbox& outbox) {
   if (!std::exchange(mill_.has_copies, false)) return;
-  for (const auto& entry : mill_.batches) {
+  for (const auto& entry : mill_.active) {
     Batch& batch = *entry.second;
     Copies& copies = batch.copies;
     if (!batch.life.live() || copies.stage() == Copies::Stage::kNone) continue;

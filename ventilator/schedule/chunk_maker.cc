@@ -9,30 +9,37 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr uint64_t kSpoolBytesAssumed = uint64_t{64} << 20;  // of a worker that does not say
+// A task that takes this many times as long as the work ahead has its place to itself.
+constexpr uint64_t kLongInPrefetches = 20;
 
 // Fills one chunk as far as the lane and the chunk's own limits allow.
 class ChunkFiller {
  public:
-  ChunkFiller(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all)
-      : batch_(batch),
+  ChunkFiller(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
+              const Sharing& sharing)
+      : now_(now),
+        sharing_(sharing),
+        batch_(batch),
         lane_(lane),
         slots_of_all_(slots_of_all),
         tasks_max_(batch.hosts.Share(now, lane.host)),
         unfinished_(lane.windows.Unfinished(batch.id)),
         // R151: a task that may not run again is lost with its worker, so it waits behind none.
-        taken_places_(batch.spec.no_rerun() ? static_cast<double>(lane.unfinished - unfinished_)
-                                            : lane.windows.PlacesOfOthers(batch.id)) {}
+        taken_places_(sharing.set_aside + (batch.spec.no_rerun()
+                                               ? static_cast<double>(lane.cpus - unfinished_)
+                                               : lane.windows.PlacesOfOthers(batch.id))) {}
 
   // Of a run of equal cost: how many of its first tasks fit in a chunk of this lane now.
   uint64_t FitOfRun(uint64_t first, uint64_t count) {
+    if (!HasTime(now_, lane_, batch_, first)) return 0;
     const uint64_t cost = batch_.costs.CostNs(first);
     // What was only learned is trusted step by step.
     const bool declared = batch_.blocks.CostUs(first) != 0;
     const uint64_t chunk_max = declared ? kTasksPerChunkMax : batch_.costs.chunk_max();
-    const uint64_t window =
-        OwnPart(std::min(Window(cost), lane_.slots + kTinyChunksPerLane * chunk_max));
+    const uint64_t window = OwnPart(
+        std::min(Window(cost), static_cast<double>(lane_.slots + kTinyChunksPerLane * chunk_max)));
     const uint64_t room = window - std::min(window, unfinished_);
-    const uint64_t aim = ChunkTasksAim(cost, chunk_max, window);
+    const uint64_t aim = std::min(ChunkTasksAim(cost, chunk_max, window), TasksOfOneTurn());
     // Rather wait for more room than dribble: unless a slot is idle.
     lacks_room_ = room == 0 || (!lane_.IsIdle() && room < aim / 2);
     return lacks_room_ ? 0 : FitBytes(first, std::min({count, room, aim, tasks_max_}));
@@ -40,6 +47,7 @@ class ChunkFiller {
 
   // One task more, of whatever cost, after those taken before.
   bool FitsNext(uint64_t task) {
+    if (!HasTime(now_, lane_, batch_, task)) return false;
     const uint64_t cost = batch_.costs.CostNs(task);
     const uint64_t held = unfinished_ + chunk_.tasks.size();
     const uint64_t prefetch = Prefetch(cost);
@@ -49,7 +57,8 @@ class ChunkFiller {
     if (chunk_.tasks.size() == 0) return FitBytes(task, 1) == 1;
     // At least two chunks fill the window, so that one runs while the next is on its way.
     const uint64_t work_max = std::max(kChunkWorkNs, prefetch * lane_.slots / 2);
-    return chunk_.tasks.size() < tasks_max_ && work_ns_ + cost <= work_max && cost != 0 &&
+    return chunk_.tasks.size() < std::min(tasks_max_, TasksOfOneTurn()) &&
+           work_ns_ + cost <= work_max && cost != 0 &&
            batch_.blocks.SameKind(chunk_.tasks[0], task) &&
            payload_bytes_ + batch_.blocks.PayloadSize(task) <= kChunkPayloadBytesMax;
   }
@@ -78,6 +87,10 @@ class ChunkFiller {
     *out.mutable_tasks() = chunk_.tasks.Pack();
     out.mutable_attempt()->Assign(chunk_.attempts.begin(), chunk_.attempts.end());
     batch_.blocks.FillAll(chunk_.tasks, out);
+    if (const uint64_t least = batch_.needs.amounts.memory_bytes; least != 0) {  // R167
+      chunk_.memory_bytes = batch_.MemoryOf(chunk_.tasks[0]);
+      if (chunk_.memory_bytes != least) out.set_memory_bytes(chunk_.memory_bytes);
+    }
     chunk_.batch = batch_.id;
     chunk_.unfinished = chunk_.tasks.size();
     chunk_.bytes = out.payloads().size() + kResultBytesReckoned * chunk_.tasks.size();
@@ -87,16 +100,23 @@ class ChunkFiller {
  private:
   // Returns the part of a whole lane's window that the other batches leave. The chunk's first task
   // also determines how much of the lane the batch's own tasks fill.
-  uint64_t OwnPart(uint64_t whole) {
-    const auto tasks = static_cast<double>(whole);
+  uint64_t OwnPart(double tasks) {
     if (chunk_.tasks.size() == 0) tasks_per_place_ = tasks / lane_.slots;
-    constexpr double kRoundingError = 1e-6;
     const double left = std::max(0.0, 1 - taken_places_ / lane_.slots);
     return static_cast<uint64_t>(tasks * left + kRoundingError);
   }
   // Returns how many unfinished tasks the lane may have if the batch has it alone.
-  uint64_t Window(uint64_t cost) const {
-    return batch_.spec.no_rerun() ? lane_.slots : WindowTasks(cost, lane_.slots, Prefetch(cost));
+  double Window(uint64_t cost) const {
+    if (batch_.spec.no_rerun()) return lane_.slots;
+    const uint64_t shared = sharing_.prefetch_ns;
+    if (shared == 0) return static_cast<double>(WindowTasks(cost, lane_.slots, Prefetch(cost)));
+    if (cost == 0 || cost > kLongInPrefetches * shared) return lane_.slots;
+    return lane_.slots * (1 + static_cast<double>(shared) / static_cast<double>(cost));
+  }
+  // REQUIRES: OwnPart was called.
+  uint64_t TasksOfOneTurn() const {
+    if (sharing_.prefetch_ns == 0) return UINT64_MAX;
+    return static_cast<uint64_t>(sharing_.places_max * tasks_per_place_);
   }
   // A short task that waits behind long ones would start after all that are shorter. The longest
   // tasks go first, so the last one that the lane got is its shortest.
@@ -111,6 +131,7 @@ class ChunkFiller {
   }
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
+    if (sharing_.prefetch_ns != 0) return sharing_.prefetch_ns;
     const uint64_t next = WaitsBehindOne(batch_.Left(), cost, slots_of_all_) ? cost : 0;
     return std::max(PrefetchNs(batch_.costs.LeftNs(batch_.Left(), cost), slots_of_all_), next);
   }
@@ -128,6 +149,8 @@ class ChunkFiller {
     return task - first;
   }
 
+  const Instant now_;
+  const Sharing sharing_;
   Batch& batch_;
   const Lane& lane_;
   const uint64_t slots_of_all_;
@@ -141,17 +164,26 @@ class ChunkFiller {
   uint64_t work_ns_ = 0;
 };
 
-bool SpoolHasRoom(const Lane& lane) {  // R24, R41
-  const uint64_t spool = lane.spool_bytes == 0 ? kSpoolBytesAssumed : lane.spool_bytes;
-  return lane.chunks.empty() || lane.undurable_bytes < spool;
+// Returns the longest declared cost that fits into the lane's time. R168
+uint64_t CostUsMax(Instant now, const Lane& lane, const Batch& batch) {
+  if (lane.ends == kNever || !batch.blocks.times_vary()) return UINT64_MAX;
+  return static_cast<uint64_t>(std::max(lane.ends - now, Duration{0}).count());
 }
 
 }  // namespace
 
+bool SpoolHasRoom(const Lane& lane) {
+  const uint64_t spool = lane.spool_bytes == 0 ? kSpoolBytesAssumed : lane.spool_bytes;
+  return lane.chunks.empty() || lane.undurable_bytes < spool;
+}
+
+// Many slots ask for much: with more ahead they ask more rarely.
+uint64_t PrefetchNsMost(uint64_t slots_of_all) {
+  return std::clamp(kPrefetchNsForSlot * slots_of_all, kPrefetchNsMax, kPrefetchNsEver);
+}
+
 uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all) {
-  // Many slots ask for much: with more ahead they ask more rarely.
-  const uint64_t most =
-      std::clamp(kPrefetchNsForSlot * slots_of_all, kPrefetchNsMax, kPrefetchNsEver);
+  const uint64_t most = PrefetchNsMost(slots_of_all);
   const double share = left_ns / static_cast<double>(kSharesPerSlot * slots_of_all);
   if (share >= static_cast<double>(most)) return most;
   return std::max(static_cast<uint64_t>(share), kPrefetchNsMin);
@@ -174,16 +206,62 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
   return std::clamp<uint64_t>(window / 2, 1, std::min<uint64_t>(chunk_max, kTasksPerChunkMax));
 }
 
+std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
+                                 const uint64_t* free_memory, std::string_view* unfit) {
+  using From = NextTask::From;
+  std::string_view lacking =
+      batch.MemoryWanted() > lane.offer.amounts.memory_bytes ? kScarceMemory : "";
+  const auto fits = [&](std::pair<uint64_t, uint64_t> run) {
+    if (run.first == run.second) return false;
+    lacking = kScarceTime;
+    return HasTime(now, lane, batch, run.first);
+  };
+  const uint64_t memory_max = free_memory == nullptr
+                                  ? lane.offer.amounts.memory_bytes
+                                  : std::max(*free_memory, batch.needs.amounts.memory_bytes);
+  if (batch.waiting.HasLonely() && free_memory == nullptr) {  // R54
+    const auto lonely = batch.waiting.PeekLonely(now, lane.host, memory_max);
+    if (fits(lonely)) return NextTask{lonely.first, From::kLonely};
+  }
+  const auto again = batch.waiting.PeekAgain(now, lane.host, memory_max);
+  if (fits(again)) return NextTask{again.first, From::kAgain};
+  if (batch.blocks.costs_vary()) {
+    const LookAhead::Entry* next = batch.fresh.PeekLongest(CostUsMax(now, lane, batch));
+    if (next != nullptr && fits({next->task, next->task + 1})) return NextTask{next->task};
+    if (!batch.fresh.ahead().empty()) lacking = kScarceTime;
+  } else if (const auto fresh = batch.fresh.Peek(1); fits(fresh)) {
+    return NextTask{fresh.first};
+  }
+  const uint64_t beyond = batch.fresh.next();
+  if (!batch.HasWork() && batch.AwaitsFrontier() && fits({beyond, beyond + 1})) {  // R151
+    return NextTask{beyond, From::kBeyondFrontier};
+  }
+  if (unfit != nullptr) *unfit = lacking;
+  return std::nullopt;
+}
+
+MadeChunk MakeChunkOf(Instant now, Batch& batch, const Lane& lane, const NextTask& next,
+                      pb::TaskChunk& tasks) {
+  ChunkFiller filler(now, batch, lane, 1, {});
+  filler.Take(next.task);
+  if (next.from == NextTask::From::kLonely) {
+    batch.waiting.TakeLonely(next.task);
+  } else if (next.from == NextTask::From::kAgain) {
+    batch.waiting.TakeAgain(next.task, next.task + 1);
+  } else if (batch.blocks.costs_vary()) {
+    batch.fresh.TakeLongest(CostUsMax(now, lane, batch));
+  } else {
+    batch.fresh.Take(next.task, next.task + 1);
+  }
+  return filler.Finish(tasks);
+}
+
 MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
-                    pb::TaskChunk& tasks) {
-  if (!SpoolHasRoom(lane)) return {std::nullopt, 1, true};
-  ChunkFiller filler(now, batch, lane, slots_of_all);
-  const auto lonely = batch.waiting.PeekLonely(now, lane.host);
+                    const Sharing& sharing, pb::TaskChunk& tasks) {
+  ChunkFiller filler(now, batch, lane, slots_of_all, sharing);
   auto [begin, end] = batch.waiting.PeekAgain(now, lane.host);
-  if (lonely.first != lonely.second && lane.chunks.empty()) {  // R54
-    filler.Take(lonely.first);
-    batch.waiting.TakeLonely(lonely.first);
-  } else if (begin != end && batch.blocks.costs_vary()) {
+  if (begin != end && !HasTime(now, lane, batch, begin)) end = begin;
+  if (begin != end && batch.blocks.costs_vary()) {
     while (begin != end && filler.FitsNext(begin)) {
       filler.Take(begin);
       batch.waiting.TakeAgain(begin, begin + 1);
@@ -194,10 +272,11 @@ MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_
     filler.TakeRun(begin, begin + count);
     batch.waiting.TakeAgain(begin, begin + count);
   } else if (batch.blocks.costs_vary()) {
-    while (const LookAhead::Entry* next = batch.fresh.PeekLongest()) {
+    const uint64_t cost_us_max = CostUsMax(now, lane, batch);
+    while (const LookAhead::Entry* next = batch.fresh.PeekLongest(cost_us_max)) {
       if (!filler.FitsNext(next->task)) break;
       filler.Take(next->task);
-      batch.fresh.TakeLongest();
+      batch.fresh.TakeLongest(cost_us_max);
     }
   } else {
     std::tie(begin, end) = batch.fresh.Peek(kTasksPerChunkMax);

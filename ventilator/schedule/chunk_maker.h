@@ -8,7 +8,9 @@
 #define FANMILL_VENTILATOR_SCHEDULE_CHUNK_MAKER_H_
 
 #include <optional>
+#include <string_view>
 
+#include "lib/core/needs.h"
 #include "ventilator/batch/batch.h"
 #include "ventilator/lanes/lane.h"
 
@@ -22,7 +24,10 @@ inline constexpr uint64_t kNextNsMax = 200'000'000;         // above, a round tr
 inline constexpr uint64_t kSharesPerSlot = 4;               // in which a slot takes what is left
 inline constexpr uint64_t kChunkWorkNs = 4'000'000;         // that is worth a message of its own
 inline constexpr uint64_t kTinyChunksPerLane = 4;           // of kTasksPerChunkMax tasks each
+inline constexpr double kRoundingError = 1e-6;              // in places
 
+// Returns the most work that a slot may hold ahead.
+uint64_t PrefetchNsMost(uint64_t slots_of_all);
 // How much work a slot may hold ahead, when so much is left for so many slots.
 uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all);
 // Whether each slot holds the next task too while one runs, though that may take long: else it
@@ -40,10 +45,44 @@ struct MadeChunk {
   bool lacks_room = false;  // The batch has a task for this lane, but its window is full.
 };
 
+// The terms on which a batch fills a lane beside other batches. All of them hold the same work
+// ahead in each place. A worker starts tasks in the order of arrival, so each batch then keeps as
+// many slots busy as it has places.
+struct Sharing {
+  uint64_t prefetch_ns = 0;  // 0: the batch has no rival
+  double places_max = 0;     // of one chunk
+  double set_aside = 0;      // These places are kept for tasks that are not on the lane yet.
+};
+
+struct NextTask {
+  enum class From : uint8_t { kLonely, kAgain, kFresh, kBeyondFrontier };
+
+  uint64_t task = 0;
+  From from = From::kFresh;
+};
+
+// Returns true if each chunk of the batch is one task, and none goes in advance. R163, R164
+inline bool GoesOneByOne(const Batch& batch) {
+  return batch.spec.max_running() != 0 || NeedsGrant(batch.spec.needs());
+}
+// Returns true if the task can end before the lane's worker does. R168
+inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t task) {
+  return lane.ends == kNever ||
+         Micros(static_cast<int64_t>(batch.costs.CostNs(task) / 1000)) <= lane.ends - now;
+}
+bool SpoolHasRoom(const Lane& lane);  // R24, R41
+
+// Returns the task that the lane would get next. With `free_memory`, it passes over tasks that run
+// alone and retries that need more. If it finds none, `unfit` may get the resource that is lacking.
+std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
+                                 const uint64_t* free_memory, std::string_view* unfit);
+// Takes that one task from the batch. REQUIRES: it is below the frontier.
+MadeChunk MakeChunkOf(Instant now, Batch& batch, const Lane& lane, const NextTask& next,
+                      pb::TaskChunk& tasks);
 // Takes tasks from the batch; nothing when it has none for this lane now, or its window is full.
 // `tasks` gets the chunk's columns. `slots_of_all`: of the lanes that share the work.
 MadeChunk MakeChunk(Instant now, Batch& batch, const Lane& lane, uint64_t slots_of_all,
-                    pb::TaskChunk& tasks);
+                    const Sharing& sharing, pb::TaskChunk& tasks);
 
 }  // namespace fanmill::ventilator
 

@@ -1,25 +1,42 @@
 #include "ventilator/schedule/feeder.h"
 
-#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
 
-#include "ventilator/schedule/chunk_maker.h"
-#include "ventilator/schedule/turns.h"
+#include "lib/core/needs.h"
 
 namespace fanmill::ventilator {
 namespace {
 
-// Less unstarted work than this is done sooner than it is moved.
-constexpr uint64_t kRecallWorthNs = 1'000'000;
+// Beside rivals, one chunk adds at most this part to the slots of its batch, or one place.
+constexpr double kGrowthPerChunk = 1.0 / 16;
+// Tasks in advance delay a task that gets none by at most this part of its run time.
+constexpr uint64_t kDelayParts = 8;
 
-bool MayRun(Instant now, const Lane& lane, const Batch& batch) {
-  return Suits(lane.offer, batch.needs) && batch.hosts.Share(now, lane.host) > 0;
+bool GetsNoneInAdvance(const Batch& batch) { return GoesOneByOne(batch) || batch.spec.no_rerun(); }
+
+uint64_t StartableNow(const BatchShares& shares) {
+  return std::min(shares.batch->Startable(), RoomUnderLimit(*shares.batch, &shares));
 }
 
-// The last task that the chunk still holds: a recall returns it first.
-uint64_t LastTask(const Chunk& chunk) {
-  uint64_t index = chunk.tasks.size() - 1;
-  while (index > 0 && chunk.gone.Contains(index)) --index;
-  return chunk.tasks[index];
+// Returns the number of lanes that may keep room for the batch.
+uint64_t LanesWanted(Instant now, const BatchShares& shares) {
+  return ReservationsMax(now, shares, StartableNow(shares));
+}
+
+Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
+                  uint64_t slots_of_all) {
+  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
+  for (const BatchWindows::Window& window : lane.windows.all()) {
+    const Batch& other = *window.shares->batch;
+    if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;
+    has_rivals = true;
+    const uint64_t cost = other.costs.learned_ns();
+    if (cost != 0) prefetch_ns = std::clamp(cost / kDelayParts, kPrefetchNsMin, prefetch_ns);
+  }
+  if (!has_rivals) return {};
+  return {prefetch_ns, std::max(1.0, shares.slots.Units() * kGrowthPerChunk)};
 }
 
 }  // namespace
@@ -27,21 +44,117 @@ uint64_t LastTask(const Chunk& chunk) {
 bool Feeder::Feed(Instant now, Outbox& outbox) {
   std::vector<uint64_t> hungry = lanes_.TakeHungry();
   if (!mill_.feed_all && hungry.empty() && now < NextDeadline()) return false;
-  EndWaits(now, outbox);
-  ReleaseLane(now);
-  if (std::exchange(mill_.feed_all, false)) {
-    FeedAll(now, outbox);
-  } else {
-    std::ranges::sort(hungry);
-    hungry.erase(std::unique(hungry.begin(), hungry.end()), hungry.end());
+  lanes_.NoteWishes(now);
+  std::ranges::sort(hungry);
+  hungry.erase(std::unique(hungry.begin(), hungry.end()), hungry.end());
+  for (const uint64_t token : hungry) {
+    if (Lane* lane = lanes_.ByToken(token)) lanes_.shares().Recount(now, *lane);
+  }
+  ListWaiting(now, outbox);
+  if (std::exchange(mill_.feed_all, false)) all_lanes_.Want();
+  if (now < all_lanes_.due()) {
     for (const uint64_t token : hungry) {
       if (Lane* lane = lanes_.ByToken(token)) FeedFull(now, *lane, outbox);
     }
   }
-  ReserveLane(now);
-  TellWhyIdle(now, outbox);
-  RecallForIdle(now, outbox);
+  const auto is_new = [](const BatchShares* shares) { return shares->is_new; };
+  if (std::ranges::any_of(waiting_, is_new)) all_lanes_.Want();
+  const bool feeds_all = now >= all_lanes_.due();
+  if (feeds_all) FeedAll(now, outbox);
+  ReleaseUnwanted(now, hungry, outbox);
+  causes_.Update(now, waiting_, hungry, feeds_all || has_unlisted_, outbox);
+  recalls_.RecallForIdle(now, outbox);
+  waits_due_ = kNever;
+  for (const auto& [id, batch] : mill_.active) {
+    waits_due_ = std::min({waits_due_, batch->waiting.back_off().due(), batch->hosts.due()});
+  }
   return true;
+}
+
+uint64_t Feeder::IdleSlots(Instant /*now*/, const Batch& batch) {
+  const BatchShares* shares = lanes_.shares().Find(batch.id);
+  return shares == nullptr || mill_.sink_room == 0 ? 0 : shares->awaited;
+}
+
+// ---- batches ------------------------------------------------------------------------------------
+
+void Feeder::EndWaits(Instant now, Batch& batch, Outbox& outbox) {
+  if (batch.waiting.EndBackOff(now)) mill_.feed_all = true;  // R108
+  for (const std::string& notice : batch.hosts.TakeNotices()) {
+    mill_.notices.push_back("batch " + std::to_string(batch.id) + ": " + notice);
+    mill_.member.News(now);  // `fanmill status` shows it
+  }
+  if (!batch.hosts.Advance(now)) return;
+  mill_.feed_all = true;
+  for (const std::string& host : batch.hosts.TakeSetAside()) {
+    if (batch.hosts.Share(now, host) == 0) recalls_.RecallFrom(host, batch.id, outbox);
+  }
+}
+
+void Feeder::ListWaiting(Instant now, Outbox& outbox) {
+  const uint64_t previous = lists_++;
+  has_unlisted_ = false;
+  owners_.clear();
+  for (const auto& [id, batch] : mill_.active) {
+    EndWaits(now, *batch, outbox);
+    if (!HasTasksToStart(*batch)) continue;
+    BatchShares& shares = lanes_.shares().Of(*batch);
+    if (RoomUnderLimit(*batch, &shares) == 0) continue;  // R163
+    OwnerShares& owner = *shares.owner;
+    if (owner.listed != lists_) {
+      if (std::exchange(owner.listed, lists_) != previous) owner.CatchUp(now);
+      owner.waiting.clear();
+      owners_.push_back(&owner);
+    }
+    if (owner.waiting.empty() || batch->spec.priority() > owner.highest_priority) {
+      owner.highest_priority = batch->spec.priority();
+      owner.highest_batch = id;
+    }
+    owner.waiting.push_back(&shares);
+    shares.is_new = std::exchange(shares.listed, lists_) != previous;
+    if (shares.is_new) shares.CatchUp(now);
+  }
+  waiting_.clear();
+  for (const OwnerShares* owner : owners_) {
+    waiting_.insert(waiting_.end(), owner->waiting.begin(), owner->waiting.end());
+  }
+}
+
+void Feeder::Unlist(BatchShares& shares) {
+  if (HasTasksToStart(*shares.batch)) mill_.Count("R163");
+  shares.listed = 0;
+  shares.scarce.clear();
+  std::erase(waiting_, &shares);
+  has_unlisted_ = true;
+}
+
+// ---- lanes --------------------------------------------------------------------------------------
+
+// Idle slots come first.
+void Feeder::FeedAll(Instant now, Outbox& outbox) {
+  looks_ = 0;
+  FeedRounds(now, true, outbox);
+  while (FeedRounds(now, false, outbox)) {
+  }
+  all_lanes_.OnPass(now, PriceOfLooks(looks_));
+}
+
+// The lanes get one chunk each in turn, so that few tasks spread over many lanes. Returns true if
+// any lane got one.
+bool Feeder::FeedRounds(Instant now, bool idle_only, Outbox& outbox) {
+  const auto feed = [&](Lane& lane) {
+    const uint64_t looks = looks_++;
+    const bool is_fed = (!idle_only || lane.IsIdle()) && FeedOnce(now, lane, outbox);
+    if (is_fed) looks_ = looks;
+    return is_fed;
+  };
+  std::vector<Lane*> fed;
+  for (auto at = lanes_.all().begin(); at != lanes_.all().end() && !waiting_.empty(); ++at) {
+    if (feed(at->second)) fed.push_back(&at->second);
+  }
+  const bool has_fed = !fed.empty();
+  while (!fed.empty()) std::erase_if(fed, [&](Lane* lane) { return !feed(*lane); });
+  return has_fed;
 }
 
 void Feeder::FeedFull(Instant now, Lane& lane, Outbox& outbox) {
@@ -49,216 +162,182 @@ void Feeder::FeedFull(Instant now, Lane& lane, Outbox& outbox) {
   }
 }
 
-// Chunk by chunk in turns, so that few tasks spread over many lanes; idle slots come first.
-void Feeder::FeedAll(Instant now, Outbox& outbox) {
-  for (const bool idle_only : {true, false}) {
-    for (bool more = true; more;) {
-      more = false;
-      for (auto& [token, lane] : lanes_.all()) {
-        if (idle_only && !lane.IsIdle()) continue;
-        more = FeedOnce(now, lane, outbox) || more;
-      }
-    }
-  }
-}
-
-bool Feeder::MayHandOut(const Lane& lane) {
-  if (mill_.sink_room == 0) mill_.Count("R65");
-  return lane.IsFed() && mill_.sink_room > 0 && !mill_.IsLeaving(lane.number);  // R23, R65
-}
-
-// R54: nothing beside what runs alone, and nothing on a lane that must become empty for it.
-bool Feeder::TakesMore(const Lane& lane) {
-  if (!MayHandOut(lane)) return false;
-  if (lane.token == reserved_) return lane.chunks.empty();
-  if (lane.chunks.size() != 1) return true;
-  const Chunk& only = lane.chunks.begin()->second;
-  const Batch* batch = mill_.Find(only.batch);
-  return only.tasks.size() != 1 || batch == nullptr || !batch->troubles.RunsAlone(only.tasks[0]);
-}
-
-// Returns true if the batch has tasks that the lane may get, now or once the frontier has moved.
-bool Feeder::Wants(Instant now, const Lane& lane, Batch& batch) {
-  const bool awaits_frontier = batch.AwaitsFrontier() && !batch.copies.AwaitsSink();
-  if (!batch.HasWork() && !awaits_frontier) return false;  // R91
-  if (lane.token == reserved_) {
-    const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
-    if (lonely == end) return false;
-  }
-  if (MayRun(now, lane, batch)) return true;
-  mill_.Count(Suits(lane.offer, batch.needs) ? "R116" : "R94");
-  return false;
-}
-
-// The lane waits for the batch whose turn it is. If the next batch could fill the room meanwhile,
-// short tasks would never leave a whole place for a long one.
+// Returns true if the lane got a chunk, or has set room aside for one.
 bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
-  if (!TakesMore(lane)) return false;
-  rivals_.clear();
-  for (const auto& [id, batch] : mill_.batches) {
-    if (Wants(now, lane, *batch)) rivals_.push_back(batch.get());
+  if (mill_.sink_room == 0) mill_.Count("R65");
+  if (waiting_.empty() || !TakesMore(mill_, lane) || !SpoolHasRoom(lane)) {
+    if (!lane.IsFed()) lanes_.shares().ReleaseAll(lane);
+    return false;
   }
-  SortByTurn(lane, rivals_);
-  for (size_t turn = 0; turn < rivals_.size(); ++turn) {
-    Batch& batch = *rivals_[turn];
-    lane.windows.SetRivals(rivals_.size() - turn);
-    if (!batch.HasWork()) return false;  // R151: the frontier moves when a slot is idle.
-    pb::TaskChunk tasks;
-    auto [chunk, tasks_per_place, lacks_room] =
-        MakeChunk(now, batch, lane, lanes_.ready_slots(), tasks);
-    if (lacks_room) {
-      mill_.Count("R24");
-      return false;
-    }
-    if (!chunk.has_value()) continue;
-    lane.windows.OnTurn(batch.id, tasks_per_place);
-    batch.hosts.OnSent(now, lane.host);
-    chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
-    batch.last_turn = {now, chunk->id};
-    tasks.set_chunk(chunk->id);
-    pb::Envelope envelope = mill_.NewEnvelope();
-    envelope.mutable_tasks()->Swap(&tasks);
-    lanes_.Send(now, lane, *std::move(chunk), std::move(envelope), outbox);
-    if (lane.token == reserved_) reserved_ = 0;
-    return true;
+  BatchShares& first = *waiting_.front();
+  Batch& batch = *first.batch;
+  if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch) ||
+      batch.waiting.HasLonely()) {
+    return HoldAuction(now, lane, outbox);
   }
-  return false;
-}
-
-uint64_t Feeder::IdleSlots(Instant now, const Batch& batch) {
-  uint64_t slots = 0;
-  for (const auto& [token, lane] : lanes_.all()) slots += IdleSlotsOn(now, lane, batch);
-  return slots;
-}
-
-uint64_t Feeder::IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch) {
-  const bool takes_tasks =
-      lane.IsIdle() && lane.token != reserved_ && TakesMore(lane) && Suits(lane.offer, batch.needs);
-  if (!takes_tasks || batch.copies.AwaitsSink()) return 0;
-  return std::min(lane.slots - lane.unfinished, batch.hosts.Share(now, lane.host));
-}
-
-// Whether something that must run alone could run there, once it is empty.
-bool Feeder::WaitsForLonely(Instant now, const Lane& lane) {
-  return MayHandOut(lane) && std::ranges::any_of(mill_.batches, [&](const auto& entry) {
-           Batch& batch = *entry.second;
-           const bool has_lonely = batch.waiting.HasLonely() && batch.HasWork();
-           if (!has_lonely || !MayRun(now, lane, batch)) return false;
-           const auto [lonely, end] = batch.waiting.PeekLonely(now, lane.host);
-           return lonely != end;
-         });
-}
-
-void Feeder::ReleaseLane(Instant now) {
-  if (reserved_ == 0) return;
-  const Lane* lane = lanes_.ByToken(reserved_);
-  if (lane != nullptr && WaitsForLonely(now, *lane)) return;
-  reserved_ = 0;
-  mill_.feed_all = true;
-}
-
-// After a feed: what must run alone still waits only if no lane that may run it is empty. The one
-// with the least to do will be so first.
-void Feeder::ReserveLane(Instant now) {
-  const bool lonely = std::ranges::any_of(
-      mill_.batches, [](const auto& entry) { return entry.second->waiting.HasLonely(); });
-  if (!lonely || reserved_ != 0) return;
-  const Lane* least = nullptr;
-  for (const auto& [token, lane] : lanes_.all()) {
-    const bool less = least == nullptr || lane.unfinished < least->unfinished;
-    if (less && TakesMore(lane) && WaitsForLonely(now, lane)) least = &lane;
+  if (!Suits(lane.offer, batch.needs) || batch.hosts.Share(now, lane.host) == 0) {
+    mill_.Count(Suits(lane.offer, batch.needs) ? "R116" : "R94");
+    return false;
   }
-  if (least == nullptr) return;
-  mill_.Count("lane_reserved");
-  reserved_ = least->token;
+  const uint64_t slots = lanes_.ready_slots();
+  pb::TaskChunk tasks;
+  MadeChunk made = MakeChunk(now, batch, lane, slots, SharingOf(lane, first, false, slots), tasks);
+  return Send(now, lane, first, std::move(made), tasks, outbox);
 }
 
-void Feeder::EndWaits(Instant now, Outbox& outbox) {
-  for (const auto& [id, batch] : mill_.batches) {
-    if (batch->waiting.EndBackOff(now)) mill_.feed_all = true;  // R108
-    for (const std::string& notice : batch->hosts.TakeNotices()) {
-      mill_.notices.push_back("batch " + std::to_string(id) + ": " + notice);
-      mill_.member.News(now);  // `fanmill status` shows it
-    }
-    if (!batch->hosts.Advance(now)) continue;
-    mill_.feed_all = true;
-    for (const std::string& host : batch->hosts.TakeSetAside()) {
-      if (batch->hosts.Share(now, host) == 0) RecallFrom(host, id, outbox);
-    }
-  }
-}
+// ---- bids ---------------------------------------------------------------------------------------
 
-// R116: the tasks that wait there go to other hosts.
-void Feeder::RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox) {
-  for (auto& [token, lane] : lanes_.all()) {
-    const bool waits = lane.host == host && std::ranges::any_of(lane.chunks, [&](const auto& each) {
-                         return each.second.batch == batch && each.second.unfinished > 0;
-                       });
-    if (waits) Recall(lane, batch, lane.unfinished, outbox);
-  }
-}
-
-void Feeder::TellWhyIdle(Instant now, Outbox& outbox) {
-  RangeSet dry;
-  RangeSet backing_off;
-  waits_due_ = kNever;
-  for (const auto& [id, batch] : mill_.batches) {
-    waits_due_ = std::min({waits_due_, batch->waiting.back_off().due(), batch->hosts.due()});
-    if (!batch->life.IsRunning()) continue;
-    if (batch->IsDry()) dry.Add(id);
-    if (batch->IsBackingOff()) backing_off.Add(id);
-  }
-  leases_.TellWhyIdle(now, dry, backing_off, outbox);
-}
-
-// Looks at all lanes: only while the last tasks of a batch are out, and not for every word of them.
-void Feeder::RecallForIdle(Instant now, Outbox& outbox) {
-  recall_due_ = kNever;
-  const auto ends = [](const auto& entry) {
-    return entry.second->states.held() > 0 && !entry.second->HasWork();
-  };
-  if (std::ranges::none_of(mill_.batches, ends)) return;
-  const Instant soonest = After(recalled_, mill_.options.recall_every);
-  if (now < soonest) {
-    recall_due_ = soonest;
-    return;
-  }
-  recalled_ = now;
-  const auto can_help = [&](const Lane& lane) {
-    return std::ranges::any_of(mill_.batches, [&](const auto& entry) {
-      return ends(entry) && MayRun(now, lane, *entry.second);
+bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
+  LaneRoom room(lane);
+  RenewReservations(now, lane, room);
+  if (room.IsFull()) return false;
+  CollectBids(now, lane, room);
+  has_rivals_ = bids_.size() + lane.reservations.size() > 1;
+  std::optional<Bid> served;
+  const auto keep_room = [&](const Bid& first) {
+    std::erase_if(bids_, [&](const Bid& other) {
+      return other.shares == first.shares || room.Blocks(first, other);
     });
   };
-  const Lane* idle = nullptr;
-  Lane* busiest = nullptr;
-  uint64_t most = 0;
-  for (auto& [token, lane] : lanes_.all()) {
-    if (TakesMore(lane) && lane.token != reserved_ && lane.IsIdle() &&
-        (idle == nullptr || lane.unfinished < idle->unfinished) && can_help(lane)) {
-      idle = &lane;
-    }
-    const uint64_t unstarted = lane.unfinished > lane.slots ? lane.unfinished - lane.slots : 0;
-    if (lane.ready && unstarted > most) {
-      busiest = &lane;
-      most = unstarted;
-    }
+  for (auto bid = kept_.begin(); bid != kept_.end() && !served.has_value(); ++bid) {
+    keep_room(*bid);
+    const auto blocks = [&](const Bid& older) { return room.Blocks(older, *bid); };
+    if (bid->fits() && std::none_of(kept_.begin(), bid, blocks)) served = *bid;
   }
-  if (idle == nullptr || busiest == nullptr || idle == busiest) return;
-  for (auto it = busiest->chunks.rbegin(); it != busiest->chunks.rend(); ++it) {
-    Batch* batch = mill_.Find(it->second.batch);
-    if (it->second.unfinished == 0 || !MayRun(now, *idle, *batch)) continue;
-    const uint64_t last = LastTask(it->second);
-    if (!batch->waiting.MayRunOn(now, idle->host, last)) continue;  // it would only come back here
-    const uint64_t cost = batch->costs.CostNs(last);
-    const uint64_t share = (most + 1) / 2;
-    if (batch->HasWork() || (cost != 0 && share * cost < kRecallWorthNs)) continue;
-    return Recall(*busiest, batch->id, share, outbox);
+  for (DropHarmless(now, room); !bids_.empty(); DropHarmless(now, room)) {
+    const auto insisting = std::ranges::find_if(bids_, &Bid::insists);
+    const Bid winner =
+        insisting != bids_.end() ? *insisting : turns_.Choose(now, lane, room, bids_);
+    if (has_rivals_) mill_.Count("R162");
+    // The lane waits for the winner. If the next batch could fill the room meanwhile, short tasks
+    // would never leave a whole place for a long one.
+    if (winner.fits()) return Serve(now, lane, room, winner, outbox);
+    mill_.Count("lane_reserved");
+    Reserve(now, lane, winner, 0);
+    keep_room(winner);
+    if (served.has_value() && room.Blocks(winner, *served)) served.reset();
+  }
+  return served.has_value() && Serve(now, lane, room, *served, outbox);
+}
+
+// Ends the reservations that are no longer needed, and puts the bids of the others into `kept_`.
+void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
+  kept_.clear();
+  for (size_t index = 0; index < lane.reservations.size();) {
+    const Reservation& reservation = lane.reservations[index];
+    BatchShares& shares = *reservation.shares;
+    const std::optional<Bid> bid = shares.listed == lists_ ? room.BidOf(now, shares) : std::nullopt;
+    const bool keeps_frontier = bid.has_value() && bid->fits() && !shares.batch->HasWork() &&
+                                reservation.awaited > 0 &&
+                                reservation.awaited <= room.PlacesFor(*bid);
+    if (keeps_frontier) {
+      room.SetAside(*bid, reservation.awaited);
+    } else if (!bid.has_value() || (reservation.awaited > 0 && !shares.batch->HasWork()) ||
+               (!bid->fits() && shares.reserved.size() > LanesWanted(now, shares))) {
+      lanes_.shares().Release(lane, shares);
+      continue;
+    } else {
+      kept_.push_back(*bid);
+    }
+    ++index;
   }
 }
 
-void Feeder::Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox) {
-  mill_.Count("R44");
-  leases_.Recall(lane, batch, tasks, outbox);
+void Feeder::CollectBids(Instant now, const Lane& lane, const LaneRoom& room) {
+  bids_.clear();
+  looks_ += waiting_.size();
+  for (BatchShares* shares : waiting_) {
+    if (!lane.reservations.empty() && shares->reserved.contains(lane.token)) continue;
+    // The frontier is about to move for all its tasks.
+    if (shares->awaited > 0 && !shares->batch->HasWork() &&
+        shares->awaited >= StartableNow(*shares)) {
+      continue;
+    }
+    if (const std::optional<Bid> bid = room.BidOf(now, *shares)) bids_.push_back(*bid);
+  }
+}
+
+// Drops each bid that does not fit, unless another one would take its room and it may prevent that.
+void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
+  fitting_.clear();
+  for (const Bid& bid : bids_) {
+    if (bid.fits()) fitting_.push_back(bid);
+  }
+  std::erase_if(bids_, [&](const Bid& bid) {
+    if (bid.fits() || bid.insists) return false;
+    if (bid.lack == Bid::Lack::kItems && room.FreeItems(std::string(bid.scarce)) == 0) return true;
+    const auto is_threat = [&](const Bid& other) { return room.Blocks(bid, other); };
+    return std::ranges::none_of(fitting_, is_threat) ||
+           bid.shares->reserved.size() >= LanesWanted(now, *bid.shares);
+  });
+}
+
+void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) {
+  if (bid.shares->reserved.empty()) bid.shares->reserved_since = now;
+  reserving_.insert(bid.batch().id);
+  lanes_.shares().Reserve(lane, {bid.shares, bid.slots, awaited});
+}
+
+// Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed`.
+void Feeder::ReleaseUnwanted(Instant now, std::vector<uint64_t>& fed, Outbox& outbox) {
+  for (auto id = reserving_.begin(); id != reserving_.end();) {
+    const BatchShares* shares = lanes_.shares().Find(*id);
+    if (shares == nullptr || shares->reserved.empty()) {
+      id = reserving_.erase(id);
+    } else if (shares->listed == lists_) {
+      ++id;
+    } else {
+      Lane& lane = lanes_.all().at(*shares->reserved.begin());
+      lanes_.shares().Release(lane, *shares);
+      FeedFull(now, lane, outbox);
+      fed.push_back(lane.token);
+      id = reserving_.begin();  // That may have handed out the last task of another batch.
+    }
+  }
+}
+
+// ---- chunks -------------------------------------------------------------------------------------
+
+bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox) {
+  BatchShares& shares = *bid.shares;
+  Batch& batch = bid.batch();
+  if (shares.reserved.contains(lane.token)) shares.reserved_since = now;
+  if (!batch.HasWork()) {  // R151: the frontier moves for the tasks that have their room.
+    lanes_.shares().Release(lane, shares);
+    const uint64_t left = StartableNow(shares) - std::min(StartableNow(shares), shares.awaited);
+    const uint64_t tasks = std::min(
+        {has_rivals_ ? uint64_t{1} : room.PlacesFor(bid), left, batch.hosts.Share(now, lane.host)});
+    if (tasks > 0) Reserve(now, lane, bid, tasks);
+    return tasks > 0;
+  }
+  pb::TaskChunk tasks;
+  if (GoesOneByOne(batch) || bid.next.from == NextTask::From::kLonely) {
+    if (NeedsGrant(batch.spec.needs())) mill_.Count("R164");
+    return Send(now, lane, shares, MakeChunkOf(now, batch, lane, bid.next, tasks), tasks, outbox);
+  }
+  Sharing sharing = SharingOf(lane, shares, has_rivals_, lanes_.ready_slots());
+  sharing.set_aside = room.set_aside();
+  MadeChunk made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
+  return Send(now, lane, shares, std::move(made), tasks, outbox);
+}
+
+bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
+                  pb::TaskChunk& tasks, Outbox& outbox) {
+  if (made.lacks_room && !made.chunk.has_value()) mill_.Count("R24");
+  if (!made.chunk.has_value()) return false;
+  Batch& batch = *shares.batch;
+  batch.hosts.OnSent(now, lane.host);
+  made.chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
+  batch.last_turn = {now, made.chunk->id};
+  tasks.set_chunk(made.chunk->id);
+  pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.mutable_tasks()->Swap(&tasks);
+  lanes_.Send(now, lane, *std::move(made.chunk), std::move(envelope), outbox);
+  lane.windows.Find(batch.id)->tasks_per_place = made.tasks_per_place;
+  lanes_.shares().Release(lane, shares);
+  lanes_.shares().Recount(now, lane);
+  if (!HasTasksToStart(batch) || RoomUnderLimit(batch, &shares) == 0) Unlist(shares);
+  return true;
 }
 
 }  // namespace fanmill::ventilator

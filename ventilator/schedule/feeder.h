@@ -1,58 +1,76 @@
-// Feeder: who gets the next chunk, and of which batch. Batches take turns on each lane (turns.h); a
-// batch whose handler a lane does not offer, or that has nothing, blocks no other (R94). When
-// nothing is left to hand out, unstarted work comes back from busy lanes to idle ones (R44). A task
-// that must run alone waits for an empty lane; where none is ever empty, one is reserved: it gets
-// nothing more until it is (R54). A host that is set aside for a batch gets at most a test task of
-// it, and returns the tasks that wait there (R116).
+// Feeder: decides which lane gets the next chunk, and of which batch. Each batch with waiting tasks
+// bids for the free room of a lane (bids.h), and turns.h chooses among the bids. A batch that does
+// not suit a lane blocks no other (R94). If the winner does not fit, and other tasks would take the
+// room that it needs, the lane keeps that room for it (R162).
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 
+#include <algorithm>
+#include <cstdint>
+#include <set>
 #include <vector>
 
 #include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
+#include "ventilator/schedule/idle_causes.h"
+#include "ventilator/schedule/pacer.h"
+#include "ventilator/schedule/recalls.h"
+#include "ventilator/schedule/turns.h"
 
 namespace fanmill::ventilator {
 
 class Feeder {
  public:
-  Feeder(Mill& mill, Lanes& lanes, Leases& leases) : mill_(mill), lanes_(lanes), leases_(leases) {}
+  Feeder(Mill& mill, Lanes& lanes, Leases& leases)
+      : mill_(mill), lanes_(lanes), recalls_(mill, lanes, leases), causes_(mill, lanes, leases) {}
 
   // After every message and tick: hands out what there is to whom there is room for. False:
   // nothing has changed since the last call.
   bool Feed(Instant now, Outbox& outbox);
-  // When Feed is due though nothing happens: a recall that came too soon after another one, or the
-  // end of a back-off, or a host may get a task that it did not get before.
-  Instant NextDeadline() const { return std::min(recall_due_, waits_due_); }
-  // Returns the number of slots in which a task of the batch could start now.
+  // Returns the time at which Feed is due although nothing happens: a pass over all lanes came too
+  // soon after another one, a back-off ends, or a host may get a task that it did not get before.
+  Instant NextDeadline() const {
+    return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), waits_due_});
+  }
+  // Returns the number of the batch's tasks that have their room, and wait only for the frontier.
   uint64_t IdleSlots(Instant now, const Batch& batch);
 
  private:
-  uint64_t IdleSlotsOn(Instant now, const Lane& lane, const Batch& batch);
-  bool Wants(Instant now, const Lane& lane, Batch& batch);
-  bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
-  void FeedFull(Instant now, Lane& lane, Outbox& outbox);
+  void EndWaits(Instant now, Batch& batch, Outbox& outbox);
+  void ListWaiting(Instant now, Outbox& outbox);
+  void Unlist(BatchShares& shares);
   void FeedAll(Instant now, Outbox& outbox);
-  void EndWaits(Instant now, Outbox& outbox);
-  void RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox);
-  void TellWhyIdle(Instant now, Outbox& outbox);
-  void RecallForIdle(Instant now, Outbox& outbox);
-  void Recall(const Lane& lane, uint32_t batch, uint64_t tasks, Outbox& outbox);
-  bool MayHandOut(const Lane& lane);
-  bool TakesMore(const Lane& lane);
-  bool WaitsForLonely(Instant now, const Lane& lane);
-  void ReleaseLane(Instant now);
-  void ReserveLane(Instant now);
+  bool FeedRounds(Instant now, bool idle_only, Outbox& outbox);
+  void FeedFull(Instant now, Lane& lane, Outbox& outbox);
+  bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
+  bool HoldAuction(Instant now, Lane& lane, Outbox& outbox);
+  void RenewReservations(Instant now, Lane& lane, LaneRoom& room);
+  void CollectBids(Instant now, const Lane& lane, const LaneRoom& room);
+  void DropHarmless(Instant now, const LaneRoom& room);
+  void Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited);
+  void ReleaseUnwanted(Instant now, std::vector<uint64_t>& fed, Outbox& outbox);
+  bool Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox);
+  bool Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made, pb::TaskChunk& tasks,
+            Outbox& outbox);
 
   Mill& mill_;
   Lanes& lanes_;
-  Leases& leases_;
-  std::vector<Batch*> rivals_;  // FeedOnce reuses this memory.
-  uint64_t chunks_ = 0;         // handed out so far: the next id
-  uint64_t reserved_ = 0;       // token of the lane that must become empty; 0: none. R54
-  Instant recalled_{};          // when lanes were looked at for that last
-  Instant recall_due_ = kNever;
-  Instant waits_due_ = kNever;  // the first of all batches. R108, R115, R116
+  Recalls recalls_;
+  IdleCauses causes_;
+  Turns turns_;
+  Pacer all_lanes_{Millis(5)};
+
+  std::vector<BatchShares*> waiting_;  // The batches of each owner stand together.
+  std::vector<OwnerShares*> owners_;   // of these
+  uint64_t lists_ = 1;                 // the number of that list
+  bool has_unlisted_ = false;          // A batch has left that list in this Feed.
+  std::set<uint32_t> reserving_;       // These batches may have reservations.
+  std::vector<Bid> kept_, bids_;       // for one lane: with a reservation there, and without
+  std::vector<Bid> fitting_;           // of `bids_`
+  bool has_rivals_ = false;            // That lane had several bids.
+  uint64_t looks_ = 0;                 // that brought no chunk, in the current pass
+  uint64_t chunks_ = 0;                // handed out so far: the next id
+  Instant waits_due_ = kNever;         // the first of all batches. R108, R115, R116
 };
 
 }  // namespace fanmill::ventilator

@@ -1,23 +1,44 @@
-// Decides which batch gets the next chunk on a lane: the one that has had the least of the lane's
-// time. Batches therefore share a worker equally, however long their tasks are. R94
+// Turns: decides which bid gets the free room of a lane (R162). Each owner first chooses among its
+// own batches of the highest priority, and then the owners compete. Both contests have one rule:
+//
+//   1. A task that needs an idle item goes before tasks that need none. Among such tasks, items
+//      count instead of slots.
+//   2. The fewest slots in the whole cluster win.
+//   3. Within one task of that, the least slot time wins. This shares what cannot be divided, such
+//      as four slots among five owners.
 #ifndef FANMILL_VENTILATOR_SCHEDULE_TURNS_H_
 #define FANMILL_VENTILATOR_SCHEDULE_TURNS_H_
 
-#include <algorithm>
-#include <tuple>
+#include <cstdint>
 #include <vector>
 
-#include "ventilator/batch/batch.h"
-#include "ventilator/lanes/lane.h"
+#include "ventilator/schedule/bids.h"
 
 namespace fanmill::ventilator {
 
-// Sorts the batches that want the lane by their turns. Among equals, the longest wait comes first.
-inline void SortByTurn(const Lane& lane, std::vector<Batch*>& batches) {
-  std::ranges::sort(batches, {}, [&lane](const Batch* batch) {
-    return std::tuple(lane.windows.LeadNs(batch->id), batch->last_turn, batch->id);
-  });
-}
+class Turns {
+ public:
+  // Returns the winner. REQUIRES: there is a bid, and the bids of each owner stand together.
+  const Bid& Choose(Instant now, const Lane& lane, const LaneRoom& room,
+                    const std::vector<Bid>& bids);
+
+ private:
+  struct Entrant {
+    const Bid* bid;
+    Sharer* sharer;
+    Share* share = nullptr;
+    double start = 0;  // the units before the bid's task
+    double finish = 0;
+  };
+  using Entrants = std::vector<Entrant>;
+
+  const Bid* Decide(const LaneRoom& room, Entrants& entrants);
+  Entrant Compete(Entrants& entrants, Share& group) const;
+
+  Instant now_;
+  uint32_t lane_slots_ = 1;
+  Entrants batches_, owners_, for_items_;  // Choose reuses this memory.
+};
 
 }  // namespace fanmill::ventilator
 

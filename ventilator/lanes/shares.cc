@@ -1,0 +1,148 @@
+#include "ventilator/lanes/shares.h"
+
+#include <algorithm>
+
+#include "lib/core/check.h"
+#include "lib/core/duration_text.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+constexpr int64_t kLongestTaskKept = 8;  // times its own run time
+
+int64_t InParts(double units) { return static_cast<int64_t>(units * Holding::kWhole); }
+
+void CountReservation(const Reservation& reservation, int64_t sign) {
+  reservation.shares->awaited += static_cast<uint64_t>(sign) * reservation.awaited;
+  for (Sharer* sharer = reservation.shares; sharer != nullptr; sharer = sharer->group) {
+    sharer->slots.Reserve(sign * InParts(reservation.slots));
+    for (const auto& [name, count] : reservation.shares->batch->needs.amounts.items) {
+      sharer->items[name].Reserve(sign * InParts(count));
+    }
+  }
+}
+
+}  // namespace
+
+void Share::Hold(Instant now, int64_t change) {
+  RaiseUsed(now, 0);
+  held_ += change;
+}
+
+double Share::Used(Instant now) const {
+  return used_ + InSeconds(now - at_) * static_cast<double>(held_) / Holding::kWhole;
+}
+
+void Share::RaiseUsed(Instant now, double least) {
+  used_ = std::max(Used(now), least);
+  at_ = now;
+}
+
+void Share::AdvanceEvenUse(Instant now, size_t members, double least) {
+  const double used = Used(now);
+  even_use_ = std::max(even_use_ + (used - divided_) / static_cast<double>(members), least);
+  divided_ = used;
+}
+
+void Sharer::CatchUp(Instant now) {
+  slots.RaiseUsed(now, group->slots.even_use());
+  for (auto& [name, share] : items) share.RaiseUsed(now, group->items[name].even_use());
+}
+
+void OwnerShares::OnRan(Instant now, Duration task) {
+  if (task < longest_task && now < longest_until) return;
+  longest_task = task;
+  longest_until = After(now, task * kLongestTaskKept);
+}
+
+BatchShares& Shares::Of(Batch& batch) {
+  BatchShares& shares = batches_[batch.id];
+  if (shares.batch != nullptr) return shares;
+  OwnerShares& owner = owners_[batch.spec.owner()];
+  owner.group = &cluster_;
+  ++owner.batches;
+  shares.batch = &batch;
+  shares.group = shares.owner = &owner;
+  for (const auto& [name, count] : batch.needs.amounts.items) {
+    shares.items.try_emplace(name);
+    owner.items.try_emplace(name);
+  }
+  return shares;
+}
+
+BatchShares* Shares::Find(uint32_t batch) {
+  const auto found = batches_.find(batch);
+  return found == batches_.end() ? nullptr : &found->second;
+}
+
+const BatchShares* Shares::Find(uint32_t batch) const {
+  const auto found = batches_.find(batch);
+  return found == batches_.end() ? nullptr : &found->second;
+}
+
+void Shares::Forget(uint32_t batch) {
+  const BatchShares& shares = batches_.at(batch);
+  FANMILL_CHECK(shares.lanes.empty() && shares.reserved.empty());
+  if (--shares.owner->batches == 0 && owners_.size() > kOwnersKeptMax) {
+    owners_.erase(shares.batch->spec.owner());
+  }
+  batches_.erase(batch);
+  // Only batches name resources, so this limits the number of names.
+  if (batches_.empty() && cluster_.items.size() > kResourcesMax) {
+    owners_.clear();
+    cluster_ = {};
+  }
+}
+
+void Shares::Recount(Instant now, Lane& lane) {
+  recounted_ = now;
+  bool has_empty = false;
+  for (BatchWindows::Window& window : lane.windows.all()) {
+    if (window.chunks == 0) {
+      window.shares->lanes.erase(lane.token);
+      has_empty = true;
+    }
+    const double places = window.Places();
+    const Holding holding{static_cast<int64_t>(window.unfinished), InParts(places),
+                          InParts(SlotsOf(lane, places, window.memory_bytes))};
+    if (holding == window.counted) continue;
+    const int64_t tasks = holding.tasks - window.counted.tasks;
+    window.shares->tasks += static_cast<uint64_t>(tasks);
+    for (Sharer* sharer = window.shares; sharer != nullptr; sharer = sharer->group) {
+      sharer->places += holding.places - window.counted.places;
+      sharer->slots.Hold(now, holding.slots - window.counted.slots);
+      for (const auto& [name, count] : window.shares->batch->needs.amounts.items) {
+        sharer->items[name].Hold(now, tasks * InParts(count));
+      }
+    }
+    window.counted = holding;
+  }
+  if (has_empty) std::erase_if(lane.windows.all(), [](const auto& w) { return w.chunks == 0; });
+}
+
+void Shares::Reserve(Lane& lane, const Reservation& reservation) {
+  FANMILL_CHECK(reservation.shares->reserved.insert(lane.token).second);
+  lane.reservations.push_back(reservation);
+  CountReservation(reservation, 1);
+}
+
+void Shares::Release(Lane& lane, const BatchShares& batch) {
+  const auto found = std::ranges::find(lane.reservations, &batch, &Reservation::shares);
+  if (found == lane.reservations.end()) return;
+  CountReservation(*found, -1);
+  found->shares->reserved.erase(lane.token);
+  lane.reservations.erase(found);
+}
+
+void Shares::ReleaseAll(Lane& lane) {
+  while (!lane.reservations.empty()) Release(lane, *lane.reservations.back().shares);
+}
+
+double SlotsOf(const Lane& lane, double places, uint64_t memory_bytes) {
+  const uint64_t whole = lane.offer.amounts.memory_bytes;
+  if (memory_bytes == 0 || whole == 0) return places;
+  const double part = std::min(1.0, static_cast<double>(memory_bytes) / static_cast<double>(whole));
+  return std::max(places, part * lane.slots);
+}
+
+}  // namespace fanmill::ventilator

@@ -1,0 +1,159 @@
+#include "ventilator/schedule/bids.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "lib/core/needs.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+uint64_t LeftOf(uint64_t whole, uint64_t taken) { return whole - std::min(whole, taken); }
+
+bool NeedSameItems(const Bid& a, const Bid& b) {
+  return std::ranges::any_of(a.items(),
+                             [&](const auto& each) { return b.items().contains(each.first); });
+}
+
+std::string_view WhyUnsuited(const Lane& lane, const Batch& batch, Suitability::Lack lack) {
+  if (lack == Suitability::Lack::kTags) return kScarceTags;
+  return lack == Suitability::Lack::kAmounts ? Scarce(lane.offer.amounts, batch.needs.amounts) : "";
+}
+
+}  // namespace
+
+bool HasTasksToStart(const Batch& batch) {
+  return batch.HasWork() || (batch.AwaitsFrontier() && !batch.copies.AwaitsSink());
+}
+
+uint64_t RoomUnderLimit(const Batch& batch, const BatchShares* shares) {
+  if (batch.spec.max_running() == 0) return UINT64_MAX;
+  if (batch.waiting.resting() > 0) return 0;  // Workers that are not back yet may run these.
+  return LeftOf(batch.spec.max_running(), shares == nullptr ? 0 : shares->tasks);
+}
+
+uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks) {
+  if (shares.reserved.empty()) return tasks;
+  const auto seconds = static_cast<uint64_t>((now - shares.reserved_since) / Seconds(1));
+  return tasks + (static_cast<uint64_t>(std::bit_width(seconds)) + 1) / 2;
+}
+
+LaneRoom::LaneRoom(const Lane& lane)
+    : lane_(lane),
+      places_(lane.slots),
+      cpus_(lane.slots),
+      memory_bytes_(lane.offer.amounts.memory_bytes) {
+  for (const BatchWindows::Window& window : lane.windows.all()) {
+    if (window.unfinished == 0) continue;
+    places_ -= window.Places();
+    Take(window.shares->batch->needs.amounts, window.unfinished, window.memory_bytes);
+  }
+}
+
+void LaneRoom::Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes) {
+  cpus_ = LeftOf(cpus_, tasks * task.cpus);
+  memory_bytes_ = LeftOf(memory_bytes_, memory_bytes);
+  if (task.items.empty()) return;
+  item_tasks_.emplace_back(&task, tasks);
+  item_cpus_ += tasks * task.cpus;
+  item_memory_bytes_ += memory_bytes;
+}
+
+void LaneRoom::SetAside(const Bid& bid, uint64_t tasks) {
+  set_aside_ += static_cast<double>(tasks * bid.cpus);
+  places_ -= static_cast<double>(tasks * bid.cpus);
+  Take(bid.batch().needs.amounts, tasks, tasks * bid.memory_bytes);
+}
+
+bool LaneRoom::IsFull() const { return places_ < kRoundingError; }
+
+uint64_t LaneRoom::FreeItems(const std::string& name) const {
+  const auto count_in = [&name](const Amounts& amounts) -> uint64_t {
+    const auto found = amounts.items.find(name);
+    return found == amounts.items.end() ? 0 : found->second;
+  };
+  uint64_t free = count_in(lane_.offer.amounts);
+  for (const auto& [task, tasks] : item_tasks_) free = LeftOf(free, tasks * count_in(*task));
+  return free;
+}
+
+std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
+                                   std::string_view* unfit) const {
+  Batch& batch = *shares.batch;
+  if (const Suitability suits = Suits(lane_.offer, batch.needs); !suits) {
+    if (unfit != nullptr) *unfit = WhyUnsuited(lane_, batch, suits.lack);
+    return std::nullopt;
+  }
+  if (batch.hosts.Share(now, lane_.host) == 0) return std::nullopt;  // R116
+  const std::optional<NextTask> next = PeekTask(now, batch, lane_, nullptr, unfit);
+  if (!next.has_value()) return std::nullopt;
+  Bid bid = Judge(shares, *next);
+  const bool is_wider =
+      next->from == NextTask::From::kLonely || bid.memory_bytes > batch.needs.amounts.memory_bytes;
+  if (bid.fits() || !is_wider) return bid;
+  // The batch's own narrower tasks must not overtake this one for ever. R54, R167
+  const std::optional<NextTask> narrower = PeekTask(now, batch, lane_, &memory_bytes_, nullptr);
+  if (!narrower.has_value() && next->from != NextTask::From::kLonely) return bid;
+  bid.insists = shares.reserved.contains(lane_.token) ||
+                shares.reserved.size() < ReservationsMax(now, shares, 1);
+  if (bid.insists) return bid;
+  return narrower.has_value() ? std::optional(Judge(shares, *narrower)) : std::nullopt;
+}
+
+Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
+  const Batch& batch = *shares.batch;
+  const bool is_lonely = next.from == NextTask::From::kLonely;
+  Bid bid{&shares, next, is_lonely ? lane_.slots : batch.needs.amounts.cpus,
+          batch.MemoryOf(next.task)};
+  bid.slots = SlotsOf(lane_, bid.cpus, bid.memory_bytes);
+  const auto lacking = [&bid](Bid::Lack lack, std::string_view scarce) {
+    bid.lack = lack;
+    bid.scarce = scarce;
+    return bid;
+  };
+  if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
+    return lacking(Bid::Lack::kCpus, kScarceCpus);
+  }
+  for (const auto& [name, count] : bid.items()) {
+    if (FreeItems(name) < count) return lacking(Bid::Lack::kItems, name);
+  }
+  if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
+  // R151: a task that may not run again is lost with its worker, so it waits behind none.
+  const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
+                        : GoesOneByOne(batch) ? places_ + kRoundingError >= bid.cpus
+                                              : !IsFull();
+  return has_cpus ? bid : lacking(Bid::Lack::kCpus, kScarceCpus);
+}
+
+uint64_t LaneRoom::PlacesFor(const Bid& bid) const {
+  uint64_t places = cpus_ / bid.cpus;
+  if (bid.memory_bytes != 0) places = std::min(places, memory_bytes_ / bid.memory_bytes);
+  for (const auto& [name, count] : bid.items()) places = std::min(places, FreeItems(name) / count);
+  return places;
+}
+
+bool LaneRoom::LeavesRoom(const Bid& bid, const Bid& other) const {
+  return item_cpus_ + bid.cpus + other.cpus <= lane_.slots &&
+         item_memory_bytes_ + bid.memory_bytes + other.memory_bytes <=
+             lane_.offer.amounts.memory_bytes;
+}
+
+// The lane keeps only the resources that `first` has gathered or gathers now. CPUs therefore do
+// not idle while it waits for a GPU.
+bool LaneRoom::Blocks(const Bid& first, const Bid& other) const {
+  if (Outranks(other, first)) return false;
+  const bool uses_idle_item = first.items().empty() && !other.items().empty();
+  if (uses_idle_item && !Outranks(first, other) && LeavesRoom(other, first)) return false;
+  if (first.lack == Bid::Lack::kItems) return NeedSameItems(first, other);
+  if (first.lack == Bid::Lack::kMemory)
+    return other.memory_bytes > 0 || NeedSameItems(first, other);
+  return true;
+}
+
+bool Outranks(const Bid& a, const Bid& b) {
+  const int32_t first = a.batch().spec.priority();
+  const int32_t second = b.batch().spec.priority();
+  return a.shares->owner == b.shares->owner ? first > second : first >= 0 && second < 0;
+}
+
+}  // namespace fanmill::ventilator

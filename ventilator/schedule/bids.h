@@ -1,0 +1,85 @@
+// A bid is the next task of one batch for one lane. This file decides which task that is, whether
+// it fits into the lane's free room, and which other bids must wait while room is kept for it. It
+// does not decide which bid wins. R163, R164, R168
+#ifndef FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
+#define FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "ventilator/lanes/shares.h"
+#include "ventilator/schedule/chunk_maker.h"
+
+namespace fanmill::ventilator {
+
+// Returns true if the batch has tasks to hand out, now or once the frontier has moved. R91
+bool HasTasksToStart(const Batch& batch);
+// Returns the number of further tasks that --max-running allows. `shares` may be null. R163
+uint64_t RoomUnderLimit(const Batch& batch, const BatchShares* shares);
+// Returns the number of lanes that may keep room for so many tasks. It grows slowly while they
+// wait, because a lane may take hours to become free.
+uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks);
+
+struct Bid {
+  // A task gathers its resources in this order.
+  enum class Lack : uint8_t { kItems, kMemory, kCpus, kNothing };
+
+  BatchShares* shares = nullptr;
+  NextTask next;
+  uint32_t cpus = 1;
+  uint64_t memory_bytes = 0;
+  double slots = 1;  // It counts as this many for the turns.
+  Lack lack = Lack::kNothing;
+  std::string_view scarce = {};  // the name of the lack, as in IdleCause
+  bool insists = false;          // It reserves the lane without a turn, because it has had one.
+
+  Batch& batch() const { return *shares->batch; }
+  const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }
+  bool fits() const { return lack == Lack::kNothing; }
+};
+
+// LaneRoom: the resources of a lane that no task holds.
+class LaneRoom {
+ public:
+  explicit LaneRoom(const Lane& lane);
+
+  // Returns the batch's bid. If it has none, `unfit` may get the resource that the worker lacks.
+  std::optional<Bid> BidOf(Instant now, BatchShares& shares,
+                           std::string_view* unfit = nullptr) const;
+  // Returns the number of such tasks that could start at once.
+  uint64_t PlacesFor(const Bid& bid) const;
+  void SetAside(const Bid& bid, uint64_t tasks);
+
+  bool IsFull() const;
+  uint64_t FreeItems(const std::string& name) const;
+  double set_aside() const { return set_aside_; }  // in places
+  // Returns true if `other` could run beside the bid and the lane's other tasks that need items.
+  bool LeavesRoom(const Bid& bid, const Bid& other) const;
+  // Returns true if `other` has to wait while the lane keeps room for `first`.
+  bool Blocks(const Bid& first, const Bid& other) const;
+
+ private:
+  Bid Judge(BatchShares& shares, const NextTask& next) const;
+  void Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes);
+
+  const Lane& lane_;
+  double places_;
+  double set_aside_ = 0;
+  uint64_t cpus_;  // Each task in advance counts here as if it ran.
+  uint64_t memory_bytes_;
+  std::vector<std::pair<const Amounts*, uint64_t>> item_tasks_;
+  uint64_t item_cpus_ = 0;  // of these tasks
+  uint64_t item_memory_bytes_ = 0;
+};
+
+// Returns true if `a` goes before `b` because of their priorities. R162
+bool Outranks(const Bid& a, const Bid& b);
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
