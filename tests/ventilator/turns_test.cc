@@ -1,130 +1,46 @@
-// Batches that share a lane take turns. R94
-#include <algorithm>
-#include <deque>
-#include <map>
-#include <set>
+// Owners get equal shares of the cluster, and so do the batches of one owner. R94, R162
 #include <vector>
 
-#include "tests/ventilator/rig.h"
+#include "tests/ventilator/played_cluster.h"
 
 namespace fanmill {
 namespace {
 
-// Plays one worker, which starts its tasks in the order of their arrival.
-class Turns : public testing::Test {
+// It has one worker with four slots.
+class Turns : public PlayedCluster {
  protected:
-  static constexpr uint32_t kSlots = 4;
-  static constexpr uint64_t kEndless = 1'000'000;
-
-  struct Played {
-    Duration cost{0};
-    Instant submitted;
-    uint64_t tasks = 0;
-    std::vector<Duration> starts;  // since `submitted`
-    uint64_t ended = 0;
-    Duration took = Duration::max();
-  };
-
-  Turns() {
-    rig_.Tell();
-    rig_.Ready(1, kSlots);
-    rig_.worker_answers = true;
-  }
-
-  const Played& Submit(uint64_t tasks, Duration cost, pb::Spec spec = {}) {
-    spec.set_handler("exec");
-    const uint32_t batch = rig_.Open(spec);
-    rig_.Append(batch, 0, tasks);
-    rig_.Seal(batch, tasks);
-    rig_.StartBatch(batch);
-    return batches_[batch] = {cost, rig_.now, tasks, {}};
-  }
-
-  void Play(Duration span) {
-    const Instant end = rig_.now + span;
-    for (StartTasks(); !running_.empty() && running_.begin()->first <= end; StartTasks()) {
-      const auto [at, chunk] = *running_.begin();
-      running_.erase(running_.begin());
-      rig_.Pass(at - rig_.now);
-      EndTask(chunk);
-    }
-    rig_.Pass(end - rig_.now);
-  }
-
-  static double SecondsRun(const Played& batch) {
-    return static_cast<double>(batch.ended) * std::chrono::duration<double>(batch.cost).count();
-  }
-
-  size_t waiting() const { return queue_.size(); }
-
- private:
-  struct Held {
-    pb::TaskChunk chunk;
-    uint64_t left = 0;
-  };
-
-  void StartTasks() {
-    for (const pb::TaskChunk& chunk : rig_.Chunks()) {
-      held_[chunk.chunk()] = {chunk, chunk.tasks().count()};
-      queue_.insert(queue_.end(), chunk.tasks().count(), chunk.chunk());
-      rig_.holds[1].push_back(chunk.chunk());
-    }
-    rig_.sent.clear();
-    for (; running_.size() < kSlots && !queue_.empty(); queue_.pop_front()) {
-      Played& batch = batches_.at(held_.at(queue_.front()).chunk.batch());
-      batch.starts.push_back(rig_.now - batch.submitted);
-      running_.emplace(rig_.now + batch.cost, queue_.front());
-    }
-  }
-
-  void EndTask(uint64_t id) {
-    Held& held = held_.at(id);
-    Played& batch = batches_.at(held.chunk.batch());
-    if (++batch.ended == batch.tasks) batch.took = rig_.now - batch.submitted;
-    if (--held.left > 0) return;
-    std::erase(rig_.holds[1], id);
-    rig_.Finish(1, held.chunk, batch.cost.count());
-    rig_.AckWhole({id});
-    held_.erase(id);
-  }
-
-  Rig rig_;
-  std::map<uint32_t, Played> batches_;
-  std::map<uint64_t, Held> held_;             // by chunk
-  std::deque<uint64_t> queue_;                // the chunk of each waiting task
-  std::multimap<Instant, uint64_t> running_;  // the end and the chunk of each running task
+  Turns() { AddWorkers(1, {}); }
 };
 
-TEST_F(Turns, FourLongTasksStartBesideAStreamOfShortOnes) {
+using Owners = PlayedCluster;
+
+TEST_F(Turns, LongTasksGetHalfOfTheSlotsOfAStreamAtOnce) {
   Submit(kEndless, Millis(1));
   Play(Millis(500));
-  const Played& four = Submit(4, Millis(500));
-  Play(Seconds(1));
-  ASSERT_EQ(four.starts.size(), 4U);
-  EXPECT_LE(four.starts.back(), Millis(60));
+  const Played& eight = Submit(8, Seconds(2));
+  Play(Seconds(9));
+  ASSERT_EQ(eight.ended, 8U);
+  EXPECT_LE(eight.starts[1], Millis(60));
 }
 
 TEST_F(Turns, ADeclaredCostDelaysNoTask) {
   Submit(kEndless, Millis(1));
   Play(Millis(500));
-  pb::Spec spec;
-  spec.set_expected_us(60'000'000);
-  const Played& twelve = Submit(12, Millis(500), spec);
+  const Played& twelve = Submit(12, Millis(500), {.expected = Seconds(60)});
   Play(Seconds(4));
   ASSERT_EQ(twelve.starts.size(), 12U);
-  EXPECT_LE(twelve.starts[3], Millis(60));
-  EXPECT_LE(twelve.took, Millis(3500));  // Half of the slots would need 3 s.
+  EXPECT_LE(twelve.starts[1], Millis(60));
+  EXPECT_LE(twelve.took, Millis(3500));  // Half of the slots need 3 s.
 }
 
 TEST_F(Turns, TasksThatMayNotRunAgainStartBesideAStreamAndNeverWaitOnTheWorker) {
   Submit(kEndless, Millis(1));
   Play(Millis(500));
-  pb::Spec spec;
-  spec.set_no_rerun(true);
-  const Played& four = Submit(4, Millis(500), spec);
+  const Played& four = Submit(4, Millis(500), {.no_rerun = true});
   Play(Millis(200));
-  EXPECT_EQ(four.starts.size(), 4U);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(four.starts.size(), 2U);
+  Play(Millis(1300));
+  EXPECT_EQ(four.ended, 4U);
 }
 
 TEST_F(Turns, ShortAndLongTasksGetEqualTime) {
@@ -143,10 +59,21 @@ TEST_F(Turns, AShortBatchGetsTheNextFreeSlotsOfALongOne) {
   EXPECT_LE(later.took, Seconds(11));
 }
 
+TEST_F(Turns, TasksOfHoursLeaveAStreamItsHalf) {
+  const Played& stream = Submit(kEndless, Millis(1));
+  Play(Millis(500));
+  const Played& hours = Submit(100, Seconds(3600));
+  Play(Seconds(1));
+  const double before = SecondsRun(stream);
+  Play(Seconds(2));
+  EXPECT_EQ(hours.running(), 2U);
+  EXPECT_NEAR(SecondsRun(stream) - before, 4, 0.1);
+}
+
 TEST_F(Turns, NoTaskWaitsOnAWorkerWhoseSlotsAllRunLongTasksOfAnotherBatch) {
   Submit(kEndless, Millis(1));
   Play(Millis(500));
-  Submit(4, Seconds(3600));
+  Submit(4, Seconds(3600), {.priority = 1});
   Play(Seconds(1));
   EXPECT_EQ(waiting(), 0U);
 }
@@ -182,6 +109,84 @@ TEST_F(Turns, NewBatchesDoNotStarveAnOldOne) {
     }
     EXPECT_GT(stream.ended, before) << second;
   }
+}
+
+TEST_F(Turns, StreamsOfDifferentCostsGetEqualTime) {
+  const Played& fast = Submit(kEndless, Millis(2), {.owner = "alice"});
+  const Played& slow = Submit(kEndless, Millis(150), {.owner = "bob"});
+  Play(Seconds(20));
+  EXPECT_NEAR(SecondsRun(fast), 40, 4);
+  EXPECT_NEAR(SecondsRun(slow), 40, 4);
+}
+
+TEST_F(Turns, AHigherPriorityGoesFirstOnlyAmongTheBatchesOfItsOwner) {
+  const Played& low = Submit(kEndless, Seconds(2), {.owner = "alice"});
+  const Played& high = Submit(kEndless, Seconds(2), {.owner = "alice", .priority = 5});
+  const Played& other = Submit(kEndless, Seconds(2), {.owner = "bob"});
+  Play(Seconds(9));
+  EXPECT_EQ(low.running(), 0U);
+  EXPECT_EQ(high.running(), 2U);
+  EXPECT_EQ(other.running(), 2U);
+  EXPECT_EQ(rig().Progress(low.id).waiting(),
+            "all 4 slots are in use (alice 2, bob 2); batch 2 has a higher priority");
+}
+
+TEST_F(Turns, ABatchBelowZeroGetsOnlySlotsThatNoOtherBatchCanUse) {
+  const Played& idle = Submit(kEndless, Seconds(2), {.owner = "alice", .priority = -1});
+  const Played& three = Submit(kEndless, Seconds(2), {.owner = "bob", .max_running = 3});
+  Play(Seconds(9));
+  EXPECT_EQ(three.running(), 3U);
+  EXPECT_EQ(idle.running(), 1U);
+}
+
+TEST_F(Turns, FiveOwnersShareFourSlots) {
+  std::vector<const Played*> batches;
+  for (const int ms : {20, 300, 2000, 5000, 10'000}) {
+    batches.push_back(&Submit(kEndless, Millis(ms), {.owner = std::to_string(ms)}));
+  }
+  Play(Seconds(200));
+  for (const Played* batch : batches) EXPECT_NEAR(SecondsRun(*batch), 160, 30) << batch->id;
+}
+
+TEST_F(Turns, StatusNamesTheHoldersOfTheSlots) {
+  Submit(100, Seconds(60), {.owner = "alice"});
+  const Played& later = Submit(10, Seconds(1), {.owner = "bob"});
+  const pb::BatchProgress progress = rig().Progress(later.id);
+  EXPECT_EQ(progress.waiting(),
+            "all 4 slots are in use (alice 4); this batch gets the next free one");
+  EXPECT_EQ(progress.wait_kind(), pb::WAIT_TURN);
+  EXPECT_TRUE(progress.passing());
+  EXPECT_EQ(progress.startable(), 10U);
+  EXPECT_EQ(progress.places(), 4U);
+}
+
+TEST_F(Owners, GetEqualSharesOfManySmallWorkersWithinOneTask) {
+  AddWorkers(20, {.slots = 1});
+  const Played& first = Submit(kEndless, Seconds(30), {.owner = "alice"});
+  Play(Seconds(1));
+  const Played& second = Submit(kEndless, Seconds(3600), {.owner = "bob"});
+  Play(Seconds(30));
+  EXPECT_EQ(first.running(), 10U);
+  EXPECT_EQ(second.running(), 10U);
+}
+
+TEST_F(Owners, GetNoMoreForManyBatchesOfOneTask) {
+  AddWorkers(8, {.slots = 1});
+  const Played& large = Submit(kEndless, Seconds(2), {.owner = "alice"});
+  for (int i = 0; i < 50; ++i) Submit(1, Seconds(3), {.owner = "bob"});
+  for (int i = 0; i < 5; ++i) {
+    Play(Millis(4100));
+    EXPECT_EQ(large.running(), 4U) << i;
+  }
+}
+
+TEST_F(Owners, TakeTurnsByTimeOnASingleSlot) {
+  AddWorkers(1, {.slots = 1});
+  const Played& slow = Submit(kEndless, Seconds(10), {.owner = "alice"});
+  const Played& fast = Submit(kEndless, Millis(100), {.owner = "bob"});
+  Play(Seconds(200));
+  EXPECT_NEAR(SecondsRun(slow), 100, 10);
+  EXPECT_NEAR(SecondsRun(fast), 100, 10);
 }
 
 }  // namespace
