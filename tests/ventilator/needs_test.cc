@@ -244,8 +244,8 @@ TEST(ARetryWithMoreMemory, IsNotOvertakenByTheFirstAttemptsOfItsBatch) {  // R16
   ASSERT_EQ(Rig::Tasks(third), std::vector<uint64_t>{2});
   rig.AckWhole({third[0].chunk()});
   EXPECT_EQ(rig.Progress(batch).waiting(),
-            "a task has to run again with more memory, but no worker has 4.0 GiB of memory; the "
-            "closest, w1, has 2.0 GiB of memory");
+            "a task has to run again with more memory, but no worker has 4 GiB of memory; the "
+            "closest, w1, has 2 GiB of memory");
 }
 
 TEST(ALimit, WaitsAfterARestartForTheWorkersThatMayRunItsTasks) {  // R163

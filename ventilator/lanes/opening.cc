@@ -36,7 +36,7 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
                                            : pb::ADOPT);
   }
   for (auto& [id, chunk] : before) lanes_.LoseAll(now, *lane, chunk, Loss::kLost);  // not named
-  lanes_.MarkHungry(*lane);
+  if (!lane->chunks.empty()) lanes_.MarkHungry(*lane);  // The shares must count them.
   if (missing_.has_value()) missing_->erase(incarnation);
   if (!lane->endpoint.empty()) Grant(*lane, outbox);
 }

@@ -45,8 +45,12 @@ void Share::AdvanceEvenUse(Instant now, size_t members, double least) {
 }
 
 void Sharer::CatchUp(Instant now) {
-  slots.RaiseUsed(now, group->slots.even_use());
-  for (auto& [name, share] : items) share.RaiseUsed(now, group->items[name].even_use());
+  const auto catch_up = [&](Share& own, Share& whole) {
+    whole.AdvanceEvenUse(now, group->members, 0);
+    own.RaiseUsed(now, whole.even_use());
+  };
+  catch_up(slots, group->slots);
+  for (auto& [name, share] : items) catch_up(share, group->items[name]);
 }
 
 void OwnerShares::OnRan(Instant now, Duration task) {

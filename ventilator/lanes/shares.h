@@ -50,6 +50,7 @@ struct Sharer {
   Share slots;
   std::map<std::string, Share> items;
   int64_t places = 0;  // as in Holding
+  size_t members = 1;  // that had waiting tasks when the Feeder last listed them
 
   // Drops the time that it did not use while it had no waiting tasks.
   void CatchUp(Instant now);
@@ -102,6 +103,7 @@ class Shares {
   void ReleaseAll(Lane& lane);
 
   Instant recounted() const { return recounted_; }  // the time of the last Recount
+  Sharer& cluster() { return cluster_; }
   const Sharer& cluster() const { return cluster_; }
   const std::map<std::string, OwnerShares>& owners() const { return owners_; }
 

@@ -1,6 +1,7 @@
 #include "ventilator/schedule/chunk_maker.h"
 
 #include <algorithm>
+#include <cmath>
 #include <tuple>
 
 #include "lib/core/limits.h"
@@ -111,7 +112,7 @@ class ChunkFiller {
     const uint64_t shared = sharing_.prefetch_ns;
     if (shared == 0) return static_cast<double>(WindowTasks(cost, lane_.slots, Prefetch(cost)));
     if (cost == 0 || cost > kLongInPrefetches * shared) return lane_.slots;
-    return lane_.slots * (1 + static_cast<double>(shared) / static_cast<double>(cost));
+    return std::round(lane_.slots * (1 + static_cast<double>(shared) / static_cast<double>(cost)));
   }
   // REQUIRES: OwnPart was called.
   uint64_t TasksOfOneTurn() const {

@@ -115,7 +115,9 @@ void Feeder::ListWaiting(Instant now, Outbox& outbox) {
     if (shares.is_new) shares.CatchUp(now);
   }
   waiting_.clear();
-  for (const OwnerShares* owner : owners_) {
+  lanes_.shares().cluster().members = std::max<size_t>(owners_.size(), 1);
+  for (OwnerShares* owner : owners_) {
+    owner->members = owner->waiting.size();
     waiting_.insert(waiting_.end(), owner->waiting.begin(), owner->waiting.end());
   }
 }
@@ -315,6 +317,8 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
     if (NeedsGrant(batch.spec.needs())) mill_.Count("R164");
     return Send(now, lane, shares, MakeChunkOf(now, batch, lane, bid.next, tasks), tasks, outbox);
   }
+  // Tasks in advance would take the slots that wait for a frontier.
+  if (room.set_aside() > 0 && !batch.spec.no_rerun()) return false;
   Sharing sharing = SharingOf(lane, shares, has_rivals_, lanes_.ready_slots());
   sharing.set_aside = room.set_aside();
   MadeChunk made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
