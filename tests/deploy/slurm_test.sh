@@ -66,7 +66,7 @@ GresTypes=gpu
 NodeName=DEFAULT RealMemory=1000
 NodeName=n1 NodeHostname=$host NodeAddr=127.0.1.1 Port=17001 CPUs=2
 NodeName=n2 NodeHostname=$host NodeAddr=$address Port=17002 CPUs=2
-NodeName=n3 NodeHostname=$host NodeAddr=$address Port=17003 CPUs=2 Gres=gpu:1
+NodeName=n3 NodeHostname=$host NodeAddr=$address Port=17003 CPUs=3 Gres=gpu:1
 PartitionName=main Nodes=ALL Default=YES State=UP
 PartitionName=owners Nodes=ALL Hidden=YES State=UP
 CONFIG

@@ -52,6 +52,16 @@ std::set<std::string> TagsOfJobs(const fleet::SlurmPlan& plan) {
   return {resources.tags.begin(), resources.tags.end()};
 }
 
+std::string FixForRefusal(const fleet::JobShape& shape) {
+  if (shape.IsPlain()) {
+    return "if an option for sbatch is wrong, run fanmill up --slurm again with the right one";
+  }
+  return absl::StrCat(
+      "submit the tasks with smaller needs, or run fanmill up --slurm again with a partition that "
+      "has such nodes; to see them: sinfo -o '%P %c %m %G'",
+      shape.memory_bytes == 0 ? "" : ". If it shows 1 as their memory, pass -- --mem=0");
+}
+
 // Carries out what an Allocation decides.
 class Allocator {
  public:
@@ -150,12 +160,7 @@ class Allocator {
     const absl::StatusOr<std::vector<std::string>> jobs =
         slurm_.Submit(LargestJobs(step, *program), step.submit);
     if (!jobs.ok()) {
-      Fail("slurm_refused", jobs.status(),
-           step.shape.IsPlain()
-               ? "if an option for sbatch is wrong, run fanmill up --slurm again with the right one"
-               : "submit the tasks with smaller needs, or run fanmill up --slurm again with a "
-                 "partition that has such nodes; to see them: sinfo -o '%P %c %m %G'. If it shows "
-                 "1 as their memory, pass -- --mem=0");
+      Fail("slurm_refused", jobs.status(), FixForRefusal(step.shape));
       return false;
     }
     spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());
@@ -163,7 +168,7 @@ class Allocator {
     return true;
   }
 
-  void Fail(const char* cause, const absl::Status& why, const char* fix) {
+  void Fail(const char* cause, const absl::Status& why, const std::string& fix) {
     spdlog::warn("event=failed text={}", Quote(why.message()));
     allocation_.OnSubmitFailed(Now(), {cause, std::string(why.message()), fix});
   }

@@ -245,7 +245,7 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
     if (demands_.without_jobs.empty()) why_enough_ = "no tasks are waiting for a worker";
   } else if (std::ranges::none_of(demands_.shapes, wants_more)) {
     why_enough_ = "the workers need less than a minute for the waiting tasks";
-  } else if (needed > options_.workers_max) {
+  } else if (left == 0 && needed > options_.workers_max) {
     why_enough_ = absl::StrCat("--max-workers allows ", CountText(options_.workers_max, "worker"));
   }
 }

@@ -39,6 +39,7 @@ std::string CountLine(const std::vector<ReportedJob>& jobs) {
 }
 
 std::string ShapeLabel(const JobShape& shape) {
+  if (shape.IsPlain()) return "for tasks without needs: ";
   return absl::StrCat("for tasks with ", AmountsText(shape.ToAmounts()), ": ");
 }
 
