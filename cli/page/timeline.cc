@@ -195,11 +195,11 @@ Html Legend(const BatchView& batch, bool of_attempts) {
   };
   if (of_attempts) {
     add(true, "background:linear-gradient(90deg,var(--run) 50%,var(--run2) 50%)", "tasks");
-    if (batch.timing.cpus > 1) items += Fill("<li>each row is {} slots</li>", batch.timing.cpus);
     add(failed > 0, "background:var(--bad)", "failed");
     add(repeated > 0, "background:var(--again)", "failed and retried");
     add(true, "background:var(--idle);height:3px", "idle");
     add(batch.ran_to_end, "background:var(--tail);height:3px", "idle, no tasks left");
+    if (batch.timing.cpus > 1) items += Fill("<li>each row is {} slots</li>", batch.timing.cpus);
   } else {
     add(true, "background:var(--run)", "slots that ran tasks");
     add(failed + repeated > 0, "background:var(--bad)", "failed attempts");

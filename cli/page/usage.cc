@@ -46,7 +46,7 @@ Html NeedsParagraph(const TimingReport& timing) {
     text = Fill(" The tasks used {}{}{}.", Escape(absl::StrReplaceAll(use.cpus, {{" %", "%"}}), 64),
                 use.cpus.empty() || use.memory.empty() ? "" : " and ", Escape(use.memory, 64));
   }
-  if (!use.options.empty()) text += Fill(" Try <code>{}</code>.", Escape(use.options, 64));
+  if (!use.options.empty()) text += Fill("<br>Try <code>{}</code>.", Escape(use.options, 64));
   if (timing.memory_retries > 0) {
     text += Fill(" {} ran with more memory.", Plural(timing.memory_retries, "attempt"));
   }
