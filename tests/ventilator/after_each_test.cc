@@ -91,6 +91,7 @@ TEST_F(AfterEach, StartsEachTaskWhenItsEarlierTaskHasSucceeded) {  // R170
   EXPECT_EQ(Started(second), List{1});
   Succeed(first, 3);
   EXPECT_EQ(Started(second), List{3});
+  EXPECT_EQ(Progress(second).blocked(), 2u);
   durable_at_once = false;
   Succeed(first, 0);
   EXPECT_EQ(Started(second), List{});

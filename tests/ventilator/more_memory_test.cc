@@ -2,12 +2,11 @@
 // enough.
 #include <csignal>
 
+#include "tests/ventilator/played_cluster.h"
 #include "tests/ventilator/steering_rig.h"
 
 namespace fanmill::ventilator {
 namespace {
-
-constexpr uint64_t kGiB = uint64_t{1} << 30;
 
 // A started batch of four tasks with --memory 8G,20G.
 class MoreMemory : public testing::Test {
@@ -115,6 +114,32 @@ TEST_F(MoreMemory, TheFactsOfTheSinkRestoreTheSize) {  // R167, R71
   batch.AttemptFailed(Failure(0, 2, pb::SIGNALLED, SIGKILL));
   EXPECT_EQ(batch.MemoryWanted(), 20 * kGiB);
   batch.CheckInvariants();
+}
+
+TEST(MoreMemoryOnOneHost, NoKillSetsTheHostAside) {  // R167, R115, R116
+  Rig rig;
+  rig.hosts = {{1, "large"}, {2, "small"}};
+  rig.Tell();
+  JoinWorker(rig, 1, {.memory_bytes = 2 * kGiB});
+  JoinWorker(rig, 2, {.memory_bytes = kGiB});
+  pb::Spec spec = SpecWith({.memory_bytes = kGiB});
+  spec.mutable_needs()->set_memory_max_bytes(2 * kGiB);
+  spec.set_retries(1);
+  const uint32_t batch = StartBatchWith(rig, 40, spec);
+  uint64_t attempts = 0;
+  for (auto chunks = rig.Chunks(); !chunks.empty(); chunks = rig.Chunks()) {
+    for (const pb::TaskChunk& chunk : chunks) {
+      ++attempts;
+      pb::Ack ack;
+      PackDeltas({chunk.chunk()}, ack.mutable_whole());
+      *ack.add_failed() = Rig::Failure(chunk, chunk.tasks().first(), 0, pb::SIGNALLED);
+      ack.mutable_failed(0)->set_code(SIGKILL);
+      rig.Ack(ack);
+    }
+  }
+  EXPECT_EQ(attempts, 3 * 40u);
+  EXPECT_TRUE(rig.Progress(batch).set_aside().empty());
+  EXPECT_EQ(rig.Progress(batch).memory_retries(), 40u);
 }
 
 TEST(LookAhead, FindsTheLongestTaskThatIsShortEnough) {  // R168

@@ -63,6 +63,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     pb::LeaseHello& hello = *e.mutable_lease_hello();
     hello.set_number(static_cast<uint32_t>(worker));
     hello.set_name("w" + std::to_string(worker));
+    if (rig.hosts.contains(worker)) hello.set_host(rig.hosts.at(worker));
     hello.set_slots(shape.slots);
     hello.set_revision(kRevision);
     hello.add_handlers("exec");

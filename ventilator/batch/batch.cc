@@ -212,9 +212,11 @@ void Batch::AttemptFailed(const pb::AttemptFailure& failure) {
 Loss Batch::JudgeFailure(Instant now, const std::string& host, const pb::AttemptFailure& failure) {
   if (!states.IsHeld(failure.task())) return Loss::kFailed;  // another attempt was faster
   TriedHosts& tried = troubles.Tried(failure.task());
-  if (troubles.HasRaisedMemory(failure)) {  // R167
-    tried.failed.reset();
-    return Loss::kOutgrown;
+  // Tasks with more memory gather on the largest hosts, and may fit no other one. R167
+  if (troubles.MemoryOf(failure.task()) > troubles.memory_bytes()) {
+    tried = {};
+    if (failure.host_error() != 0) troubles.Failed(failure);
+    return troubles.HasRaisedMemory(failure) ? Loss::kOutgrown : Loss::kFailed;
   }
   if (troubles.MayRaiseMemory()) hosts.OnEnded(now, host, 1, 1);
   if (failure.host_error() == 0) {  // R115
