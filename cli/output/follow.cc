@@ -137,7 +137,7 @@ class Follower {
     if (watch_.on_result) watch_.on_result(result);
     const bool failed = !result.part && !result.ok();
     followed.failed += failed ? 1 : 0;
-    if (failed && result.status == pb::CANCELLED && !result.err.empty())
+    if (failed && result.status == pb::CANCELLED && result.err.starts_with("task "))
       followed.has_skipped = true;
     if (failed && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),

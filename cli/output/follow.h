@@ -57,7 +57,7 @@ struct Followed {
   std::optional<pb::Halted> halted;  // by --halt
   std::string cancel_reason;         // if the cause is a batch of --after
   uint32_t after_each = 0;           // the batch that it follows
-  bool has_skipped = false;          // --after-each has cancelled a task
+  bool has_skipped = false;          // a task was cancelled for its task there
   bool can_retry = false;            // `fanmill retry` works for this batch
 };
 
