@@ -199,9 +199,9 @@ class Run:
         slots = self.args.slots * len(self.cluster.workers())
         left = [task for b in self.batches if not b.ended for task in b.tasks]
         deaths = 3 * sum(kind == "parent" for kind, _, _ in left)
-        seconds = sum((seconds + (1.5 if kind == "hungry" else 0.05)) / (1 if b.is_narrow else slots)
-                      for b in self.batches if not b.ended for kind, seconds, _ in b.tasks)
-        return 3 * seconds + deaths * 2.0
+        busy = sum((seconds + (1.5 if kind == "hungry" else 0.05)) / (1 if b.is_narrow else slots)
+                   for b in self.batches if not b.ended for kind, seconds, _ in b.tasks)
+        return 3 * busy + deaths * 2.0
 
     async def cancel_unsealed(self):
         """A batch whose submit failed may be there, cancelled or never sealed; but once."""

@@ -1,4 +1,4 @@
-"""Draws the needs, the turn and the order of a batch, and checks that its tasks have obeyed them."""
+"""Draws the needs, the turn and the order of a batch, and checks that its tasks obey them."""
 import os
 import random
 

@@ -17,12 +17,14 @@ if [ -n "$CHAOS_WORKER" ]; then
     flock -n -E 99 8; [ $? != 99 ] || clash=0 ;; esac
   case $FANMILL_RESOURCE_GPU in *1*) exec 9> "$CHAOS_FOLDER/gpu-$PPID-1"
     flock -n -E 99 9; [ $? != 99 ] || clash=1 ;; esac
-  echo "$FANMILL_BATCH_ID;$FANMILL_TASK_ID;$CHAOS_WORKER;$FANMILL_CPUS;$FANMILL_RESOURCE_GPU;$clash" \
-    >> "$CHAOS_FOLDER/grants"
+  grant="$CHAOS_WORKER;$FANMILL_CPUS;$FANMILL_RESOURCE_GPU;$clash"
+  echo "$FANMILL_BATCH_ID;$FANMILL_TASK_ID;$grant" >> "$CHAOS_FOLDER/grants"
 fi
-[ "$1" != large ] || yes | head -c 200000
-[ "$1" != hungry ] || dd if=/dev/zero bs=48M count=1 2>/dev/null | sleep 0.6
-sleep "$2"
+{
+  [ "$1" != large ] || yes | head -c 200000
+  [ "$1" != hungry ] || dd if=/dev/zero bs=48M count=1 2>/dev/null | sleep 0.6
+  sleep "$2"
+} 8>&- 9>&-  # only the shell holds the locks
 case $1 in
   fail) echo "$me end" >> "$CHAOS_FOLDER/starts"; exit 3 ;;
   flaky) if mkdir "$CHAOS_FOLDER/flaky-$FANMILL_BATCH_ID-$FANMILL_TASK_ID" 2>/dev/null; then
