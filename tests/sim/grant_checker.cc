@@ -47,12 +47,13 @@ void GrantChecker::OnWorker(uint64_t incarnation, uint32_t index) {
 }
 
 void GrantChecker::OnGone(uint64_t incarnation) {
+  workers_.erase(incarnation);
   std::erase_if(running_, [&](const auto& entry) { return entry.first.first == incarnation; });
 }
 
 void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
                            const std::shared_ptr<const Grant>& grant) {
-  running_[place] = {batch.index, grant};
+  running_[place] = {{batch.index, task}, grant};
   const Worker& worker = workers_.at(place.first);
   if (grant != nullptr && !grant->items.empty()) coverage_.Count("seen.task_with_items");
   for (const char* broken : {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
@@ -64,6 +65,11 @@ void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
   }
 }
 
+void GrantChecker::OnEnd(Place place) {
+  const Task task = running_.extract(place).mapped().task;
+  if (plan_.batches[task.first].max_running > 0) ended_on_.emplace(task, place.first);
+}
+
 const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
   const WorkerPlan& worker = plan_.workers[workers_.at(incarnation).index];
   uint32_t cpus = 0;
@@ -71,7 +77,7 @@ const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
   std::set<std::pair<std::string, std::string>> held;
   for (const auto& [place, running] : running_) {
     if (place.first != incarnation) continue;
-    cpus += CpusOf(plan_.batches[running.plan_index].needs);
+    cpus += CpusOf(plan_.batches[running.task.first].needs);
     if (running.grant == nullptr) continue;
     memory_bytes += running.grant->memory_bytes;
     for (const auto& [name, items] : running.grant->items) {
@@ -92,8 +98,9 @@ const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
 
 const char* GrantChecker::CheckLimit(const BatchPlan& batch) {
   if (batch.max_running == 0) return nullptr;
-  const auto running = std::ranges::count_if(
-      running_, [&](const auto& entry) { return entry.second.plan_index == batch.index; });
+  const auto running = std::ranges::count_if(running_, [&](const auto& entry) {
+    return entry.second.task.first == batch.index && !MayHaveEnded(entry.second.task);
+  });
   if (running == batch.max_running) coverage_.Count("seen.at_max_running");
   return running > batch.max_running && !WasAnyCutOff() ? "its batch is above --max-running"
                                                         : nullptr;
@@ -104,6 +111,13 @@ const char* GrantChecker::CheckTime(const Worker& worker, const BatchPlan& batch
   coverage_.Count("seen.task_in_job");
   const bool fits = scheduler_.now() + batch.Run(task) <= worker.job_ends + kJobEndSlack;
   return fits || WasAnyCutOff() ? nullptr : "it cannot end before its worker's job does";
+}
+
+// The result of a dead worker may become durable while its task runs again. That copy then runs to
+// its end, but it is no unfinished task. R149
+bool GrantChecker::MayHaveEnded(Task task) const {
+  const auto [begin, end] = ended_on_.equal_range(task);
+  return std::any_of(begin, end, [&](const auto& on) { return !workers_.contains(on.second); });
 }
 
 // After one of these faults, a worker may run tasks that the ventilator does not count. Crashes do

@@ -30,15 +30,16 @@ class GrantChecker {
   void OnGone(uint64_t incarnation);
   void OnStart(Place place, const BatchPlan& batch, uint64_t task,
                const std::shared_ptr<const Grant>& grant);
-  void OnEnd(Place place) { running_.erase(place); }
+  void OnEnd(Place place);
 
  private:
   struct Worker {
     uint32_t index;
     Instant job_ends;
   };
+  using Task = std::pair<uint32_t, uint64_t>;  // the index of a plan, and a task of it
   struct Running {
-    uint32_t plan_index;
+    Task task;
     std::shared_ptr<const Grant> grant;
   };
 
@@ -46,15 +47,17 @@ class GrantChecker {
   const char* CheckRoom(uint64_t incarnation) const;
   const char* CheckLimit(const BatchPlan& batch);
   const char* CheckTime(const Worker& worker, const BatchPlan& batch, uint64_t task);
+  bool MayHaveEnded(Task task) const;
   bool WasAnyCutOff() const;
 
   const Scheduler& scheduler_;
   const ClusterPlan& plan_;
   Checker& checker_;
   Coverage& coverage_;
-  std::map<uint64_t, Worker> workers_;  // by incarnation
+  std::map<uint64_t, Worker> workers_;  // that live, by incarnation
   std::set<uint32_t> has_started_;      // indexes of workers
   std::map<Place, Running> running_;
+  std::multimap<Task, uint64_t> ended_on_;  // incarnations
 };
 
 }  // namespace fanmill::sim

@@ -68,6 +68,23 @@ TEST(SharedCluster, GivesOnlyGreedyTasksMoreMemory) {  // R167
   EXPECT_GT(met.Of("seen.final_out_of_memory"), 0u);
 }
 
+// These failures once set the host aside, and each further task then waited for up to a minute.
+TEST(SharedCluster, KeepsUsingTheOnlyLargeHostWhenTasksOutgrowItToo) {  // R116, R167
+  Scenario run;
+  run.plan = SharedPlan(1, 60);
+  run.plan.workers[1].machine = 1;
+  run.plan.workers[1].resources.memory_bytes = 400;
+  BatchPlan& batch = run.plan.batches[0];
+  batch.needs.set_memory_bytes(400);
+  batch.needs.set_memory_max_bytes(700);
+  batch.greedy_percent = 30;
+  batch.retries = 1;
+  const Outcome outcome = Simulate(run);
+  EXPECT_TRUE(outcome.failures.empty());
+  EXPECT_GT(outcome.coverage.Of("seen.final_out_of_memory"), 10u);
+  EXPECT_LT(outcome.ended, Instant{} + Seconds(30));
+}
+
 TEST(SharedCluster, CancelsTheChainBehindAFailedBatch) {  // R169
   ClusterPlan plan = SharedPlan(4, 100);
   plan.batches[0].fails_percent = 10;
