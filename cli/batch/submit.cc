@@ -38,8 +38,8 @@ constexpr char kSubmitExamples[] =
     "  fanmill submit --array 1-1000 --retries 2 --timeout 10m ./simulate {}\n"
     "  fanmill submit --csv --header -a runs.csv --expect {cost} ./job {name}\n"
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
-    "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates.txt ./train {}\n"
-    "  fanmill submit --after-each last -a rates.txt ./evaluate {}\n"
+    "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates ./train {}\n"
+    "  fanmill submit --after-each last -a rates ./evaluate {}\n"
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
     "  fanmill start $batch; fanmill wait $batch; fanmill report $batch";
 

@@ -16,10 +16,14 @@
 #include "cli/batch/caller_variables.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
+#include "lib/core/suits.h"
 #include "lib/flags/parse.h"
 
 namespace fanmill::cli {
 namespace {
+
+using ::testing::ElementsAre;
+using ::testing::Pair;
 
 absl::StatusOr<pb::Spec> SpecOfLine(const std::string& line) {
   CommandSpec app("submit", "");
@@ -44,10 +48,14 @@ TEST(SharingOptions, BecomeTheSpec) {
       "--cpus 4 --memory 8G,32G --need gpu=2 --need key --on a,b --on c --not-on a --not-on d "
       "--priority -5 --max-running 3");
   ASSERT_TRUE(spec.ok()) << spec.status();
-  EXPECT_EQ(spec->needs().ShortDebugString(),
-            "cpus: 4 memory_bytes: 8589934592 memory_max_bytes: 34359738368 "
-            R"(items { name: "gpu" count: 2 } items { name: "key" count: 1 } )"
-            R"(on { any: "a" any: "b" } on { any: "c" } not_on: "a" not_on: "d")");
+  const pb::Needs& needs = spec->needs();
+  EXPECT_EQ(needs.cpus(), 4);
+  EXPECT_EQ(needs.memory_bytes(), uint64_t{8} << 30);
+  EXPECT_EQ(needs.memory_max_bytes(), uint64_t{32} << 30);
+  const Needs parts = NeedsOf(*spec);
+  EXPECT_THAT(parts.amounts.items, ElementsAre(Pair("gpu", 2), Pair("key", 1)));
+  EXPECT_THAT(parts.on, ElementsAre(ElementsAre("a", "b"), ElementsAre("c")));
+  EXPECT_THAT(parts.not_on, ElementsAre("a", "d"));
   EXPECT_EQ(spec->priority(), -5);
   EXPECT_EQ(spec->max_running(), 3);
 }
