@@ -87,9 +87,10 @@ struct Lane {
   uint64_t cpus = 0;  // of the unfinished tasks
   BatchWindows windows;
   std::vector<Reservation> reservations;  // the oldest first
-  std::vector<LaneCause> causes;          // as the worker was last sent them
-  uint64_t pause = 0;                     // the newest LeaseReport.pause. R55
-  uint64_t sent_through = 0;              // highest chunk sent on it
+  Instant unsold_until{};         // No bid won its room, and the room has not changed since.
+  std::vector<LaneCause> causes;  // as the worker was last sent them
+  uint64_t pause = 0;             // the newest LeaseReport.pause. R55
+  uint64_t sent_through = 0;      // highest chunk sent on it
   bool spool_full = false;
   bool draining = false;
   struct Running {

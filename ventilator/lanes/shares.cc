@@ -120,6 +120,7 @@ void Shares::Recount(Instant now, Lane& lane) {
       }
     }
     window.counted = holding;
+    lane.unsold_until = {};
   }
   if (has_empty) std::erase_if(lane.windows.all(), [](const auto& w) { return w.chunks == 0; });
 }
@@ -134,6 +135,7 @@ void Shares::Release(Lane& lane, const BatchShares& batch) {
   const auto found = std::ranges::find(lane.reservations, &batch, &Reservation::shares);
   if (found == lane.reservations.end()) return;
   CountReservation(*found, -1);
+  lane.unsold_until = {};
   found->shares->reserved.erase(lane.token);
   lane.reservations.erase(found);
 }

@@ -65,7 +65,7 @@ void LaneRoom::SetAside(const Bid& bid, uint64_t tasks) {
   Take(bid.batch().needs.amounts, tasks, tasks * bid.memory_bytes);
 }
 
-bool LaneRoom::IsFull() const { return places_ < kRoundingError; }
+bool LaneRoom::HasOnlyCrumbs() const { return places_ < std::min(0.6, 0.25 * lane_.slots); }
 
 uint64_t LaneRoom::FreeItems(const std::string& name) const {
   const auto count_in = [&name](const Amounts& amounts) -> uint64_t {
@@ -121,7 +121,7 @@ Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
   const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
                         : GoesOneByOne(batch) ? places_ + kRoundingError >= bid.cpus
-                                              : !IsFull();
+                                              : !HasOnlyCrumbs();
   return has_cpus ? bid : lacking(Bid::Lack::kCpus, kScarceCpus);
 }
 

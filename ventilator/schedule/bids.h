@@ -55,7 +55,8 @@ class LaneRoom {
   uint64_t PlacesFor(const Bid& bid) const;
   void SetAside(const Bid& bid, uint64_t tasks);
 
-  bool IsFull() const;
+  // Returns true if the free places are too few for a chunk that is worth its message.
+  bool HasOnlyCrumbs() const;
   uint64_t FreeItems(const std::string& name) const;
   double set_aside() const { return set_aside_; }  // in places
   // Returns true if `other` could run beside the bid and the lane's other tasks that need items.

@@ -12,6 +12,8 @@ namespace {
 constexpr uint64_t kSpoolBytesAssumed = uint64_t{64} << 20;  // of a worker that does not say
 // A task that takes this many times as long as the work ahead has its place to itself.
 constexpr uint64_t kLongInPrefetches = 20;
+// On a smaller lane, a fraction of a task would be a large part that no batch can fill.
+constexpr uint32_t kSlotsForFractions = 4;
 
 // Fills one chunk as far as the lane and the chunk's own limits allow.
 class ChunkFiller {
@@ -112,7 +114,9 @@ class ChunkFiller {
     const uint64_t shared = sharing_.prefetch_ns;
     if (shared == 0) return static_cast<double>(WindowTasks(cost, lane_.slots, Prefetch(cost)));
     if (cost == 0 || cost > kLongInPrefetches * shared) return lane_.slots;
-    return std::round(lane_.slots * (1 + static_cast<double>(shared) / static_cast<double>(cost)));
+    const double tasks =
+        lane_.slots * (1 + static_cast<double>(shared) / static_cast<double>(cost));
+    return lane_.slots < kSlotsForFractions ? std::round(tasks) : tasks;
   }
   // REQUIRES: OwnPart was called.
   uint64_t TasksOfOneTurn() const {

@@ -13,6 +13,8 @@ namespace {
 constexpr double kGrowthPerChunk = 1.0 / 16;
 // Tasks in advance delay a task that gets none by at most this part of its run time.
 constexpr uint64_t kDelayParts = 8;
+// The bids for unchanged room are repeated after this time, because the shares change.
+constexpr Duration kUnsoldKept = Millis(500);
 
 bool GetsNoneInAdvance(const Batch& batch) { return GoesOneByOne(batch) || batch.spec.no_rerun(); }
 
@@ -47,22 +49,25 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
   lanes_.NoteWishes(now);
   std::ranges::sort(hungry);
   hungry.erase(std::unique(hungry.begin(), hungry.end()), hungry.end());
+  std::vector<Lane*> fed;
   for (const uint64_t token : hungry) {
-    if (Lane* lane = lanes_.ByToken(token)) lanes_.shares().Recount(now, *lane);
+    Lane* lane = lanes_.ByToken(token);
+    if (lane == nullptr) continue;
+    lanes_.shares().Recount(now, *lane);
+    // Most acks and reports free no room. A task that runs alone waits for the last ack.
+    if (now >= lane->unsold_until || lane->chunks.empty()) fed.push_back(lane);
   }
   ListWaiting(now, outbox);
   if (std::exchange(mill_.feed_all, false)) all_lanes_.Want();
   if (now < all_lanes_.due()) {
-    for (const uint64_t token : hungry) {
-      if (Lane* lane = lanes_.ByToken(token)) FeedFull(now, *lane, outbox);
-    }
+    for (Lane* lane : fed) FeedFull(now, *lane, outbox);
   }
   const auto is_new = [](const BatchShares* shares) { return shares->is_new; };
   if (std::ranges::any_of(waiting_, is_new)) all_lanes_.Want();
   const bool feeds_all = now >= all_lanes_.due();
   if (feeds_all) FeedAll(now, outbox);
-  ReleaseUnwanted(now, hungry, outbox);
-  causes_.Update(now, waiting_, hungry, feeds_all || has_unlisted_, outbox);
+  ReleaseUnwanted(now, fed, outbox);
+  causes_.Update(now, waiting_, fed, feeds_all || has_unlisted_, outbox);
   recalls_.RecallForIdle(now, outbox);
   waits_due_ = kNever;
   for (const auto& [id, batch] : mill_.active) {
@@ -167,6 +172,7 @@ void Feeder::FeedFull(Instant now, Lane& lane, Outbox& outbox) {
 // Returns true if the lane got a chunk, or has set room aside for one.
 bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   if (mill_.sink_room == 0) mill_.Count("R65");
+  lane.unsold_until = {};
   if (waiting_.empty() || !TakesMore(mill_, lane) || !SpoolHasRoom(lane)) {
     if (!lane.IsFed()) lanes_.shares().ReleaseAll(lane);
     return false;
@@ -175,7 +181,9 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   Batch& batch = *first.batch;
   if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch) ||
       batch.waiting.HasLonely()) {
-    return HoldAuction(now, lane, outbox);
+    if (HoldAuction(now, lane, outbox)) return true;
+    lane.unsold_until = now + kUnsoldKept;
+    return false;
   }
   if (!Suits(lane.offer, batch.needs) || batch.hosts.Share(now, lane.host) == 0) {
     mill_.Count(Suits(lane.offer, batch.needs) ? "R116" : "R94");
@@ -192,7 +200,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
 bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   LaneRoom room(lane);
   RenewReservations(now, lane, room);
-  if (room.IsFull()) return false;
+  if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
   std::optional<Bid> served;
@@ -281,7 +289,7 @@ void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) 
 }
 
 // Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed`.
-void Feeder::ReleaseUnwanted(Instant now, std::vector<uint64_t>& fed, Outbox& outbox) {
+void Feeder::ReleaseUnwanted(Instant now, std::vector<Lane*>& fed, Outbox& outbox) {
   for (auto id = reserving_.begin(); id != reserving_.end();) {
     const BatchShares* shares = lanes_.shares().Find(*id);
     if (shares == nullptr || shares->reserved.empty()) {
@@ -292,7 +300,7 @@ void Feeder::ReleaseUnwanted(Instant now, std::vector<uint64_t>& fed, Outbox& ou
       Lane& lane = lanes_.all().at(*shares->reserved.begin());
       lanes_.shares().Release(lane, *shares);
       FeedFull(now, lane, outbox);
-      fed.push_back(lane.token);
+      fed.push_back(&lane);
       id = reserving_.begin();  // That may have handed out the last task of another batch.
     }
   }

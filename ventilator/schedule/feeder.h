@@ -48,7 +48,7 @@ class Feeder {
   void CollectBids(Instant now, const Lane& lane, const LaneRoom& room);
   void DropHarmless(Instant now, const LaneRoom& room);
   void Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited);
-  void ReleaseUnwanted(Instant now, std::vector<uint64_t>& fed, Outbox& outbox);
+  void ReleaseUnwanted(Instant now, std::vector<Lane*>& fed, Outbox& outbox);
   bool Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox);
   bool Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made, pb::TaskChunk& tasks,
             Outbox& outbox);

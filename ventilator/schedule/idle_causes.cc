@@ -16,16 +16,13 @@ constexpr Duration kScarceKept = Seconds(1);
 }  // namespace
 
 void IdleCauses::Update(Instant now, const std::vector<BatchShares*>& waiting,
-                        const std::vector<uint64_t>& fed, bool is_all_new, Outbox& outbox) {
+                        const std::vector<Lane*>& fed, bool is_all_new, Outbox& outbox) {
   ReviewBatches(now);
   const bool is_stale = has_lane_causes_ && (is_all_new || now >= reviewed_ + kScarceKept);
   if (has_news_for_all_ || is_stale || (is_all_new && !waiting.empty())) pacer_.Want();
   if (now >= pacer_.due()) return ReviewAll(now, waiting, outbox);
-  for (const uint64_t token : fed) {
-    Lane* lane = lanes_.ByToken(token);
-    if (lane != nullptr && Review(now, *lane, waiting)) {
-      outbox.Send(lane->lease, leases_.Reply(*lane));
-    }
+  for (Lane* lane : fed) {
+    if (Review(now, *lane, waiting)) outbox.Send(lane->lease, leases_.Reply(*lane));
   }
 }
 

@@ -23,9 +23,9 @@ class IdleCauses {
       : mill_(mill), lanes_(lanes), leases_(leases) {}
 
   // Call this after each feed. `waiting` has the batches that still want lanes. `fed` has the
-  // tokens of the lanes that had news, and `is_all_new` is true if the batches had news.
-  void Update(Instant now, const std::vector<BatchShares*>& waiting,
-              const std::vector<uint64_t>& fed, bool is_all_new, Outbox& outbox);
+  // lanes that had news, and `is_all_new` is true if the batches had news.
+  void Update(Instant now, const std::vector<BatchShares*>& waiting, const std::vector<Lane*>& fed,
+              bool is_all_new, Outbox& outbox);
   Instant due() const { return pacer_.due(); }
 
  private:
