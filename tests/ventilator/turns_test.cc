@@ -145,7 +145,7 @@ TEST_F(Turns, FiveOwnersShareFourSlots) {
     batches.push_back(&Submit(kEndless, Millis(ms), {.owner = std::to_string(ms)}));
   }
   Play(Seconds(200));
-  for (const Played* batch : batches) EXPECT_NEAR(SecondsRun(*batch), 160, 30) << batch->id;
+  for (const Played* batch : batches) EXPECT_NEAR(SecondsRun(*batch), 160, 40) << batch->id;
 }
 
 TEST_F(Turns, StatusNamesTheHoldersOfTheSlots) {

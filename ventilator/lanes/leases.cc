@@ -33,12 +33,17 @@ Duration Leases::PingEvery(Instant now, const Lane& lane) const {
 }
 
 pb::Envelope Leases::Reply(const Lane& lane) const {
+  pb::Envelope envelope = BeginReply(lane);
+  AddCauses(lane, *envelope.mutable_lease_reply());
+  return envelope;
+}
+
+pb::Envelope Leases::BeginReply(const Lane& lane) const {
   pb::Envelope envelope = mill_.NewEnvelope();
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   reply.set_durable_through(lane.DurableThrough());
   reply.set_ready(lane.ready);
   reply.set_pause(lane.pause);
-  AddCauses(lane, reply);
   AddCancelled(lane, reply);
   reply.set_state_version(mill_.member.state().version());
   return envelope;

@@ -20,6 +20,9 @@ class Leases {
   Leases(Mill& mill, Lanes& lanes) : mill_(mill), lanes_(lanes) {}
 
   pb::Envelope Reply(const Lane& lane) const;
+  // These are the two halves of Reply, for a caller that may not send it.
+  pb::Envelope BeginReply(const Lane& lane) const;
+  void AddCauses(const Lane& lane, pb::LeaseReply& reply) const;
   // Asks the worker for a report. Returns the sequence that the report will have.
   uint64_t AskNow(Instant now, Lane& lane, Outbox& outbox);
   StillBatches& still() { return still_; }  // Each reply lists them.
@@ -34,7 +37,6 @@ class Leases {
 
  private:
   void AddCancelled(const Lane& lane, pb::LeaseReply& reply) const;
-  void AddCauses(const Lane& lane, pb::LeaseReply& reply) const;
   Duration PingQuiet() const;
   Duration PingEvery(Instant now, const Lane& lane) const;
   void Ping(Instant now, Lane& lane, Outbox& outbox);

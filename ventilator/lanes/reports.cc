@@ -93,7 +93,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lanes_.CountHost(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
   const uint64_t unfinished = lane->unfinished;
-  pb::Envelope envelope = leases_.Reply(*lane);
+  pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   TakeRunning(now, *lane, report, reply);
   for (const pb::HeldChunk& held : report.held()) {
@@ -110,6 +110,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
   lanes_.MarkHungry(*lane);
   if (!has_orders && !report.paused() && report.sequence() != 0) return;
+  leases_.AddCauses(*lane, reply);
   reply.set_durable_through(lane->DurableThrough());
   reply.set_sequence(report.sequence());
   outbox.Send(from, std::move(envelope));

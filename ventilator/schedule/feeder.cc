@@ -15,6 +15,7 @@ constexpr double kGrowthPerChunk = 1.0 / 16;
 constexpr uint64_t kDelayParts = 8;
 // The bids for unchanged room are repeated after this time, because the shares change.
 constexpr Duration kUnsoldKept = Millis(500);
+constexpr uint64_t kLooksOfRoom = 8;  // Summing a lane's room costs as much as so many looks.
 
 bool GetsNoneInAdvance(const Batch& batch) { return GoesOneByOne(batch) || batch.spec.no_rerun(); }
 
@@ -198,6 +199,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
 // ---- bids ---------------------------------------------------------------------------------------
 
 bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
+  looks_ += kLooksOfRoom;
   LaneRoom room(lane);
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
@@ -255,7 +257,7 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
 
 void Feeder::CollectBids(Instant now, const Lane& lane, const LaneRoom& room) {
   bids_.clear();
-  looks_ += waiting_.size();
+  looks_ += 2 * waiting_.size();
   for (BatchShares* shares : waiting_) {
     if (!lane.reservations.empty() && shares->reserved.contains(lane.token)) continue;
     // The frontier is about to move for all its tasks.
