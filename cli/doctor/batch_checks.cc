@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -126,6 +127,13 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
     return {
         BatchVerdict::kWaits,
         {"", absl::StrCat(name, " waits for its turn in Slurm's queue (", job.reason, ")"), ""}};
+  }
+  const auto is_in_queue = [](const fleet::ReportedJob& job) { return job.state != "failed"; };
+  if (!is_coming && awaits_job &&
+      std::cmp_greater_equal(std::ranges::count_if(facts.report.jobs, is_in_queue),
+                             facts.slurm->workers_max)) {
+    return {BatchVerdict::kWaits,
+            {"", name + " gets a Slurm job when another one ends (--max-workers)", ""}};
   }
   if (!is_coming) return {BatchVerdict::kBlocked, lack(), true};
   return {BatchVerdict::kUnknown,

@@ -128,6 +128,15 @@ TEST_F(DoctorFleet, AcceptsANeedThatASlurmJobWillMeet) {
   EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
 }
 
+TEST_F(DoctorFleet, AcceptsThatTheOnlySlurmJobHasTooLittleTimeLeft) {  // R168
+  AddReadyWorker();
+  UseSlurm("running", "");
+  facts_.slurm->workers_max = 1;
+  batch().set_startable(2);
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("batch 1 gets a Slurm job when another one ends"));
+}
+
 TEST_F(DoctorFleet, CountsManyBatchesWithTheSameVerdict) {
   for (uint32_t number = 2; number <= 20'000; ++number) {
     pb::BatchProgress& other = *status().add_batches() = batch();
