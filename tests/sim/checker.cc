@@ -150,7 +150,8 @@ void Checker::OnAppendAcked(uint32_t plan_index, uint64_t tasks) {
 
 void Checker::OnState(uint32_t plan_index, const v1::BatchState& state) {
   Seen& seen = seen_[plan_index];
-  if (seen.started && !state.started() && !state.ended())
+  const bool is_rewritten = plan_.loses_book && state.phase() == v1::READY;  // R91
+  if (seen.started && !state.started() && !state.ended() && !is_rewritten)
     Fail(Text(plan_index, "a started batch is not any more"));
   if (IsEnd(seen.phase) && state.phase() != seen.phase) {  // R97
     Fail(Text(plan_index, "ended as " + v1::BatchPhase_Name(seen.phase) + " and then became " +

@@ -123,6 +123,7 @@ struct ClusterPlan {
   uint64_t sink_disk = 0;        // bytes that the ledger has room for; 0: no end of them
   bool sink_has_limit = false;   // as --disk sets it: unread results make room too
   uint64_t intake_bytes = 0;     // as sink_memory
+  uint64_t heartbeat_bytes = 0;  // for the batches in each of the ventilator's; 0: as shipped
   uint64_t spool_bytes = 0;      // of each worker; 0: as shipped
   uint64_t checkpoint_rows = 1;  // a checkpoint is due after so many rows
   bool forgetful = false;        // ventilator's and sink's journals do not survive a crash

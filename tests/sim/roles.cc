@@ -33,7 +33,7 @@ Options OptionsOf(const std::string& name, uint64_t seed) {
 }
 
 Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t directory,
-                            uint64_t intake_bytes) {
+                            uint64_t intake_bytes, uint64_t heartbeat_bytes) {
   Process::Setup setup{host, name, pb::VENTILATOR};
   setup.binds = {Channel::kAcks, Channel::kLease, Channel::kIntake};
   setup.make = [=](uint64_t epoch, uint64_t seed, Instant) {
@@ -43,6 +43,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.lanes_max = kLanesMax;
     if (seed % 2 == 0) options.checkpoint_bytes = 1;
     if (seed % 3 != 0) options.patience_parts = 1;  // no task runs for long enough otherwise. R150
+    if (heartbeat_bytes > 0) options.heartbeat_bytes_max = heartbeat_bytes;
     if (intake_bytes > 0) {
       options.intake_bytes_max = intake_bytes;
       options.intake_batch_bytes_min = intake_bytes / 2;
@@ -107,8 +108,9 @@ Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
 }
 
 Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults) {
-  Process::Setup setup = VentilatorAt(kVentilatorHost, "ventilator",
-                                      kRealDirectories + kVentilatorHost, plan.intake_bytes);
+  Process::Setup setup =
+      VentilatorAt(kVentilatorHost, "ventilator", kRealDirectories + kVentilatorHost,
+                   plan.intake_bytes, plan.heartbeat_bytes);
   setup.may_crash = faults.crash_ventilator;
   return setup;
 }
@@ -192,7 +194,7 @@ Process::Setup DrainerSetup(uint32_t worker, int times) {
 
 Process::Setup ImpostorVentilatorSetup() {
   return VentilatorAt(kImpostorVentilatorHost, "impostor-ventilator",
-                      kImpostorDirectories + kImpostorVentilatorHost, 0);
+                      kImpostorDirectories + kImpostorVentilatorHost, 0, 0);
 }
 
 Process::Setup ImpostorSinkSetup() {

@@ -69,6 +69,7 @@ void DrawOrder(BatchPlan& batch, Random& random) {
     if (OneIn(random, 3 * batch.index)) batch.after.push_back(earlier);
     if (OneIn(random, 5 * batch.index)) batch.after_any.push_back(earlier);
   }
+  if (OneIn(random, 4)) batch.opens += Seconds(DrawUpTo(random, 6));  // The others may have ended.
 }
 
 void DrawNumbers(BatchPlan& batch, Random& random) {
@@ -116,6 +117,7 @@ void DrawSharing(ClusterPlan& plan, Random& random) {
   if (OneIn(random, 2)) plan.line_width = DrawUpTo(random, 2);
   if (OneIn(random, 3)) plan.started_per_owner_max = DrawUpTo(random, 3);
   if (OneIn(random, 2)) plan.page_batches_max = DrawUpTo(random, 3);
+  if (OneIn(random, 3)) plan.heartbeat_bytes = DrawUpTo(random, 300);
 }
 
 }  // namespace fanmill::sim
