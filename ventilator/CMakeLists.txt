@@ -1,7 +1,18 @@
 # Pure: what the ventilator decides. Links no socket, thread or file.
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main.cc$")
-add_library(ventilator_core STATIC ${sources})
+add_library(ventilator_core STATIC
+            activity.cc dispatcher.cc facts.cc heartbeats.cc mill.cc output_reads.cc progress.cc
+            ready_hosts.cc round_trips.cc visitors.cc
+            batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/gate.cc
+            batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc
+            batch/waiting_tasks.cc
+            intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc intake/refill.cc
+            intake/room.cc intake/stored_values.cc intake/value_reads.cc
+            lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
+            lanes/reports.cc lanes/shares.cc
+            order/earlier_batches.cc order/followers.cc
+            schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
+            schedule/recalls.cc schedule/turn_text.cc schedule/turns.cc
+            steering/holders.cc steering/steering.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::flat_hash_map)
 
 add_executable(fanmill-ventilator main.cc)
