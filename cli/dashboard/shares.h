@@ -31,11 +31,11 @@ std::vector<ResourceUse> ResourcesOf(const v1::CommandReply& status, const Owner
 // Returns the resources that the owner holds, with their amounts.
 std::vector<std::pair<std::string, uint64_t>> HeldBy(const v1::OwnerActivity& owner);
 
-// Returns "14 of 16 slots", "8.0 GiB of 60.0 GiB of memory" or "2 of 2 gpu".
+// Returns "14 of 16 slots", "8 GiB of 60 GiB of memory" or "2 of 2 gpu".
 std::string UseText(const ResourceUse& resource);
-// Returns "10 slots, 8.0 GiB of memory, 2 gpu".
+// Returns "10 slots, 8 GiB of memory, 2 gpu".
 std::string HeldText(const v1::OwnerActivity& owner);
-// Returns "60.0 GiB of memory, 2 gpu; tags: ssd, fast", or an empty text. The caller escapes it.
+// Returns "60 GiB of memory, 2 gpu; tags: ssd, fast", or an empty text. The caller escapes it.
 std::string OfferText(const v1::Offer& offer);
 
 // Returns true if the unfinished batches have several owners, or if one of them has needs.

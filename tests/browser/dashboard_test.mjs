@@ -98,8 +98,8 @@ test('the page shows the owners, the offers, a scarce resource and a queue', asy
   for (let i = 0; i < 9; ++i) fanmill('submit', '--after', String(batch), '--handler', 'noop', '--array', '1-2');
   await shows(tab, 'scarce', 'gpu');
   await shows(tab, 'resources', '2 of 2 gpu');
-  await shows(tab, 'owners', '8.0 GiB of memory, 2 gpu');
-  await shows(tab, 'workers', '16.0 GiB of memory, 2 gpu; tags: <img/src=x>');
+  await shows(tab, 'owners', '8 GiB of memory, 2 gpu');
+  await shows(tab, 'workers', '16 GiB of memory, 2 gpu; tags: <img/src=x>');
   await shows(tab, 'batches', '7 tasks wait for a free gpu');
   await shows(tab, 'batches', '5 waiting for an earlier batch');
   await checkEachView('shared');

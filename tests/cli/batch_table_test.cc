@@ -84,7 +84,7 @@ TEST(BatchTable, ShowsTheOptionsAndEachCauseThatHoldsTasksBack) {
                   "        options:   --cpus 4 --memory 1G,4G --on ssd\\x1b --priority -1 "
                   "--max-running 2 --after-each 12\n"
                   "        3 tasks wait, because the batch has reached --max-running 2\n"
-                  "        a task that was killed waits for a worker with 2.0 GiB of free memory\n"
+                  "        a task that was killed waits for a worker with 2 GiB of free memory\n"
                   "        5 tasks wait for tasks of batch 12\n"));
   status.phase = pb::BATCH_CANCELLED;
   batch.set_cancel_reason("batch 12 failed");
@@ -132,8 +132,8 @@ TEST(Overview, NamesWorkersWithTheSameOfferTogether) {
   }
   status.mutable_members(1)->mutable_offer()->add_tags("ssd");
   EXPECT_EQ(OfferLines(status),
-            "Offers: a, c, d, e and 1 more, each: 1.0 GiB of memory\n"
-            "        b: 1.0 GiB of memory; tags: ssd\n");
+            "Offers: a, c, d, e and 1 more, each: 1 GiB of memory\n"
+            "        b: 1 GiB of memory; tags: ssd\n");
 }
 
 TEST(WaitingReasons, ReportAWaitForATurnOnce) {

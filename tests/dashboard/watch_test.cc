@@ -252,9 +252,9 @@ TEST(Watch, ShowsOwnersOffersAndTheScarceResource) {
   EXPECT_EQ(state["shared"], true);
   EXPECT_EQ(state["owners"][0],
             json({{"owner", "alice\"\\n"}, {"slots", 2}, {"text", "2 slots, 2 gpu"}}));
-  EXPECT_EQ(state["resources"][1]["text"], "0 of 8.0 GiB of memory");
+  EXPECT_EQ(state["resources"][1]["text"], "0 of 8 GiB of memory");
   EXPECT_EQ(state["resources"][2]["waiting_batches"], 1);
-  EXPECT_EQ(state["workers"][0]["offer"], R"(8.0 GiB of memory, 2 gpu; tags: ssd\xe2\x80\xae)");
+  EXPECT_EQ(state["workers"][0]["offer"], R"(8 GiB of memory, 2 gpu; tags: ssd\xe2\x80\xae)");
   EXPECT_EQ(state["batches"][0]["held_back"][0], "3 tasks wait for a free gpu");
   const std::string metrics = MetricsText(watch.view());
   EXPECT_THAT(metrics, HasSubstr(R"(resource_used{owner="alice\"\\n",resource="gpu"} 2)"));

@@ -14,7 +14,7 @@ class SharedStatusTest(rig.ClusterTest):
 
     def start_gpu_batch(self):
         self.start_worker("gpus", 6, "--memory", "16G", "--offer", "gpu=0,1", "--tag", "ssd")
-        self.shows("gpus: 16.0 GiB of memory, 2 gpu; tags: ssd\n", "status")
+        self.shows("gpus: 16 GiB of memory, 2 gpu; tags: ssd\n", "status")
         return self.submit("--array", "1-5", "--cpus", 2, "--memory", "4G", "--need", "gpu=1",
                            "--shell", "sleep 900 # {}")
 
@@ -22,7 +22,7 @@ class SharedStatusTest(rig.ClusterTest):
         batch = self.start_gpu_batch()
         self.shows("options:   --cpus 2 --memory 4G --need gpu=1\n", "list")
         self.shows("3 tasks wait for a free gpu\n", "status", batch)
-        self.shows(": 4 slots, 8.0 GiB of memory, 2 gpu\n", "status")
+        self.shows(": 4 slots, 8 GiB of memory, 2 gpu\n", "status")
         self.until(lambda: self.batch(batch)["slots"] == 4)
         self.assertEqual(self.batch(batch)["needs"]["items"], {"gpu": 1})
         status = self.until(lambda: [each for each in self.objects("status", "--json")
