@@ -92,6 +92,8 @@ absl::Status LocalWorker::FitTo(const RunOptions& options) {
     room.items[need.name()] = static_cast<uint32_t>(resources.items[need.name()].size());
   }
   places = Places(room, NeedsOf(spec).amounts);
+  // Further slots would only count as lost time in the report. After -j, the report explains them.
+  if (options.slots == 0) slots = places * CpusOf(spec.needs());
   return absl::OkStatus();
 }
 

@@ -87,7 +87,7 @@ Option* AddOffers(CommandSpec& app, std::vector<std::string>& offers, const char
 }
 
 void RunOptions::AddTo(CommandSpec& app) {
-  AddSlots(app, slots, "one per CPU, or as many as fit with --cpus");
+  AddSlots(app, slots, "one per CPU, or as many as their needs allow");
   batch.AddTo(app);
   AddOffers(app, offers, "the GPUs in $CUDA_VISIBLE_DEVICES or $ROCR_VISIBLE_DEVICES");
   output.AddTo(app);

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Workers and `fanmill run` give each task its CPUs, memory and GPUs, and enforce the memory."""
 import collections
+import json
 import pathlib
+import time
 import unittest
 
 import rig
@@ -74,6 +76,19 @@ class ClusterGrantsTest(Cases, rig.ClusterTest):
         self.start_worker("node2", 2)
         self.fanmill("wait", batch)
 
+    def test_a_worker_takes_only_tasks_that_end_before_its_job(self):  # R168
+        self.kill("node1")
+        self.env["SLURM_JOB_END_TIME"] = str(int(time.time()) + 3600)
+        self.start_worker("job", 1, "--time-limit", "9h")
+        self.start_worker("limited", 1, "--time-limit", "1h")
+        self.until(lambda: {"job", "limited"} <= set(self.fanmill("status").stdout.split()))
+        long = self.submit("--expect", "2h", "--array", "1", "touch")
+        self.batch("--expect", "50m", "--array", "2", "touch")
+        self.assertFalse((self.folder / "1").exists())
+        self.env["SLURM_JOB_END_TIME"] = "1"  # An end that has passed does not count.
+        self.start_worker("free", 1)
+        self.fanmill("wait", long)
+
     def test_a_worker_refuses_wrong_offers(self):  # R164
         for words in (["--memory", "8"], ["--offer", "gpu"], ["--offer", "gpu=0,0"],
                       ["--offer", "gpu=auto,1"], ["--tag", "a b"], ["--time-limit", "0"]):
@@ -101,6 +116,11 @@ class LocalGrantsTest(Cases, rig.ClusterTest):
                   "echo $FANMILL_CPUS")
         done = self.fanmill("run", "-j3", "--cpus", 64, "--array", "1-3", "--shell", script)
         self.assertEqual(done.stdout, "64\n" * 3)
+
+    def test_without_j_the_run_has_only_slots_that_tasks_can_use(self):
+        done = self.fanmill("run", "--offer", "gpu=0", "--need", "gpu=1", "--report", "json",
+                            "--array", "1-2", "true")
+        self.assertEqual(json.loads(done.stderr)["slots"], 1)
 
     def test_the_limit_of_an_array_holds(self):  # R163
         self.batch("--array", "1-8%1", "--shell", "mkdir one && sleep 0.02 && rmdir one # {}")
