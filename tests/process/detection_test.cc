@@ -47,6 +47,10 @@ TEST(Detection, LaterWorkersOfSrunOfferOnlyGpusOfTheirOwn) {  // R164
   EXPECT_EQ(OfferedGpus(environment), GpuNames({"1"}));
   SetVariable(environment, "SLURM_GPU_BIND", "none");
   EXPECT_EQ(OfferedGpus(environment), GpuNames());
+  SetVariable(environment, "SLURMD_TRES_BIND", "gpu:per_task:1");
+  EXPECT_EQ(OfferedGpus(environment), GpuNames({"1"}));
+  SetVariable(environment, "SLURMD_TRES_BIND", "gpu:single:2");
+  EXPECT_EQ(OfferedGpus(environment), GpuNames());
 }
 
 TEST(Detection, AsksNvidiaSmiForAuto) {  // R164

@@ -37,12 +37,14 @@ uint32_t SlurmTasksOnHost(const Variables& environment) {
   return 1;
 }
 
-// By default, each process sees all GPUs of the step. With --gpus-per-task, each has its own,
-// unless --gpu-bind chooses another binding than per_task (srun(1)).
+// By default, each process sees all GPUs of the step. With the binding per_task, which
+// --gpus-per-task implies, each has its own. Slurm 22.05 puts the step's binding into
+// SLURMD_TRES_BIND. It sets the other two variables only for the options of sbatch and salloc.
 bool SharesSlurmGpus(const Variables& environment) {
   if (FindVariable(environment, "SLURM_LOCALID").value_or("0") == "0") return false;
-  if (const auto binding = FindVariable(environment, "SLURM_GPU_BIND")) {
-    return !absl::StrContains(*binding, "per_task:");
+  for (const char* name : {"SLURMD_TRES_BIND", "SLURM_GPU_BIND"}) {
+    const std::optional<std::string> binding = FindVariable(environment, name);
+    if (binding.has_value()) return !absl::StrContains(*binding, "per_task:");
   }
   return !FindVariable(environment, "SLURM_GPUS_PER_TASK").has_value();
 }
