@@ -119,7 +119,7 @@ class LocalGrantsTest(Cases, rig.ClusterTest):
 
     def test_without_j_the_run_has_only_slots_that_tasks_can_use(self):
         done = self.fanmill("run", "--offer", "gpu=0", "--need", "gpu=1", "--report", "json",
-                            "--array", "1-2", "true")
+                            "true", ":::", "a", "b")
         self.assertEqual(json.loads(done.stderr)["slots"], 1)
 
     def test_the_limit_of_an_array_holds(self):  # R163
