@@ -318,7 +318,7 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
   if (appended.batch() != batch_) return;
   if (!appended.error().empty()) {
     disowned_ = plan_.may_be_lost;
-    if (disowned_) return;
+    if (disowned_ || sealed_) return;  // A repeated seal may arrive after the batch's end.
     if (!plan_.cancel_after.has_value() && !plan_.MayHalt() && !plan_.clumsy &&
         plan_.after.empty()) {
       checker_.Fail("append was refused: " + appended.error());
