@@ -139,7 +139,9 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
 void AddOverdue(Instant now, const Mill& mill, const Lanes& lanes, uint32_t batch,
                 RangeSet& tasks) {
   for (const uint64_t token : lanes.LanesOf(batch)) {
-    for (const auto& [id, chunk] : lanes.all().at(token).chunks) {
+    const Lane& lane = lanes.all().at(token);
+    if (lane.finished_chunks == 0) continue;
+    for (const auto& [id, chunk] : lane.chunks) {
       const bool overdue = chunk.batch == batch && chunk.finished &&
                            now >= After(chunk.finished_at, mill.options.facts_every);
       if (!overdue) continue;

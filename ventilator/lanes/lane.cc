@@ -53,6 +53,7 @@ Chunk& Lane::Add(Chunk chunk) {
   FANMILL_CHECK(fresh, "a chunk id is used once");
   ++windows.Find(entry->second.batch)->chunks;
   SetUnfinished(entry->second, std::exchange(entry->second.unfinished, 0));
+  finished_chunks += entry->second.finished ? 1 : 0;
   undurable_bytes += entry->second.bytes;
   return entry->second;
 }
@@ -71,6 +72,7 @@ void Lane::SetUnfinished(Chunk& chunk, uint64_t now_unfinished) {
 void Lane::Finish(Chunk& chunk, Instant now) {
   SetUnfinished(chunk, 0);
   if (chunk.finished) return;
+  ++finished_chunks;
   chunk.finished = true;
   chunk.finished_at = now;
 }
@@ -78,6 +80,7 @@ void Lane::Finish(Chunk& chunk, Instant now) {
 Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
   SetUnfinished(chunk->second, 0);
   --windows.Find(chunk->second.batch)->chunks;
+  finished_chunks -= chunk->second.finished ? 1 : 0;
   undurable_bytes -= chunk->second.bytes;
   return chunks.erase(chunk);
 }
@@ -85,16 +88,18 @@ Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
 void Lane::CheckInvariants() const {
   uint64_t tasks = 0;
   uint64_t bytes = 0;
+  uint64_t finished = 0;
   std::map<uint32_t, uint64_t> by_batch;
   for (const auto& [id, chunk] : chunks) {
     FANMILL_CHECK(id == chunk.id && chunk.unfinished <= chunk.tasks.size());
     FANMILL_CHECK(chunk.live() > 0 || chunk.late, "an empty chunk must be removed");
     tasks += chunk.unfinished;
     bytes += chunk.bytes;
+    finished += chunk.finished ? 1 : 0;
     by_batch[chunk.batch] += chunk.unfinished;
   }
   for (const auto& [batch, sum] : by_batch) FANMILL_CHECK(windows.Unfinished(batch) == sum);
-  FANMILL_CHECK(tasks == unfinished && bytes == undurable_bytes,
+  FANMILL_CHECK(tasks == unfinished && bytes == undurable_bytes && finished == finished_chunks,
                 "the sums must match the chunks");  // R24
 }
 

@@ -85,6 +85,7 @@ struct Lane {
   uint64_t unfinished = 0;  // sums over the chunks, kept by Add, SetUnfinished and Remove
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
+  uint64_t finished_chunks = 0;
   BatchWindows windows;
   std::vector<Reservation> reservations;  // the oldest first
   Instant unsold_until{};         // No bid won its room, and the room has not changed since.

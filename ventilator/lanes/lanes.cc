@@ -142,7 +142,7 @@ Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
 // The lane's chunks, which are outstanding on it no more; who holds their tasks is for the caller.
 Chunks Lanes::TakeChunks(Lane& lane) {
   for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
-  lane.unfinished = lane.undurable_bytes = lane.cpus = 0;
+  lane.unfinished = lane.undurable_bytes = lane.cpus = lane.finished_chunks = 0;
   for (BatchWindows::Window& window : lane.windows.all()) {
     window.chunks = window.unfinished = window.memory_bytes = 0;
   }
