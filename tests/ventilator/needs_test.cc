@@ -86,6 +86,9 @@ TEST_F(WithNeeds, AReservationEndsWithItsBatch) {
   EXPECT_EQ(CausesText(rig().Reply()), "RESERVED  2;");  // R171
   EXPECT_EQ(rig().Progress(wide.id).waiting(),
             "no worker has 4 free CPUs (no owner 2); a worker is making room for this batch");
+  EXPECT_EQ(
+      rig().Progress(narrow.id).waiting(),
+      "the free slots are reserved for a task of another batch; this batch waits for its turn");
   Play(Seconds(1));
   EXPECT_EQ(narrow.running(), 0U);
   rig().CancelBatch(wide.id);

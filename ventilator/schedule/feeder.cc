@@ -50,25 +50,25 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
   lanes_.NoteWishes(now);
   std::ranges::sort(hungry);
   hungry.erase(std::unique(hungry.begin(), hungry.end()), hungry.end());
-  std::vector<Lane*> fed;
+  fed_.clear();
   for (const uint64_t token : hungry) {
     Lane* lane = lanes_.ByToken(token);
     if (lane == nullptr) continue;
     lanes_.shares().Recount(now, *lane);
     // Most acks and reports free no room. A task that runs alone waits for the last ack.
-    if (now >= lane->unsold_until || lane->chunks.empty()) fed.push_back(lane);
+    if (now >= lane->unsold_until || lane->chunks.empty()) fed_.push_back(lane);
   }
   ListWaiting(now, outbox);
   if (std::exchange(mill_.feed_all, false)) all_lanes_.Want();
   if (now < all_lanes_.due()) {
-    for (Lane* lane : fed) FeedFull(now, *lane, outbox);
+    for (Lane* lane : fed_) FeedFull(now, *lane, outbox);
   }
   const auto is_new = [](const BatchShares* shares) { return shares->is_new; };
   if (std::ranges::any_of(waiting_, is_new)) all_lanes_.Want();
   const bool feeds_all = now >= all_lanes_.due();
   if (feeds_all) FeedAll(now, outbox);
-  ReleaseUnwanted(now, fed, outbox);
-  causes_.Update(now, waiting_, fed, feeds_all || has_unlisted_, outbox);
+  ReleaseUnwanted(now, outbox);
+  causes_.Update(now, waiting_, fed_, feeds_all || has_unlisted_, outbox);
   recalls_.RecallForIdle(now, outbox);
   waits_due_ = kNever;
   for (const auto& [id, batch] : mill_.active) {
@@ -290,8 +290,8 @@ void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) 
   lanes_.shares().Reserve(lane, {bid.shares, bid.slots, awaited});
 }
 
-// Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed`.
-void Feeder::ReleaseUnwanted(Instant now, std::vector<Lane*>& fed, Outbox& outbox) {
+// Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed_`.
+void Feeder::ReleaseUnwanted(Instant now, Outbox& outbox) {
   for (auto id = reserving_.begin(); id != reserving_.end();) {
     const BatchShares* shares = lanes_.shares().Find(*id);
     if (shares == nullptr || shares->reserved.empty()) {
@@ -302,7 +302,7 @@ void Feeder::ReleaseUnwanted(Instant now, std::vector<Lane*>& fed, Outbox& outbo
       Lane& lane = lanes_.all().at(*shares->reserved.begin());
       lanes_.shares().Release(lane, *shares);
       FeedFull(now, lane, outbox);
-      fed.push_back(&lane);
+      fed_.push_back(&lane);
       id = reserving_.begin();  // That may have handed out the last task of another batch.
     }
   }

@@ -48,7 +48,7 @@ class Feeder {
   void CollectBids(Instant now, const Lane& lane, const LaneRoom& room);
   void DropHarmless(Instant now, const LaneRoom& room);
   void Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited);
-  void ReleaseUnwanted(Instant now, std::vector<Lane*>& fed, Outbox& outbox);
+  void ReleaseUnwanted(Instant now, Outbox& outbox);
   bool Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox);
   bool Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made, pb::TaskChunk& tasks,
             Outbox& outbox);
@@ -64,6 +64,7 @@ class Feeder {
   std::vector<OwnerShares*> owners_;   // of these
   uint64_t lists_ = 1;                 // the number of that list
   bool has_unlisted_ = false;          // A batch has left that list in this Feed.
+  std::vector<Lane*> fed_;             // These lanes had news in this Feed.
   std::set<uint32_t> reserving_;       // These batches may have reservations.
   std::vector<Bid> kept_, bids_;       // for one lane: with a reservation there, and without
   std::vector<Bid> fitting_;           // of `bids_`

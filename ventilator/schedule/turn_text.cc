@@ -13,7 +13,7 @@
 namespace fanmill::ventilator {
 namespace {
 
-constexpr uint64_t kCostsSearched = 4096;
+constexpr uint64_t kCostsSearched = 256;
 constexpr size_t kOwnersNamedMax = 4;
 constexpr size_t kOwnerBytesShown = 32;
 
@@ -61,6 +61,9 @@ std::string InUseText(const Lanes& lanes, const BatchShares& batch) {
   }
   if (scarce == kScarceCpus && task.cpus > 1) {
     return "no worker has " + std::to_string(task.cpus) + " free CPUs" + HoldersText(shares, "");
+  }
+  if (batch.reserved.empty() && shares.cluster().slots.Units() > shares.cluster().slots.Held()) {
+    return "the free slots are reserved for a task of another batch";
   }
   return "no worker that may run its tasks has a free slot" + HoldersText(shares, "");
 }
