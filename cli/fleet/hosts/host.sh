@@ -5,7 +5,7 @@
 #   verb         client, start, relay, why, look, log or stop
 #   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
 #   folder       of the worker of this cluster on this host: CLUSTER/HOST
-#   patience     seconds from SIGTERM to SIGKILL
+#   patience     seconds from the first SIGTERM to the second; SIGKILL follows 3 s later
 #   controller_host, controller_port  for start, relay and why
 #
 # For start and relay:
@@ -93,7 +93,9 @@ end_worker() {
   kill "$pid" 2>/dev/null
   tenths=0
   while runs; do
-    [ $((tenths += 1)) -le $((patience * 10)) ] || kill -9 "$pid" 2>/dev/null
+    # A second SIGTERM ends all three processes of a worker. SIGKILL would leave two of them for a while.
+    [ $((tenths += 1)) -ne $((patience * 10 + 1)) ] || kill "$pid" 2>/dev/null
+    [ "$tenths" -le $((patience * 10 + 30)) ] || kill -9 "$pid" 2>/dev/null
     nap
   done
 }
