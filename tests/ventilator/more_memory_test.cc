@@ -166,5 +166,21 @@ TEST(TaskCosts, KeepsACostOfManyHours) {  // R168
   EXPECT_EQ(batch.costs.CostNs(0), 7'200'000'000'000u);
 }
 
+TEST_F(MoreMemory, TheLateKillOfALostAttemptDoesNotUseUpASize) {  // R167
+  open_.mutable_spec()->mutable_needs()->set_memory_max_bytes(16 * kGiB);
+  Troubles troubles(open_.spec(), 1);
+  troubles.Used(0, 1);  // The worker has died, and the second attempt gets 8 GiB too.
+  pb::AttemptFailure kill;
+  kill.set_epoch(1);
+  kill.set_status(pb::SIGNALLED);
+  kill.set_code(SIGKILL);
+  for (const uint32_t attempt : {1, 2}) {
+    kill.set_attempt(attempt);
+    troubles.Failed(kill);
+  }
+  EXPECT_EQ(troubles.MemoryOf(0), 16 * kGiB);
+  EXPECT_FALSE(troubles.Verdict(1, 0).has_value());
+}
+
 }  // namespace
 }  // namespace fanmill::ventilator

@@ -63,6 +63,9 @@ bool Troubles::Failed(const pb::AttemptFailure& failure) {
   const std::pair attempt(failure.epoch(), failure.attempt());
   if (std::ranges::find(trouble.failed, attempt) != trouble.failed.end()) return false;
   if (std::ranges::find(trouble.kills, attempt) != trouble.kills.end()) return false;
+  // The task may already run again with the same memory, and only one kill may raise it. R167
+  const bool is_given_up = failure.epoch() == epoch_ && failure.attempt() <= trouble.used;
+  if (is_given_up && IsKill(failure) && MayRaiseMemory()) return false;
   trouble.used = std::max(trouble.used, failure.attempt());
   if (IsKill(failure) && MemoryAfter(trouble.kills.size()) < memory_max_bytes_) {  // R167
     trouble.kills.push_back(attempt);
