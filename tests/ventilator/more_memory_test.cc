@@ -1,5 +1,6 @@
 // A task that was killed runs again with more memory. The look-ahead finds a task that is short
 // enough.
+#include <cerrno>
 #include <csignal>
 
 #include "tests/ventilator/played_cluster.h"
@@ -164,6 +165,19 @@ TEST(TaskCosts, KeepsACostOfManyHours) {  // R168
   append.set_count(1);
   batch.blocks.Append(append, 1);
   EXPECT_EQ(batch.costs.CostNs(0), 7'200'000'000'000u);
+}
+
+TEST_F(MoreMemory, ATaskThatCannotStartTriesOnlyTheHostsThatAreLargeEnough) {  // R114, R167
+  for (const auto& [host, gib] : {std::pair("h1", 16), {"h2", 16}, {"small", 8}}) {
+    ready_.Add(Instant{}, host, Offer{{"exec"}, kRevision, {1, gib * kGiB}});
+  }
+  Batch& batch = Start();
+  End(0);
+  batch.waiting.Adopt(0);
+  pb::AttemptFailure missing = Failure(0, 2, pb::NOT_STARTED, 0);
+  missing.set_host_error(ENOENT);
+  EXPECT_EQ(batch.JudgeFailure(now_, "h1", missing), Loss::kElsewhere);
+  EXPECT_EQ(batch.JudgeFailure(now_, "h2", missing), Loss::kFailed);
 }
 
 TEST_F(MoreMemory, TheLateKillOfALostAttemptDoesNotUseUpASize) {  // R167

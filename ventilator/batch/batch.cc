@@ -214,9 +214,11 @@ Loss Batch::JudgeFailure(Instant now, const std::string& host, const pb::Attempt
   TriedHosts& tried = troubles.Tried(failure.task());
   // Tasks with more memory gather on the largest hosts, and may fit no other one. R167
   if (troubles.MemoryOf(failure.task()) > troubles.memory_bytes()) {
-    tried = {};
-    if (failure.host_error() != 0) troubles.Failed(failure);
-    return troubles.HasRaisedMemory(failure) ? Loss::kOutgrown : Loss::kFailed;
+    tried.failed.reset();
+    tried.memory_bytes = troubles.MemoryOf(failure.task());
+    if (failure.host_error() == 0) {
+      return troubles.HasRaisedMemory(failure) ? Loss::kOutgrown : Loss::kFailed;
+    }
   }
   if (troubles.MayRaiseMemory()) hosts.OnEnded(now, host, 1, 1);
   if (failure.host_error() == 0) {  // R115

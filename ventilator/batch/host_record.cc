@@ -85,7 +85,7 @@ void HostRecord::OnFailure(const std::string& host, const pb::AttemptFailure& fa
 bool HostRecord::OnNotStarted(Instant now, const std::string& host, const std::string& why,
                               TriedHosts& tried) {
   if (!Has(tried.could_not_start, host)) tried.could_not_start.push_back(host);
-  const bool may_have_other = HasOther(tried.could_not_start) || now < ready_.settled();
+  const bool may_have_other = HasUntried(tried) || now < ready_.settled();
   if (tried.could_not_start.size() >= kStartsRefusedMax || !may_have_other) {
     // The task is at fault, or the whole batch.
     for (const std::string& each : tried.could_not_start) Clear(each);
@@ -167,8 +167,9 @@ size_t HostRecord::CountSetAside() const {
 
 bool HostRecord::MayRetry(Instant now, const std::string& host, TriedHosts& tried) {
   if (Has(tried.could_not_start, host)) {  // R114
-    return !HasOther(tried.could_not_start) && !IsAhead(now, ready_.settled());
+    return !HasUntried(tried) && !IsAhead(now, ready_.settled());
   }
+  if (tried.memory_bytes != 0) return true;
   // Tests must not use up the hosts that may try to start a task.
   const bool is_retested = !tried.could_not_start.empty() && !IsInUse(now, host);
   if (!is_retested && tried.failed != host) return true;
@@ -189,6 +190,15 @@ bool HostRecord::HasOther(const std::vector<std::string>& hosts) const {
   const auto named = std::ranges::count_if(
       hosts, [&ready](const std::string& host) { return ready.contains(host); });
   return ready.size() > static_cast<size_t>(named);
+}
+
+bool HostRecord::HasUntried(const TriedHosts& tried) const {
+  if (tried.memory_bytes == 0) return HasOther(tried.could_not_start);
+  Needs raised = needs_;
+  raised.amounts.memory_bytes = tried.memory_bytes;
+  return std::ranges::any_of(ready_.Of(raised), [&tried](const auto& entry) {
+    return !Has(tried.could_not_start, entry.first);
+  });
 }
 
 bool HostRecord::HasUntriedInUse(Instant now, const TriedHosts& tried) const {

@@ -24,6 +24,7 @@ struct TriedHosts {
   std::vector<std::string> could_not_start;
   std::optional<std::string> failed;  // the host of its last attempt, if that ran and failed
   Instant waits_since = kNever;       // when that host had room for it and did not get it
+  uint64_t memory_bytes = 0;  // if it was raised; smaller hosts are then no alternative. R167
 };
 
 class HostRecord {
@@ -86,6 +87,7 @@ class HostRecord {
   void Note(const std::string& name, const Host& host);
   bool IsAhead(Instant now, Instant at);
   bool HasOther(const std::vector<std::string>& hosts) const;
+  bool HasUntried(const TriedHosts& tried) const;
   bool HasUntriedInUse(Instant now, const TriedHosts& tried) const;
   bool IsInUse(Instant now, const std::string& host) const;
   bool AreAllInUse(Instant now) const;
