@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "lib/core/limits.h"
 #include "lib/core/suits.h"
 #include "proto/fanmill.pb.h"
 
@@ -31,7 +32,7 @@ class ReadyWorkers {
   const Suiting& For(const Needs& needs) const;
 
  private:
-  static constexpr size_t kCachedMax = 4096;
+  static constexpr size_t kCachedMax = 2 * kBatchesMax;
 
   struct Worker {
     Offer offer;

@@ -20,18 +20,25 @@ class StartedBatches {
   void Add(const Batch& batch) {
     const pb::BatchProgress& progress = batch.progress;
     ++of_owner_[progress.owner()];
-    const uint64_t tasks =
-        progress.started() ? progress.startable() : std::max<uint64_t>(progress.tasks(), 1);
+    Waiting& waiting = of_line_[LineOf(batch)];
+    const uint64_t tasks = progress.started() && !progress.paused()
+                               ? progress.startable()
+                               : std::max<uint64_t>(progress.tasks(), 1);
     // Its tasks may be too long for the workers, unlike those of the next batch.
     if (tasks == 0 || progress.wait_kind() == pb::WAIT_NO_WORKER) return;
-    Waiting& waiting = of_line_[LineOf(batch)];
     ++waiting.batches;
     waiting.tasks += tasks;
   }
-  bool HasRoom(const Line& line, uint64_t places, const ControllerOptions& options) {
-    const Waiting& waiting = of_line_[line];
-    return of_owner_[line.owner] < options.started_per_owner_max &&
-           (waiting.batches < options.line_width || waiting.tasks < places);
+  // The first batch of a line may exceed the owner's limit, or one line could shut out the others.
+  bool HasOwnerRoom(const Line& line, const ControllerOptions& options) {
+    const auto waiting = of_line_.find(line);
+    return of_owner_[line.owner] <
+           options.started_per_owner_max * (waiting == of_line_.end() ? 2 : 1);
+  }
+  bool HasLineRoom(const Line& line, uint64_t places, const ControllerOptions& options) const {
+    const auto waiting = of_line_.find(line);
+    return waiting == of_line_.end() || waiting->second.batches < options.line_width ||
+           (waiting->second.tasks < places && !line.is_paused);
   }
 
  private:
@@ -121,6 +128,7 @@ void BatchStarts::StartFromLines(Instant now, Outbox& outbox) {
   }
   std::vector<uint32_t> chosen;
   for (const auto& [line, ids] : state_.queue.lines()) {
+    if (!started.HasOwnerRoom(line, state_.options)) continue;
     const ReadyWorkers::Suiting& suiting = state_.members.ready().For(line.needs);
     if (suiting.workers == 0) continue;
     for (const uint32_t id : ids) {
@@ -129,7 +137,8 @@ void BatchStarts::StartFromLines(Instant now, Outbox& outbox) {
         due_ = std::min(due_, BarrierDeadline(batch));
         break;
       }
-      if (!started.HasRoom(line, suiting.places, state_.options)) {
+      if (!started.HasOwnerRoom(line, state_.options) ||
+          !started.HasLineRoom(line, suiting.places, state_.options)) {
         state_.Count("R173");
         break;
       }

@@ -60,7 +60,10 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
 
 // R172
 void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
-  if (heartbeat.sequence() < sequence_) return;  // The ventilator would not correct its facts.
+  if (heartbeat.sequence() < sequence_) {  // Its facts are old, yet its batches may become quiet.
+    for (const pb::BatchProgress& progress : heartbeat.batches()) told_.Remove(progress.batch());
+    return;
+  }
   sequence_ = heartbeat.sequence();
   RangeSet quiet;
   RangeSet::Unpack(heartbeat.quiet(), uint64_t{1} << 32, &quiet);

@@ -6,8 +6,9 @@ namespace fanmill::control {
 
 Line LineOf(const Batch& batch) {
   const pb::BatchProgress& progress = batch.progress;
-  return {progress.owner(), -progress.priority(), NeedsOf(progress), progress.min_workers(),
-          progress.start_timeout_us() == 0 ? 0 : batch.id};
+  return {progress.owner(),  -progress.priority(),
+          NeedsOf(progress), progress.min_workers(),
+          progress.paused(), progress.start_timeout_us() == 0 ? 0 : batch.id};
 }
 
 void StartQueue::Park(Batches& active, uint32_t id, const std::vector<uint32_t>& awaited) {

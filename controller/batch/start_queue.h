@@ -22,6 +22,7 @@ struct Line {
   int32_t rank = 0;  // It is the negative priority.
   Needs needs;
   uint32_t min_workers = 0;
+  bool is_paused = false;
   uint32_t only_batch = 0;  // A batch with a start timeout has its own line.
 
   auto operator<=>(const Line&) const = default;

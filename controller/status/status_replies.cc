@@ -64,6 +64,7 @@ Wait WhyNotStarted(const ControllerState& state, const Batch& batch,
   }
   const ReadyWorkers::Suiting& suiting = state.Suiting(batch);
   if (suiting.workers >= std::max(1u, progress.min_workers())) {  // R173
+    if (progress.paused()) return {pb::WAIT_PAUSED, {}};
     return {pb::WAIT_TURN,
             {absl::StrCat("queued behind earlier batches", progress.owner().empty() ? "" : " of ",
                           progress.owner())}};
@@ -178,7 +179,8 @@ void ListBriefly(const ControllerState& state, Instant now, pb::CommandReply& re
 }  // namespace
 
 pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command) {
-  constexpr size_t kFewBatches = 1024;  // Even a brief reply lists so many.
+  constexpr size_t kEndedTermsBytesMax = 512;  // A thousand ended batches have to fit the frame.
+  constexpr size_t kFewBatches = 1024;         // Even a brief reply lists so many.
   pb::CommandReply reply;
   const uint32_t batch = command.batch();
   const Batch* live = state.Find(batch);
@@ -215,6 +217,11 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
   for (auto at = state.reports.kept().lower_bound(from); at != state.reports.kept().end(); ++at) {
     if (reply.batches_next() != 0 && at->first >= reply.batches_next()) break;
     ShowEnded(state, now, at->second, with_ended);
+    pb::BatchProgress& shown = *with_ended.mutable_batches()->rbegin();
+    if (shown.needs().ByteSizeLong() + shown.order().ByteSizeLong() > kEndedTermsBytesMax) {
+      shown.clear_needs();
+      shown.clear_order();
+    }
   }
   with_ended.mutable_batches()->MergeFrom(reply.batches());
   with_ended.mutable_states()->MergeFrom(reply.states());

@@ -67,8 +67,28 @@ TEST_F(QueueTest, OtherOwnersPrioritiesAndNeedsDoNotWaitInTheLine) {  // R173
   EXPECT_EQ(Phase(3), pb::FORMING);
   for (const uint32_t batch : {4, 5, 6}) EXPECT_EQ(Phase(batch), pb::RUNNING) << batch;
   Add(7).set_priority(2);
+  Add(8).set_priority(2);
   VentilatorBeats();
-  EXPECT_EQ(Phase(7), pb::FORMING) << "the owner is at the limit";
+  EXPECT_EQ(Phase(7), pb::RUNNING);
+  EXPECT_EQ(Phase(8), pb::FORMING) << "the owner is at the limit";
+}
+
+TEST_F(QueueTest, PausedBatchesDoNotUseUpTheStartsOfTheirOwner) {  // R173
+  for (uint32_t batch = 1; batch <= 6; ++batch) {
+    Add(batch).set_paused(true);
+    told_[batch].set_waiting("paused");
+  }
+  VentilatorBeats();
+  told_[1].set_started(true);
+  told_[2].set_started(true);
+  Add(7);
+  VentilatorBeats();
+  EXPECT_EQ(Shown(3).wait_kind(), pb::WAIT_PAUSED);
+  EXPECT_EQ(Phase(3), pb::FORMING);
+  EXPECT_EQ(Phase(7), pb::RUNNING);
+  told_[6].set_paused(false);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(6), pb::RUNNING);
 }
 
 TEST_F(QueueTest, NamesTheClosestWorkerIfNoneSuits) {  // R164
