@@ -52,7 +52,7 @@ std::string WhyNoPriority(const std::string& text) {
 
 absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const char* option,
                                                const std::vector<std::string>& lists) {
-  const auto found = FindBatches(cluster, BatchWords(lists), {},
+  const auto found = FindBatches(cluster, BatchWords(lists), {.others = true},
                                  [](const client::BatchStatus& batch) { return true; });
   if (!found.ok()) {
     return absl::Status(found.status().code(),

@@ -28,7 +28,7 @@ absl::StatusOr<uint32_t> TasksAtOnce(const RunOptions& options, const pb::Spec& 
     if (tasks == 0) {
       return absl::InvalidArgumentError(
           absl::StrCat("--cpus ", each, ": this machine has only ", CountText(cpus, "usable CPU"),
-                       "; lower --cpus, or add -j1 to run the tasks all the same"));
+                       "; lower --cpus, or add -j1 to run the tasks anyway"));
     }
   }
   if (spec.max_running() != 0) tasks = std::min(tasks, spec.max_running());

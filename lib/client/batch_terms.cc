@@ -219,7 +219,13 @@ absl::Status RequireEarlierBatches(Cluster& cluster, const pb::Order& order, Opt
 
 absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name) {
   const std::string why = TermWriter(spec, name).Write(terms);
-  return why.empty() ? absl::OkStatus() : absl::InvalidArgumentError(why);
+  if (!why.empty()) return absl::InvalidArgumentError(why);
+  if (spec.no_rerun() && spec.needs().memory_max_bytes() > spec.needs().memory_bytes()) {
+    return absl::InvalidArgumentError(absl::StrCat("with ", name("--no-rerun"),
+                                                   ", no task runs again with more memory; give ",
+                                                   name("--memory"), " one size"));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName name) {

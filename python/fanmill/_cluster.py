@@ -63,6 +63,8 @@ class Cluster:
         if chunksize > 1:
             if not callable(work) or codec_for(work, codec) != "json":
                 raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
+            if options.get("after_each") is not None:
+                raise ValueError("after_each matches single items, so chunksize must be 1")
             chunks = Chunks(items, chunksize)
             lists = self.map(work, chunks, ahead=-(-ahead // chunksize), codec=CHUNKS,
                              timeout=timeout, return_exceptions=True, **options)

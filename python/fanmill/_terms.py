@@ -51,6 +51,8 @@ def add_terms(spec: pb.Spec, *, cpus: int | None = None, memory: str | None = No
         for item in text.split(","):
             _add_item(spec.needs, item)
     _add_tags(spec.needs, _texts("on", on), _texts("not_on", not_on))
+    if spec.no_rerun and spec.needs.memory_max_bytes:
+        raise ValueError("with no_rerun, no task runs again with more memory; give memory one size")
     if spec.handler not in _OWN_HANDLERS and (spec.needs.memory_bytes or spec.needs.items):
         raise ValueError(f"memory and need do not apply to {spec.handler!r}, a handler of the "
                          "workers; use a function or a fanmill.Tool")

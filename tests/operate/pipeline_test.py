@@ -83,10 +83,11 @@ class PipelineTest(ClusterTest):
         self.fanmill("wait", mixed, code=1)
         self.fanmill("prune", good, mixed)
         self.fanmill("wait", self.submit("--array", "1-2", "--after-each", good, "true"))
-        follower = self.submit("--array", "1-2", "--after-each", mixed, "true")
+        follower = self.submit("--array", "1-2", "--hold", "--after-each", mixed, "true")
+        last = self.submit("--array", "1-1", "--after", follower, "true")
+        self.fanmill("start", follower)
         self.assertEqual(set(self.ends(follower, 1).values()),
                          {("cancelled", f"the results of batch {mixed} were deleted")})
-        last = self.submit("--array", "1-1", "--after", follower, "true")
         self.assertIn(f"because batch {follower} failed", self.fanmill("wait", last, code=3).stderr)
 
 

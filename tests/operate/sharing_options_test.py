@@ -16,6 +16,8 @@ class SharingOptionsTest(rig.ClusterTest):
         for option in ("--after", "--after-any", "--after-each"):
             self.assert_refused(2, f"{option}: ", "submit", option, 99, "true", ":::", "a")
         self.assert_refused(2, "batch 99", "retry", "--after", f"{known},99", f"{known}.1")
+        self.assert_refused(2, "give --memory one size", "submit", "--no-rerun", "--memory",
+                            "1G,2G", "true", ":::", "a")
         self.assert_refused(125, "batch 99", "exec", "--after", 99, "true")
         self.assertEqual(self.submit("true", ":::", "a"), known + 1)
 
