@@ -240,8 +240,9 @@ std::string RequiredText(const Figure& figure) {
 bool PrintFigure(const char* name, const Figure& figure) {
   const bool is_met = figure.value >= figure.least.value_or(figure.value) &&
                       figure.value <= figure.most.value_or(figure.value);
-  std::printf("| %s | %s | %.3g %s | %s%s |\n", name, figure.name.c_str(), figure.value,
-              figure.unit, RequiredText(figure).c_str(), is_met ? "" : ": **missed**");
+  const std::string miss = is_met ? "" : " (**not " + RequiredText(figure) + "**)";
+  std::printf("| %s | %s | %.3g %s%s |\n", name, figure.name.c_str(), figure.value, figure.unit,
+              miss.c_str());
   std::fflush(stdout);
   return is_met;
 }
@@ -255,7 +256,7 @@ int Main(int argc, char** argv) {
   app.AddOption("--seed", seed, "seed of the task times (default: 1)")->Range(0, UINT64_MAX);
   app.AddOption("--only", only, "run only the cases whose name contains this text");
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
-  std::printf("| case | figure | measured | required |\n|---|---|---|---|\n");
+  std::printf("| case | figure | measured |\n|---|---|---|\n");
   int code = 0;
   for (const auto& [name, run] : kCases) {
     if (std::string(name).find(only) == std::string::npos) continue;
