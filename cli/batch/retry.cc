@@ -170,6 +170,17 @@ void PrintRetryNotice(const EarlierBatch& earlier, const NamedBatch& named,
   if (!notice.empty()) Say(absl::StrCat("batch ", earlier.batch, ": ", notice));
 }
 
+// A task whose earlier task has failed would otherwise run without its input, and without a sign.
+void PrintOrderNotice(const EarlierBatch& earlier, const pb::Spec& spec) {
+  const pb::Order& order = earlier.spec.order();
+  if (spec.order().ByteSizeLong() > 0 || (order.after().empty() && order.after_each() == 0)) return;
+  const bool is_each = order.after_each() != 0;
+  Say(absl::StrCat("batch ", earlier.batch, " followed batch ",
+                   is_each ? order.after_each() : order.after(0),
+                   ", but the retry does not wait for any batch; to make it wait, add ",
+                   is_each ? "--after-each" : "--after", " BATCH"));
+}
+
 void ReplaceVariables(const pb::Spec& given, pb::Spec& spec) {
   for (const std::string& variable : given.env()) {
     const std::string name = variable.substr(0, variable.find('=') + 1);
@@ -336,6 +347,7 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   if (!fits.ok()) return Complain(fits);
   PrintRetryNotice(*earlier, *named, options, *chosen);
   if (chosen->empty()) return kExitOk;
+  PrintOrderNotice(*earlier, spec);
   if (options.settings.dry_run) return PrintRetryCommands(*earlier, *chosen, values);
   const bool has_new_cost = !options.settings.expect.empty();
   const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, *earlier, *chosen);

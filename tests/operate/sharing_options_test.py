@@ -64,6 +64,7 @@ class SharingOptionsTest(rig.ClusterTest):
                       copied)
         changed = self.fanmill("retry", "--memory", "1G", "--priority", 0, "--max-running", 2,
                                batch)
+        self.assertIn(f"followed batch {first}, but the retry does not wait", changed.stderr)
         self.assertIn("--cpus 2 --memory 1G --not-on x --max-running 2\n",
                       self.fanmill("status", int(changed.stdout)).stdout)
         self.assert_refused(2, "--not-on excludes every worker", "retry", "--on", "x", batch)
