@@ -45,11 +45,11 @@ struct ControllerOptions {
 
   size_t workers_max = 4096;
   size_t gone_max = 1024;
-  size_t batches_max = 2 * kBatchesMax;  // Those that have ended count until their reports.
-  size_t line_width = 64;                // R173
-  size_t started_per_owner_max = 1024;   // R173
-  size_t page_batches_max = 4096;        // R174
-  size_t waiting_max = 8192;             // requests that wait for a row
+  size_t batches_max = size_t{2} * kBatchesMax;  // Those that have ended count until their reports.
+  size_t line_width = 64;                        // R173
+  size_t started_per_owner_max = 1024;           // R173
+  size_t page_batches_max = 4096;                // R174
+  size_t waiting_max = 8192;                     // requests that wait for a row
   size_t report_waiters_max = 256;
   size_t reports_max = 1000;
   size_t report_bytes_max = 64 << 20;

@@ -32,7 +32,7 @@ class ReadyWorkers {
   const Suiting& For(const Needs& needs) const;
 
  private:
-  static constexpr size_t kCachedMax = 2 * kBatchesMax;
+  static constexpr size_t kCachedMax = size_t{2} * kBatchesMax;
 
   struct Worker {
     Offer offer;

@@ -80,7 +80,7 @@ std::string UseText(const ResourceUse& resource) {
 std::string HeldText(const v1::OwnerActivity& owner) { return ListText(HeldBy(owner)); }
 
 std::string OfferText(const v1::Offer& offer) {
-  const std::string amounts = ListText(AmountsIn(0, offer));
+  std::string amounts = ListText(AmountsIn(0, offer));
   if (offer.tags().empty()) return amounts;
   return absl::StrCat(amounts, amounts.empty() ? "" : "; ",
                       "tags: ", absl::StrJoin(offer.tags(), ", "));

@@ -17,9 +17,8 @@ constexpr Duration kHeartbeatEveryMax = Seconds(60);
 // Each start and each end of a batch is news, and a heartbeat costs time for each running batch.
 Duration NewsGap(const pb::ClusterState& state) {
   constexpr int64_t kFewBatches = 16;
-  const int64_t started = std::ranges::count_if(state.batches(), [](const pb::BatchState& batch) {
-    return batch.phase() != pb::FORMING;
-  });
+  const int64_t started = std::ranges::count_if(
+      state.batches(), [](const pb::BatchState& batch) { return batch.phase() != pb::FORMING; });
   return std::clamp(Micros(100) * (started - kFewBatches), Duration{0}, Millis(50));
 }
 

@@ -54,6 +54,7 @@ bool HasTags(const Offer& offer, const Needs& needs) {
 // Returns "--on ssd,h7 --not-on h3".
 std::string TagsText(const Needs& needs) {
   std::vector<std::string> options;
+  options.reserve(needs.on.size() + 1);
   for (const auto& tags : needs.on) options.push_back("--on " + absl::StrJoin(tags, ","));
   if (!needs.not_on.empty()) options.push_back("--not-on " + absl::StrJoin(needs.not_on, ","));
   return Printable(absl::StrJoin(options, " "), kTagBytesShown);

@@ -66,8 +66,8 @@ void DrawNeeds(const WorkerPlan& first, BatchPlan& batch, Random& random) {
 void DrawOrder(BatchPlan& batch, Random& random) {
   if (OneIn(random, 2)) batch.after_each = static_cast<uint32_t>(random.Uniform(batch.index));
   for (uint32_t earlier = 0; earlier < batch.index; ++earlier) {
-    if (OneIn(random, 3 * batch.index)) batch.after.push_back(earlier);
-    if (OneIn(random, 5 * batch.index)) batch.after_any.push_back(earlier);
+    if (OneIn(random, uint64_t{3} * batch.index)) batch.after.push_back(earlier);
+    if (OneIn(random, uint64_t{5} * batch.index)) batch.after_any.push_back(earlier);
   }
   if (OneIn(random, 4)) batch.opens += Seconds(DrawUpTo(random, 6));  // The others may have ended.
 }

@@ -170,8 +170,8 @@ TEST_F(WithNeeds, AWorkerGetsOnlyTasksThatEndInItsTime) {  // R168
 }
 
 TEST_F(WithNeeds, ACostOfHoursIsNotCut) {  // R168
-  AddWorkers(1, {.time_left = Seconds(90 * 60)});
-  Submit(1, Seconds(1), {.expected = Seconds(120 * 60)});
+  AddWorkers(1, {.time_left = Seconds(5400)});
+  Submit(1, Seconds(1), {.expected = Seconds(7200)});
   EXPECT_TRUE(rig().Chunks().empty());
 }
 

@@ -194,7 +194,8 @@ TEST_F(SessionGrants, KeepsItsLimitsAndRunsEveryChunkWhateverArrives) {  // R165
   stage_.Join();
   Random random(7);
   const auto draw = [&](uint32_t count) { return static_cast<uint32_t>(random.Uniform(count)); };
-  for (uint32_t batch = 1; batch <= 12; ++batch) Define(batch, draw(5), draw(3) * 400, draw(3));
+  for (uint32_t batch = 1; batch <= 12; ++batch)
+    Define(batch, draw(5), draw(3) * uint64_t{400}, draw(3));
   uint64_t ended = 0;
   while (chunks_ < 500 || !running_.empty()) {
     if (chunks_ < 500 && (running_.empty() || draw(2) == 0)) {
