@@ -136,6 +136,23 @@ Reason WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room&
   return why;
 }
 
+// Returns a resource of the batch whose items are all in use, or an empty text. The scheduler finds
+// such a lack only on a lane with an idle slot.
+std::string UsedUpItems(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
+  for (const auto& [name, count] : batch.needs.amounts.items) {
+    double held = 0;
+    for (const auto& [owner, shares] : lanes.shares().owners()) {
+      const auto items = shares.items.find(name);
+      if (items != shares.items.end()) held += items->second.Units();
+    }
+    Needs only = batch.needs;
+    only.amounts = {1, 0, {{name, count}}};
+    const uint64_t offered = mill.ready_hosts.PlacesUntil(only, now) * count;
+    if (offered > 0 && held >= static_cast<double>(offered)) return name;
+  }
+  return "";
+}
+
 void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch,
                 pb::BatchProgress& progress) {
   if (batch.spec.has_needs()) *progress.mutable_needs() = batch.spec.needs();
@@ -152,7 +169,9 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   progress.set_places(mill.ready_hosts.PlacesUntil(batch.needs, now + wanted));
   progress.set_time_wanted_us(static_cast<uint64_t>(wanted.count()));
   progress.set_memory_wanted_bytes(batch.MemoryWanted());
-  if (shares != nullptr && progress.startable() > 0) progress.set_scarce(shares->scarce);
+  if (shares == nullptr || progress.startable() == 0) return;
+  progress.set_scarce(shares->scarce.empty() ? UsedUpItems(now, mill, lanes, batch)
+                                             : shares->scarce);
 }
 
 }  // namespace
