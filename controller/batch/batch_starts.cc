@@ -128,7 +128,10 @@ void BatchStarts::StartFromLines(Instant now, Outbox& outbox) {
   }
   std::vector<uint32_t> chosen;
   for (const auto& [line, ids] : state_.queue.lines()) {
-    if (!started.HasOwnerRoom(line, state_.options)) continue;
+    if (!started.HasOwnerRoom(line, state_.options)) {
+      state_.Count("R173");
+      continue;
+    }
     const ReadyWorkers::Suiting& suiting = state_.members.ready().For(line.needs);
     if (suiting.workers == 0) continue;
     for (const uint32_t id : ids) {
