@@ -151,7 +151,7 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   facts_.Forget(closed.batch());
   earlier_.OnClosed(*batch, closed);
   steering_.HaltIfDue(now, *batch, outbox);  // Its last tasks may have met the condition.
-  if (mill_.stopped.Contains(batch->id)) steering_.ListStopped(outbox);
+  steering_.ListStopped(*batch, outbox);
   intake_.WriteClosed(closed, outbox);
   mill_.member.News(now);
   mill_.feed_all = true;
@@ -267,7 +267,7 @@ void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& 
   intake_.OnRecovered(now, page, outbox);
   if (!page.last) return;
   ForgetOldest(outbox);
-  steering_.ListStopped(outbox);
+  for (const auto& [id, batch] : mill_.batches) steering_.ListStopped(*batch, outbox);
   facts_.AskAll();
   if (!facts_.AllAnswered()) {
     mill_.notices.push_back("read " + CountText(mill_.batches.size(), "batch") +

@@ -58,10 +58,14 @@ class ListedBatches {
   explicit ListedBatches(client::Cluster& cluster) : cluster_(cluster) {}
 
   absl::StatusOr<uint32_t> Last() {
-    if (absl::Status read = Read(); !read.ok()) return read;
-    for (auto batch = batches_.rbegin(); batch != batches_.rend(); ++batch) {
-      if (batch->second.progress.owner() == client::OwnName()) return batch->first;
+    if (absl::Status whole = RequireWholeList(); !whole.ok()) return whole;
+    const absl::StatusOr<pb::CommandReply> reply = cluster_.LastStatus(client::OwnName());
+    if (!reply.ok()) return reply.status();
+    uint32_t last = 0;
+    for (const pb::BatchProgress& batch : reply->batches()) {
+      if (batch.owner() == client::OwnName()) last = std::max(last, batch.batch());
     }
+    if (last != 0) return last;
     if (absl::Status fits = cluster_.Require(kRevisionSteering, "the name last"); !fits.ok()) {
       return fits;
     }
@@ -112,17 +116,21 @@ class ListedBatches {
   }
 
  private:
-  absl::Status Read() {
-    if (is_read_) return absl::OkStatus();
-    // A restarted controller lacks batches and owners until the ventilator has reported them. It
-    // denies that a batch exists only after that report.
+  // A restarted controller lacks batches and owners until the ventilator has reported them. It
+  // denies that a batch exists only after that report.
+  absl::Status RequireWholeList() {
     absl::Status probe = cluster_.Status(UINT32_MAX).status();
     if (absl::IsFailedPrecondition(probe)) {
       return absl::FailedPreconditionError(
           "the list of batches is incomplete, because no ventilator has reported yet; try again "
           "when one runs, or name the batch by its number");
     }
-    if (!probe.ok() && !absl::IsNotFound(probe)) return probe;
+    return absl::IsNotFound(probe) ? absl::OkStatus() : probe;
+  }
+
+  absl::Status Read() {
+    if (is_read_) return absl::OkStatus();
+    if (absl::Status whole = RequireWholeList(); !whole.ok()) return whole;
     const absl::StatusOr<pb::CommandReply> reply = cluster_.Status();
     if (!reply.ok()) return reply.status();
     for (client::BatchStatus& batch : client::BatchesOf(*reply)) {

@@ -244,6 +244,29 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   return has("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
 }
 
+// A retry of the earlier stage lacks the tasks that had already succeeded. The tasks that follow
+// those have nothing to wait for. R170
+absl::Status AddUnblocked(client::Cluster& cluster, RangeSet numbers, pb::Spec& spec) {
+  spec.clear_unblocked();
+  RangeSet unblocked;
+  for (uint32_t batch = spec.order().after_each(); batch != 0 && !numbers.empty();) {
+    const absl::StatusOr<pb::Spec> earlier = client::ValueReader(cluster, batch).ReadSpec();
+    if (!earlier.ok()) return earlier.status();
+    const TaskNumbers its_numbers(earlier->numbers());
+    const RangeSet positions = its_numbers.PositionsOf(numbers);
+    if (batch != spec.order().after_each()) {
+      const absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+      if (!ends.ok()) return ends.status();
+      const RangeSet ok = its_numbers.NumbersOf(Intersect(positions, ends->ok));
+      for (const auto& [begin, end] : ok.ranges()) unblocked.Add(begin, end);
+    }
+    numbers = Subtract(std::move(numbers), its_numbers.NumbersOf(positions));
+    batch = earlier->retry_of() < batch ? earlier->retry_of() : 0;
+  }
+  if (!unblocked.empty()) *spec.mutable_unblocked() = unblocked.Pack();
+  return absl::OkStatus();
+}
+
 // The numbers travel in the spec, whose size is limited. R158
 absl::Status AddNumbers(const RangeSet& numbers, const RetryOptions& options, pb::Spec& spec) {
   spec.clear_numbers();
@@ -343,7 +366,9 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   if (!resolved.ok()) return Complain(resolved);
   const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
   if (!chosen.ok()) return Complain(chosen.status());
-  const absl::Status fits = AddNumbers(earlier->numbers.NumbersOf(*chosen), options, spec);
+  const RangeSet numbers = earlier->numbers.NumbersOf(*chosen);
+  absl::Status fits = AddUnblocked(cluster, numbers, spec);
+  if (fits.ok()) fits = AddNumbers(numbers, options, spec);
   if (!fits.ok()) return Complain(fits);
   PrintRetryNotice(*earlier, *named, options, *chosen);
   if (chosen->empty()) return kExitOk;

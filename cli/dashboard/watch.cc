@@ -171,8 +171,9 @@ void Watch::UpdateForecasts(const Sample& sample) {
       if (active.batch() != id) AddOther(active, input);
     }
     batch.left = batch.forecaster.Update(input);
-    // The forecast does not know the delays, and they are all that is left.
-    if (batch.progress.wait_kind() == pb::WAIT_BACK_OFF) batch.left.reset();
+    // The forecast knows neither the delays of retries nor when a suiting worker will join.
+    const pb::WaitKind wait = batch.progress.wait_kind();
+    if (wait == pb::WAIT_BACK_OFF || wait == pb::WAIT_NO_WORKER) batch.left.reset();
   }
 }
 

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/count_text.h"
 #include "lib/core/names.h"
 
 namespace fanmill::control {
@@ -49,7 +50,8 @@ OrderVerdict JudgeOrder(const ControllerState& state, const Batch& batch) {
     if (phase == pb::FORMING || phase == pb::READY) await(order.after_each(), "start");
   }
   if (verdict.awaited.size() > 1) {
-    absl::StrAppend(&verdict.waiting, ", and for ", verdict.awaited.size() - 1, " more");
+    absl::StrAppend(&verdict.waiting, ", and for ",
+                    CountText(verdict.awaited.size() - 1, "other batch"));
   }
   return verdict;
 }

@@ -238,6 +238,7 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   pb::HeartbeatReply& reply = *envelope.mutable_heartbeat_reply();
   reply.set_state_version(state_.view.version());
   reply.set_sequence(heartbeat.sequence());
+  reply.set_revision(kRevision);  // R153
   reply.set_heartbeat_us(static_cast<uint64_t>(TellHowOften(member).count()));
   reply.set_checkup(state_.checkup.OnHeartbeat(now, member, heartbeat));
   if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172

@@ -176,13 +176,26 @@ void ListBriefly(const ControllerState& state, Instant now, pb::CommandReply& re
   }
 }
 
+// Returns the newest listed batch of the owner, or 0. R174
+uint32_t NewestOf(const ControllerState& state, const std::string& owner) {
+  const auto newest_in = [&owner](const auto& batches) {
+    const auto found = std::find_if(batches.rbegin(), batches.rend(), [&owner](const auto& entry) {
+      return entry.second.progress.owner() == owner;
+    });
+    return found == batches.rend() ? 0 : found->first;
+  };
+  return std::max({newest_in(state.batches), newest_in(state.queue.batches()),
+                   newest_in(state.reports.kept())});
+}
+
 }  // namespace
 
 pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command) {
   constexpr size_t kEndedTermsBytesMax = 512;  // A thousand ended batches have to fit the frame.
   constexpr size_t kFewBatches = 1024;         // Even a brief reply lists so many.
   pb::CommandReply reply;
-  const uint32_t batch = command.batch();
+  const uint32_t batch =
+      command.last_of().empty() ? command.batch() : NewestOf(state, command.last_of());
   const Batch* live = state.Find(batch);
   const Reports::Ended* ended = state.reports.Find(batch);
   if (batch != 0 && live == nullptr && ended == nullptr) {

@@ -51,6 +51,13 @@ absl::StatusOr<v1::CommandReply> Cluster::BriefStatus() {
   return connection_->Command(std::move(command));
 }
 
+absl::StatusOr<v1::CommandReply> Cluster::LastStatus(const std::string& owner) {
+  v1::Command command;
+  command.set_verb(v1::Command::STATUS);
+  command.set_last_of(owner);
+  return connection_->Command(std::move(command));
+}
+
 absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {
   const absl::StatusOr<v1::CommandReply> reply = Status(batch);
   if (!reply.ok()) return reply.status();

@@ -47,6 +47,8 @@ class Cluster {
   absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0);
   // Like Status(0), but among very many batches it only counts most of those that wait. R174
   absl::StatusOr<pb::CommandReply> BriefStatus();
+  // Lists the newest batch of the owner. It may list others too. R174
+  absl::StatusOr<pb::CommandReply> LastStatus(const std::string& owner);
   absl::StatusOr<BatchStatus> StatusOf(uint32_t batch);
   // Releases a held batch. Repeating it is harmless.
   absl::Status Start(uint32_t batch);

@@ -100,6 +100,7 @@ Member::Event Member::OnReply(Instant now, const pb::HeartbeatReply& reply, Outb
     return Event::kNothing;
   }
   answered_ = std::max(answered_, reply.sequence());
+  controller_revision_ = std::max(controller_revision_, reply.revision());
   BeatEvery(reply.heartbeat_us());  // R19
   return reply.has_state() && Take(reply.state()) ? Event::kNewState : Event::kNothing;
 }

@@ -81,6 +81,7 @@ const char* WhyInvalid(const v1::Spec& spec) {
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
   if (!IsName(spec.owner())) return "owner too long";
   if (!RangeSet::IsValid(spec.numbers(), kTasksPerBatchMax + 1) ||
+      !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1) ||
       (!spec.numbers().step().empty() && spec.numbers().step(0) == 0)) {
     return "invalid task numbers";
   }

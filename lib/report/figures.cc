@@ -141,7 +141,7 @@ std::string CauseHint(const TimingReport& report, Cause cause) {
     return absl::StrCat("raise --max-running above ", report.max_running);
   }
   if (cause == Cause::kReserved && report.cpus > 1) {
-    return "use fewer --cpus, or a divisor of the slots of each worker";
+    return "workers idle until enough of their slots are free, so use fewer --cpus";
   }
   if (cause == Cause::kBlocked && report.after_each != 0) {
     return absl::StrCat("the tasks waited for those of batch ", report.after_each);

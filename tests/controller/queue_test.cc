@@ -108,7 +108,7 @@ TEST_F(QueueTest, StartsABatchWhenAllItsEarlierBatchesHaveSucceeded) {  // R169
   order.add_after(2);
   told_[3].set_tasks(0);
   VentilatorBeats();
-  EXPECT_EQ(Shown(3).waiting(), "waiting for batch 1 to succeed, and for 1 more");
+  EXPECT_EQ(Shown(3).waiting(), "waiting for batch 1 to succeed, and for 1 other batch");
   End(1, 0);
   EXPECT_EQ(Shown(3).wait_kind(), pb::WAIT_EARLIER_BATCH);
   End(2, 0);
@@ -190,6 +190,16 @@ TEST_F(QueueTest, ListsBatchesInPages) {  // R174
   ASSERT_EQ(Answer().batches_size(), 2);
   EXPECT_EQ(Answer().batches(0).batch(), 5u);
   EXPECT_EQ(Answer().batches_next(), 0u);
+}
+
+TEST_F(QueueTest, FindsTheNewestBatchOfAnOwner) {  // R174
+  for (uint32_t batch = 1; batch <= 6; ++batch) Add(batch, batch % 2 == 0 ? "alice" : "bob");
+  VentilatorBeats();
+  pb::Envelope last = Command(pb::Command::STATUS);
+  last.mutable_command()->set_last_of("bob");
+  Give(9, last);
+  ASSERT_EQ(Answer().batches_size(), 1);
+  EXPECT_EQ(Answer().batches(0).batch(), 5u);
 }
 
 TEST_F(QueueTest, ABriefStatusCountsMostOfVeryManyBatches) {  // R174

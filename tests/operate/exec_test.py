@@ -118,12 +118,7 @@ class ExecTest(rig.ClusterTest):
         self.assertEqual(command.wait(rig.PATIENCE_S), 9, self.logs())
 
     def test_a_shutdown_is_a_failure_of_fanmill(self):
-        # A new `exec` can miss a shutdown. It listens for one by the time that it reports a wait.
-        command = self.start("exec", "fanmill", "exec", "--min-workers", "2", "sh", "-c",
-                             SLOW_TO_STOP)
-        self.until(lambda: "ready" in (self.folder / "exec.log").read_text())
-        self.start_worker("node2", 1)
-        self.until((self.folder / "pid").exists)
+        command, _ = self.start_slow_command()
         self.fanmill("shutdown", "--now")
         self.assertEqual(command.wait(rig.PATIENCE_S), 125, self.logs())
 

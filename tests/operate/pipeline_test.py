@@ -63,6 +63,24 @@ class PipelineTest(ClusterTest):
         follower = int(self.fanmill("retry", "--after-each", again, second).stdout)
         self.assertEqual(self.ends(follower, 0), {7: ("ok", "")})
 
+    def test_a_retry_waits_only_for_the_earlier_tasks_that_have_not_succeeded(self):  # R170
+        first = self.submit("--array", "1-4", "--shell", "--", "test {} = 1 || test -e ok{}")
+        second = self.submit("--array", "1-4", "--after-each", first, "--shell", "--",
+                             "test {} != 1 && test {} != 2 || test -e mended")
+        self.fanmill("wait", second, code=1)
+        for name in ("ok2", "ok3", "mended"):
+            (self.folder / name).touch()
+        once = int(self.fanmill("retry", f"{first}.2").stdout)
+        self.fanmill("wait", once)
+        again = int(self.fanmill("retry", "--hold", f"{first}.3").stdout)
+        follower = int(self.fanmill("retry", "--after-each", again, second).stdout)
+        self.fanmill("start", again)
+        # Task 2 has succeeded only in a batch that `again` does not repeat.
+        self.assertEqual(self.ends(follower, 1),
+                         {1: ("ok", ""), 3: ("ok", ""),
+                          2: ("cancelled", f"batch {again} has no task 2"),
+                          4: ("cancelled", f"batch {again} has no task 4")})
+
     def test_a_batch_follows_one_that_the_ventilator_has_forgotten(self):  # R170
         first = self.submit("--array", "1-5", "--shell", "--", "test {} = 1 || test {} = 3")
         self.fanmill("wait", first, code=1)

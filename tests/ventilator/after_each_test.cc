@@ -142,6 +142,16 @@ TEST_F(AfterEach, MatchesTasksByTheirNumbers) {  // R170, R158
             (Reasons{{0, "batch 1 has no task 4"}, {1, "task 5 of batch 1 failed"}}));
 }
 
+TEST_F(AfterEach, AnUnblockedTaskWaitsForNothing) {  // R170
+  const uint32_t first = Submit(ExecSpec(), 1);
+  pb::Spec follower = After(first);
+  *follower.mutable_unblocked() = RangeOf(3, 4);
+  const uint32_t second = Submit(follower, 3);
+  EXPECT_EQ(Started(second), List{2});
+  EXPECT_EQ(Cancelled(second), (Reasons{{1, "batch 1 has no task 2"}}));
+  EXPECT_EQ(Progress(second).blocked(), 1u);
+}
+
 TEST_F(AfterEach, CancelsTheRestWhenTheEarlierBatchIsCancelled) {  // R170
   const uint32_t first = Submit(ExecSpec(), 2);
   const uint32_t second = Open(After(first));

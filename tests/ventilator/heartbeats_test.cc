@@ -46,11 +46,15 @@ TEST(Heartbeats, AWaitingBatchIsQuietFromTheReplyUntilItIsMissedOrStarts) {  // 
   EXPECT_TRUE(rig.Progress(batch).started());
 }
 
-TEST(Heartbeats, AnOlderControllerGetsAllBatches) {  // R172
+TEST(Heartbeats, AnOlderControllerGetsAllBatchesUntilItIsUpgraded) {  // R172, R153
   Rig rig;
   OpenSealed(rig);
   ReplyToHeartbeat(rig, NextHeartbeat(rig).sequence());
   EXPECT_EQ(NextHeartbeat(rig).batches_size(), 1);
+  rig.Say(PeerId{Channel::kControl}, pb::CONTROLLER, 2,
+          [](pb::Envelope& e) { e.mutable_heartbeat_reply()->set_revision(kRevision); });
+  ReplyToHeartbeat(rig, NextHeartbeat(rig).sequence());
+  EXPECT_EQ(NextHeartbeat(rig).batches_size(), 0);
 }
 
 TEST(Heartbeats, BatchesTakeTurnsInFullHeartbeats) {  // R172

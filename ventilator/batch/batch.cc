@@ -25,6 +25,13 @@ uint64_t TasksMax(const pb::Spec& spec) {
   return listed.empty() ? kTasksPerBatchMax : listed.size();
 }
 
+std::unique_ptr<Gate> NewGate(const pb::Spec& spec, const TaskNumbers& numbers) {
+  if (spec.order().after_each() == 0) return nullptr;
+  RangeSet unblocked;
+  RangeSet::Unpack(spec.unblocked(), kTasksPerBatchMax + 1, &unblocked);
+  return std::make_unique<Gate>(numbers.PositionsOf(unblocked));
+}
+
 }  // namespace
 
 Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions& options,
@@ -36,7 +43,7 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
       troubles(spec, options.epoch),
       hosts(ready, needs),
-      gate(spec.order().after_each() == 0 ? nullptr : std::make_unique<Gate>()),
+      gate(NewGate(spec, numbers)),
       fresh(life, blocks, states, gate.get(), options.values_may_change || spec.no_rerun()),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}
 

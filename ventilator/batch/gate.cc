@@ -27,6 +27,8 @@ bool Gate::Recover(const v1::Frontier& row, uint64_t tasks) {
 
 RangeSet Gate::Admit(uint64_t end, RangeSet waiting) {
   waiting = Subtract(std::move(waiting), recovered_);
+  AddRanges(Intersect(waiting, unblocked_), passed_);
+  waiting = Subtract(std::move(waiting), unblocked_);
   AddRanges(waiting, blocked_);
   recovered_.Remove(0, end);
   admitted_ = end;

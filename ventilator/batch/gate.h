@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "lib/core/range_set.h"
 #include "proto/records.pb.h"
@@ -20,6 +21,9 @@ namespace fanmill::ventilator {
 class Gate {
  public:
   static constexpr size_t kRangesPerRowMax = 65536;
+
+  // The tasks of `unblocked` pass as soon as they are admitted.
+  explicit Gate(RangeSet unblocked) : unblocked_(std::move(unblocked)) {}
 
   // Applies a row of the manifest. Returns false if it names a task at or above `tasks`.
   bool Recover(const v1::Frontier& row, uint64_t tasks);
@@ -51,8 +55,10 @@ class Gate {
   // Returns the released task that goes next, or admitted() if there is none.
   uint64_t Next() const;
   int CountPlaces(uint64_t task) const;
+  bool IsUnblocked(uint64_t task) const { return unblocked_.Contains(task); }
 
  private:
+  const RangeSet unblocked_;
   uint64_t admitted_ = 0;
   uint64_t row_ = 0;  // in the manifest
   RangeSet recovered_, blocked_, passed_, writing_, open_;

@@ -194,7 +194,7 @@ void Steering::ApplyChange(Instant now, Outbox& outbox) {
   } else {
     mill_.Count("R155");
     batch->life.SetPaused(change.action() == pb::SteerBatch::PAUSE);
-    ListStopped(outbox);
+    ListStopped(*batch, outbox);
   }
   if (change.action() != pb::SteerBatch::RESUME) AskHolders(now, *batch, outbox);
   mill_.feed_all = true;
@@ -228,7 +228,7 @@ void Steering::HaltIfDue(Instant now, Batch& batch, Outbox& outbox) {
   record.set_batch(batch.id);
   *record.mutable_halted() = *reason;
   intake_.WriteRow(std::move(record), outbox);
-  ListStopped(outbox);
+  ListStopped(batch, outbox);
   AskHolders(now, batch, outbox);
   mill_.feed_all = true;
   mill_.member.News(now);
@@ -236,12 +236,15 @@ void Steering::HaltIfDue(Instant now, Batch& batch, Outbox& outbox) {
 
 // ---- workers ------------------------------------------------------------------------------------
 
-void Steering::ListStopped(Outbox& outbox) {
-  RangeSet stopped;
-  for (const auto& [id, batch] : mill_.batches) {
-    if (batch->life.IsStopped() && !batch->life.closed()) stopped.Add(id);
+void Steering::ListStopped(const Batch& batch, Outbox& outbox) {
+  const bool is_stopped = batch.life.IsStopped() && !batch.life.closed();
+  if (mill_.stopped.Contains(batch.id) == is_stopped) return;
+  if (is_stopped) {
+    mill_.stopped.Add(batch.id);
+  } else {
+    mill_.stopped.Remove(batch.id);
   }
-  if (std::exchange(mill_.stopped, stopped) != stopped) leases_.NotifyAll(outbox);
+  leases_.NotifyAll(outbox);
 }
 
 void Steering::AskHolders(Instant now, const Batch& batch, Outbox& outbox) {

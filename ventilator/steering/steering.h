@@ -36,8 +36,8 @@ class Steering {
   void Settle(Instant now, bool workers_may_return, Outbox& outbox);
   // Halts the batch if its counts meet its condition.
   void HaltIfDue(Instant now, Batch& batch, Outbox& outbox);
-  // Brings Mill::stopped up to date, and sends a change to the workers.
-  void ListStopped(Outbox& outbox);
+  // Brings Mill::stopped up to date for the batch, and sends a change to the workers.
+  void ListStopped(const Batch& batch, Outbox& outbox);
 
  private:
   struct Request {
