@@ -89,7 +89,7 @@ constexpr struct {
      "--on TAGS chooses the workers of a cluster by their tags or hosts"},
     {"--exclude", "--not-on TAGS excludes workers of a cluster by their tags or hosts"},
     {"--on --not-on --priority --after --after-any --after-each",
-     "this option needs a cluster; use fanmill submit --wait"},
+     "this option is for batches on a cluster; use fanmill submit --wait"},
     {"--delay --line-buffer --lb -u --ungroup --report",
      "only fanmill run on this machine has this option"},
     {"--nice",

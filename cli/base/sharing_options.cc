@@ -60,6 +60,13 @@ absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const c
   }
   std::set<uint32_t> batches;
   for (const NamedBatch& each : *found) batches.insert(each.batch);
+  // Other commands cut a range at the newest batch. Here, that would drop some of the inputs.
+  for (const std::string& word : BatchWords(lists)) {
+    const BatchName name = ParseBatchName(word, {.range = true}).value_or(BatchName());
+    if (!name.is_range || batches.contains(name.last)) continue;
+    return absl::NotFoundError(absl::StrCat(option, ": there is no batch ", name.last,
+                                            "; to see all batches: fanmill list"));
+  }
   return batches;
 }
 

@@ -67,12 +67,13 @@ std::string OwnerLines(const Entries& entries, OwnerOf owner_of, TextOf text_of)
 
 }  // namespace
 
-std::vector<client::BatchStatus> BatchesInOverview(const pb::CommandReply& status) {
+std::vector<client::BatchStatus> BatchesInOverview(const pb::CommandReply& status, bool is_brief) {
   std::vector<client::BatchStatus> batches = client::BatchesOf(status);
   const std::set<uint32_t> unfinished = ChooseUnfinished(batches);
   size_t ended = CountEnded(status);
   std::erase_if(batches, [&](const client::BatchStatus& batch) {
-    return batch.ended() ? ended-- > kEndedRowsMax : !unfinished.contains(batch.progress.batch());
+    return batch.ended() ? ended-- > kEndedRowsMax
+                         : is_brief && !unfinished.contains(batch.progress.batch());
   });
   return batches;
 }

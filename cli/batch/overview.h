@@ -16,9 +16,9 @@ inline constexpr size_t kEndedRowsMax = 10;
 inline constexpr size_t kUnfinishedRowsMax = 20;
 inline constexpr size_t kOwnerLinesMax = 20;
 
-// Returns the newest ended batches, and the unfinished ones. If these are too many, it returns the
-// oldest of each owner and kind of wait, and then batches that run tasks.
-std::vector<client::BatchStatus> BatchesInOverview(const pb::CommandReply& status);
+// Returns the newest ended batches, and the unfinished ones. If these are too many and `is_brief`
+// is set, it returns the oldest of each owner and kind of wait, and then batches that run tasks.
+std::vector<client::BatchStatus> BatchesInOverview(const pb::CommandReply& status, bool is_brief);
 // Counts the batches that are not among `shown`: the unfinished ones by owner, and the ended ones.
 std::string OtherBatchLines(const pb::CommandReply& status,
                             const std::vector<client::BatchStatus>& shown);

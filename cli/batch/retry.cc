@@ -209,12 +209,14 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   if (!HasCommand(spec.handler())) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
-  const pb::Needs before = spec.needs();
-  if (absl::Status fits = client::WriteTerms(settings.sharing.terms, spec); !fits.ok()) return fits;
-  DropCallerVariables(before, spec);
   pb::Spec given = client::NewSpec(spec.handler());
   if (absl::Status written = settings.WriteSettings(given); !written.ok()) return written;
   const auto has = [&command](const char* option) { return command.FindOption(option)->is_given; };
+  if (has("--retries") || given.no_rerun()) spec.set_retries(given.retries());
+  if (given.retries() > 0 || given.no_rerun()) spec.set_no_rerun(given.no_rerun());
+  const pb::Needs before = spec.needs();
+  if (absl::Status fits = client::WriteTerms(settings.sharing.terms, spec); !fits.ok()) return fits;
+  DropCallerVariables(before, spec);
   spec.set_hold(given.hold());
   ReplaceVariables(given, spec);
   if (has("--cwd")) spec.set_cwd(given.cwd());
@@ -223,8 +225,6 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   if (has("--start-timeout")) spec.set_start_timeout_us(given.start_timeout_us());
   if (has("--priority")) spec.set_priority(given.priority());  // It may be 0.
   if (has("--grace")) spec.set_grace_us(given.grace_us());
-  if (has("--retries") || given.no_rerun()) spec.set_retries(given.retries());
-  if (given.retries() > 0 || given.no_rerun()) spec.set_no_rerun(given.no_rerun());
   if (has("--retry-on")) spec.clear_retry_on();
   if (given.has_retry_on()) *spec.mutable_retry_on() = given.retry_on();
   if (has("--halt")) spec.clear_halt();

@@ -112,21 +112,13 @@ void SayIntakeOutage(uint32_t batch, bool silent) {
 }
 
 // Explains why no ready worker meets the needs, or returns "". The controller's text does not cover
-// a batch that first waits for something else. It also does not list the handlers and the revisions
-// of workers, so this assumes that they suit.
+// a batch that first waits for something else.
 std::string UnmetNeedsText(const client::Members& members, const pb::Spec& spec) {
-  const Needs needs = NeedsOf(spec);
+  Needs needs = NeedsOf(spec);
+  needs.handler.clear();
   Mismatch mismatch(needs);
   for (const pb::Member& member : members) {
-    if (!client::IsReadyWorker(member)) continue;
-    pb::Hello hello;
-    hello.set_name(member.name());
-    hello.set_host(member.host());
-    hello.set_slots(member.slots());
-    *hello.mutable_offer() = member.offer();
-    hello.add_handlers(spec.handler());
-    hello.set_revision(kRevision);
-    mismatch.Add(OfferOf(hello), member.name());
+    if (client::IsReadyWorker(member)) mismatch.Add(OfferOf(member), member.name());
   }
   return mismatch.Text();
 }

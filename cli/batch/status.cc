@@ -102,8 +102,10 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
 int Status(const ClusterOptions& options, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
+  // A script gets all unfinished batches, and no new column between others.
+  const bool is_for_person = !format.json && isatty(STDOUT_FILENO) != 0;
   const absl::StatusOr<pb::CommandReply> status =
-      format.json ? (*cluster)->Status() : (*cluster)->BriefStatus();
+      is_for_person ? (*cluster)->BriefStatus() : (*cluster)->Status();
   const std::optional<fleet::FleetView> view =
       fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members() : nullptr);
   if (!status.ok()) {
@@ -112,7 +114,8 @@ int Status(const ClusterOptions& options, StatusFormat format) {
     for (const fleet::FleetProblem& problem : view->problems) Say(ProblemText(problem));
     return code;
   }
-  const Batches batches = format.json ? client::BatchesOf(*status) : BatchesInOverview(*status);
+  const Batches batches =
+      format.json ? client::BatchesOf(*status) : BatchesInOverview(*status, is_for_person);
   const bool is_shared = dashboard::IsShared(*status);
   const Outlooks outlooks =
       format.HasOutlooks() || is_shared ? OutlooksFor(**cluster, *status, batches) : Outlooks();
@@ -121,7 +124,7 @@ int Status(const ClusterOptions& options, StatusFormat format) {
     return PrintOut(StatusLine(*status, outlooks, slurm, SlurmReportOf(options.controller), view));
   }
   return PrintOut(absl::StrCat(
-      MemberTable(*status, format.IsWide()), OfferLines(*status),
+      MemberTable(*status, is_for_person), OfferLines(*status),
       is_shared ? ShareLines(*status, outlooks.owners) : "", DurabilityLine(status->durability()),
       SlurmLines(slurm), view.has_value() ? FleetLines(*view) : "", "\n",
       BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches)));

@@ -184,9 +184,9 @@ std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Ou
   return table;
 }
 
-std::string MemberTable(const pb::CommandReply& status, bool wide) {
-  const auto busy_cell = [wide](const std::string& text) {
-    return wide ? absl::StrFormat(" %5s", text) : "";
+std::string MemberTable(const pb::CommandReply& status, bool has_busy) {
+  const auto busy_cell = [has_busy](const std::string& text) {
+    return has_busy ? absl::StrFormat(" %5s", text) : "";
   };
   static constexpr char kRow[] = "%-11s %4s  %-8s %6s%s %8s %8s  %s\n";
   std::string table = absl::StrFormat(kRow, "ROLE", "NO", "STATE", "SLOTS", busy_cell("BUSY"),

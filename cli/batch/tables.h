@@ -32,8 +32,8 @@ std::string OptionsLine(const pb::BatchProgress& batch);
 // only as wide as their cells.
 std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Outlooks* wide,
                        size_t screen_width = SIZE_MAX);
-// With `wide`, the table has the column BUSY.
-std::string MemberTable(const pb::CommandReply& status, bool wide);
+// With `has_busy`, the table has the column BUSY.
+std::string MemberTable(const pb::CommandReply& status, bool has_busy);
 // The problem and its cure in one line.
 std::string ProblemText(const fleet::FleetProblem& problem);
 // The problems, such as hosts without a worker, and the newest restarts.

@@ -158,7 +158,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
             {"", absl::StrCat(name, " is paused; to resume: fanmill resume ", batch.batch()), ""}};
   }
   if (facts.slurm.has_value() &&
-      client::CostOf(batch) > facts.slurm->job_time - fleet::kLastMinutes &&
+      client::CostOf(batch) > facts.slurm->job_time - fleet::kJobOverhead &&
       client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};

@@ -19,14 +19,7 @@ Needs NeedsOfResources(const v1::BatchProgress& batch) {
 ReadyOffers::ReadyOffers(const v1::CommandReply& status) {
   for (const v1::Member& member : status.members()) {
     if (!client::IsReadyWorker(member)) continue;
-    v1::Hello hello;
-    hello.set_name(member.name());
-    hello.set_host(member.host());
-    hello.set_slots(member.slots());
-    hello.add_handlers("");
-    hello.set_revision(member.offer().memory_bytes() > 0 ? kRevisionSharing : 0);
-    *hello.mutable_offer() = member.offer();
-    workers_.emplace_back(member.name().empty() ? member.host() : member.name(), OfferOf(hello));
+    workers_.emplace_back(member.name().empty() ? member.host() : member.name(), OfferOf(member));
   }
 }
 

@@ -68,7 +68,7 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
     outage.OnAnswer();
     last = *status;
     if (last->ended() || Now() - begun > kStillAfter) observer.on_still(last->progress);
-    if (last->ended()) break;
+    if (last->ended() || stop()) break;
     WaitFor(pause.Next());
   } while (!stop());
   return last.value_or(BatchStatus());

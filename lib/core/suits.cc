@@ -1,6 +1,7 @@
 #include "lib/core/suits.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -16,9 +17,9 @@ namespace {
 constexpr size_t kTagBytesShown = 120;
 
 template <class Hello>
-Offer OfferIn(const Hello& hello) {
-  Offer offer{{hello.handlers().begin(), hello.handlers().end()},
-              hello.revision(),
+Offer OfferIn(const Hello& hello, std::vector<std::string> handlers, uint32_t revision) {
+  Offer offer{std::move(handlers),
+              revision,
               {hello.slots(), hello.offer().memory_bytes()},
               {hello.offer().tags().begin(), hello.offer().tags().end()}};
   for (const v1::Amount& each : hello.offer().items()) {
@@ -77,8 +78,17 @@ std::string PartsText(const Amounts& amounts, const Amounts& task) {
 
 }  // namespace
 
-Offer OfferOf(const v1::Hello& hello) { return OfferIn(hello); }
-Offer OfferOf(const v1::LeaseHello& hello) { return OfferIn(hello); }
+Offer OfferOf(const v1::Hello& hello) {
+  return OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+}
+
+Offer OfferOf(const v1::LeaseHello& hello) {
+  return OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+}
+
+Offer OfferOf(const v1::Member& worker) {
+  return OfferIn(worker, {""}, worker.has_offer() ? kRevision : kRevisionSteering);
+}
 
 Needs NeedsOf(const v1::Spec& spec) {
   const uint32_t older = spec.numbers().step().empty() ? 0 : kRevisionSteering;

@@ -47,6 +47,8 @@ struct Needs {
 
 Offer OfferOf(const v1::Hello& hello);
 Offer OfferOf(const v1::LeaseHello& hello);
+// A status lacks the handlers of a worker, so this offer has only the empty handler.
+Offer OfferOf(const v1::Member& worker);
 Needs NeedsOf(const v1::Spec& spec);
 Needs NeedsOf(const v1::BatchProgress& progress);
 

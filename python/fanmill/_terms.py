@@ -154,7 +154,8 @@ def _texts(option: str, value: Texts | None) -> list[str]:
 def _batches(option: str, value: Earlier | Iterable[Earlier] | None) -> list[int]:
     if value is None:
         return []
-    batches = value if isinstance(value, Iterable) and not isinstance(value, str) else [value]
+    is_text = isinstance(value, (str, bytes, bytearray))
+    batches = value if isinstance(value, Iterable) and not is_text else [value]
     return sorted({_batch_number(option, batch) for batch in batches})
 
 

@@ -105,14 +105,15 @@ pb::BatchProgress& AddUnfinished(pb::CommandReply& status, const char* owner, pb
 TEST(Overview, ShowsEachOwnerAndKindOfWaitAndCountsTheRest) {
   pb::CommandReply status;
   for (size_t i = 0; i < kUnfinishedRowsMax; ++i) AddUnfinished(status, "alice", pb::WAIT_TURN);
-  EXPECT_EQ(BatchesInOverview(status).size(), kUnfinishedRowsMax);
-  EXPECT_EQ(OtherBatchLines(status, BatchesInOverview(status)), "");
+  EXPECT_EQ(BatchesInOverview(status, true).size(), kUnfinishedRowsMax);
+  EXPECT_EQ(OtherBatchLines(status, BatchesInOverview(status, true)), "");
   for (int i = 0; i < 2; ++i) {
     AddUnfinished(status, "alice", pb::WAIT_HELD);
     AddUnfinished(status, "\x1b", pb::WAIT_TURN);
     AddUnfinished(status, "alice", pb::WAIT_NONE).set_outstanding(1);
   }
-  const std::vector<client::BatchStatus> shown = BatchesInOverview(status);
+  const std::vector<client::BatchStatus> shown = BatchesInOverview(status, true);
+  EXPECT_EQ(BatchesInOverview(status, false).size(), kUnfinishedRowsMax + 6);
   std::vector<uint32_t> numbers;
   numbers.reserve(shown.size());
   for (const client::BatchStatus& batch : shown) numbers.push_back(batch.progress.batch());

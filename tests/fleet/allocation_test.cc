@@ -199,6 +199,11 @@ TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
 }
 
+TEST_F(AllocationTest, RequestsAJobThatIsAMinuteLongerThanItsTask) {
+  AddBatch(1, 239 * kMinute);
+  EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
 TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
   pb::BatchProgress& batch = AddBatch(10, Duration{0});
   batch.set_outstanding(4);

@@ -138,6 +138,21 @@ TEST_F(JobShapes, CountsOnlyTheTasksThatMayStartNow) {  // R163, R169, R170, R17
   EXPECT_EQ(Look().tasks, 2u);
 }
 
+TEST_F(JobShapes, JobsThatAreSubmittedTogetherDivideTheWaitingTasks) {
+  pb::BatchProgress& batch = AddShaped(8, kOneGpu);
+  batch.set_startable(2);
+  for (int job = 0; job < 2; ++job) {
+    EXPECT_EQ(LookAtQueue().submit, 1u);
+    StartJobs();
+    batch.set_places(job + 1);
+    batch.set_startable(1);
+  }
+  batch.set_startable(2);
+  const Allocation::Step step = Look();
+  EXPECT_EQ(step.submit, 2u);
+  EXPECT_EQ(step.tasks, 1u);
+}
+
 TEST_F(JobShapes, ARetryWithMoreMemoryGetsALargerJob) {  // R167
   pb::BatchProgress& batch = AddShaped(2, {.memory_bytes = kOneGib});
   batch.set_memory_retries(2);
@@ -163,7 +178,7 @@ TEST_F(JobShapes, ReplacesAWorkerWithTooLittleTimeLeft) {  // R168
   pb::BatchProgress& batch = AddShaped(1, {});
   queue_ = {{"7_1", "RUNNING"}};
   AddWorker(WorkerNameOf("7_1"));
-  batch.set_time_wanted_us((239 * kMinute).count());  // the mean is an hour
+  batch.set_time_wanted_us((240 * kMinute).count());  // the mean is an hour
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
   batch.set_time_wanted_us((238 * kMinute).count());

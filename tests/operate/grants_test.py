@@ -41,6 +41,18 @@ class Cases:
         self.assertEqual(len(used), 20)
         self.assertLessEqual(set(used), {"4", "6"})
 
+    def test_no_process_of_an_ended_task_keeps_its_gpu(self):  # R165
+        self.batch("--need", "gpu=2", "--array", "1-2", "--shell", "--", """
+            flock --nonblock lock true || exit 1
+            setsid flock lock sh -c 'touch held{}; exec sleep 999' &
+            until test -e held{}; do sleep 0.01; done""")
+
+    def test_the_limit_holds_for_processes_that_outlive_the_command(self):  # R166
+        (self.folder / "grow.py").write_text(GROW)
+        done = self.batch("--memory", "50M", "--grace", "10m", "--array", "10", "--shell",
+                          "python3 -S grow.py {} &", code=1)
+        self.assertIn("fanmill: killed: it used more than --memory 50M\n", done.stderr)
+
     def test_a_tool_gets_its_gpu(self):  # R165
         used = self.batch("--need", "gpu=2", "--tool", "perl", rig.ROOT / "tests/tools/puppet.pl",
                           ":::", *['"$$:$ENV{CUDA_VISIBLE_DEVICES} "'] * 5).stdout.split()

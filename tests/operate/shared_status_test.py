@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
 """What status, list, wait, cancel and doctor show of a cluster that several batches share."""
+import contextlib
+import os
+import pty
 import unittest
 
 import rig
@@ -11,6 +14,18 @@ class SharedStatusTest(rig.ClusterTest):
 
     def shows(self, text, *words):
         self.until(lambda: text in self.fanmill(*words, code=None).stdout)
+
+    def status_on_terminal(self):
+        master, terminal = pty.openpty()
+        self.start("status", "fanmill", "status", stdout=terminal)
+        os.close(terminal)
+        shown = b""
+        with contextlib.suppress(OSError):  # Linux reports the end of a terminal as an error.
+            while more := os.read(master, 65536):
+                shown += more
+        os.close(master)
+        self.kill("status")
+        return shown.decode()
 
     def start_gpu_batch(self):
         self.start_worker("gpus", 6, "--memory", "16G", "--offer", "gpu=0,1", "--tag", "ssd")
@@ -46,7 +61,10 @@ class SharedStatusTest(rig.ClusterTest):
         first = self.submit("--hold", "true", ":::", "a")
         for _ in range(40):
             last = self.submit("--after", first, "true", ":::", "a")
-        self.shows("39 batches (3 to 41) with 39 tasks: 39 waiting for an earlier batch", "status")
+        rest = "39 batches (3 to 41) with 39 tasks: 39 waiting for an earlier batch"
+        self.until(lambda: rest in self.status_on_terminal())
+        piped = self.fanmill("status", "--wide").stdout
+        self.assertEqual((piped.count(" forming "), piped.count("BUSY")), (41, 0))
         self.assertEqual(len(self.objects("list", "--json")), 41)
         self.assertIn("35 more batches wait like batch 2", self.fanmill("doctor", code=None).stdout)
         late = self.fanmill("wait", f"{first}-{last}", "--timeout", "1ms", code=4).stderr

@@ -16,6 +16,7 @@ class SharingOptionsTest(rig.ClusterTest):
         for option in ("--after", "--after-any", "--after-each"):
             self.assert_refused(2, f"{option}: ", "submit", option, 99, "true", ":::", "a")
         self.assert_refused(2, "batch 99", "retry", "--after", f"{known},99", f"{known}.1")
+        self.assert_refused(2, "no batch 99", "submit", "--after-any", "1-99", "true", ":::", "a")
         self.assert_refused(2, "give --memory one size", "submit", "--no-rerun", "--memory",
                             "1G,2G", "true", ":::", "a")
         self.assert_refused(125, "batch 99", "exec", "--after", 99, "true")
@@ -68,6 +69,10 @@ class SharingOptionsTest(rig.ClusterTest):
         self.assertIn("--cpus 2 --memory 1G --not-on x --max-running 2\n",
                       self.fanmill("status", int(changed.stdout)).stdout)
         self.assert_refused(2, "--not-on excludes every worker", "retry", "--on", "x", batch)
+        self.assert_refused(2, "give --memory one size", "retry", "--no-rerun", batch)
+        once = int(self.fanmill("retry", "--no-rerun", "--memory", "64M", batch).stdout)
+        self.wait(once, code=1)
+        self.fanmill("retry", "--retries", 1, "--memory", "64M,128M", once)
 
     def test_retry_repairs_a_pipeline(self):  # R169, R170
         (self.folder / "a").touch()

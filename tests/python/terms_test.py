@@ -47,6 +47,7 @@ class Checks(unittest.TestCase):
             with self.subTest(options), self.assertRaisesRegex(ValueError, text):
                 batch_spec(SHELL, "bytes", **options)
         for options in ({"memory": 8}, {"cpus": 1.5}, {"need": 1}, {"after": "12"},
+                        {"after": b"12"},
                         {"after_each": [1]}):
             with self.subTest(options), self.assertRaisesRegex(TypeError, next(iter(options))):
                 batch_spec(SHELL, "bytes", **options)

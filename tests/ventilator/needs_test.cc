@@ -138,6 +138,45 @@ TEST_F(WithNeeds, CpusDoNotIdleWhileATaskGathersGpus) {
   EXPECT_EQ(both.ended, 1U);
 }
 
+TEST_F(WithNeeds, AHigherPriorityDoesNotInheritTheReservationOfItsOwner) {  // R162
+  AddWorkers(1, {});
+  const Played& other = Submit(kEndless, Millis(1100), {.owner = "bob"});
+  Submit(1, Seconds(1), {.owner = "alice", .cpus = 4});
+  Submit(1, Seconds(900), {.owner = "alice", .priority = 1});
+  const Played& high = Submit(kEndless, Millis(700), {.owner = "alice", .priority = 1});
+  Play(Seconds(60));
+  EXPECT_NEAR(SecondsRun(other), 120, 15);
+  EXPECT_NEAR(SecondsRun(high), 60, 15);
+}
+
+TEST_F(WithNeeds, TasksWithDifferentItemsShareTheSlots) {  // R162
+  AddWorkers(1, {.slots = 2, .gpus = 4, .licences = 4});
+  const Played& first = Submit(kEndless, Seconds(1), {.owner = "alice", .gpus = 1});
+  EXPECT_EQ(rig().Progress(first.id).scarce(), "");
+  const Played& second = Submit(kEndless, Seconds(1), {.owner = "bob", .licences = 1});
+  Play(Seconds(20));
+  EXPECT_NEAR(SecondsRun(first), 20, 2);
+  EXPECT_NEAR(SecondsRun(second), 20, 2);
+}
+
+TEST_F(WithNeeds, ATaskGathersItemsOfTwoKinds) {  // R162
+  AddWorkers(1, {.gpus = 1, .licences = 1});
+  Submit(kEndless, Millis(313), {.owner = "alice", .gpus = 1});
+  Submit(kEndless, Millis(431), {.owner = "alice", .licences = 1});
+  const Played& both = Submit(1, Millis(100), {.owner = "bob", .gpus = 1, .licences = 1});
+  Play(Seconds(2));
+  EXPECT_EQ(both.ended, 1U);
+}
+
+TEST_F(WithNeeds, NoTaskWaitsBehindLastTasksThatWereExpectedToBeShort) {  // R164
+  AddWorkers(1, {.slots = 2, .tag = "ssd"});
+  AddWorkers(1, {.slots = 2});
+  Submit(2, Seconds(60), {.on = "ssd", .expected = Micros(10)});
+  const Played& batch = Submit(8, Seconds(1), {.cpus = 1});
+  Play(Seconds(5));
+  EXPECT_EQ(batch.ended, 8U);
+}
+
 TEST_F(WithNeeds, TasksInAdvanceHardlyDelayThem) {
   AddWorkers(1, {});
   Submit(kEndless, Millis(1), {.owner = "alice"});
@@ -167,6 +206,16 @@ TEST_F(WithNeeds, AWorkerGetsOnlyTasksThatEndInItsTime) {  // R168
   EXPECT_EQ(progress.scarce(), "time");
   EXPECT_EQ(progress.places(), 0U);
   EXPECT_EQ(progress.time_wanted_us(), 4'000'000U);
+}
+
+TEST_F(WithNeeds, AWorkerThatOutlivesItsEndHasNoLimit) {  // R168
+  AddWorkers(1, {.slots = 1, .time_left = Seconds(10)});
+  const Played& batch = Submit(1, Seconds(1), {.expected = Seconds(60)});
+  Play(Seconds(300));
+  EXPECT_EQ(batch.starts.size(), 0U);
+  Play(Seconds(20));
+  Play(Millis(1));
+  EXPECT_EQ(batch.starts.size(), 1U);
 }
 
 TEST_F(WithNeeds, ACostOfHoursIsNotCut) {  // R168

@@ -23,6 +23,7 @@ struct WorkerShape {
   uint32_t gpus = 0;
   std::string tag = {};
   Duration time_left{0};
+  uint32_t licences = 0;
 };
 
 struct BatchTerms {
@@ -35,7 +36,18 @@ struct BatchTerms {
   std::string on = {};
   Duration expected{0};
   bool no_rerun = false;
+  uint32_t licences = 0;
 };
+
+template <class Terms, class Message>
+void AddItemsOf(const Terms& terms, Message& message) {
+  for (const auto& [name, count] : {std::pair("gpu", terms.gpus), {"licence", terms.licences}}) {
+    if (count == 0) continue;
+    pb::Amount& amount = *message.add_items();
+    amount.set_name(name);
+    amount.set_count(count);
+  }
+}
 
 inline pb::Spec SpecWith(const BatchTerms& terms) {
   pb::Spec spec;
@@ -48,10 +60,7 @@ inline pb::Spec SpecWith(const BatchTerms& terms) {
   pb::Needs& needs = *spec.mutable_needs();
   needs.set_cpus(terms.cpus);
   needs.set_memory_bytes(terms.memory_bytes);
-  if (terms.gpus != 0) {
-    needs.add_items()->set_name("gpu");
-    needs.mutable_items(0)->set_count(terms.gpus);
-  }
+  AddItemsOf(terms, needs);
   if (!terms.on.empty()) needs.add_on()->add_any(terms.on);
   return spec;
 }
@@ -70,10 +79,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     hello.set_time_left_us(static_cast<uint64_t>(shape.time_left.count()));
     pb::Offer& offer = *hello.mutable_offer();
     offer.set_memory_bytes(shape.memory_bytes);
-    if (shape.gpus != 0) {
-      offer.add_items()->set_name("gpu");
-      offer.mutable_items(0)->set_count(shape.gpus);
-    }
+    AddItemsOf(shape, offer);
     if (!shape.tag.empty()) offer.add_tags(shape.tag);
     for (const pb::HeldChunk& chunk : held) *hello.add_held() = chunk;
   });

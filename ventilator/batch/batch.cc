@@ -55,7 +55,7 @@ void Batch::Cancel() {
   states.ReleaseAll();
   waiting.Clear();
   fresh.TakeLookAhead();
-  if (gate != nullptr) *gate = {};
+  if (gate != nullptr) *gate = Gate(RangeSet());
   copies = {};
 }
 

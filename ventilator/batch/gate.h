@@ -58,7 +58,7 @@ class Gate {
   bool IsUnblocked(uint64_t task) const { return unblocked_.Contains(task); }
 
  private:
-  const RangeSet unblocked_;
+  RangeSet unblocked_;
   uint64_t admitted_ = 0;
   uint64_t row_ = 0;  // in the manifest
   RangeSet recovered_, blocked_, passed_, writing_, open_;

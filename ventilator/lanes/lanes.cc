@@ -87,6 +87,16 @@ void Lanes::CountHost(Instant now, Lane& lane) {
   mill_.feed_all = true;  // tasks may have waited for this host
 }
 
+// A job that still runs long after its end was given more time. R168
+void Lanes::CheckEnd(Instant now, Lane& lane) {
+  constexpr Duration kOverdue =
+      Seconds(300);  // Slurm checks each minute, and waits before SIGKILL.
+  if (now <= After(lane.ends, kOverdue) || !lane.ready) return;
+  SetReady(now, lane, false);
+  lane.ends = kNever;
+  SetReady(now, lane, true);
+}
+
 void Lanes::NoteWishes(Instant now) {
   const pb::ClusterState& state = mill_.member.state();
   if (std::exchange(wishes_version_, state.version()) == state.version()) return;

@@ -48,6 +48,7 @@ class Lanes {
   void ProbeFrom(Instant now, Lane& lane);
   void SetReady(Instant now, Lane& lane, bool ready);
   void CountHost(Instant now, Lane& lane);
+  void CheckEnd(Instant now, Lane& lane);  // Call it when the worker reports.
   void NoteWishes(Instant now);  // Stops counting the workers that the controller sends away.
   void Doubt(Instant now, Lane& lane);
   uint64_t ready_slots() const { return ready_slots_; }  // of all lanes that are ready

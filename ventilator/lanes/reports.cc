@@ -91,6 +91,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lane->pause = std::max(lane->pause, report.pause());  // R55
   lane->draining = report.draining();
   lanes_.CountHost(now, *lane);
+  lanes_.CheckEnd(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.BeginReply(*lane);

@@ -125,7 +125,8 @@ std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch) {
     return mismatch.empty() ? workers + "none is ready; start one" : mismatch;
   }
   if (const Duration wanted = TimeWanted(batch); ready.PlacesUntil(needs, now + wanted) == 0) {
-    return "no worker has enough time left for a task of " + ClockText(wanted) +
+    return "no worker has enough time left for a task" +
+           (wanted < Seconds(1) ? "" : " of " + ClockText(wanted)) +
            "; start one with a longer time limit";
   }
   if (batch.MemoryWanted() == 0 || batch.fresh.size() > 0) return "";

@@ -27,22 +27,22 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
   const Instant ended = Now();
   timers_.Set(slot_number, kNever);
   watch_output_.Set(slot_number, kNever);
+  ReleaseHolder(slot);
   TaskOutcome outcome = OutcomeOf(slot, ending, ended);
   tools_.table.slot(slot_number).Set({});
   if (slot.phase == Phase::kStopping) return Hold(slot_number, std::move(outcome));
-  if (slot.phase == Phase::kTimedOut) {
-    if (slot.work.grant != nullptr) {  // R165
-      NoteIfLast(outcome);
-      LearnFrom(slot, outcome);
-      return Hold(slot_number, std::move(outcome));
-    }
-    attempt_sweeps_.Add(SweepOfAttempt(slot));
-  }
   LearnFrom(slot, outcome);
   const TaskToRun& task = slot.work.tasks[slot.next];
   if (!tools_.host.empty() && slot.maker->LacksProgram(task, slot_number, outcome)) {  // R114
     outcome.code = WithHostError(outcome.code, ENOENT);
   }
+  // No process of the attempt may use its grant beside the next task. R165
+  const bool is_timed_out = slot.phase == Phase::kTimedOut;
+  if (slot.work.grant != nullptr && (is_timed_out || !slot.work.grant->items.empty())) {
+    NoteIfLast(outcome);
+    return Hold(slot_number, std::move(outcome));
+  }
+  if (is_timed_out) attempt_sweeps_.Add(SweepOfAttempt(slot));
   slot.rest = {};
   NoteEnd(slot_number, std::move(outcome), ended);
   Advance(slot_number);

@@ -114,7 +114,7 @@ class ExecLoop {
     bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
     bool used_too_much = false;        // It was killed because of its memory.
     Child child;
-    std::unique_ptr<GrantHolder> holder;  // while the child runs, if it has memory or items
+    std::unique_ptr<GrantHolder> holder;  // while the task runs, if it has memory or items
     Rest rest;
     AttemptUsage usage;  // of the attempt, once its first process has ended
     HeldProcesses kin;   // what stemmed from the child when it was told to stop
@@ -160,6 +160,8 @@ class ExecLoop {
   void OnProcess(uint32_t slot_number);
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);
+  void KillRestForMemory(uint32_t slot_number);
+  static void ReleaseHolder(Slot& slot);
   static void KillRest(const Slot& slot);
   bool AwaitsStop(Slot& slot, Instant now);
   static SharedTerm::Attempt AttemptIn(const Slot& slot);

@@ -40,17 +40,34 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   const bool trails = spares_rest && IsLeftOf(ending->group);
   const Instant now = Now();
   slot.rest = {*ending, now, ""};
-  if (slot.used_too_much) {  // R166
-    slot.usage.RaiseTo({Duration{0}, slot.holder->excess_kib()});
-    // The task may have ended by itself just before the kill.
-    if (ending->signaled && ending->code == SIGKILL) slot.rest.text = MemoryNote(*slot.work.grant);
+  // The task may have ended by itself just before the kill. R166
+  if (slot.used_too_much && ending->signaled && ending->code == SIGKILL) {
+    slot.rest.text = MemoryNote(*slot.work.grant);
   }
-  slot.holder.reset();
+  ReleaseHolder(slot);
+  if (trails) {  // The id of a group names no other process while the group has members.
+    slot.holder = holders_.Add(slot_number, {.pid = ending->group, .group = ending->group},
+                               slot.work.grant, GrantHolder::kCommand);
+  }
   if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, *ending);
   slot.phase = Phase::kTrailing;
   watch_output_.Set(slot_number, kNever);
   if (slot.capture) WatchOutput(slot_number);
   LookAtRest(slot_number);
+}
+
+void ExecLoop::ReleaseHolder(Slot& slot) {
+  if (slot.holder != nullptr) slot.usage.RaiseTo({Duration{0}, slot.holder->peak_kib()});
+  slot.holder.reset();
+}
+
+void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
+  Slot& slot = slots_[slot_number];
+  KillRest(slot);
+  slot.rest.text = MemoryNote(*slot.work.grant);
+  slot.rest.first.signaled = true;
+  slot.rest.first.code = SIGKILL;
+  OnEnded(slot_number, slot.rest.first);
 }
 
 void ExecLoop::LookAtRest(uint32_t slot_number) {

@@ -93,7 +93,11 @@ void ExecLoop::StopGrantHolders() {  // R165, R166
   while (const std::optional<uint32_t> slot_number = holders_.TakeSlotToStop()) {
     tool_slots_.AdvanceIfUsed(*slot_number);
     Slot& slot = slots_[*slot_number];
-    if (slot.holder == nullptr || slot.holder->excess_kib() == 0) continue;
+    if (slot.holder == nullptr || !slot.holder->UsesTooMuch()) continue;
+    if (slot.phase == Phase::kTrailing) {
+      KillRestForMemory(*slot_number);
+      continue;
+    }
     if (slot.phase == Phase::kRunning) {
       slot.phase = Phase::kTimedOut;
       slot.used_too_much = true;

@@ -44,11 +44,11 @@ std::unique_ptr<GrantHolder> GrantHolders::Add(uint32_t slot, const Child& child
 }
 
 void GrantHolders::OnEvent() {
-  for (const MemoryWatch::Excess& excess : watch_.Take()) {
-    const auto found = holders_.find(excess.id);
+  for (const MemoryWatch::Peak& peak : watch_.Take()) {
+    const auto found = holders_.find(peak.id);
     if (found == holders_.end()) continue;
-    found->second->excess_kib_ = excess.kib;
-    slots_to_stop_.insert(found->second->slot_);
+    found->second->peak_kib_ = peak.kib;
+    if (found->second->UsesTooMuch()) slots_to_stop_.insert(found->second->slot_);
   }
 }
 

@@ -35,8 +35,9 @@ class GrantHolder {
   void set_idle(bool is_idle) { is_idle_ = is_idle; }
   // Returns true if it is idle, and another process needs its resources.
   bool must_end() const { return must_end_; }
-  // Returns its memory if that was above its grant, or else 0.
-  uint64_t excess_kib() const { return excess_kib_; }
+  // Returns the most memory that a sample has found. It stays 0 without a grant of memory.
+  uint64_t peak_kib() const { return peak_kib_; }
+  bool UsesTooMuch() const { return peak_kib_ > grant_->memory_bytes >> 10; }
 
  private:
   friend class GrantHolders;
@@ -48,7 +49,7 @@ class GrantHolder {
   const Kind kind_;
   bool is_idle_ = false;
   bool must_end_ = false;
-  uint64_t excess_kib_ = 0;
+  uint64_t peak_kib_ = 0;
 };
 
 class GrantHolders {
@@ -69,7 +70,7 @@ class GrantHolders {
   // Call OnEvent when the descriptor is readable.
   int event_fd() const { return watch_.event_fd(); }
   void OnEvent();
-  // Returns a slot in which must_end or excess_kib of a holder has changed.
+  // Returns a slot in which must_end or UsesTooMuch of a holder has changed.
   std::optional<uint32_t> TakeSlotToStop();
 
  private:

@@ -71,32 +71,35 @@ void MemoryWatch::SampleAll(std::map<uint64_t, Watched>& all) {
   for (const pid_t child : ChildrenOf(self)) by_group[getpgid(child)].push_back(child);
   for (auto it = all.begin(); it != all.end();) {
     Watched& watched = it->second;
-    std::set<pid_t> roots = {watched.pid};
-    // After a setsid, the child leads a group of its own.
-    for (const pid_t group : {watched.group, watched.pid}) {
-      roots.insert(by_group[group].begin(), by_group[group].end());
-    }
+    // After a setsid, the child leads a group of its own, and the first id may name another group.
+    const pid_t group = getpgid(watched.pid) == watched.group ? watched.group : watched.pid;
+    std::set<pid_t> roots(by_group[group].begin(), by_group[group].end());
+    roots.insert(watched.pid);
     std::vector<Kin> processes;
     for (const pid_t root : roots) {
       processes.push_back({root, self});
       WalkKin(root, [&processes](const Kin& kin) { processes.push_back(kin); });
     }
     const uint64_t kib = Sample(watched, processes);
-    if (kib != 0) excesses_.Put({watched.id, kib});
-    it = kib != 0 ? all.erase(it) : std::next(it);
+    if (kib > watched.peak_kib) peaks_.Put({watched.id, watched.peak_kib = kib});
+    it = kib > watched.limit_kib ? all.erase(it) : std::next(it);
   }
 }
 
-// Returns the memory in KiB if it is above the limit, or else 0.
+// Returns a lower bound of the memory in KiB. It is exact if the memory may be above the limit, or
+// has grown by an eighth.
 uint64_t MemoryWatch::Sample(Watched& watched, const std::vector<Kin>& processes) {
   const MemoryBounds bounds = BoundMemory(processes);
   if (bounds.least > watched.limit_kib) return bounds.least;
   const Instant now = Now();
-  if (bounds.most <= watched.limit_kib || now < watched.next_walk) return 0;
+  const uint64_t known = std::max(bounds.least, watched.walked_kib);
+  const bool matters = bounds.most > std::min(watched.limit_kib, known + known / 8);
+  if (!matters || now < watched.next_walk) return bounds.least;
+  watched.walked_kib = bounds.most;
   const Duration cpu = ThreadCpuTime();
-  const uint64_t kib = MemoryAbove(processes, watched.limit_kib);
+  const uint64_t kib = MemoryAbove(processes, watched.peak_kib);
   watched.next_walk = now + (ThreadCpuTime() - cpu) * kWalkGapPerCost;
-  return kib;
+  return std::max(kib, bounds.least);
 }
 
 }  // namespace fanmill

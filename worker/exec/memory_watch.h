@@ -1,6 +1,6 @@
-// MemoryWatch finds the children that use more memory than their limit, together with their
-// descendants and the orphans of their process group. It samples them every 200 ms on a thread of
-// its own, which starts with the first child. It kills nothing. R166
+// MemoryWatch measures the peak memory of children, together with their descendants and the orphans
+// of their process group. It samples them every 200 ms on a thread of its own, which starts with
+// the first child. It kills nothing. R166
 #ifndef FANMILL_WORKER_EXEC_MEMORY_WATCH_H_
 #define FANMILL_WORKER_EXEC_MEMORY_WATCH_H_
 
@@ -21,9 +21,9 @@ namespace fanmill {
 
 class MemoryWatch {
  public:
-  struct Excess {
+  struct Peak {
     uint64_t id;
-    uint64_t kib;  // all that it used
+    uint64_t kib;
   };
 
   ~MemoryWatch();
@@ -33,9 +33,10 @@ class MemoryWatch {
   void Add(uint64_t id, const Child& child, uint64_t limit_bytes);
   void Remove(uint64_t id);
 
-  // Returns each child once at most, maybe after its Remove. Call it when event_fd is readable.
-  std::vector<Excess> Take() { return excesses_.Take(); }
-  int event_fd() const { return excesses_.event_fd(); }
+  // Returns the new peaks, maybe after their Remove. A peak above the limit is the last one of its
+  // child. Call it when event_fd is readable.
+  std::vector<Peak> Take() { return peaks_.Take(); }
+  int event_fd() const { return peaks_.event_fd(); }
 
  private:
   struct Watched {
@@ -43,7 +44,9 @@ class MemoryWatch {
     pid_t pid;
     pid_t group;
     uint64_t limit_kib;
-    Instant next_walk{};  // of its page tables, at the earliest
+    uint64_t peak_kib = 0;
+    Instant next_walk{};      // of its page tables, at the earliest
+    uint64_t walked_kib = 0;  // the upper bound of its memory at the last walk
   };
   struct Removed {
     uint64_t id;
@@ -55,7 +58,7 @@ class MemoryWatch {
   static uint64_t Sample(Watched& watched, const std::vector<Kin>& processes);
 
   Mailbox<std::variant<Watched, Removed, Quit>> orders_;  // two for each child
-  Mailbox<Excess> excesses_;
+  Mailbox<Peak> peaks_;
   std::thread thread_;
 };
 

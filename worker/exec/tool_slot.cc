@@ -183,7 +183,7 @@ std::vector<ToolAnswer> ToolSlot::Instance::Advance(Instant now) {
   if (gone != kNever) return {};
   std::vector<ToolAnswer> answers = process->Advance(now);
   if (process->phase() == ToolPhase::kReady && !std::exchange(was_ready, true)) tool->OnReady();
-  if (holder != nullptr && holder->excess_kib() != 0) {  // R166
+  if (holder != nullptr && holder->UsesTooMuch()) {  // R166
     process->KillForMemory(now, MemoryExcessText(*grant));
   }
   if (process->phase() == ToolPhase::kGone) {

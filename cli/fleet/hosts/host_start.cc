@@ -28,7 +28,7 @@ constexpr size_t kDoublesNamed = 4;
 // Returns the name of each ready worker's machine, by the worker's name.
 std::map<std::string, std::string> MachinesOfWorkers(client::Cluster& cluster) {
   std::map<std::string, std::string> machines;
-  const absl::StatusOr<pb::CommandReply> status = cluster.Status();
+  const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
   if (!status.ok()) return machines;
   for (const pb::Member& member : status->members()) {
     if (member.role() == pb::WORKER && member.ready() && !member.gone())

@@ -205,7 +205,7 @@ void HostStart::LookForWorkers() {
   const bool has_workers =
       std::ranges::any_of(pending_, [](const auto& each) { return each.second.pid != 0; });
   if (!has_workers) return;
-  const absl::StatusOr<pb::CommandReply> status = cluster_.Status();
+  const absl::StatusOr<pb::CommandReply> status = cluster_.BriefStatus();
   if (!status.ok()) return;
   for (const pb::Member& member : status->members()) {
     const auto found = pending_.find(member.name());

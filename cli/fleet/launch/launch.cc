@@ -173,7 +173,7 @@ absl::Status Launch::Connect() {
 // A controller continues a shutdown that was interrupted, and would stop each part that joins it.
 absl::Status Launch::EndLastShutdown() {
   // It answers once it knows what was.
-  if (const auto status = cluster_->Status(); !status.ok()) return status.status();
+  if (const auto status = cluster_->BriefStatus(); !status.ok()) return status.status();
   if (absl::Status heard = cluster_->Listen(); !heard.ok()) return heard;
   if (!cluster_->ShutdownHeard()) return absl::OkStatus();
   hooks_.say("finishing the last shutdown first, because it was interrupted");
@@ -198,7 +198,7 @@ absl::Status Launch::AwaitParts() {
     pids[process.name] = static_cast<uint64_t>(process.pid);
   }
   while (true) {
-    const absl::StatusOr<pb::CommandReply> status = cluster_->Status();
+    const absl::StatusOr<pb::CommandReply> status = cluster_->BriefStatus();
     if (!status.ok()) return status.status();
     std::map<pb::Role, uint64_t> ready;  // how many of each role
     for (const pb::Member& member : status->members()) {

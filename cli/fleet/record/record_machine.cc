@@ -36,7 +36,7 @@ bool ControllerRunsSomewhere(const std::string& state) {
   const absl::StatusOr<Address> address = ParseAddress(options.controller, kControlPort);
   if (!address.ok() || !SomebodyListens(*address)) return false;
   const auto cluster = client::Cluster::Connect(options);
-  return cluster.ok() && (*cluster)->Status().ok();
+  return cluster.ok() && (*cluster)->BriefStatus().ok();
 }
 
 }  // namespace

@@ -280,7 +280,7 @@ void Allocation::ChooseSubmission(Instant now, const std::vector<JobShape>& orde
   step.submit = static_cast<uint32_t>(
       std::min<uint64_t>(neediest->share - neediest->jobs(), options_.workers_max - jobs_.size()));
   step.shape = submitting_;
-  step.tasks = neediest->demand->tasks;
+  step.tasks = (neediest->demand->tasks + step.submit - 1) / step.submit;
 }
 
 std::string Allocation::WorkerToDrain() const {

@@ -13,18 +13,6 @@ namespace {
 
 uint64_t Surplus(uint64_t count, uint64_t other) { return count - std::min(count, other); }
 
-// The controller does not report a worker's handlers, so here both sides have the empty handler.
-Offer OfferOfMember(const pb::Member& worker) {
-  pb::Hello hello;
-  hello.add_handlers("");
-  hello.set_revision(worker.has_offer() ? kRevision : kRevisionSteering);
-  hello.set_name(worker.name());
-  hello.set_host(worker.host());
-  hello.set_slots(worker.slots());
-  *hello.mutable_offer() = worker.offer();
-  return OfferOf(hello);
-}
-
 // Returns true if further workers cannot cure the reason why a running batch waits. R152
 bool IsBeyondWorkers(const pb::BatchProgress& batch, bool has_counts) {
   constexpr pb::WaitKind kKinds[] = {
@@ -73,7 +61,7 @@ class DemandSum {
     for (const pb::Member& member : status.members()) {
       if (!client::IsReadyWorker(member)) continue;
       const auto job = shapes.find(member.name());
-      workers_.push_back({OfferOfMember(member), std::nullopt});
+      workers_.push_back({OfferOf(member), std::nullopt});
       if (job != shapes.end() && member.running() > 0) workers_.back().busy_for = job->second;
     }
   }
@@ -175,20 +163,20 @@ bool MayStartTasks(const client::BatchStatus& status) {
 }  // namespace
 
 bool Demand::IsServedBy(const pb::Member& worker) const {
-  const Offer offer = OfferOfMember(worker);
+  const Offer offer = OfferOf(worker);
   return std::ranges::any_of(running,
                              [&offer](const Needs& each) { return bool{Suits(offer, each)}; });
 }
 
 std::string Demand::WhyNotServedBy(const pb::Member& worker) const {
   Mismatch mismatch(needs);
-  mismatch.Add(OfferOfMember(worker), worker.name());
+  mismatch.Add(OfferOf(worker), worker.name());
   const std::string text = mismatch.Text();
   return text.empty() ? waiting : text;
 }
 
 uint32_t PlacesOn(const pb::Member& worker, const JobShape& shape) {
-  return Places(OfferOfMember(worker).amounts, shape.ToAmounts());
+  return Places(OfferOf(worker).amounts, shape.ToAmounts());
 }
 
 Demands DemandCounter::Count(const pb::CommandReply& status,
@@ -234,9 +222,9 @@ std::optional<SlurmProblem> DemandCounter::WhyTooLong(const pb::BatchProgress& b
   const Duration cost = wanted > 0 ? Micros(wanted) : client::CostOf(batch);
   const std::string end = ", and a job ends after " + AboutText(job_time_);
   std::string why;
-  if (has_waiting && cost > job_time_ - kLastMinutes) {
+  if (has_waiting && cost > job_time_ - kJobOverhead) {
     why = absl::StrCat("a task takes about ", AboutText(cost), end, "; a job must be ",
-                       AboutText(kLastMinutes), " longer than a task");
+                       AboutText(kJobOverhead), " longer than a task");
   } else if (pace.without_end > 2 * job_time_) {
     why = absl::StrCat("no task has ended for ", AboutText(pace.without_end), end);
   } else {

@@ -24,6 +24,8 @@ inline constexpr Duration kMinute = Seconds(60);  // the unit of Slurm's time li
 // A worker takes no new tasks in the last minutes of its job. A task must be shorter than the job
 // by this time, so that the worker of a new job gets it (R168).
 inline constexpr Duration kLastMinutes = 2 * kMinute;
+// A worker needs this much of its job to start, and to deliver its last results. R168
+inline constexpr Duration kJobOverhead = kMinute;
 // Batches with further needs count when earlier ones have ended.
 inline constexpr size_t kNeedsCountedMax = 64;
 inline constexpr size_t kBatchesWithoutJobsMax = 5;  // in a report; the others are only counted

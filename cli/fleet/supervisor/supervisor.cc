@@ -96,7 +96,7 @@ bool Supervisor::Look() {
   absl::StatusOr<pb::CommandReply> status;
   if (parts.front().runs && cluster_ != nullptr &&
       (part_restarts_.NeedsMembers(parts) || (is_due && !hosts_.empty()))) {
-    status = cluster_->Status();
+    status = cluster_->BriefStatus();
   }
   if (cluster_ != nullptr && cluster_->ShutdownHeard()) return false;
   const fleet::Members* const members = status.ok() ? &status->members() : nullptr;
