@@ -308,7 +308,7 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
     steering_.Settle(now, workers_may_return_, outbox);
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
-      const auto idle_slots = [&](const Batch& batch) { return feeder_.IdleSlots(now, batch); };
+      const auto idle_slots = [&](const Batch& batch) { return feeder_.IdleSlots(batch); };
       intake_.MoveFrontiers(idle_slots, outbox);
       followers_.MoveFrontiers(idle_slots, outbox);
       intake_.TellRoom(outbox);

@@ -140,15 +140,12 @@ Reason WaitingFor(Instant now, const Mill& mill, const Lanes& lanes, const Room&
 // such a lack only on a lane with an idle slot.
 std::string UsedUpItems(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
   for (const auto& [name, count] : batch.needs.amounts.items) {
-    double held = 0;
-    for (const auto& [owner, shares] : lanes.shares().owners()) {
-      const auto items = shares.items.find(name);
-      if (items != shares.items.end()) held += items->second.Units();
-    }
+    const auto items = lanes.shares().cluster().items.find(name);
+    if (items == lanes.shares().cluster().items.end()) continue;
     Needs only = batch.needs;
-    only.amounts = {1, 0, {{name, count}}};
+    only.amounts = {0, 0, {{name, count}}};
     const uint64_t offered = mill.ready_hosts.PlacesUntil(only, now) * count;
-    if (offered > 0 && held >= static_cast<double>(offered)) return name;
+    if (offered > 0 && items->second.Units() >= static_cast<double>(offered)) return name;
   }
   return "";
 }
@@ -162,7 +159,7 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   progress.set_memory_retries(batch.memory_retries());
   if (!batch.life.IsRunning()) return;
   const BatchShares* shares = lanes.shares().Find(batch.id);
-  const uint64_t startable = batch.life.HandsOut() ? batch.Startable() : 0;
+  const uint64_t startable = batch.Startable();
   const Duration wanted = startable > 0 ? TimeWanted(batch) : Duration{0};
   progress.set_startable(std::min(startable, RoomUnderLimit(batch, shares)));
   progress.set_blocked(batch.blocked());

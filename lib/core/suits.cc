@@ -118,7 +118,7 @@ std::string_view Scarce(const Amounts& room, const Amounts& task) {
 }
 
 uint32_t Places(const Amounts& room, const Amounts& task) {
-  uint64_t places = room.cpus / task.cpus;
+  uint64_t places = task.cpus == 0 ? UINT32_MAX : room.cpus / task.cpus;
   if (task.memory_bytes != 0) places = std::min(places, room.memory_bytes / task.memory_bytes);
   for (const auto& [name, count] : task.items) {
     places = std::min<uint64_t>(places, CountOf(room, name) / count);

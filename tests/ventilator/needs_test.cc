@@ -140,8 +140,11 @@ TEST_F(WithNeeds, CpusDoNotIdleWhileATaskGathersGpus) {
 
 TEST_F(WithNeeds, AHigherPriorityDoesNotInheritTheReservationOfItsOwner) {  // R162
   AddWorkers(1, {});
+  Submit(1, Seconds(2), {.owner = "bob"});
   const Played& other = Submit(kEndless, Millis(1100), {.owner = "bob"});
   Submit(1, Seconds(1), {.owner = "alice", .cpus = 4});
+  Play(Millis(1500));
+  ASSERT_EQ(other.running(), 0U);
   Submit(1, Seconds(900), {.owner = "alice", .priority = 1});
   const Played& high = Submit(kEndless, Millis(700), {.owner = "alice", .priority = 1});
   Play(Seconds(60));

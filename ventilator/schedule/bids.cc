@@ -41,11 +41,15 @@ uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks)
 LaneRoom::LaneRoom(const Lane& lane)
     : lane_(lane),
       places_(lane.slots),
+      sure_places_(lane.slots),
       cpus_(lane.slots),
       memory_bytes_(lane.offer.amounts.memory_bytes) {
   for (const BatchWindows::Window& window : lane.windows.all()) {
     if (window.unfinished == 0) continue;
     places_ -= window.Places();
+    sure_places_ -= window.shares->batch->HasWork()
+                        ? window.Places()
+                        : static_cast<double>(window.unfinished * window.cpus);
     Take(window.shares->batch->needs.amounts, window.unfinished, window.memory_bytes);
   }
 }
@@ -62,6 +66,7 @@ void LaneRoom::Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes) 
 void LaneRoom::SetAside(const Bid& bid, uint64_t tasks) {
   set_aside_ += static_cast<double>(tasks * bid.cpus);
   places_ -= static_cast<double>(tasks * bid.cpus);
+  sure_places_ -= static_cast<double>(tasks * bid.cpus);
   Take(bid.batch().needs.amounts, tasks, tasks * bid.memory_bytes);
 }
 
@@ -120,7 +125,7 @@ Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
   if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
   const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
-                        : GoesOneByOne(batch) ? places_ + kRoundingError >= bid.cpus
+                        : GoesOneByOne(batch) ? sure_places_ + kRoundingError >= bid.cpus
                                               : !HasOnlyCrumbs();
   return has_cpus ? bid : lacking(Bid::Lack::kCpus, kScarceCpus);
 }

@@ -70,6 +70,7 @@ class LaneRoom {
 
   const Lane& lane_;
   double places_;
+  double sure_places_;  // Each of the last tasks of a batch counts here as if it ran for long.
   double set_aside_ = 0;
   uint64_t cpus_;  // Each task in advance counts here as if it ran.
   uint64_t memory_bytes_;

@@ -239,7 +239,7 @@ std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
   }
   const uint64_t beyond = batch.fresh.next();
   if (!batch.HasWork() && batch.AwaitsFrontier() && fits({beyond, beyond + 1})) {  // R151
-    return NextTask{beyond, From::kBeyondFrontier};
+    return NextTask{beyond};
   }
   if (unfit != nullptr) *unfit = lacking;
   return std::nullopt;

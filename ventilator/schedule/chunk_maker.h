@@ -55,7 +55,7 @@ struct Sharing {
 };
 
 struct NextTask {
-  enum class From : uint8_t { kLonely, kAgain, kFresh, kBeyondFrontier };
+  enum class From : uint8_t { kLonely, kAgain, kFresh };
 
   uint64_t task = 0;
   From from = From::kFresh;

@@ -77,7 +77,7 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
   return true;
 }
 
-uint64_t Feeder::IdleSlots(Instant /*now*/, const Batch& batch) {
+uint64_t Feeder::IdleSlots(const Batch& batch) {
   const BatchShares* shares = lanes_.shares().Find(batch.id);
   return shares == nullptr || mill_.sink_room == 0 ? 0 : shares->awaited;
 }
@@ -204,6 +204,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
+  DropOutranked(lane);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
@@ -269,6 +270,22 @@ void Feeder::CollectBids(Instant now, const Lane& lane, const LaneRoom& room) {
   }
 }
 
+// Room that is kept against other owners must not go to a higher priority of the same owner, which
+// would then have the lane without a turn.
+void Feeder::DropOutranked(Lane& lane) {
+  const auto is_outranked = [this](const Bid& bid) {
+    return std::ranges::any_of(bids_, [&bid](const Bid& other) {
+      return other.fits() && other.shares->owner == bid.shares->owner && Outranks(other, bid);
+    });
+  };
+  for (Bid& bid : bids_) bid.insists = bid.insists && !is_outranked(bid);
+  std::erase_if(kept_, [&](const Bid& bid) {
+    if (bid.fits() || !is_outranked(bid)) return false;
+    lanes_.shares().Release(lane, *bid.shares);
+    return true;
+  });
+}
+
 // Drops each bid that does not fit, unless another one would take its room and it may prevent that.
 void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
   fitting_.clear();
@@ -277,7 +294,8 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
   }
   std::erase_if(bids_, [&](const Bid& bid) {
     if (bid.fits() || bid.insists) return false;
-    if (bid.lack == Bid::Lack::kItems && room.FreeItems(std::string(bid.scarce)) == 0) return true;
+    const auto is_free = [&room](const auto& items) { return room.FreeItems(items.first) > 0; };
+    if (bid.lack == Bid::Lack::kItems && std::ranges::none_of(bid.items(), is_free)) return true;
     const auto is_threat = [&](const Bid& other) { return room.Blocks(bid, other); };
     return std::ranges::none_of(fitting_, is_threat) ||
            bid.shares->reserved.size() >= LanesWanted(now, *bid.shares);

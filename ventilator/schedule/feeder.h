@@ -33,7 +33,7 @@ class Feeder {
     return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), waits_due_});
   }
   // Returns the number of the batch's tasks that have their room, and wait only for the frontier.
-  uint64_t IdleSlots(Instant now, const Batch& batch);
+  uint64_t IdleSlots(const Batch& batch);
 
  private:
   void EndWaits(Instant now, Batch& batch, Outbox& outbox);
@@ -46,6 +46,7 @@ class Feeder {
   bool HoldAuction(Instant now, Lane& lane, Outbox& outbox);
   void RenewReservations(Instant now, Lane& lane, LaneRoom& room);
   void CollectBids(Instant now, const Lane& lane, const LaneRoom& room);
+  void DropOutranked(Lane& lane);
   void DropHarmless(Instant now, const LaneRoom& room);
   void Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited);
   void ReleaseUnwanted(Instant now, Outbox& outbox);

@@ -95,7 +95,9 @@ Duration TimeWanted(const Batch& batch) {
   const auto consider = [&](uint64_t task) {
     if (batch.states.IsFree(task)) least_ns = std::min(least_ns, batch.costs.CostNs(task));
   };
-  const uint64_t searched = batch.blocks.times_vary() ? kCostsSearched : 1;
+  // The frontier of a batch with no_rerun cannot pass over a task. R151
+  const uint64_t searched =
+      batch.blocks.times_vary() && !batch.spec.no_rerun() ? kCostsSearched : 1;
   if (!batch.waiting.again().empty()) consider(batch.waiting.again().ranges().begin()->first);
   const std::vector<LookAhead::Entry>& ahead = batch.fresh.ahead().entries();
   for (uint64_t back = 1; back <= std::min<uint64_t>(searched, ahead.size()); ++back) {

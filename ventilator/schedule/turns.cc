@@ -58,12 +58,20 @@ const Bid* Turns::Decide(const LaneRoom& room, Entrants& entrants) {
   }
   if (resource != nullptr) {
     const Entrant first = Compete(for_items_, group.items[*resource]);
+    // Tasks with other items compete with the first by their slots.
+    const auto has_other_items = [resource](const Entrant& other) {
+      return !other.bid->items().empty() && !other.bid->items().contains(*resource);
+    };
+    const bool has_rivals = std::ranges::any_of(entrants, has_other_items);
     // Tasks with items could fill the lane for ever. Only an entrant without any slot may object.
     std::erase_if(entrants, [&](const Entrant& other) {
+      if (has_other_items(other)) return false;
       return !other.bid->items().empty() || other.start > 0 ||
              room.LeavesRoom(*first.bid, *other.bid);
     });
-    entrants.push_back({first.bid, first.sharer, &first.sharer->slots, 0, first.bid->slots});
+    Entrant& entrant = entrants.emplace_back(
+        Entrant{first.bid, first.sharer, &first.sharer->slots, 0, first.bid->slots});
+    if (has_rivals) enter(entrant, first.sharer->slots, first.bid->slots);
   }
   return Compete(entrants, group.slots).bid;
 }
