@@ -1,0 +1,71 @@
+// Random workers, owners and needs: no owner starves, and no batch of its highest priority. R162
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/random.h"
+#include "tests/ventilator/played_cluster.h"
+
+namespace fanmill {
+namespace {
+
+class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uint64_t> {
+ protected:
+  uint32_t UpTo(uint64_t most) { return static_cast<uint32_t>(1 + random_.Uniform(most)); }
+  uint32_t Sometimes(uint64_t most) { return most > 0 && UpTo(3) == 1 ? UpTo(most) : 0; }
+
+  // Each task fits the idle worker.
+  BatchTerms DrawTerms(const WorkerShape& worker) {
+    return {.owner = absl::StrCat("owner", UpTo(3)),
+            .priority = static_cast<int32_t>(Sometimes(1)),
+            .max_running = Sometimes(3),
+            .cpus = Sometimes(worker.slots),
+            .memory_bytes = Sometimes(worker.memory_bytes / kGiB) * kGiB,
+            .gpus = Sometimes(worker.gpus),
+            .licences = Sometimes(worker.licences)};
+  }
+
+  static std::string TextOf(const Played& batch) {
+    const BatchTerms& terms = batch.terms;
+    return absl::StrCat("\nbatch ", batch.id, " of ", terms.owner, ": priority ", terms.priority,
+                        ", limit ", terms.max_running, ", ", terms.cpus, " CPUs, ",
+                        terms.memory_bytes / kGiB, " GiB, ", terms.gpus, " GPUs, ", terms.licences,
+                        " licences, ", batch.cost / Millis(1), " ms, ", batch.ended, " ended");
+  }
+
+ private:
+  Random random_{GetParam()};
+};
+
+TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks) {
+  const WorkerShape worker{
+      .slots = UpTo(8), .memory_bytes = 8 * kGiB, .gpus = UpTo(4), .licences = UpTo(2)};
+  AddWorkers(static_cast<int>(UpTo(2)), worker);
+  std::vector<const Played*> batches;
+  std::map<std::string, int32_t> highest;
+  for (uint32_t left = 1 + UpTo(5); left > 0; --left) {
+    const BatchTerms terms = DrawTerms(worker);
+    batches.push_back(&Submit(10'000, Millis(300 + UpTo(1700)), terms));
+    highest[terms.owner] = std::max(highest[terms.owner], terms.priority);
+    Play(Millis(UpTo(1500)));
+  }
+  Play(Seconds(20));
+  std::map<uint32_t, uint64_t> ended;
+  for (const Played* batch : batches) ended[batch->id] = batch->ended;
+  Play(Seconds(100));
+  std::string text =
+      absl::StrCat(worker.slots, " slots, ", worker.gpus, " GPUs, ", worker.licences, " licences");
+  for (const Played* batch : batches) text += TextOf(*batch);
+  for (const Played* batch : batches) {
+    if (batch->terms.priority < highest[batch->terms.owner]) continue;
+    EXPECT_GT(batch->ended, ended[batch->id]) << "batch " << batch->id << " starves on " << text;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomNeeds, testing::Range<uint64_t>(0, 1000));
+
+}  // namespace
+}  // namespace fanmill
