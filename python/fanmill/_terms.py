@@ -154,9 +154,9 @@ def _texts(option: str, value: Texts | None) -> list[str]:
 def _batches(option: str, value: Earlier | Iterable[Earlier] | None) -> list[int]:
     if value is None:
         return []
-    is_text = isinstance(value, (str, bytes, bytearray))
-    batches = value if isinstance(value, Iterable) and not is_text else [value]
-    return sorted({_batch_number(option, batch) for batch in batches})
+    if isinstance(value, (str, bytes, bytearray)) or not isinstance(value, Iterable):
+        return [_batch_number(option, value)]
+    return sorted({_batch_number(option, batch) for batch in value})
 
 
 def _batch_number(option: str, batch: object) -> int:
