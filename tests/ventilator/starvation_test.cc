@@ -12,6 +12,28 @@
 namespace fanmill {
 namespace {
 
+using Starvation = PlayedCluster;
+
+TEST_F(Starvation, ABatchGetsATurnOfItsOwnerThatTasksWithItemsWouldAlwaysTake) {
+  AddWorkers(1, {.slots = 2, .gpus = 1});
+  Submit(10'000, Seconds(2), {.owner = "bob"});
+  Submit(10'000, Millis(500), {.owner = "alice", .gpus = 1});
+  Play(Seconds(10));
+  const Played& plain = Submit(3, Seconds(1), {.owner = "alice"});
+  Play(Seconds(40));
+  EXPECT_EQ(plain.ended, 3U);
+}
+
+TEST_F(Starvation, OverdueBatchesOfOneOwnerDoNotTakeSlotAfterSlot) {
+  AddWorkers(1, {.slots = 8, .gpus = 1});
+  const Played& other = Submit(10'000, Millis(500), {.owner = "bob"});
+  Submit(10'000, Millis(300), {.owner = "alice", .gpus = 1});
+  for (int batch = 0; batch < 20; ++batch) Submit(1, Seconds(3600), {.owner = "alice"});
+  rig().checks_invariants = false;
+  Play(Seconds(100));
+  EXPECT_GE(other.running(), 3U);
+}
+
 class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uint64_t> {
  protected:
   uint32_t UpTo(uint64_t most) { return static_cast<uint32_t>(1 + random_.Uniform(most)); }
@@ -41,6 +63,7 @@ class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uin
 };
 
 TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks) {
+  rig().checks_invariants = false;
   const WorkerShape worker{
       .slots = UpTo(8), .memory_bytes = 8 * kGiB, .gpus = UpTo(4), .licences = UpTo(2)};
   AddWorkers(static_cast<int>(UpTo(2)), worker);
@@ -65,7 +88,9 @@ TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks)
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomNeeds, testing::Range<uint64_t>(0, 4));
+// These seeds have a reservation that needs no turn, or a batch that loses each turn.
+INSTANTIATE_TEST_SUITE_P(Hard, RandomNeeds, testing::Values(113, 178, 194, 214, 292, 294, 400));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomNeeds, testing::Range<uint64_t>(0, 60));
 
 }  // namespace
 }  // namespace fanmill

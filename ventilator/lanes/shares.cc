@@ -59,6 +59,11 @@ void OwnerShares::OnRan(Instant now, Duration task) {
   longest_until = After(now, task * kLongestTaskKept);
 }
 
+void OwnerShares::SetOverdue(Instant now, const BatchShares* batch) {
+  overdue = batch;
+  overdue_changed = now;
+}
+
 BatchShares& Shares::Of(Batch& batch) {
   BatchShares& shares = batches_[batch.id];
   if (shares.batch != nullptr) return shares;
@@ -87,6 +92,7 @@ const BatchShares* Shares::Find(uint32_t batch) const {
 void Shares::Forget(uint32_t batch) {
   const BatchShares& shares = batches_.at(batch);
   FANMILL_CHECK(shares.lanes.empty() && shares.reserved.empty());
+  if (shares.owner->overdue == &shares) shares.owner->overdue = nullptr;
   if (--shares.owner->batches == 0 && owners_.size() > kOwnersKeptMax) {
     owners_.erase(shares.batch->spec.owner());
   }
@@ -112,6 +118,11 @@ void Shares::Recount(Instant now, Lane& lane) {
     if (holding == window.counted) continue;
     const int64_t tasks = holding.tasks - window.counted.tasks;
     window.shares->tasks += static_cast<uint64_t>(tasks);
+    window.shares->waits_since = now;
+    if (OwnerShares& owner = *window.shares->owner;
+        owner.overdue == window.shares && window.shares->tasks != 1) {
+      owner.SetOverdue(now, nullptr);
+    }
     for (Sharer* sharer = window.shares; sharer != nullptr; sharer = sharer->group) {
       sharer->places += holding.places - window.counted.places;
       sharer->slots.Hold(now, holding.slots - window.counted.slots);

@@ -64,8 +64,12 @@ struct OwnerShares : Sharer {
   uint32_t highest_batch = 0;
   Duration longest_task{0};  // among those that have ended lately
   Instant longest_until{};
+  // This batch has taken a turn because it was overdue, and has at most that one task.
+  const BatchShares* overdue = nullptr;
+  Instant overdue_changed{};
 
   void OnRan(Instant now, Duration task);
+  void SetOverdue(Instant now, const BatchShares* batch);
 };
 
 struct BatchShares : Sharer {
@@ -76,6 +80,7 @@ struct BatchShares : Sharer {
   std::set<uint64_t> reserved;  // These lanes have a reservation for it.
   uint64_t listed = 0;          // as in OwnerShares
   bool is_new = false;          // The list before that one did not have it.
+  Instant waits_since{};        // It was new, or `tasks` has changed.
   Instant reserved_since{};     // No reservation has been served since then.
   uint64_t awaited = 0;         // the sum over its reservations
   std::string scarce;           // Its next task lacked this on a lane with an idle slot.

@@ -37,6 +37,7 @@ struct Bid {
   Lack lack = Lack::kNothing;
   std::string_view scarce = {};  // the name of the lack, as in IdleCause
   bool insists = false;          // It reserves the lane without a turn, because it has had one.
+  bool competes = false;         // It fits, or it has a reason to reserve the lane.
 
   Batch& batch() const { return *shares->batch; }
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }

@@ -118,7 +118,9 @@ void Feeder::ListWaiting(Instant now, Outbox& outbox) {
     }
     owner.waiting.push_back(&shares);
     shares.is_new = std::exchange(shares.listed, lists_) != previous;
-    if (shares.is_new) shares.CatchUp(now);
+    if (!shares.is_new) continue;
+    shares.CatchUp(now);
+    shares.waits_since = now;
   }
   waiting_.clear();
   lanes_.shares().cluster().members = std::max<size_t>(owners_.size(), 1);
@@ -205,6 +207,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
   DropOutranked(lane);
+  overdue_.Collect(now, bids_);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
@@ -213,15 +216,21 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     });
   };
   for (auto bid = kept_.begin(); bid != kept_.end() && !served.has_value(); ++bid) {
-    keep_room(*bid);
     const auto blocks = [&](const Bid& older) { return room.Blocks(older, *bid); };
-    if (bid->fits() && std::none_of(kept_.begin(), bid, blocks)) served = *bid;
+    if (std::any_of(kept_.begin(), bid, blocks)) continue;
+    keep_room(*bid);
+    if (bid->fits()) served = *bid;
   }
   for (DropHarmless(now, room); !bids_.empty(); DropHarmless(now, room)) {
     const auto insisting = std::ranges::find_if(bids_, &Bid::insists);
     const Bid winner =
         insisting != bids_.end() ? *insisting : turns_.Choose(now, lane, room, bids_);
     if (has_rivals_) mill_.Count("R162");
+    if (const Bid* overdue = overdue_.TakeTurnOf(now, winner)) {
+      mill_.Count("batch_overdue");
+      Reserve(now, lane, *overdue, 0);
+      return true;
+    }
     // The lane waits for the winner. If the next batch could fill the room meanwhile, short tasks
     // would never leave a whole place for a long one.
     if (winner.fits()) return Serve(now, lane, room, winner, outbox);
@@ -280,26 +289,37 @@ void Feeder::DropOutranked(Lane& lane) {
   };
   for (Bid& bid : bids_) bid.insists = bid.insists && !is_outranked(bid);
   std::erase_if(kept_, [&](const Bid& bid) {
-    if (bid.fits() || !is_outranked(bid)) return false;
+    if (!is_outranked(bid)) return false;
     lanes_.shares().Release(lane, *bid.shares);
     return true;
   });
 }
 
-// Drops each bid that does not fit, unless another one would take its room and it may prevent that.
+// Drops each bid that does not fit, unless another one would take or reserve its room and it may
+// prevent that.
 void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
-  fitting_.clear();
-  for (const Bid& bid : bids_) {
-    if (bid.fits()) fitting_.push_back(bid);
+  const auto is_free = [&room](const auto& items) { return room.FreeItems(items.first) > 0; };
+  takers_.clear();
+  harmless_.clear();
+  for (Bid& bid : bids_) {
+    bid.competes = bid.fits() || bid.insists;
+    if (bid.competes) {
+      takers_.push_back(&bid);
+    } else if (bid.shares->reserved.size() < LanesWanted(now, *bid.shares)) {
+      harmless_.push_back(&bid);
+    }
   }
-  std::erase_if(bids_, [&](const Bid& bid) {
-    if (bid.fits() || bid.insists) return false;
-    const auto is_free = [&room](const auto& items) { return room.FreeItems(items.first) > 0; };
-    if (bid.lack == Bid::Lack::kItems && std::ranges::none_of(bid.items(), is_free)) return true;
-    const auto is_threat = [&](const Bid& other) { return room.Blocks(bid, other); };
-    return std::ranges::none_of(fitting_, is_threat) ||
-           bid.shares->reserved.size() >= LanesWanted(now, *bid.shares);
-  });
+  for (size_t index = 0; index < takers_.size() && !harmless_.empty(); ++index) {
+    const Bid& taker = *takers_[index];
+    std::erase_if(harmless_, [&](Bid* bid) {
+      const bool has_nothing_to_keep =
+          bid->lack == Bid::Lack::kItems && std::ranges::none_of(bid->items(), is_free);
+      bid->competes = !(taker.fits() && has_nothing_to_keep) && room.Blocks(*bid, taker);
+      if (bid->competes) takers_.push_back(bid);
+      return bid->competes;
+    });
+  }
+  std::erase_if(bids_, [](const Bid& bid) { return !bid.competes; });
 }
 
 void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) {

@@ -13,6 +13,7 @@
 #include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
 #include "ventilator/schedule/idle_causes.h"
+#include "ventilator/schedule/overdue.h"
 #include "ventilator/schedule/pacer.h"
 #include "ventilator/schedule/recalls.h"
 #include "ventilator/schedule/turns.h"
@@ -59,20 +60,21 @@ class Feeder {
   Recalls recalls_;
   IdleCauses causes_;
   Turns turns_;
+  Overdue overdue_;
   Pacer all_lanes_{Millis(5)};
 
-  std::vector<BatchShares*> waiting_;  // The batches of each owner stand together.
-  std::vector<OwnerShares*> owners_;   // of these
-  uint64_t lists_ = 1;                 // the number of that list
-  bool has_unlisted_ = false;          // A batch has left that list in this Feed.
-  std::vector<Lane*> fed_;             // These lanes had news in this Feed.
-  std::set<uint32_t> reserving_;       // These batches may have reservations.
-  std::vector<Bid> kept_, bids_;       // for one lane: with a reservation there, and without
-  std::vector<Bid> fitting_;           // of `bids_`
-  bool has_rivals_ = false;            // That lane had several bids.
-  uint64_t looks_ = 0;                 // that brought no chunk, in the current pass
-  uint64_t chunks_ = 0;                // handed out so far: the next id
-  Instant waits_due_ = kNever;         // the first of all batches. R108, R115, R116
+  std::vector<BatchShares*> waiting_;    // The batches of each owner stand together.
+  std::vector<OwnerShares*> owners_;     // of these
+  uint64_t lists_ = 1;                   // the number of that list
+  bool has_unlisted_ = false;            // A batch has left that list in this Feed.
+  std::vector<Lane*> fed_;               // These lanes had news in this Feed.
+  std::set<uint32_t> reserving_;         // These batches may have reservations.
+  std::vector<Bid> kept_, bids_;         // for one lane: with a reservation there, and without
+  std::vector<Bid*> takers_, harmless_;  // DropHarmless reuses this memory.
+  bool has_rivals_ = false;              // That lane had several bids.
+  uint64_t looks_ = 0;                   // that brought no chunk, in the current pass
+  uint64_t chunks_ = 0;                  // handed out so far: the next id
+  Instant waits_due_ = kNever;           // the first of all batches. R108, R115, R116
 };
 
 }  // namespace fanmill::ventilator
