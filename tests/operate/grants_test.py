@@ -123,6 +123,16 @@ class LocalGrantsTest(Cases, rig.ClusterTest):
     def batch(self, *words, code=0):
         return self.fanmill("run", "-j4", "--offer", "gpu=4,6", *words, code=code)
 
+    def test_the_end_of_a_task_spares_a_run_inside_another_task(self):  # R165
+        # Task 2 of the inner run has the numbers of the outer task 2, and outlives it.
+        (self.folder / "inner.sh").write_text("touch inner$1; until test -e 3; do sleep 0.01; done")
+        self.fanmill("run", "-j2", "--offer", "gpu=0,1", "--need", "gpu=1", "--array", "1-3",
+                     "--shell", "--", """case {} in
+            1) fanmill run -j2 sh inner.sh ::: 1 2;;
+            2) until test -e inner2; do sleep 0.01; done;;
+            3) touch 3;;
+            esac""")
+
     def test_j_counts_tasks(self):
         script = ("touch {}; until test -e 1 -a -e 2 -a -e 3; do sleep 0.01; done; "
                   "echo $FANMILL_CPUS")

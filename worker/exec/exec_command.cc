@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 
@@ -89,12 +90,20 @@ std::string AttemptEntry(const TaskToRun& task) {
   return "FANMILL_ATTEMPT=" + std::to_string(task.attempt);
 }
 
+std::string BatchEntry(uint32_t batch) { return "FANMILL_BATCH_ID=" + std::to_string(batch); }
+
+// A task may start a worker of its own, whose tasks have the same numbers as those of this one.
+const std::string& WorkerEntry() {
+  static const std::string entry = absl::StrCat("FANMILL_WORKER_MARK=", absl::Hex(RandomId()));
+  return entry;
+}
+
 }  // namespace
 
-std::string BatchMark(uint32_t batch) { return "FANMILL_BATCH_ID=" + std::to_string(batch); }
+std::vector<std::string> BatchMarks(uint32_t batch) { return {WorkerEntry(), BatchEntry(batch)}; }
 
 std::vector<std::string> AttemptMarks(uint32_t batch, const TaskToRun& task) {
-  return {BatchMark(batch), TaskEntry(task), AttemptEntry(task)};
+  return {WorkerEntry(), BatchEntry(batch), TaskEntry(task), AttemptEntry(task)};
 }
 
 CommandMaker::CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
@@ -136,7 +145,8 @@ void CommandMaker::MakeEnvironment(uint32_t batch,
                            "FANMILL_TOOL", "FANMILL_TOOL_PROCESS"}) {
     entries.erase(ours);
   }
-  if (batch != 0) entries.emplace("FANMILL_BATCH_ID", BatchMark(batch));
+  if (batch != 0) entries.emplace("FANMILL_BATCH_ID", BatchEntry(batch));
+  entries.insert_or_assign("FANMILL_WORKER_MARK", WorkerEntry());
   for (auto& [name, entry] : entries) {
     if (name == "PATH") search_path_ = entry.substr(sizeof("PATH=") - 1);
     command_.env.push_back(std::move(entry));

@@ -28,7 +28,7 @@ void WarnOfLeftBehind(uint32_t batch, int left) {
 void ExecLoop::OnStop(const StopTasks& stop) {
   // Also what ended well and left processes in other sessions: a killed batch leaves nothing.
   std::vector<std::string> marks;
-  if (stop.batch != 0) marks.push_back(BatchMark(stop.batch));
+  if (stop.batch != 0) marks = BatchMarks(stop.batch);
   ++stops_.try_emplace(stop.batch, std::move(marks)).first->second.asked;
   tool_slots_.Stop(stop);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
