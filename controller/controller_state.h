@@ -47,6 +47,7 @@ struct ControllerOptions {
   size_t gone_max = 1024;
   size_t batches_max = size_t{2} * kBatchesMax;  // Those that have ended count until their reports.
   size_t line_width = 64;                        // R173
+  size_t cancels_max = 256;                      // R169
   size_t started_per_owner_max = 1024;           // R173
   size_t page_batches_max = 4096;                // R174
   size_t waiting_max = 8192;                     // requests that wait for a row

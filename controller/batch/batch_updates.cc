@@ -110,14 +110,24 @@ Batch* BatchUpdates::BatchFor(const pb::BatchProgress& progress) {
 }
 
 void BatchUpdates::CheckBatches(Instant now, Outbox& outbox) {
-  for (auto& [id, batch] : state_.batches) CheckEnd(now, batch, outbox);
-  starts_.StartBatches(now, outbox);
+  do {
+    state_.queue.WakeReleased(state_.batches, RoomForCancels());
+    for (auto& [id, batch] : state_.batches) CheckEnd(now, batch, outbox);
+    starts_.StartBatches(now, outbox);
+  } while (state_.queue.has_released() && RoomForCancels() > 0);
+}
+
+// Each message costs a look at every active batch, so thousands of followers end in portions. R169
+size_t BatchUpdates::RoomForCancels() const {
+  const auto cancels = static_cast<size_t>(std::ranges::count_if(
+      state_.batches, [](const auto& entry) { return !entry.second.cancel_reason.empty(); }));
+  return state_.options.cancels_max - std::min(cancels, state_.options.cancels_max);
 }
 
 void BatchUpdates::OnDurable(Instant now, Outbox& outbox) {
   const bool has_woken = std::ranges::any_of(
       state_.batches, [](const auto& entry) { return entry.second.phase == pb::FORMING; });
-  if (has_woken) CheckBatches(now, outbox);
+  if (has_woken || state_.queue.has_released()) CheckBatches(now, outbox);
 }
 
 void BatchUpdates::CheckEnd(Instant now, Batch& batch, Outbox& outbox) {
@@ -133,7 +143,7 @@ void BatchUpdates::ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& out
   Batch& batch = found->second;
   starts_.ApplyStart(now, wish, batch, outbox);
   if (wish.generation() != 0) ends_.ApplyKill(wish, batch, outbox);
-  state_.queue.WakeFollowers(state_.batches, batch.id);
+  state_.queue.ReleaseFollowers(batch.id);
   if (state_.recovered) CheckEnd(now, batch, outbox);
 }
 

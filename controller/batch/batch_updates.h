@@ -27,6 +27,7 @@ class BatchUpdates {
  private:
   Batch* BatchFor(const pb::BatchProgress& progress);
   RangeSet TakeListed(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox);
+  size_t RoomForCancels() const;
   void CheckEnd(Instant now, Batch& batch, Outbox& outbox);
 
   ControllerState& state_;

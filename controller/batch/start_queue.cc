@@ -29,10 +29,15 @@ void StartQueue::Wake(Batches& active, uint32_t id) {
   active.insert(std::move(batch));
 }
 
-void StartQueue::WakeFollowers(Batches& active, uint32_t earlier) {
-  const auto followers = followers_.extract(earlier);
-  if (followers.empty()) return;
-  for (const uint32_t id : followers.mapped()) Wake(active, id);
+void StartQueue::ReleaseFollowers(uint32_t earlier) {
+  auto followers = followers_.extract(earlier);
+  if (!followers.empty()) released_.merge(followers.mapped());
+}
+
+void StartQueue::WakeReleased(Batches& active, size_t most) {
+  for (; most > 0 && !released_.empty(); --most) {
+    Wake(active, released_.extract(released_.begin()).value());
+  }
 }
 
 }  // namespace fanmill::control

@@ -38,8 +38,10 @@ class StartQueue {
   void Park(Batches& active, uint32_t id, const std::vector<uint32_t>& awaited);
   // Moves the batch back if it is here.
   void Wake(Batches& active, uint32_t id);
-  // Wakes the batches that await this one.
-  void WakeFollowers(Batches& active, uint32_t earlier);
+  // Notes that the batches which await this one need a new look.
+  void ReleaseFollowers(uint32_t earlier);
+  void WakeReleased(Batches& active, size_t most);
+  bool has_released() const { return !released_.empty(); }
 
   const Batches& batches() const { return batches_; }
   const RangeSet& numbers() const { return numbers_; }
@@ -51,6 +53,7 @@ class StartQueue {
   std::map<Line, std::set<uint32_t>> lines_;
   // The key is the earlier batch. A follower may have left the queue meanwhile.
   std::map<uint32_t, std::set<uint32_t>> followers_;
+  std::set<uint32_t> released_;
 };
 
 }  // namespace fanmill::control

@@ -11,6 +11,7 @@ class QueueTest : public ControllerTest {
     options_.line_width = 2;
     options_.started_per_owner_max = 4;
     options_.page_batches_max = 3;
+    options_.cancels_max = 2;
     Boot();
     Assemble(1);
   }
@@ -134,6 +135,20 @@ TEST_F(QueueTest, AFailureCancelsTheChainWithADurableReasonAndReleasesAfterAny) 
   EXPECT_EQ(Phase(2), pb::BATCH_CANCELLED);
   EXPECT_EQ(Shown(2).cancel_reason(), "batch 1 failed");
   EXPECT_EQ(Shown(3).cancel_reason(), "batch 2 was cancelled");
+}
+
+TEST_F(QueueTest, CancelsManyFollowersInPortions) {  // R169
+  Add(1);
+  for (uint32_t batch = 2; batch <= 4; ++batch) Add(batch).mutable_order()->add_after(1);
+  VentilatorBeats();
+  End(1, 1);
+  EXPECT_EQ(Phase(3), pb::DRAINING);
+  EXPECT_EQ(Phase(4), pb::FORMING);
+  Give(101, Receipt(101, 2, Ask(pb::Command::STATUS, 2).states(0).generation()));
+  pb::BatchSummary summary = Closed(2, 0);
+  summary.set_cancelled(true);
+  Summary(summary);
+  EXPECT_EQ(Phase(4), pb::DRAINING);
 }
 
 TEST_F(QueueTest, CancelsABatchWhoseEarlierBatchIsLost) {  // R169
