@@ -69,7 +69,7 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
     return OnAck(now, envelope.ack(), outbox);
   }
   if (from.channel == Channel::kFacts && envelope.has_facts_reply()) {
-    stored_.OnResultsDeleted(envelope.facts_reply().deleted(), outbox);
+    stored_.OnResultsDeleted(envelope.facts_reply().deleted(), earlier_, outbox);
     for (const pb::BatchClosed& closed : facts_.OnReply(now, envelope.facts_reply(), outbox)) {
       CloseBatch(now, closed, outbox);
     }

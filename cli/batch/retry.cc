@@ -244,6 +244,14 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   return has("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
 }
 
+// Prints a notice and returns true if the batch that the earlier stage repeats is deleted.
+bool NoteIfDeleted(const absl::Status& status, uint32_t batch) {
+  if (!absl::IsDataLoss(status) && !absl::IsNotFound(status)) return false;
+  Say(absl::StrCat("the results of batch ", batch, " were deleted, so the tasks that follow its ",
+                   "successes are cancelled; retry them without --after-each"));
+  return true;
+}
+
 // A retry of the earlier stage lacks the tasks that had already succeeded. The tasks that follow
 // those have nothing to wait for. R170
 absl::Status AddUnblocked(client::Cluster& cluster, RangeSet numbers, pb::Spec& spec) {
@@ -251,11 +259,14 @@ absl::Status AddUnblocked(client::Cluster& cluster, RangeSet numbers, pb::Spec& 
   RangeSet unblocked;
   for (uint32_t batch = spec.order().after_each(); batch != 0 && !numbers.empty();) {
     const absl::StatusOr<pb::Spec> earlier = client::ValueReader(cluster, batch).ReadSpec();
+    const bool is_repeated = batch != spec.order().after_each();
+    if (is_repeated && NoteIfDeleted(earlier.status(), batch)) break;
     if (!earlier.ok()) return earlier.status();
     const TaskNumbers its_numbers(earlier->numbers());
     const RangeSet positions = its_numbers.PositionsOf(numbers);
-    if (batch != spec.order().after_each()) {
+    if (is_repeated) {
       const absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+      if (NoteIfDeleted(ends.status(), batch)) break;
       if (!ends.ok()) return ends.status();
       const RangeSet ok = its_numbers.NumbersOf(Intersect(positions, ends->ok));
       for (const auto& [begin, end] : ok.ranges()) unblocked.Add(begin, end);

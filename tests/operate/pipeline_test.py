@@ -81,6 +81,19 @@ class PipelineTest(ClusterTest):
                           2: ("cancelled", f"batch {again} has no task 2"),
                           4: ("cancelled", f"batch {again} has no task 4")})
 
+    def test_a_retry_follows_a_retry_whose_original_is_deleted(self):  # R170
+        first = self.submit("--array", "1-2", "--shell", "--", "test {} = 1 || test -e mended")
+        second = self.submit("--array", "1-2", "--after-each", first, "--shell", "--",
+                             "test -e mended # {}")
+        self.fanmill("wait", second, code=1)
+        (self.folder / "mended").touch()
+        again = int(self.fanmill("retry", first).stdout)
+        self.fanmill("prune", first)
+        done = self.fanmill("retry", "--after-each", again, second)
+        self.assertIn("retry them without --after-each", done.stderr)
+        self.assertEqual(self.ends(int(done.stdout), 1),
+                         {1: ("cancelled", f"batch {again} has no task 1"), 2: ("ok", "")})
+
     def test_a_batch_follows_one_that_the_ventilator_has_forgotten(self):  # R170
         first = self.submit("--array", "1-5", "--shell", "--", "test {} = 1 || test {} = 3")
         self.fanmill("wait", first, code=1)

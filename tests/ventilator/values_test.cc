@@ -100,6 +100,20 @@ TEST(Values, StayThroughARestartUntilTheResultsAreDeleted) {  // R135
   EXPECT_EQ(ValuesText(rig, 2), "DELETED");
 }
 
+TEST(Values, StayWhileAnUnfinishedBatchFollowsTheirTasks) {  // R135, R170
+  Rig rig;
+  EndAndReport(rig, rig.Open(), "a");
+  pb::Spec spec;
+  spec.set_handler("noop");
+  spec.mutable_order()->set_after_each(1);
+  const uint32_t follower = rig.Open(spec);
+  HearResultsDeleted(rig, 1, 1);
+  EXPECT_EQ(DeletedBatches(rig), BatchIds{});
+  EndAndReport(rig, follower, "b");
+  HearResultsDeleted(rig, 1, 1);
+  EXPECT_EQ(DeletedBatches(rig), BatchIds{1});
+}
+
 TEST(Values, OfTheLargestBatchesMakeRoomOnAFullDisk) {  // R135
   Rig rig;
   for (const size_t bytes : {10, 800'000, 1'000'000, 900'000})

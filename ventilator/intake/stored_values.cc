@@ -45,14 +45,17 @@ void StoredValues::Delete(uint32_t batch, Outbox& outbox) {
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch, {}, bytes});
 }
 
-void StoredValues::OnResultsDeleted(const pb::Ranges& batches, Outbox& outbox) {
+void StoredValues::OnResultsDeleted(const pb::Ranges& batches, const EarlierBatches& earlier,
+                                    Outbox& outbox) {
   RangeSet deleted;
   RangeSet::Unpack(batches, UINT64_MAX, &deleted);
   for (const auto& [begin, end] : deleted.ranges()) {
     auto at = settled_.lower_bound(static_cast<uint32_t>(begin));
     while (at != settled_.end() && at->first < end) {
+      const uint32_t batch = (at++)->first;
+      if (earlier.IsFollowed(batch)) continue;
       mill_.Count("R135");
-      Delete((at++)->first, outbox);
+      Delete(batch, outbox);
     }
   }
 }

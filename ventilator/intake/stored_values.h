@@ -8,6 +8,7 @@
 
 #include "lib/core/range_set.h"
 #include "ventilator/mill.h"
+#include "ventilator/order/earlier_batches.h"
 
 namespace fanmill::ventilator {
 
@@ -20,7 +21,8 @@ class StoredValues {
   // The controller has the batch's report, so a restart no longer needs its rows.
   void Settle(uint32_t batch);
   void Delete(uint32_t batch, Outbox& outbox);
-  void OnResultsDeleted(const pb::Ranges& batches, Outbox& outbox);
+  // A batch that another one follows keeps its rows, because a restart reads its numbers. R170
+  void OnResultsDeleted(const pb::Ranges& batches, const EarlierBatches& earlier, Outbox& outbox);
   // Has no deadline of its own: the heartbeats cause enough ticks.
   void Tick(Instant now, Outbox& outbox);
 

@@ -30,6 +30,7 @@ class EarlierBatches {
   bool OnReply(const pb::FactsReply& reply);
   bool IsAsking() const { return !pages_.empty(); }
 
+  bool IsFollowed(uint32_t batch) const { return followed_.contains(batch); }
   bool empty() const { return followed_.empty(); }
   // REQUIRES: the batch has a gate, is not closed, and existed at the last Settle.
   Outcomes& Of(const Batch& follower) {
