@@ -12,6 +12,10 @@ class SharedStatusTest(rig.ClusterTest):
     def batch(self, number):
         return self.objects("status", number, "--json")[0]
 
+    def member(self, name):
+        members = self.objects("status", "--json")[0]["members"]
+        return next(member for member in members if member["name"] == name)
+
     def shows(self, text, *words):
         self.until(lambda: text in self.fanmill(*words, code=None).stdout)
 
@@ -40,11 +44,10 @@ class SharedStatusTest(rig.ClusterTest):
         self.shows(": 4 slots, 8 GiB of memory, 2 gpu\n", "status")
         self.until(lambda: self.batch(batch)["slots"] == 4)
         self.assertEqual(self.batch(batch)["needs"]["items"], {"gpu": 1})
-        status = self.until(lambda: [each for each in self.objects("status", "--json")
-                                     if each["members"][-1]["busy_slots"] == 4])[0]
-        self.assertEqual(status["members"][-1]["offer"],
+        self.until(lambda: self.member("gpus")["busy_slots"] == 4)
+        self.assertEqual(self.member("gpus")["offer"],
                          {"memory_bytes": 16 << 30, "items": {"gpu": 2}, "tags": ["ssd"]})
-        self.assertEqual(status["owners"][0]["items"], {"gpu": 2})
+        self.assertEqual(self.objects("status", "--json")[0]["owners"][0]["items"], {"gpu": 2})
 
     def test_a_batch_that_follows_another_shows_its_wait_and_why_it_was_cancelled(self):
         first = self.submit("--hold", "false", ":::", "a")
