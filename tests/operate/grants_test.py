@@ -47,6 +47,14 @@ class Cases:
             setsid flock lock sh -c 'touch held{}; exec sleep 999' &
             until test -e held{}; do sleep 0.01; done""")
 
+    def test_no_task_of_a_run_inside_an_ended_task_keeps_its_gpu(self):  # R165
+        (self.folder / "inner.sh").write_text(
+            "flock lock sh -c 'touch held$0; exec sleep 999' $1; echo ended")
+        self.batch("--need", "gpu=2", "--array", "1-2", "--shell", "--", """
+            flock --nonblock lock true || exit 1
+            setsid fanmill run sh inner.sh ::: {} > /dev/null 2>&1 &
+            until test -e held{}; do sleep 0.01; done""")
+
     def test_the_limit_holds_for_processes_that_outlive_the_command(self):  # R166
         (self.folder / "grow.py").write_text(GROW)
         done = self.batch("--memory", "50M", "--grace", "10m", "--array", "10", "--shell",

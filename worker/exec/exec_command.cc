@@ -90,32 +90,30 @@ std::string AttemptEntry(const TaskToRun& task) {
   return "FANMILL_ATTEMPT=" + std::to_string(task.attempt);
 }
 
-std::string BatchEntry(uint32_t batch) { return "FANMILL_BATCH_ID=" + std::to_string(batch); }
-
-// A task may start a worker of its own, whose tasks have the same numbers as those of this one.
-const std::string& WorkerEntry() {
-  static const std::string entry = absl::StrCat("FANMILL_WORKER_MARK=", absl::Hex(RandomId()));
-  return entry;
-}
-
 }  // namespace
 
-std::vector<std::string> BatchMarks(uint32_t batch) { return {WorkerEntry(), BatchEntry(batch)}; }
+// A task may start a worker of its own. That worker's mark has another name, so its tasks inherit
+// this one too.
+std::string BatchMark(uint32_t batch) {
+  static const uint64_t worker = RandomId();
+  return absl::StrCat("FANMILL_MARK_", worker, "=", batch, ".");
+}
 
-std::vector<std::string> AttemptMarks(uint32_t batch, const TaskToRun& task) {
-  return {WorkerEntry(), BatchEntry(batch), TaskEntry(task), AttemptEntry(task)};
+std::string AttemptMark(uint32_t batch, const TaskToRun& task) {
+  return absl::StrCat(BatchMark(batch), task.number, ".", task.attempt, ".");
 }
 
 CommandMaker::CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
                            const std::vector<std::string>& worker_environment, bool is_remote)
-    : spec_(std::move(spec)),
+    : batch_(batch),
+      spec_(std::move(spec)),
       template_(RecipeOf(*spec_)),
       is_remote_(is_remote),
       search_path_(kDefaultSearchPath),
       spec_error_(CheckSpec()) {
   command_.cwd = spec_->cwd();
   command_.file_limit = OriginalFileLimit();
-  if (spec_error_.empty()) MakeEnvironment(batch, worker_environment);
+  if (spec_error_.empty()) MakeEnvironment(worker_environment);
 }
 
 std::string CommandMaker::CheckSpec() const {
@@ -132,8 +130,7 @@ std::string CommandMaker::CheckSpec() const {
 }
 
 // Later entries win: the worker's, the batch's, ours.
-void CommandMaker::MakeEnvironment(uint32_t batch,
-                                   const std::vector<std::string>& worker_environment) {
+void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_environment) {
   std::map<std::string, std::string, std::less<>> entries;
   for (const std::string& entry : worker_environment) {
     if (IsEntry(entry)) entries.insert_or_assign(std::string(NameOf(entry)), entry);
@@ -145,14 +142,13 @@ void CommandMaker::MakeEnvironment(uint32_t batch,
                            "FANMILL_TOOL", "FANMILL_TOOL_PROCESS"}) {
     entries.erase(ours);
   }
-  if (batch != 0) entries.emplace("FANMILL_BATCH_ID", BatchEntry(batch));
-  entries.insert_or_assign("FANMILL_WORKER_MARK", WorkerEntry());
+  if (batch_ != 0) entries.emplace("FANMILL_BATCH_ID", absl::StrCat("FANMILL_BATCH_ID=", batch_));
   for (auto& [name, entry] : entries) {
     if (name == "PATH") search_path_ = entry.substr(sizeof("PATH=") - 1);
     command_.env.push_back(std::move(entry));
   }
   task_variables_ = command_.env.size();
-  command_.env.resize(task_variables_ + 3);
+  command_.env.resize(task_variables_ + 4);
 }
 
 SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
@@ -165,6 +161,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   command_.env[task_variables_] = TaskEntry(task);
   command_.env[task_variables_ + 1] = AttemptEntry(task);
   command_.env[task_variables_ + 2] = SlotVariable(slot);
+  command_.env[task_variables_ + 3] = AttemptMark(batch_, task);
   return {};
 }
 
@@ -179,6 +176,7 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   command_.env[task_variables_] = "FANMILL_TOOL=1";
   command_.env[task_variables_ + 1] = mark;
   command_.env[task_variables_ + 2] = SlotVariable(slot);
+  command_.env[task_variables_ + 3] = BatchMark(batch_);
   return FindProgram(command_.argv[0]);
 }
 

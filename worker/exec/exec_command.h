@@ -14,10 +14,10 @@
 
 namespace fanmill {
 
-// Returns the environment entries that all processes of the batch's tasks have.
-std::vector<std::string> BatchMarks(uint32_t batch);
-// What only this attempt has all of.
-std::vector<std::string> AttemptMarks(uint32_t batch, const TaskToRun& task);
+// Returns the start of an environment entry that all processes of the batch's tasks inherit.
+std::string BatchMark(uint32_t batch);
+// Returns the whole entry, which only the processes of this attempt have.
+std::string AttemptMark(uint32_t batch, const TaskToRun& task);
 
 class CommandMaker {
  public:
@@ -42,8 +42,9 @@ class CommandMaker {
   Expanded Expand(const TaskToRun& task, uint32_t slot) const;
   SpawnFailure FindProgram(const std::string& name);
   std::string HowToFind(const std::string& name) const;
-  void MakeEnvironment(uint32_t batch, const std::vector<std::string>& worker_environment);
+  void MakeEnvironment(const std::vector<std::string>& worker_environment);
 
+  const uint32_t batch_;
   std::shared_ptr<const pb::Spec> spec_;
   Template template_;
   const bool is_remote_;

@@ -128,7 +128,7 @@ class ExecLoop {
   };
 
   struct Stop {
-    explicit Stop(std::vector<std::string> marks) : sweep(std::move(marks)) {}
+    explicit Stop(std::string mark) : sweep(std::move(mark)) {}
     int asked = 0;  // how often: each is answered
     bool has_begun = false;
     Sweep sweep;

@@ -27,9 +27,8 @@ void WarnOfLeftBehind(uint32_t batch, int left) {
 
 void ExecLoop::OnStop(const StopTasks& stop) {
   // Also what ended well and left processes in other sessions: a killed batch leaves nothing.
-  std::vector<std::string> marks;
-  if (stop.batch != 0) marks = BatchMarks(stop.batch);
-  ++stops_.try_emplace(stop.batch, std::move(marks)).first->second.asked;
+  const std::string mark = stop.batch == 0 ? "" : BatchMark(stop.batch);
+  ++stops_.try_emplace(stop.batch, mark).first->second.asked;
   tool_slots_.Stop(stop);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
     if (Concerns(stop, slots_[i].work.batch)) StopSlot(i, stop.now);
@@ -142,7 +141,7 @@ void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
 
 // The attempt's group has had its signals. The sweep ends the processes that left the group.
 Sweep ExecLoop::SweepOfAttempt(Slot& slot) {
-  Sweep sweep(AttemptMarks(slot.work.batch, slot.work.tasks[slot.next]));
+  Sweep sweep(AttemptMark(slot.work.batch, slot.work.tasks[slot.next]));
   sweep.Add(std::exchange(slot.kin, {}));
   return sweep;
 }

@@ -37,18 +37,15 @@ void WaitAMillisecond() { poll(nullptr, 0, 1); }
 enum class Marked { kNo, kYes, kUnclear };
 
 // Unclear: alive, and without any environment. It may be in the middle of an exec.
-Marked HasAll(pid_t pid, const std::vector<std::string>& marks) {
+Marked HasMark(pid_t pid, const std::string& mark) {
   const auto environment = EnvironmentOf(pid);
   if (!environment) return Marked::kNo;
   if (environment->empty()) {
     return StatOf(pid).IsDead() ? Marked::kNo : Marked::kUnclear;
   }
-  const std::string nul(1, '\0');
-  const std::string entries = nul + *environment + nul;
-  const bool all = std::ranges::all_of(marks, [&](const std::string& mark) {
-    return entries.find(nul + mark + nul) != std::string::npos;
-  });
-  return all ? Marked::kYes : Marked::kNo;
+  const bool has_mark =
+      environment->starts_with(mark) || environment->find('\0' + mark) != std::string::npos;
+  return has_mark ? Marked::kYes : Marked::kNo;
 }
 
 // How often in a row the unclear are looked at again, a millisecond apart, before they are taken
@@ -108,11 +105,11 @@ int HeldProcesses::KillLiving() {
   return static_cast<int>(processes_.size());
 }
 
-Sweep::Sweep(std::vector<std::string> marks) : marks_(std::move(marks)) {}
+Sweep::Sweep(std::string mark) : mark_(std::move(mark)) {}
 
 bool Sweep::Pass() {
   if (give_up_ == Clock::time_point()) give_up_ = Clock::now() + kKillTimeMax;
-  return (marks_.empty() ? PassAll() : PassMarked()) || Clock::now() > give_up_;
+  return (mark_.empty() ? PassAll() : PassMarked()) || Clock::now() > give_up_;
 }
 
 void Sweep::Excuse(std::chrono::microseconds pause) {
@@ -134,7 +131,7 @@ bool Sweep::PassMarked() {
   left_ = held_.KillLiving();
   if (!HasChildren()) return left_ == 0;  // then /proc need not be read
   WalkKin(getpid(), [&](const Kin& kin) {
-    const Marked marked = HasAll(kin.pid, marks_);
+    const Marked marked = HasMark(kin.pid, mark_);
     if (marked == Marked::kUnclear) ++unclear;
     if (marked != Marked::kYes) return;
     ++left_;

@@ -59,10 +59,9 @@ class HeldProcesses {
 // SIGKILLs descendants pass by pass, a millisecond or so apart, for who must not wait meanwhile.
 class Sweep {
  public:
-  // Those whose environment holds all of the marks, each "NAME=value" in full: what a task left
-  // behind in other sessions, named by the FANMILL_... variables it was started with. Reaps
-  // nothing. Without marks: all descendants, with the dead reaped, as KillAllDescendants does.
-  explicit Sweep(std::vector<std::string> marks);
+  // Kills those with an environment entry that starts with the mark, and reaps none. With an empty
+  // mark, it kills and reaps all descendants, as KillAllDescendants does.
+  explicit Sweep(std::string mark);
   // These too, whatever their environment.
   void Add(HeldProcesses held) { held_.Add(std::move(held)); }
   // One pass. True when it is over: none is left, or kKillTimeMax has passed since the first pass.
@@ -75,7 +74,7 @@ class Sweep {
   bool PassAll();
   bool PassMarked();
 
-  std::vector<std::string> marks_;
+  std::string mark_;
   HeldProcesses held_;
   std::chrono::steady_clock::time_point give_up_{};
   int left_ = 0;

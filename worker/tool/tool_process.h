@@ -46,7 +46,7 @@ class ToolProcess {
 
   // `mark`: an entry that only this process has in its environment.
   ToolProcess(const ToolTimes& times, ToolLog::Writer log, const std::string& mark)
-      : times_(times), log_(std::move(log)), sweep_({mark}) {}
+      : times_(times), log_(std::move(log)), sweep_(mark) {}
 
   SpawnFailure Start(Instant now, const Command& command, const WatchDescriptor& watch);
   // Queues a task for the next Advance. REQUIRES: kReady.
