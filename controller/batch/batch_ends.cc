@@ -149,7 +149,11 @@ void BatchEnds::ApplyReport(Instant now, const pb::BookRecord& record, Outbox& o
   if (found == state_.batches.end()) return;
   const pb::BatchSummary& summary = record.report().summary();
   Move(found->second, EndOf(summary));
-  state_.queue.ReleaseFollowers(found->first);
+  if (found->second.phase == pb::DONE) {
+    state_.queue.WakeFollowers(state_.batches, found->first);
+  } else {
+    state_.queue.ReleaseFollowers(found->first);
+  }
   state_.view.Changed();
   if (!state_.recovered) return;
   state_.Notice(absl::StrCat("batch ", record.report().batch(), " ended: ok ", summary.ok(),

@@ -143,7 +143,7 @@ void BatchUpdates::ApplyWish(Instant now, const pb::BatchWish& wish, Outbox& out
   Batch& batch = found->second;
   starts_.ApplyStart(now, wish, batch, outbox);
   if (wish.generation() != 0) ends_.ApplyKill(wish, batch, outbox);
-  state_.queue.ReleaseFollowers(batch.id);
+  state_.queue.WakeFollowers(state_.batches, batch.id);
   if (state_.recovered) CheckEnd(now, batch, outbox);
 }
 

@@ -29,6 +29,12 @@ void StartQueue::Wake(Batches& active, uint32_t id) {
   active.insert(std::move(batch));
 }
 
+void StartQueue::WakeFollowers(Batches& active, uint32_t earlier) {
+  const auto followers = followers_.extract(earlier);
+  if (followers.empty()) return;
+  for (const uint32_t id : followers.mapped()) Wake(active, id);
+}
+
 void StartQueue::ReleaseFollowers(uint32_t earlier) {
   auto followers = followers_.extract(earlier);
   if (!followers.empty()) released_.merge(followers.mapped());

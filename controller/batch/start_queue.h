@@ -38,7 +38,9 @@ class StartQueue {
   void Park(Batches& active, uint32_t id, const std::vector<uint32_t>& awaited);
   // Moves the batch back if it is here.
   void Wake(Batches& active, uint32_t id);
-  // Notes that the batches which await this one need a new look.
+  // Wakes the batches that await this one.
+  void WakeFollowers(Batches& active, uint32_t earlier);
+  // Leaves these batches to WakeReleased instead.
   void ReleaseFollowers(uint32_t earlier);
   void WakeReleased(Batches& active, size_t most);
   bool has_released() const { return !released_.empty(); }

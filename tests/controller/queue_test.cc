@@ -140,10 +140,14 @@ TEST_F(QueueTest, AFailureCancelsTheChainWithADurableReasonAndReleasesAfterAny) 
 TEST_F(QueueTest, CancelsManyFollowersInPortions) {  // R169
   Add(1);
   for (uint32_t batch = 2; batch <= 4; ++batch) Add(batch).mutable_order()->add_after(1);
+  Add(5, "bob");
+  Add(6, "bob").mutable_order()->add_after(5);
   VentilatorBeats();
   End(1, 1);
+  End(5, 0);
   EXPECT_EQ(Phase(3), pb::DRAINING);
   EXPECT_EQ(Phase(4), pb::FORMING);
+  EXPECT_EQ(Phase(6), pb::RUNNING) << "the follower of a success does not wait for the cancels";
   Give(101, Receipt(101, 2, Ask(pb::Command::STATUS, 2).states(0).generation()));
   pb::BatchSummary summary = Closed(2, 0);
   summary.set_cancelled(true);
