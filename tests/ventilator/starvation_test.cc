@@ -34,6 +34,28 @@ TEST_F(Starvation, OverdueBatchesOfOneOwnerDoNotTakeSlotAfterSlot) {
   EXPECT_GE(other.running(), 3U);
 }
 
+TEST_F(Starvation, ATaskThatWaitsForGpusCostsItsOwnerNoSlots) {
+  AddWorkers(1, {.slots = 9, .gpus = 2});
+  Submit(1, Seconds(300), {.owner = "carol", .gpus = 1});
+  const Played& alice = Submit(1000, Millis(500), {.owner = "alice"});
+  const Played& bob = Submit(1000, Millis(500), {.owner = "bob"});
+  Submit(1, Seconds(1), {.owner = "alice", .cpus = 8, .gpus = 2});
+  Play(Seconds(30));
+  EXPECT_NEAR(SecondsRun(alice), SecondsRun(bob), 10);
+}
+
+TEST_F(Starvation, AHigherPriorityThatWaitsForABusyGpuStarvesNoBatch) {
+  AddWorkers(1, {.slots = 3, .gpus = 1, .licences = 1});
+  Submit(1, Seconds(300), {.owner = "carol", .gpus = 1});
+  Submit(1000, Seconds(2), {.owner = "bob"});
+  Submit(1000, Millis(500), {.owner = "alice", .licences = 1});
+  Submit(1, Seconds(1), {.owner = "alice", .priority = 1, .gpus = 1});
+  Play(Seconds(10));
+  const Played& plain = Submit(2, Seconds(1), {.owner = "alice"});
+  Play(Seconds(40));
+  EXPECT_EQ(plain.ended, 2U);
+}
+
 class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uint64_t> {
  protected:
   uint32_t UpTo(uint64_t most) { return static_cast<uint32_t>(1 + random_.Uniform(most)); }
@@ -89,7 +111,8 @@ TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks)
 }
 
 // These seeds have a reservation that needs no turn, or a batch that loses each turn.
-INSTANTIATE_TEST_SUITE_P(Hard, RandomNeeds, testing::Values(113, 178, 194, 214, 292, 294, 400));
+INSTANTIATE_TEST_SUITE_P(Hard, RandomNeeds,
+                         testing::Values(113, 178, 194, 214, 292, 294, 400, 845));
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomNeeds, testing::Range<uint64_t>(0, 60));
 
 }  // namespace

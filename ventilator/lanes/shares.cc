@@ -142,6 +142,13 @@ void Shares::Reserve(Lane& lane, const Reservation& reservation) {
   CountReservation(reservation, 1);
 }
 
+void Shares::SetSlots(Reservation& reservation, double slots) {
+  if (reservation.slots == slots) return;
+  CountReservation(reservation, -1);
+  reservation.slots = slots;
+  CountReservation(reservation, 1);
+}
+
 void Shares::Release(Lane& lane, const BatchShares& batch) {
   const auto found = std::ranges::find(lane.reservations, &batch, &Reservation::shares);
   if (found == lane.reservations.end()) return;

@@ -104,6 +104,7 @@ class Shares {
   // Brings the counts in line with the lane's windows, and closes the windows without chunks.
   void Recount(Instant now, Lane& lane);
   void Reserve(Lane& lane, const Reservation& reservation);
+  void SetSlots(Reservation& reservation, double slots);
   void Release(Lane& lane, const BatchShares& batch);  // It may have no reservation there.
   void ReleaseAll(Lane& lane);
 

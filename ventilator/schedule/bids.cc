@@ -82,6 +82,11 @@ uint64_t LaneRoom::FreeItems(const std::string& name) const {
   return free;
 }
 
+bool LaneRoom::HasNothingFor(const Bid& bid) const {
+  const auto is_free = [this](const auto& items) { return FreeItems(items.first) > 0; };
+  return bid.lack == Bid::Lack::kItems && std::ranges::none_of(bid.items(), is_free);
+}
+
 std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
                                    std::string_view* unfit) const {
   Batch& batch = *shares.batch;

@@ -59,6 +59,8 @@ class LaneRoom {
   // Returns true if the free places are too few for a chunk that is worth its message.
   bool HasOnlyCrumbs() const;
   uint64_t FreeItems(const std::string& name) const;
+  // Returns true if the bid waits for items, and the lane has none to keep for it.
+  bool HasNothingFor(const Bid& bid) const;
   double set_aside() const { return set_aside_; }  // in places
   // Returns true if `other` could run beside the bid and the lane's other tasks that need items.
   bool LeavesRoom(const Bid& bid, const Bid& other) const;

@@ -28,6 +28,9 @@ uint64_t LanesWanted(Instant now, const BatchShares& shares) {
   return ReservationsMax(now, shares, StartableNow(shares));
 }
 
+// A task that gathers items keeps no CPU and no memory back.
+double SlotsKept(const Bid& bid) { return bid.lack == Bid::Lack::kItems ? 0 : bid.slots; }
+
 Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all) {
   uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
@@ -207,7 +210,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
   DropOutranked(lane);
-  overdue_.Collect(now, bids_);
+  overdue_.Collect(now, room, bids_);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
@@ -259,6 +262,7 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
       lanes_.shares().Release(lane, shares);
       continue;
     } else {
+      lanes_.shares().SetSlots(lane.reservations[index], SlotsKept(*bid));
       kept_.push_back(*bid);
     }
     ++index;
@@ -298,7 +302,6 @@ void Feeder::DropOutranked(Lane& lane) {
 // Drops each bid that does not fit, unless another one would take or reserve its room and it may
 // prevent that.
 void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
-  const auto is_free = [&room](const auto& items) { return room.FreeItems(items.first) > 0; };
   takers_.clear();
   harmless_.clear();
   for (Bid& bid : bids_) {
@@ -312,9 +315,7 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
   for (size_t index = 0; index < takers_.size() && !harmless_.empty(); ++index) {
     const Bid& taker = *takers_[index];
     std::erase_if(harmless_, [&](Bid* bid) {
-      const bool has_nothing_to_keep =
-          bid->lack == Bid::Lack::kItems && std::ranges::none_of(bid->items(), is_free);
-      bid->competes = !(taker.fits() && has_nothing_to_keep) && room.Blocks(*bid, taker);
+      bid->competes = !(taker.fits() && room.HasNothingFor(*bid)) && room.Blocks(*bid, taker);
       if (bid->competes) takers_.push_back(bid);
       return bid->competes;
     });
@@ -325,7 +326,7 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
 void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) {
   if (bid.shares->reserved.empty()) bid.shares->reserved_since = now;
   reserving_.insert(bid.batch().id);
-  lanes_.shares().Reserve(lane, {bid.shares, bid.slots, awaited});
+  lanes_.shares().Reserve(lane, {bid.shares, SlotsKept(bid), awaited});
 }
 
 // Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed_`.

@@ -19,33 +19,45 @@ bool IsOlder(const Bid& a, const Bid& b) {
          std::pair(b.shares->waits_since, b.batch().id);
 }
 
+// Compares the owners by an item that both bids need, or else by their slots.
+bool OwnerHoldsMore(const Bid& a, const Bid& b) {
+  OwnerShares& first = *a.shares->owner;
+  OwnerShares& second = *b.shares->owner;
+  for (const auto& [name, count] : a.items()) {
+    if (b.items().contains(name)) return first.items[name].Units() > second.items[name].Units();
+  }
+  return first.slots.Units() > second.slots.Units();
+}
+
 }  // namespace
 
-void Overdue::Collect(Instant now, const std::vector<Bid>& bids) {
+void Overdue::Collect(Instant now, const LaneRoom& room, const std::vector<Bid>& bids) {
   oldest_.clear();
   Duration longest = kTaskMin;
   for (const Bid& bid : bids) longest = std::max(longest, bid.shares->owner->longest_task);
-  for (const Bid& bid : bids) {
-    OwnerShares& owner = *bid.shares->owner;
-    // One such turn at a time keeps an owner with many batches within one task of its share.
+  for (auto bid = bids.begin(); bid != bids.end();) {
+    OwnerShares& owner = *bid->shares->owner;
     if (owner.overdue != nullptr && HoldsNothing(*owner.overdue)) owner.SetOverdue(now, nullptr);
-    const Duration waited = now - std::max(bid.shares->waits_since, owner.overdue_changed);
-    if (waited / kTasksWaited < longest || owner.overdue != nullptr) continue;
-    if (!HoldsNothing(*bid.shares) || bid.batch().spec.priority() < owner.highest_priority)
-      continue;
-    if (oldest_.empty() || oldest_.back().shares->owner != &owner) {
-      oldest_.push_back(bid);
-    } else if (IsOlder(bid, oldest_.back())) {
-      oldest_.back() = bid;
+    const Bid* highest = nullptr;
+    const Bid* oldest = nullptr;
+    for (; bid != bids.end() && bid->shares->owner == &owner; ++bid) {
+      if (room.HasNothingFor(*bid) || (highest != nullptr && Outranks(*highest, *bid))) continue;
+      if (highest != nullptr && Outranks(*bid, *highest)) oldest = nullptr;
+      highest = &*bid;
+      if (HoldsNothing(*bid->shares) && (oldest == nullptr || IsOlder(*bid, *oldest)))
+        oldest = &*bid;
     }
+    // One such turn at a time keeps an owner with many batches within one task of its share.
+    if (oldest == nullptr || owner.overdue != nullptr) continue;
+    const Duration waited = now - std::max(oldest->shares->waits_since, owner.overdue_changed);
+    if (waited / kTasksWaited >= longest) oldest_.push_back(*oldest);
   }
 }
 
 const Bid* Overdue::TakeTurnOf(Instant now, const Bid& winner) {
-  const double slots = winner.shares->owner->slots.Units();
   const Bid* taker = nullptr;
   for (const Bid& bid : oldest_) {
-    if (bid.shares->owner->slots.Units() > slots || Outranks(winner, bid)) continue;
+    if (OwnerHoldsMore(bid, winner) || Outranks(winner, bid)) continue;
     if (!HoldsNothing(*bid.shares)) continue;  // It has won a reservation in this auction.
     if (taker == nullptr || IsOlder(bid, *taker)) taker = &bid;
   }
