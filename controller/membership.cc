@@ -56,6 +56,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_name(member.hello.name());
   shown.set_host(member.hello.host());
   shown.set_via(member.hello.via());
+  shown.set_revision(member.hello.revision());
   shown.set_pid(member.hello.pid());
   shown.set_slots(member.hello.slots());
   shown.set_running(member.running);

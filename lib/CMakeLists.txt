@@ -2,6 +2,7 @@
 add_subdirectory(core)
 add_subdirectory(command)
 add_subdirectory(details)
+add_subdirectory(files)
 add_subdirectory(os)
 add_subdirectory(net)
 add_subdirectory(report)

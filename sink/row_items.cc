@@ -60,6 +60,9 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
     *end.mutable_stdout_bytes() = out;
   if (const auto err = source.bytes->err(item.index); !err.empty())
     *end.mutable_stderr_bytes() = err;
+  if (!chunk.attachment().empty()) {
+    end.set_attachment(chunk.attachment(static_cast<int>(item.index)));
+  }
   uint64_t dropped = 0;
   for (const pb::LargeOutput& large : chunk.large()) {
     if (large.task() == item.task) dropped += large.dropped();
@@ -69,7 +72,8 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
 
 bool IsPlain(const pb::TerminalRow& end) {
   return !end.part() && end.status() == pb::OK && end.value().empty() &&
-         end.stdout_bytes().empty() && end.stderr_bytes().empty() && end.dropped() == 0;
+         end.stdout_bytes().empty() && end.stderr_bytes().empty() && end.dropped() == 0 &&
+         end.attachment().empty();
 }
 
 }  // namespace
@@ -86,11 +90,11 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
   if (start.slot != last.slot() || (start.slot != 0 && start.unix_us != last_end)) return false;
   const TaskUsage usage = UsageOf(chunk, start);
   if (usage.cpu_us != last.cpu_us() || usage.peak_kib != last.peak_kib()) return false;
-  return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && row.bytes->IsEmpty(i) &&
-         AttemptAt(chunk, i) == last.attempt() && RunAt(chunk, i) == last.run_us() &&
-         start.cost_us == last.cost_us() && CodeAt(chunk, i) == last.code() &&
-         chunk.worker() == last.worker() && ChunkEpoch(chunk.chunk()) == last.epoch() &&
-         chunk.host() == last.host();
+  return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && chunk.attachment().empty() &&
+         row.bytes->IsEmpty(i) && AttemptAt(chunk, i) == last.attempt() &&
+         RunAt(chunk, i) == last.run_us() && start.cost_us == last.cost_us() &&
+         CodeAt(chunk, i) == last.code() && chunk.worker() == last.worker() &&
+         ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host();
 }
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {

@@ -11,6 +11,7 @@ ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
 PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
+    "lib/files": "fanmill_files",
     "cli/page": "fanmill_page",
     "lib/details": "fanmill_details",
     "lib/daemon": "fanmill_health_reporter",

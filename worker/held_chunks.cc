@@ -1,6 +1,7 @@
 #include "worker/held_chunks.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
@@ -94,6 +95,9 @@ std::vector<uint64_t> HeldChunks::DropResults(HeldChunk& chunk) {
   for (const TaskOutcome& outcome : chunk.pending.others) {
     for (const uint64_t handle : SpillsOf(outcome)) handles.push_back(handle);
   }
+  for (const auto& [upload, outcome] : std::exchange(chunk.uploading, {})) {
+    for (const uint64_t handle : SpillsOf(outcome)) handles.push_back(handle);
+  }
   chunk.pending = {};
   for (const ResultPacket& packet : chunk.packets) {
     for (const LargePart& part : packet.large) handles.push_back(part.handle);
@@ -119,7 +123,8 @@ uint64_t HeldChunks::WaitingOf(uint32_t batch) const {
 
 bool HeldChunks::HasResults() const {
   return std::any_of(chunks_.begin(), chunks_.end(), [](const auto& entry) {
-    return !entry.second.packets.empty() || !entry.second.pending.empty();
+    const HeldChunk& chunk = entry.second;
+    return !chunk.packets.empty() || !chunk.pending.empty() || !chunk.uploading.empty();
   });
 }
 
@@ -140,7 +145,7 @@ uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
     pb::HeldChunk told;
     told.set_chunk(id);
     told.set_batch(chunk.batch());
-    told.set_finished(chunk.finished() && !transfer.Has(id));
+    told.set_finished(chunk.finished() && !transfer.Has(id) && chunk.uploading.empty());
     if (!told.finished() && chunk.unfinished.size() < chunk.source->tasks.size()) {
       *told.mutable_unfinished() = chunk.unfinished.Pack();
     }

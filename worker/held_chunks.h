@@ -61,11 +61,12 @@ struct HeldChunk {
   bool forsaken = false;  // only what is in slots is still of interest
   RangeSet unfinished;    // indexes that wait or run
   RangeSet returned;
-  RangeSet stopped;                   // those of returned that were in a slot
-  PendingResults pending;             // ended, not yet in a packet
-  std::vector<ResultPacket> packets;  // sent, not known to be durable
-  bool packed = false;                // something of it was put into a packet
-  bool flush_waits = false;           // a time is set at which what is pending will be packed
+  RangeSet stopped;                           // those of returned that were in a slot
+  std::map<uint64_t, SlotOutcome> uploading;  // ended, by the handle of the upload. R183
+  PendingResults pending;                     // ended, not yet in a packet
+  std::vector<ResultPacket> packets;          // sent, not known to be durable
+  bool packed = false;                        // something of it was put into a packet
+  bool flush_waits = false;  // a time is set at which what is pending will be packed
   uint32_t resends = 0;
   uint64_t spool_bytes = 0;
   uint32_t counted = 0;  // what HeldChunks::WaitingOf has of it
@@ -97,7 +98,7 @@ class HeldChunks {
 
   // For reports and hellos, from the lowest id on, as many as fit into a frame. Returns the last
   // that did, or 0 when all did. A chunk whose large outputs are still on their way out is not told
-  // as finished: nobody waits for it yet.
+  // as finished: nobody waits for it yet. The same holds for returned files.
   uint64_t Describe(bool with_tasks, const OutputTransfer& transfer,
                     google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
 

@@ -31,6 +31,7 @@
 #include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
+#include "lib/os/file.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/person.h"
 #include "lib/os/process.h"
@@ -74,16 +75,6 @@ constexpr uint64_t kSpoolBytesMax = uint64_t{1} << 40;
 constexpr Duration kLastResultsTime = Seconds(30);
 constexpr int kLastResultsPart = 10;
 
-// /var/tmp comes first, because /tmp is memory on many hosts. A container or a diskless node may
-// have it read-only.
-std::string UsualSpillDir() {
-  const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
-  for (const char* folder : folders) {
-    if (folder != nullptr && access(folder, W_OK | X_OK) == 0) return folder;
-  }
-  return folders[0];
-}
-
 struct WorkerFlags {
   CommonFlags common;
   uint32_t slots = 1;
@@ -94,7 +85,7 @@ struct WorkerFlags {
   OfferFlags offer;
   Resources resources;  // from `offer`
   uint64_t spool_bytes = SessionOptions().spool_bytes;
-  std::string spill_dir = UsualSpillDir();
+  std::string spill_dir = TemporaryDirectory();
   worker::DepartureOptions departure;
   Duration time_limit = Duration::max();
   Instant started = Now();

@@ -50,7 +50,7 @@ class Packer {
   }
   static size_t BytesOf(const SlotOutcome& outcome) {
     return outcome.value.size() + outcome.out.size() + outcome.err.size() +
-           outcome.error_line.size();
+           outcome.error_line.size() + outcome.attachment.size();
   }
   pb::ResultChunk& Open();
   void AddSpan(const PlainRun& span, pb::ResultChunk& results);
@@ -159,7 +159,7 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
   pb::ResultChunk& results = Open();
   std::vector<uint32_t> indexes;
   bool status = false, code = false, host_error = false, value = false, out = false, err = false;
-  bool line = false;
+  bool line = false, attachment = false;
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     indexes.push_back(outcome->index);
     status |= outcome->status != pb::OK;
@@ -169,12 +169,14 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
     out |= !outcome->out.empty();
     err |= !outcome->err.empty();
     line |= !outcome->error_line.empty();
+    attachment |= !outcome->attachment.empty();
   }
   SetTasks(indexes, results);
   std::string& bytes = *results.mutable_bytes();
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     if (status) results.add_status(outcome->status);
     if (line) results.add_error_line(outcome->error_line);
+    if (attachment) results.add_attachment(outcome->attachment);
     if (code) results.add_code(CodeIn(outcome->code));
     if (host_error) results.add_host_error(HostErrorIn(outcome->code));
     if (value) results.add_value_size(static_cast<uint32_t>(outcome->value.size()));
@@ -239,6 +241,7 @@ std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome) {
   std::vector<uint64_t> handles;
   if (outcome.out_spill.handle != 0) handles.push_back(outcome.out_spill.handle);
   if (outcome.err_spill.handle != 0) handles.push_back(outcome.err_spill.handle);
+  if (outcome.upload != 0) handles.push_back(outcome.upload);
   return handles;
 }
 

@@ -75,7 +75,7 @@ struct ResultPacket {
 std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
                         std::string_view host);
 
-// The handles of an outcome's spilled outputs, to be given back by OutputDone.
+// Returns the handles of an outcome's spilled outputs and its upload, for OutputDone.
 std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome);
 
 // `none_before`: nothing of this chunk was packed before, so that a packet may be the whole of it.

@@ -96,6 +96,7 @@ void ResultSpool::DropResults(HeldChunk& chunk, Outbox& outbox) {
 
 void ResultSpool::EraseIfOver(HeldChunk& chunk, Outbox& outbox) {
   if (!chunk.forsaken || chunk.in_slots > 0 || transfer_.Has(chunk.id())) return;
+  if (!chunk.uploading.empty()) return;
   FANMILL_CHECK(chunk.pending.empty());
   DropResults(chunk, outbox);
   held_.Erase(chunk.id());

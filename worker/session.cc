@@ -41,6 +41,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  [&](const TasksRan& ran) {
                    if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
                  },
+                 [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
                  [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
                  [&](const OutputRead& read) { results_.OnOutputRead(read, outbox); },
                  [&](const OutputPeeked& peeked) { live_output_.OnPeeked(peeked, outbox); },

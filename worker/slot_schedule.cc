@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "lib/core/check.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 
@@ -41,7 +42,10 @@ bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
     if (memory_bytes != 0) demand->amounts.memory_bytes = memory_bytes;
     if (!Scarce(pool_.total(), demand->amounts).empty()) return false;
   }
-  queue_.emplace(chunk.id(), std::move(demand));
+  // Each of these tasks needs its own preparation. R181
+  const bool is_staged =
+      !chunk.source->chunk().attachment().empty() || (spec.has_files() && !IsTool(spec.handler()));
+  queue_.emplace(chunk.id(), Queued{std::move(demand), is_staged});
   return true;
 }
 
@@ -51,14 +55,15 @@ std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& h
   if (idle() == 0 || now < next_start_) return std::nullopt;
   const auto [entry, chunk] = FirstStartable(held, begun_only);
   if (chunk == nullptr) return std::nullopt;
-  const std::optional<Demand>& demand = entry->second;
+  const std::optional<Demand>& demand = entry->second.demand;
   const uint32_t cpus = demand.has_value() ? demand->amounts.cpus : 1;
   const uint32_t slot = demand.has_value()
                             ? pool_.Take(chunk->batch(), demand->amounts, demand->granted_cpus)
                             : pool_.TakeOneCpu();
   const bool one_by_one = start_gap_ > Duration{0};
   const uint64_t waiting = held.WaitingOf(chunk->batch());
-  const auto [begin, end] = chunk->Take(one_by_one ? 1 : BiteSize(chunk->batch(), waiting));
+  const auto [begin, end] =
+      chunk->Take(one_by_one || entry->second.is_staged ? 1 : BiteSize(chunk->batch(), waiting));
   if (one_by_one) next_start_ = After(now, start_gap_);
   if (chunk->waiting() == 0) queue_.erase(entry);
   const bool retry = chunk->source->tasks.attempt(begin) > 1;
@@ -82,8 +87,8 @@ std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartabl
       continue;
     }
     if ((begun_only && !chunk->begun()) || paused_.Contains(chunk->batch())) continue;
-    if (!entry->second.has_value()) return {entry, chunk};
-    const Amounts& task = entry->second->amounts;
+    if (!entry->second.demand.has_value()) return {entry, chunk};
+    const Amounts& task = entry->second.demand->amounts;
     const std::string_view scarce = Scarce(unreserved ? *unreserved : pool_.room(), task);
     if (scarce.empty()) return {entry, chunk};
     if (lacking_.empty() || scarce == kScarceCpus) lacking_ = scarce;

@@ -90,7 +90,11 @@ class SlotSchedule {
     Amounts amounts;
     uint32_t granted_cpus;  // as in Needs.cpus
   };
-  using Queue = std::map<uint64_t, std::optional<Demand>>;  // nullopt: one CPU, and no grant
+  struct Queued {
+    std::optional<Demand> demand;  // nullopt: one CPU, and no grant
+    bool is_staged;                // Each bite is one task.
+  };
+  using Queue = std::map<uint64_t, Queued>;
 
   // Returns the entry of the queue and its chunk. The chunk is null if none may start.
   std::pair<Queue::iterator, HeldChunk*> FirstStartable(HeldChunks& held, bool begun_only);

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "lib/core/check.h"
+#include "lib/core/notes.h"
+#include "lib/core/outcome_code.h"
 
 namespace fanmill::worker {
 namespace {
@@ -40,7 +42,7 @@ bool TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelo
   if (draining) {  // R100
     chunk.GiveBack(chunk.waiting());
   } else if (batches_.MayStart(chunk.batch())) {
-    gave_back = !Enqueue(now, chunk);
+    gave_back = !Enqueue(now, chunk, outbox);
   } else {
     batches_.Prepare(now, chunk.batch(), outbox);
   }
@@ -56,13 +58,23 @@ bool TaskFlow::OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox) {
   bool gave_back = false;
   for (const uint64_t id : held_.OfBatch(reply.batch())) {
     if (reply.unknown()) Drop(now, *held_.Find(id), outbox);  // R25
-    if (batches_.MayStart(reply.batch()) && !Enqueue(now, *held_.Find(id))) gave_back = true;
+    if (batches_.MayStart(reply.batch()) && !Enqueue(now, *held_.Find(id), outbox))
+      gave_back = true;
   }
   return gave_back;
 }
 
-bool TaskFlow::Enqueue(Instant now, HeldChunk& chunk) {
-  if (schedule_.Enqueue(chunk, *batches_.SpecOf(chunk.batch()))) return true;
+bool TaskFlow::Enqueue(Instant now, HeldChunk& chunk, Outbox& outbox) {
+  if (schedule_.Enqueue(chunk, *batches_.SpecOf(chunk.batch()))) {
+    const auto& attachments = chunk.source->chunk().attachment();
+    if (attachments.empty() || chunk.waiting() == 0) return true;
+    context_.Count("R181");
+    outbox.Send(PeerId{Channel::kExecutor}, FetchAhead{chunk.batch(),
+                                                       batches_.Hand(chunk.batch()),
+                                                       {attachments.begin() + chunk.next,
+                                                        attachments.begin() + chunk.waiting_end}});
+    return true;
+  }
   context_.Count("chunk_too_large");  // R165
   chunk.GiveBack(chunk.waiting());
   Changed(now, chunk);
@@ -91,6 +103,7 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   run.tasks.reserve(start.bite.end - start.bite.next);
   for (uint32_t i = start.bite.next; i < start.bite.end; ++i) {
     run.tasks.push_back({start.bite.chunk, i, tasks.task(i), tasks.attempt(i), tasks.payload(i)});
+    run.tasks.back().attachment = tasks.attachment(i);
   }
   if (run.spec->has_numbers()) {  // R158
     const TaskNumbers& numbers = batches_.NumbersOf(run.batch);
@@ -132,10 +145,26 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   if (batches_.IsDead(chunk.batch())) {  // R92
     results_.Discard(chunk, outbox);
   } else {
-    batches_.AddWord(now, chunk, ended, failed, run, schedule_.idle());
+    batches_.AddWord(now, chunk, ended, failed, run + ran.files_wait, schedule_.idle());
     results_.Send(now, chunk, outbox);
   }
   return returned > 0;
+}
+
+void TaskFlow::OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox) {  // R183
+  HeldChunk* const chunk = held_.Find(uploaded.chunk);
+  if (chunk == nullptr || !chunk->uploading.contains(uploaded.handle)) return;  // It was dropped.
+  context_.Count("R183");
+  SlotOutcome outcome = std::move(chunk->uploading.extract(uploaded.handle).mapped());
+  outcome.upload = 0;
+  outcome.attachment = uploaded.attachment;
+  if (!uploaded.error.empty()) {
+    outcome.status = pb::FAILED;
+    outcome.code = kOutputLostCode;
+    AddNote(uploaded.error, outcome);
+  }
+  AddResult(*chunk, std::move(outcome));
+  results_.Send(now, *chunk, outbox);
 }
 
 void TaskFlow::TakePlain(HeldChunk& chunk, const TasksRan& ran) {
@@ -157,14 +186,22 @@ bool TaskFlow::TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& o
     return true;
   }
   chunk.Ended(outcome.index, outcome.index + 1);
-  chunk.pending.others.push_back({outcome, slot});
+  if (outcome.upload != 0) {
+    chunk.uploading.emplace(outcome.upload, SlotOutcome{outcome, slot});
+  } else {
+    AddResult(chunk, {outcome, slot});
+  }
+  return false;
+}
+
+void TaskFlow::AddResult(HeldChunk& chunk, SlotOutcome outcome) {
   // The spec is gone if the batch has ended meanwhile.
   if (const pb::Spec* spec = batches_.SpecOf(chunk.batch());
       outcome.status != pb::OK && spec != nullptr) {
-    chunk.pending.others.back().error_line = ErrorLineOf(
-        outcome, *spec, chunk.source->tasks.payload(outcome.index), context_.options.host);
+    outcome.error_line = ErrorLineOf(outcome, *spec, chunk.source->tasks.payload(outcome.index),
+                                     context_.options.host);
   }
-  return false;
+  chunk.pending.others.push_back(std::move(outcome));
 }
 
 void TaskFlow::OnRecall(Instant now, const pb::Recall& recall) {  // R43
@@ -242,7 +279,10 @@ void TaskFlow::Drop(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R40
 void TaskFlow::KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox) {  // R92
   if (!batches_.Kill(now, batch, generation)) return;
   context_.Count("R92");
-  for (const uint64_t id : held_.OfBatch(batch)) Drop(now, *held_.Find(id), outbox);
+  for (const uint64_t id : held_.OfBatch(batch)) {
+    HeldChunk& chunk = *held_.Find(id);
+    chunk.forsaken ? results_.Discard(chunk, outbox) : Drop(now, chunk, outbox);
+  }
   // What its ended tasks left behind in other sessions is stopped too.
   if (!batches_.IsStopping(batch)) return;
   accounts_.BatchStopped(batch);

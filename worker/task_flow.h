@@ -29,6 +29,7 @@ class TaskFlow {
   void Feed(Instant now, bool may_start, Outbox& outbox);
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
+  void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
 
   void OnRecall(Instant now, const pb::Recall& recall);
   void GiveBackAll(Instant now);
@@ -47,11 +48,12 @@ class TaskFlow {
 
  private:
   // Returns false if the tasks can never fit this worker, and gives them back.
-  bool Enqueue(Instant now, HeldChunk& chunk);
+  bool Enqueue(Instant now, HeldChunk& chunk, Outbox& outbox);
   void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);
   void TakePlain(HeldChunk& chunk, const TasksRan& ran);
   // Whether it was stopped before it ended.
   bool TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome, Outbox& outbox);
+  void AddResult(HeldChunk& chunk, SlotOutcome outcome);
   void Changed(Instant now, HeldChunk& chunk);  // what waits of it
 
   const SessionContext context_;

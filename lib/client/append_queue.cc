@@ -7,8 +7,15 @@
 #include "lib/core/limits.h"
 
 namespace fanmill::client {
+namespace {
 
-void AppendQueue::Add(std::string_view payload, std::optional<Duration> cost) {
+// Even attachments of the largest size then fit into a message.
+constexpr size_t kAttachmentBytesAim = kAttachmentBytesMax / 8;
+
+}  // namespace
+
+void AppendQueue::Add(std::string_view payload, std::optional<Duration> cost,
+                      std::string_view attachment) {
   FANMILL_CHECK(payload.size() <= kTaskPayloadBytesMax);
   // Costs are a column: all tasks of a message have one, or none.
   if (filling() && (open_.append().cost_us_size() > 0) != cost.has_value()) Close();
@@ -23,8 +30,13 @@ void AppendQueue::Add(std::string_view payload, std::optional<Duration> cost) {
   if (cost.has_value()) {
     append.add_cost_us(std::clamp<int64_t>(cost->count(), 0, kDurationMax));
   }
+  if (!attachment.empty() || !append.attachment().empty()) {
+    while (append.attachment_size() + 1 < append.payload_size_size()) append.add_attachment();
+    append.add_attachment(std::string(attachment));
+  }
   ++added_;
-  if (append.payloads().size() >= kAppendBytesAim ||
+  if (append.payloads().size() + append.attachment_size() * kAttachmentBytesAim >=
+          kAppendBytesAim ||
       append.payload_size_size() >= kAppendTasksAim) {
     Close();
   }

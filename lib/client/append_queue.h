@@ -27,7 +27,8 @@ class AppendQueue {
       : batch_(batch), room_(room_bytes), added_(durable), durable_(durable) {}
 
   // REQUIRES: the payload is at most kTaskPayloadBytesMax.
-  void Add(std::string_view payload, std::optional<Duration> cost);
+  void Add(std::string_view payload, std::optional<Duration> cost,
+           std::string_view attachment = {});
   // One message for all of them, however many.
   void AddRange(int64_t start, int64_t step, uint64_t count);
   // Lets go what is being filled.

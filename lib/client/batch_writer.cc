@@ -269,7 +269,8 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
       std::make_unique<State>(cluster, opened.batch(), opened.room_bytes(), durable)));
 }
 
-absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> cost) {
+absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> cost,
+                              std::string_view attachment) {
   AppendQueue& queue = state_->queue;
   if (payload.size() > kTaskPayloadBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -279,7 +280,7 @@ absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> 
   if (cost.has_value()) cost = state_->Readable(*cost);
   if (queue.all_durable()) state_->OnHeard();  // there was nothing to hear
   if (!queue.filling()) state_->filling_since = Now();
-  queue.Add(payload, cost);
+  queue.Add(payload, cost, attachment);
   if (queue.unsent() > 0) return state_->SendAll();
   return Now() - state_->filling_since < kFlushAfter ? absl::OkStatus() : Flush();
 }

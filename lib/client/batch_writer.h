@@ -53,7 +53,9 @@ class BatchWriter {
   bool has_cut_costs() const;
 
   // Adds the next task. Blocks while the ventilator has no room. The payload is at most 1 MiB.
-  absl::Status Add(std::string_view payload, std::optional<Duration> cost = {});
+  // REQUIRES: the store holds all that the attachment refers to. R177
+  absl::Status Add(std::string_view payload, std::optional<Duration> cost = {},
+                   std::string_view attachment = {});
   // Adds `count` tasks whose payloads are the numbers start, start + step, ... No memory per task.
   absl::Status AddRange(int64_t start, int64_t step, uint64_t count);
   // Whether something was sent that is not known to be durable.

@@ -33,6 +33,7 @@ Result ToResult(v1::TerminalRow& row) {
   result.value = std::move(*row.mutable_value());
   result.out = std::move(*row.mutable_stdout_bytes());
   result.err = std::move(*row.mutable_stderr_bytes());
+  result.attachment = std::move(*row.mutable_attachment());
   result.dropped = row.dropped();
   return result;
 }

@@ -45,6 +45,7 @@ struct Result : ResultHead {
   std::string out;
   std::string err;         // of NOT_STARTED and LOST: why, in Fanmill's words
   std::string error_line;  // of a task that failed; LinePattern reads its marks. R141
+  std::string attachment;  // a serialised Attachment; empty: none. R177
 };
 
 struct BatchEnd {

@@ -85,6 +85,11 @@ std::optional<Duration> ValueReader::CostOf(uint64_t task) {
   return Micros(static_cast<int64_t>(tasks.cost_us(static_cast<int>(index))));
 }
 
+std::string ValueReader::AttachmentOf(uint64_t task) {
+  const v1::AppendTasks& tasks = Find(task)->second->tasks;
+  return tasks.attachment().empty() ? "" : tasks.attachment(static_cast<int>(task - tasks.first()));
+}
+
 absl::Status ValueReader::Fetch() {
   Connection& connection = cluster_.connection();
   if (asked_ == 0) asked_ = connection.NextRequest();

@@ -35,6 +35,8 @@ class ValueReader {
   void SkipTo(uint64_t task);
   // Returns the cost that was declared for this task alone. REQUIRES: Of has returned its payload.
   std::optional<Duration> CostOf(uint64_t task);
+  // Returns the task's serialised Attachment, or "". REQUIRES: as for CostOf.
+  std::string AttachmentOf(uint64_t task);
 
  private:
   struct Block;                                               // the tasks of one append

@@ -3,7 +3,7 @@ add_library(fanmill_core STATIC chunk_tasks.cc count_text.cc describe.cc duratio
             failed_results.cc halt.cc member.cc names.cc needs.cc peer.cc
             printable.cc random.cc range_set.cc resources.cc retry_on.cc routes.cc signal.cc signal_name.cc
             size_text.cc sketch.cc suits.cc
-            task_numbers.cc task_set.cc validate.cc validate_chunks.cc wire.cc)
+            task_numbers.cc task_set.cc validate.cc validate_chunks.cc validate_store.cc wire.cc)
 target_link_libraries(fanmill_core PUBLIC fanmill_proto absl::function_ref
                       PRIVATE absl::strings $<TARGET_NAME_IF_EXISTS:absl::log_globals>)
 target_include_directories(fanmill_core PUBLIC ${PROJECT_SOURCE_DIR})

@@ -21,6 +21,10 @@ class ChunkTasks {
   uint64_t task(uint32_t index) const;
   uint32_t attempt(uint32_t index) const;
   std::string_view payload(uint32_t index) const;
+  std::string_view attachment(uint32_t index) const {
+    if (chunk_->attachment().empty()) return {};
+    return chunk_->attachment(static_cast<int>(index));
+  }
 
  private:
   const v1::TaskChunk* chunk_;

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/routes.h"
 #include "lib/core/task_set.h"
@@ -257,6 +258,16 @@ void DescribeFacts(const pb::Envelope& e, Line& line) {
     case pb::Envelope::kPruneReply:
       line.Number("batch", e.prune_reply().batch()).Number("bytes", e.prune_reply().bytes());
       break;
+    case pb::Envelope::kStoreRequest:
+      line.Number("batch", e.store_request().batch());
+      line.Number("holds", static_cast<uint64_t>(e.store_request().holds_size()));
+      line.Number("put", static_cast<uint64_t>(e.store_request().put_size()));
+      line.Number("get", e.store_request().get().size() / kPieceNameBytes);
+      break;
+    case pb::Envelope::kStoreReply:
+      line.Number("missing", e.store_reply().missing().size() / kPieceNameBytes);
+      line.Number("pieces", static_cast<uint64_t>(e.store_reply().pieces_size()));
+      break;
     case pb::Envelope::kReadReply:
       line.Number("batch", e.read_reply().batch()).Number("next", e.read_reply().next());
       line.Number("rows", static_cast<uint64_t>(e.read_reply().rows_size()));
@@ -344,6 +355,8 @@ std::string Describe(const Message& message) {
             line.Number("slot", m.slot).Number("ok", m.ok_count);
             return line.Number("outcomes", m.outcomes.size()).Flag("idle", m.idle).Take();
           },
+          [](const FetchAhead& m) { return Line("FetchAhead").Number("batch", m.batch).Take(); },
+          [](const Uploaded& m) { return Line("Uploaded").Number("bytes", m.bytes).Take(); },
           [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
           [](const ClearSlot& m) {
             return Line("ClearSlot").Number("slot", m.slot).Number("stop", m.stop.size()).Take();

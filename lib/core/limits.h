@@ -13,7 +13,8 @@ inline constexpr uint32_t kProtocolVersion = 1;
 // A revision names additions to the protocol that an older process would ignore. R153
 inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
 inline constexpr uint32_t kRevisionSharing = 2;   // R162 to R174
-inline constexpr uint32_t kRevision = kRevisionSharing;
+inline constexpr uint32_t kRevisionFiles = 3;     // R175 to R183
+inline constexpr uint32_t kRevision = kRevisionFiles;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
@@ -43,6 +44,21 @@ inline constexpr size_t kResultChunkBytesMax = 2 << 20;  // target; a chunk is c
 inline constexpr uint64_t kOutputStreamBytesMax = uint64_t{1} << 30;  // per task and stream
 inline constexpr size_t kErrorLineBytesMax = 1024;                    // with its marks
 inline constexpr size_t kLiveOutputBytesMax = 256 << 10;  // of each stream in an OutputReply
+
+// Files.
+inline constexpr size_t kPieceBytesMax = 256 << 10;
+inline constexpr size_t kPieceNameBytes = 32;
+inline constexpr size_t kInlineContentBytesMax = 256;  // Such content needs no piece.
+inline constexpr size_t kPiecesPerRequestMax = 4096;   // of a StoreRequest; so are its holds
+inline constexpr size_t kAttachmentBytesMax = 2048;
+inline constexpr uint64_t kFileBytesMax = uint64_t{1} << 40;
+inline constexpr uint64_t kBlockBytesMax = uint64_t{1} << 30;  // also of a record or a large value
+inline constexpr size_t kFilesPerListMax = 100'000;
+inline constexpr uint64_t kFileListBytesMax = 128 << 20;
+
+// The ledger keeps the store's rows under these numbers, which no batch has.
+inline constexpr uint32_t kPieceRows = UINT32_MAX - 2;
+inline constexpr uint32_t kStoreRecordRows = UINT32_MAX - 1;
 
 // Fleet.
 inline constexpr uint32_t kSlotsPerWorkerMax = 4096;

@@ -162,7 +162,8 @@ struct TaskToRun {
   uint64_t task;
   uint32_t attempt;
   std::string_view payload;
-  uint64_t number = task + 1;  // as users see it. R158
+  uint64_t number = task + 1;        // as users see it. R158
+  std::string_view attachment = {};  // R177
 };
 // The resources that the tasks in a slot hold. R165
 struct Grant {
@@ -173,6 +174,12 @@ struct Grant {
 
   bool operator==(const Grant&) const = default;
 };
+// The place that the worker has prepared for tasks with files. R181
+struct Workplace {
+  std::string cwd;               // empty: that of the spec
+  std::vector<std::string> env;  // "NAME=value"; these entries win
+  int stdin_fd = -1;             // -1: /dev/null
+};
 // Session -> executor: run these in this slot, one after the other. `owner` keeps payloads alive.
 struct RunTasks {
   uint32_t slot;
@@ -180,7 +187,14 @@ struct RunTasks {
   std::shared_ptr<const pb::Spec> spec;
   std::vector<TaskToRun> tasks;
   std::shared_ptr<const void> owner;
-  std::shared_ptr<const Grant> grant = {};  // null: the batch has no needs
+  std::shared_ptr<const Grant> grant = {};          // null: the batch has no needs
+  std::shared_ptr<const Workplace> workplace = {};  // The session leaves it null.
+};
+// Session -> executor: these tasks wait for a slot, so their files may be fetched now. R181
+struct FetchAhead {
+  uint32_t batch;
+  std::shared_ptr<const pb::Spec> spec;
+  std::vector<std::string> attachments;
 };
 // Large output that waits in the executor's spill; `handle` is good until OutputDone.
 struct SpilledOutput {
@@ -204,6 +218,8 @@ struct TaskOutcome {
   std::string err_tail{};  // of a failed task whose stderr is spilled: its last bytes
   Duration cpu{0};         // 0: not known. R160
   uint64_t peak_kib = 0;   // of its memory; 0: not known
+  uint64_t upload = 0;     // The result waits for the Uploaded with this handle; 0: it does not.
+  std::string attachment{};
 };
 // Executor -> session: the slot's tasks ended, or some of them (`idle` false: the rest goes on).
 // Plain successes without a byte of output are told as a run: `ok_first`, `ok_count` indexes of
@@ -216,12 +232,25 @@ struct TasksRan {
   uint32_t ok_count = 0;
   Duration ok_run{0};
   std::vector<TaskOutcome> outcomes;
-  Instant began;             // when the first of these began to run
-  Instant ended;             // when the last of these ended
-  Instant ok_began{};        // when the first of the plain successes began
-  Duration unix_offset{0};   // the time since 1970 minus the Instant, as the clocks stand now
-  Duration ok_cpu{0};        // the CPU time of the plain successes, in sum; 0: not known. R160
-  uint64_t ok_peak_kib = 0;  // the largest peak memory among them; 0: not known
+  Instant began;               // when the first of these began to run
+  Instant ended;               // when the last of these ended
+  Instant ok_began{};          // when the first of the plain successes began
+  Duration unix_offset{0};     // the time since 1970 minus the Instant, as the clocks stand now
+  Duration ok_cpu{0};          // the CPU time of the plain successes, in sum; 0: not known. R160
+  uint64_t ok_peak_kib = 0;    // the largest peak memory among them; 0: not known
+  Duration files_wait{0};      // The slot has waited so long for files, just before `began`. R182
+  uint64_t fetched_bytes = 0;  // This field and the next two are as in FileBytes.
+  uint64_t cached_bytes = 0;
+  uint64_t in_place_bytes = 0;
+};
+// Executor -> session, after the task's outcome: its files are durable, or cannot be returned.
+// OutputDone with the handle stops the upload instead. R183
+struct Uploaded {
+  uint64_t handle;
+  uint64_t chunk;
+  std::string attachment = {};
+  uint64_t bytes = 0;
+  std::string error = {};  // for a person; empty: none
 };
 // Session -> executor: stop whatever of this batch runs or waits in slots (0: of all). Each such
 // task is answered with status CANCELLED. The grace between TERM and KILL is the spec's; `now`

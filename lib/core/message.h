@@ -22,12 +22,13 @@ struct Wire {
   Frame frame;
 };
 
-using Message = std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, CloseLane, Connect,
-                             Disconnect, Undeliverable, BadFrame, StopAsked, JournalWrite,
-                             JournalDurable, JournalCheckpoint, JournalRecovered, JournalRead,
-                             JournalRows, JournalRoom, JournalForget, JournalReadAll, RunTasks,
-                             TasksRan, StopTasks, StopAttempt, ClearSlot, PeekOutput, OutputPeeked,
-                             DrainSlots, TasksStopped, ReadOutput, OutputRead, OutputDone>;
+using Message =
+    std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, CloseLane, Connect, Disconnect,
+                 Undeliverable, BadFrame, StopAsked, JournalWrite, JournalDurable,
+                 JournalCheckpoint, JournalRecovered, JournalRead, JournalRows, JournalRoom,
+                 JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, StopAttempt,
+                 ClearSlot, PeekOutput, OutputPeeked, DrainSlots, TasksStopped, ReadOutput,
+                 OutputRead, OutputDone, FetchAhead, Uploaded>;
 
 struct Outgoing {
   PeerId to;

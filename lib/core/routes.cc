@@ -65,6 +65,9 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kReadReply, "ReadReply", Channel::kFacts, From(v1::SINK)},
     {v1::Envelope::kPruneRequest, "PruneRequest", Channel::kFacts, From(v1::CLIENT)},
     {v1::Envelope::kPruneReply, "PruneReply", Channel::kFacts, From(v1::SINK)},
+    {v1::Envelope::kStoreRequest, "StoreRequest", Channel::kFacts,
+     From(v1::CLIENT) | From(v1::WORKER)},
+    {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK)},
 };
 
 // Every message that arrives is looked up, so the table is indexed by the number of the body.

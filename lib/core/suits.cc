@@ -87,10 +87,12 @@ Offer OfferOf(const v1::LeaseHello& hello) {
 }
 
 Offer OfferOf(const v1::Member& worker) {
-  return OfferIn(worker, {""}, worker.has_offer() ? kRevision : kRevisionSteering);
+  const uint32_t least = worker.has_offer() ? kRevisionSharing : kRevisionSteering;
+  return OfferIn(worker, {""}, std::max(worker.revision(), least));
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (spec.has_files()) return NeedsIn(spec.handler(), kRevisionFiles, spec.needs());
   const uint32_t older = spec.numbers().step().empty() ? 0 : kRevisionSteering;
   return NeedsIn(spec.handler(), NeedsGrant(spec.needs()) ? kRevisionSharing : older, spec.needs());
 }

@@ -428,6 +428,10 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyInvalid(e.peeked());
     case v1::Envelope::kOutputReply:
       return WhyInvalid(e.output_reply());
+    case v1::Envelope::kStoreRequest:
+      return WhyInvalid(e.store_request());
+    case v1::Envelope::kStoreReply:
+      return WhyInvalid(e.store_reply());
     case v1::Envelope::kPeek:
     case v1::Envelope::kOutputRequest:
     case v1::Envelope::kSteered:

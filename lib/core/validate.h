@@ -22,6 +22,10 @@ const char* WhyInvalid(const v1::AppendTasks& append);
 const char* WhyInvalid(const v1::HeldChunk& held);
 const char* WhyInvalid(const v1::AttemptFailure& failure);
 
+// The store's messages, in validate_store.cc.
+const char* WhyInvalid(const v1::StoreRequest& request);
+const char* WhyInvalid(const v1::StoreReply& reply);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_VALIDATE_H_

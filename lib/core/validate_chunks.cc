@@ -21,6 +21,12 @@ bool Fits(const Column& column, uint64_t count) {
   return column.empty() || static_cast<uint64_t>(column.size()) == count;
 }
 
+template <class Column>
+bool AreAttachments(const Column& column, uint64_t count) {
+  const auto fits = [](const std::string& each) { return each.size() <= kAttachmentBytesMax; };
+  return Fits(column, count) && std::ranges::all_of(column, fits);
+}
+
 uint64_t Sum(const Sizes& sizes) {
   uint64_t sum = 0;
   for (const uint32_t size : sizes) sum += size;
@@ -124,6 +130,7 @@ const char* WhyInvalid(const v1::TaskChunk& chunk) {
     return "column length differs from the number of tasks";
   }
   if (!AllFromOne(chunk.attempt())) return "attempt numbers must start at 1";
+  if (!AreAttachments(chunk.attachment(), count)) return "invalid attachments";
   if (chunk.cost_us_size() != 1 && !Fits(chunk.cost_us(), count)) return "wrong number of costs";
   if (!AllAtMost(chunk.payload_size(), kTaskPayloadBytesMax)) return "payload too large";
   if (Sum(chunk.payload_size()) != chunk.payloads().size()) {
@@ -145,6 +152,7 @@ const char* WhyInvalid(const v1::ResultChunk& chunk) {
       !Fits(chunk.error_line(), count)) {
     return "column length differs from the number of tasks";
   }
+  if (!AreAttachments(chunk.attachment(), count)) return "invalid attachments";
   if (chunk.run_us_size() != 1 && static_cast<uint64_t>(chunk.run_us_size()) != count) {
     return "wrong number of run times";
   }
@@ -213,6 +221,9 @@ const char* WhyInvalid(const v1::AppendTasks& append) {
   }
   if (!Fits(append.payload_size(), count) || !Fits(append.cost_us(), count)) {
     return "column length differs from the number of tasks";
+  }
+  if (!AreAttachments(append.attachment(), static_cast<uint64_t>(append.payload_size_size()))) {
+    return "invalid attachments";
   }
   if (append.payload_size_size() > static_cast<int>(kPayloadsPerAppendMax) ||
       append.cost_us_size() > static_cast<int>(kPayloadsPerAppendMax)) {

@@ -57,6 +57,7 @@ class ConnectedDealer final : public Dealer {
   }
 
   std::string LastBadFrame() const override { return last_bad_frame_; }
+  int event_fd() const override { return news_[0].fd; }
 
  private:
   // For news on a line that had no message left. False after the time is over or a signal came.

@@ -30,6 +30,9 @@ class Dealer {
   virtual std::optional<v1::Envelope> Receive(Duration timeout) = 0;
   // What the last refused frame was, for a person; empty: none was.
   virtual std::string LastBadFrame() const = 0;
+  // Becomes readable when Receive may have a message again, after it has returned none. It is -1
+  // inside a hub.
+  virtual int event_fd() const { return -1; }
 };
 
 // Receives the cluster's signals and skips invalid frames. A signal waits until Receive is called,

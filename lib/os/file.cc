@@ -3,8 +3,10 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
@@ -32,6 +34,21 @@ int MakeFile(const std::string& path) {
 }
 
 }  // namespace
+
+int64_t ModifiedNs(const struct stat& status) {
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  constexpr int64_t kSecondsMax = INT64_MAX / kSecondNs - 1;
+  const int64_t seconds = std::clamp<int64_t>(status.st_mtim.tv_sec, -kSecondsMax, kSecondsMax);
+  return seconds * kSecondNs + status.st_mtim.tv_nsec;
+}
+
+std::string TemporaryDirectory() {
+  const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
+  for (const char* folder : folders) {
+    if (folder != nullptr && access(folder, W_OK | X_OK) == 0) return folder;
+  }
+  return folders[0];
+}
 
 bool WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {

@@ -2,6 +2,7 @@
 #ifndef FANMILL_LIB_OS_FILE_H_
 #define FANMILL_LIB_OS_FILE_H_
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdint>
@@ -29,6 +30,13 @@ class FileDescriptor {
  private:
   int fd_;
 };
+
+// Returns the file's time of modification in nanoseconds since 1970, from 1678 to 2262.
+int64_t ModifiedNs(const struct stat& status);
+
+// Returns /var/tmp if it is writable, or else $TMPDIR, /tmp or the home. /var/tmp comes first,
+// because /tmp is memory on many hosts. A container or a diskless node may have it read-only.
+std::string TemporaryDirectory();
 
 // False with errno set when not all of it could be written.
 bool WriteAll(int fd, std::string_view bytes);

@@ -33,6 +33,11 @@ class Mailbox {
     }
     if (tell) eventfd_write(event_fd_, 1);
   }
+  // Fires the event without an item.
+  void Wake() {
+    std::lock_guard lock(mutex_);
+    if (!std::exchange(told_, true)) eventfd_write(event_fd_, 1);
+  }
   // By the thread that takes, which looks again without an event.
   void PutOwn(T item) {
     std::lock_guard lock(mutex_);

@@ -37,6 +37,8 @@ void PayloadBlocks::Block::Empty() {
   std::string().swap(payloads);
   std::vector<uint32_t>().swap(offsets);
   std::vector<uint64_t>().swap(costs);
+  std::vector<std::string>().swap(attachments);
+  attachment_bytes = 0;
 }
 
 void PayloadBlocks::Append(const pb::AppendTasks& append, uint64_t row) {
@@ -92,13 +94,17 @@ PayloadBlocks::Block PayloadBlocks::NewBlock(const pb::AppendTasks& append, uint
     block.kind = Kind::kRange;
     block.start = append.range().start();
     block.step = append.range().step();
-  } else if (!append.payloads().empty()) {
+  } else if (!append.payloads().empty() || !append.attachment().empty()) {
     block.kind = Kind::kBytes;
     block.payloads = append.payloads();
     block.offsets.reserve(append.count() + 1);
     block.offsets.push_back(0);
     for (const uint32_t size : append.payload_size()) {
       block.offsets.push_back(block.offsets.back() + size);
+    }
+    for (const std::string& attachment : append.attachment()) {
+      block.attachments.push_back(attachment);
+      block.attachment_bytes += sizeof(std::string) + attachment.size();
     }
   }
   Declare(append, block);
@@ -173,7 +179,9 @@ uint64_t PayloadBlocks::Rank(uint64_t task) const {
 uint32_t PayloadBlocks::PayloadSize(uint64_t task) const {
   const Block& block = At(task);
   if (block.offsets.empty()) return 0;
-  return block.offsets[task - block.first + 1] - block.offsets[task - block.first];
+  const uint64_t index = task - block.first;
+  const size_t attached = block.attachments.empty() ? 0 : block.attachments[index].size();
+  return block.offsets[index + 1] - block.offsets[index] + static_cast<uint32_t>(attached);
 }
 
 std::string_view PayloadBlocks::Payload(uint64_t task, std::string& digits) const {
@@ -183,8 +191,9 @@ std::string_view PayloadBlocks::Payload(uint64_t task, std::string& digits) cons
     return digits;
   }
   if (block.offsets.empty()) return {};
+  const uint64_t index = task - block.first;
   return std::string_view(block.payloads)
-      .substr(block.offsets[task - block.first], PayloadSize(task));
+      .substr(block.offsets[index], block.offsets[index + 1] - block.offsets[index]);
 }
 
 bool PayloadBlocks::SameKind(uint64_t a, uint64_t b) const {
@@ -219,6 +228,10 @@ void PayloadBlocks::FillAll(const TaskList& tasks, pb::TaskChunk& chunk) const {
     const uint32_t size = block.offsets[index + 1] - block.offsets[index];
     chunk.add_payload_size(size);
     chunk.mutable_payloads()->append(block.payloads, block.offsets[index], size);
+    if (block.attachments.empty() && chunk.attachment().empty()) continue;
+    while (chunk.attachment_size() < chunk.payload_size_size()) chunk.add_attachment();
+    if (!block.attachments.empty())
+      *chunk.mutable_attachment()->rbegin() = block.attachments[index];
   }
 }
 

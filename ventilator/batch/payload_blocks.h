@@ -42,7 +42,7 @@ class PayloadBlocks {
   uint64_t CostUs(uint64_t task) const { return only_rank_ ? expected_us_ : Rank(task); }
   // Returns the task's bytes, which are empty while absent. It writes a range's value to `digits`.
   std::string_view Payload(uint64_t task, std::string& digits) const;
-  uint32_t PayloadSize(uint64_t task) const;
+  uint32_t PayloadSize(uint64_t task) const;  // with the task's attachment
   // Whether one chunk can carry both: bytes, values of one range, or nothing.
   bool SameKind(uint64_t a, uint64_t b) const;
   // Where the run of tasks of the kind of `task` ends; at most `end`.
@@ -69,10 +69,13 @@ class PayloadBlocks {
     std::string payloads;
     std::vector<uint32_t> offsets;  // count + 1 of them
     std::vector<uint64_t> costs;
+    std::vector<std::string> attachments;  // one for each task, or none
+    uint64_t attachment_bytes = 0;
     uint64_t end() const { return first + count; }
     void Empty();
     uint64_t bytes() const {
-      return payloads.size() + sizeof(uint32_t) * offsets.size() + sizeof(uint64_t) * costs.size();
+      return payloads.size() + sizeof(uint32_t) * offsets.size() + sizeof(uint64_t) * costs.size() +
+             attachment_bytes;
     }
   };
   uint64_t IndexOf(uint64_t task) const;

@@ -28,6 +28,7 @@ pb::AppendTasks CutOverlap(const pb::AppendTasks& append, uint64_t known) {
     rest.mutable_payloads()->erase(0, bytes);
   }
   if (append.cost_us_size() > 0) rest.mutable_cost_us()->ExtractSubrange(0, cut, nullptr);
+  if (append.attachment_size() > 0) rest.mutable_attachment()->DeleteSubrange(0, cut);
   return rest;
 }
 
@@ -187,7 +188,8 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
         from, append.batch(),
         limit + CountText(batch->tasks_max, "task") + "; submit the rest as another batch", outbox);
   }
-  const bool weighs = !append.payloads().empty() || append.cost_us_size() > 0;
+  const bool weighs =
+      !append.payloads().empty() || append.cost_us_size() > 0 || append.attachment_size() > 0;
   if (weighs && Room(mill_).For(batch) == 0) {  // R82
     mill_.Count("R82");
     return Answer(from, append.batch(), {}, outbox);

@@ -15,6 +15,11 @@ constexpr uint64_t kLongInPrefetches = 20;
 // On a smaller lane, a fraction of a task would be a large part that no batch can fill.
 constexpr uint32_t kSlotsForFractions = 4;
 
+bool HasOwnFiles(const pb::Spec& spec) {
+  const pb::Files& files = spec.files();
+  return !files.sent().empty() || (files.has_blocks() && files.part_file().empty());
+}
+
 // Fills one chunk as far as the lane and the chunk's own limits allow.
 class ChunkFiller {
  public:
@@ -137,7 +142,9 @@ class ChunkFiller {
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
     if (sharing_.prefetch_ns != 0) return sharing_.prefetch_ns;
-    const uint64_t next = WaitsBehindOne(batch_.Left(), cost, slots_of_all_) ? cost : 0;
+    // The files of the next task arrive while a task runs, however long that takes. R181
+    const uint64_t counted = HasOwnFiles(batch_.spec) ? 0 : cost;
+    const uint64_t next = WaitsBehindOne(batch_.Left(), counted, slots_of_all_) ? cost : 0;
     return std::max(PrefetchNs(batch_.costs.LeftNs(batch_.Left(), cost), slots_of_all_), next);
   }
   // How many of `count` tasks from `first` on have payloads of one kind that fit together.

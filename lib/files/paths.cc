@@ -1,0 +1,187 @@
+#include "lib/files/paths.h"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/command/values.h"
+#include "lib/core/printable.h"
+
+namespace fanmill {
+namespace {
+
+constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder before it.
+constexpr size_t kPathBytesInMessage = 200;
+constexpr std::string_view kWildcards = "*?[";
+
+// Returns the parts of the path, without "." and empty ones.
+std::vector<std::string> PartsOfPath(std::string_view path) {
+  std::vector<std::string> parts;
+  while (!path.empty()) {
+    const std::string_view part = path.substr(0, path.find('/'));
+    if (!part.empty() && part != ".") parts.emplace_back(part);
+    path.remove_prefix(std::min(part.size() + 1, path.size()));
+  }
+  return parts;
+}
+
+bool HasWildcard(std::string_view part) {
+  for (size_t i = 0; i < part.size(); i += part[i] == '\\' ? 2 : 1) {
+    if (kWildcards.find(part[i]) != std::string_view::npos) return true;
+  }
+  return false;
+}
+
+std::string WithEscapes(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) {
+    if (c == '\\' || kWildcards.find(c) != std::string_view::npos) escaped += '\\';
+    escaped += c;
+  }
+  return escaped;
+}
+
+std::string WithoutEscapes(std::string_view part) {
+  std::string text;
+  for (size_t i = 0; i < part.size(); ++i) {
+    if (part[i] == '\\' && i + 1 < part.size()) ++i;
+    text += part[i];
+  }
+  return text;
+}
+
+bool IsOfAllValues(const Piece& piece) {
+  const auto* placeholder = std::get_if<Placeholder>(&piece);
+  return placeholder != nullptr && placeholder->of == Placeholder::Of::kAllValues;
+}
+
+}  // namespace
+
+std::string PathText(std::string_view path) {
+  return absl::StrCat("'", Printable(path, kPathBytesInMessage), "'");
+}
+
+absl::StatusOr<std::string> CleanPath(std::string_view path) {
+  const auto wrong = [path](const char* why) {
+    return absl::InvalidArgumentError(absl::StrCat("the path ", PathText(path), " ", why));
+  };
+  if (path.empty()) return wrong("is empty");
+  if (path.size() > kPathBytesMax) return wrong("has more than 4000 bytes");
+  if (path.find('\0') != std::string_view::npos) return wrong("contains a NUL byte");
+  if (path.starts_with('/')) {
+    return wrong("is absolute; write it relative to this folder, or to that of --cwd");
+  }
+  const std::vector<std::string> parts = PartsOfPath(path);
+  if (std::ranges::find(parts, "..") != parts.end()) {
+    return wrong("contains '..'; name a folder above it with --cwd, and write it relative to that");
+  }
+  return absl::StrJoin(parts, "/");
+}
+
+bool IsCleanPath(std::string_view path) {
+  const absl::StatusOr<std::string> clean = CleanPath(path);
+  return clean.ok() && *clean == path;
+}
+
+std::string JoinPath(std::string_view folder, std::string_view name) {
+  const bool needs_slash = !folder.empty() && !name.empty() && !folder.ends_with('/');
+  return std::string(folder).append(needs_slash ? "/" : "").append(name);
+}
+
+std::string_view FolderOf(std::string_view path) {
+  const size_t slash = path.rfind('/');
+  return path.substr(0, slash == std::string_view::npos ? 0 : slash);
+}
+
+bool HasPlaceholder(std::string_view word, const Recipe& recipe) {
+  return std::ranges::any_of(ParseWord(word, recipe), [](const Piece& piece) {
+    return std::holds_alternative<Placeholder>(piece);
+  });
+}
+
+std::vector<std::string> ExpandPaths(const google::protobuf::RepeatedPtrField<std::string>& words,
+                                     const Recipe& recipe, std::string_view payload,
+                                     uint64_t number, ValuesAre values_are) {
+  std::vector<std::string_view> values = {payload};
+  if (recipe.packed) values = UnpackValues(payload).value_or(std::vector<std::string_view>());
+  const auto text_of = [&](const Piece& piece, size_t turn) -> std::string {
+    const auto* placeholder = std::get_if<Placeholder>(&piece);
+    if (placeholder == nullptr) return std::get<std::string>(piece);
+    if (placeholder->of == Placeholder::Of::kTaskNumber) return std::to_string(number);
+    const size_t index = IsOfAllValues(piece) ? turn : placeholder->index;
+    const std::string text = index < values.size() ? PartOf(values[index], placeholder->part) : "";
+    return values_are == ValuesAre::kPaths ? text : WithEscapes(text);
+  };
+  std::vector<std::string> paths;
+  for (const std::string& word : words) {
+    const std::vector<Piece> pieces = ParseWord(word, recipe);
+    const size_t turns = std::ranges::any_of(pieces, IsOfAllValues) ? values.size() : 1;
+    for (size_t turn = 0; turn < turns; ++turn) {
+      std::string& path = paths.emplace_back();
+      for (const Piece& piece : pieces) path += text_of(piece, turn);
+    }
+  }
+  return paths;
+}
+
+PathPattern::PathPattern(std::string_view pattern, bool matches_dots)
+    : parts_(PartsOfPath(pattern)),
+      literal_parts_(std::ranges::find_if(parts_, HasWildcard) - parts_.begin()),
+      is_folder_(pattern.ends_with('/')),
+      matches_dots_(matches_dots) {}
+
+absl::StatusOr<PathPattern> PathPattern::Parse(std::string_view pattern) {
+  const absl::Status clean = CleanPath(WithoutEscapes(pattern)).status();
+  if (!clean.ok()) return clean;
+  return PathPattern(pattern, false);
+}
+
+PathPattern PathPattern::OfExclude(std::string_view glob) {
+  const bool is_anchored = glob.substr(0, glob.find_last_not_of('/')).find('/') != glob.npos;
+  return {std::string(is_anchored ? "" : "**/").append(glob), true};
+}
+
+// `reached` has the numbers of the pattern's parts that match the path so far.
+PathPattern::Match PathPattern::Matches(std::string_view path) const {
+  const auto with_empty_runs = [this](std::vector<bool> reached) {
+    for (size_t i = 0; i < parts_.size(); ++i) {
+      if (reached[i] && parts_[i] == "**") reached[i + 1] = true;
+    }
+    return reached;
+  };
+  std::vector<bool> reached(parts_.size() + 1);
+  reached[0] = true;
+  reached = with_empty_runs(reached);
+  bool is_below = false;
+  for (const std::string& name : PartsOfPath(path)) {
+    is_below = is_below || reached.back();
+    std::vector<bool> next(reached.size());
+    for (size_t i = 0; i < parts_.size(); ++i) {
+      if (!reached[i]) continue;
+      if (parts_[i] == "**") {
+        next[i] = true;
+      } else if (fnmatch(parts_[i].c_str(), name.c_str(), matches_dots_ ? 0 : FNM_PERIOD) == 0) {
+        next[i + 1] = true;
+      }
+    }
+    reached = with_empty_runs(std::move(next));
+  }
+  if (reached.back()) return Match::kItself;
+  return is_below ? Match::kFolderAbove : Match::kNo;
+}
+
+std::string PathPattern::Literal() const {
+  std::string path;
+  for (size_t i = 0; i < literal_parts_; ++i) path = JoinPath(path, WithoutEscapes(parts_[i]));
+  return path;
+}
+
+std::string PathPattern::Folder() const {
+  const std::string literal = Literal();
+  return has_wildcard() || is_folder_ ? literal : std::string(FolderOf(literal));
+}
+
+}  // namespace fanmill

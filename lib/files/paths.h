@@ -1,0 +1,67 @@
+// The paths of --send and the patterns of --return and --exclude: their placeholders, their limits,
+// and the files that they match. No path leaves the folder to which it is relative.
+#ifndef FANMILL_LIB_FILES_PATHS_H_
+#define FANMILL_LIB_FILES_PATHS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "lib/command/placeholders.h"
+
+namespace fanmill {
+
+// Returns the path in quotes, shortened and without control characters, for a message.
+std::string PathText(std::string_view path);
+
+// Returns the path without "." and empty parts, so "" for the folder itself. The error of a path
+// that is empty, absolute or has ".." names it, and the cure.
+absl::StatusOr<std::string> CleanPath(std::string_view path);
+// Returns true if CleanPath returns this path, and it is not "".
+bool IsCleanPath(std::string_view path);
+
+std::string JoinPath(std::string_view folder, std::string_view name);  // Either may be "".
+std::string_view FolderOf(std::string_view path);                      // "" for a single part
+
+bool HasPlaceholder(std::string_view word, const Recipe& recipe);
+
+enum class ValuesAre { kPaths, kLiteralInPatterns };
+
+// Returns the words with the task's values. A word with a placeholder of all values gives one
+// result for each value.
+std::vector<std::string> ExpandPaths(const google::protobuf::RepeatedPtrField<std::string>& words,
+                                     const Recipe& recipe, std::string_view payload,
+                                     uint64_t number, ValuesAre values_are);
+
+// A pattern of paths, with *, ?, [] and \ as in a shell. The part ** matches any number of parts.
+class PathPattern {
+ public:
+  enum class Match { kNo, kItself, kFolderAbove };
+
+  // For --return. A wildcard does not match a leading dot.
+  static absl::StatusOr<PathPattern> Parse(std::string_view pattern);
+  // For --exclude. A glob without an inner "/" matches at any depth.
+  static PathPattern OfExclude(std::string_view glob);
+
+  // REQUIRES: the path is clean.
+  Match Matches(std::string_view path) const;
+  bool has_wildcard() const { return literal_parts_ < parts_.size(); }
+  // Returns the parts before the first wildcard as a path.
+  std::string Literal() const;
+  // Returns the folder that a task may expect to exist.
+  std::string Folder() const;
+
+ private:
+  PathPattern(std::string_view pattern, bool matches_dots);
+
+  std::vector<std::string> parts_;
+  size_t literal_parts_ = 0;
+  bool is_folder_;  // It ends in "/".
+  bool matches_dots_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_FILES_PATHS_H_
