@@ -79,7 +79,8 @@ void PrintNoTasks(const BatchOptions& options, const TaskSource& source) {
                    may_be_one ? ". To run COMMAND once, without values, use fanmill exec" : ""));
 }
 
-int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
+int Submit(ClusterOptions options, const SubmitOptions& submit,
+           const ClusterStart& start = nullptr) {
   if (absl::Status fits = submit.waiting.Check(); !fits.ok()) return Complain(fits);
   absl::StatusOr<pb::Spec> spec = submit.batch.ToSpec();
   if (!spec.ok()) return Complain(spec.status());
@@ -89,6 +90,9 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
   const absl::Status expects = ExpectEarlierTimes(options, submit, *spec, *source);
   if (!expects.ok()) return Complain(expects);
   if (submit.batch.dry_run) return DryRun(*source, *spec);
+  const absl::StatusOr<ClusterOptions> started = start ? start() : options;
+  if (!started.ok()) return Complain(started.status());
+  options = *started;
   const absl::Status resolved = ResolveOptions(options, submit.batch.sharing, *spec);
   if (!resolved.ok()) return Complain(resolved);
   NewTasks tasks;
@@ -106,8 +110,8 @@ int Submit(const ClusterOptions& options, const SubmitOptions& submit) {
 }  // namespace
 
 int SubmitAndWait(const ClusterOptions& cluster, const BatchOptions& batch,
-                  const OutputOptions& output, bool progress) {
-  return Submit(cluster, {batch, {.wait = true, .progress = progress, .output = output}});
+                  const OutputOptions& output, bool progress, const ClusterStart& start) {
+  return Submit(cluster, {batch, {.wait = true, .progress = progress, .output = output}}, start);
 }
 
 void AddSubmit(CommandSpec& app, CommandLine& line) {
