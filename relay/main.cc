@@ -32,11 +32,13 @@ constexpr char kExamples[] =
     "  fanmill-worker --controller 10.1.0.1 --key cluster.key    # behind it\n\n"
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use).";
 
-// A worker takes four ZeroMQ sockets and 24 descriptors. The rest is for clients, and for
-// connections that are being replaced: libzmq aborts if it runs out of descriptors.
+// A worker takes four ZeroMQ sockets and 24 descriptors, or five and 32 with large outputs and
+// files. The rest is for clients, and for connections that are being replaced: libzmq aborts if it
+// runs out of descriptors.
 constexpr uint64_t kWorkersMax = 2000;
 constexpr uint64_t kFilesForEachWorker = 40;
-constexpr uint64_t kConnectionsForEachWorker = 6;
+constexpr uint64_t kConnectionsForEachWorker = 8;  // at the gate, with 3 descriptors each
+constexpr uint64_t kBackEndsForEachWorker = 6;     // with 2 descriptors each
 constexpr uint64_t kFilesMin = 256;
 constexpr uint64_t kOwnFiles = 64;
 
@@ -119,15 +121,19 @@ absl::StatusOr<int> Serve(const RelayFlags& flags) {
   std::optional<ExitWatchdog> watchdog;  // outlives the sockets
   ShareOneHeap();
   // Both sides use these sockets, so one side cannot have a key without the other.
-  const absl::StatusOr<std::unique_ptr<Sockets>> sockets = Sockets::Open(
-      {.key = flags.common.key, .insecure_network = flags.common.insecure_network, .relays = true});
+  const absl::StatusOr<std::unique_ptr<Sockets>> sockets =
+      Sockets::Open({.key = flags.common.key,
+                     .insecure_network = flags.common.insecure_network,
+                     .relays = true,
+                     .serves_facts = true});
   if (!sockets.ok()) return sockets.status();
   const absl::StatusOr<RelayOptions> options = OptionsOf(flags, **sockets);
   if (!options.ok()) return options.status();
   const size_t connections_max = options->workers_max * kConnectionsForEachWorker;
 
   Poller poller;
-  Site site{**sockets, poller, flags.common.trace_messages, connections_max};
+  Site site{**sockets, poller, flags.common.trace_messages,
+            options->workers_max * kBackEndsForEachWorker};
   Gate gate(**sockets, poller, flags.common.key.has_value(), connections_max);
   const absl::StatusOr<std::unique_ptr<Relay>> relay = Relay::Open(site, gate, *options);
   if (!relay.ok()) return relay.status();

@@ -218,7 +218,7 @@ void Lane::OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox) {
       context_.Count("R40");
       tasks_.Drop(now, *chunk, outbox);
     } else if (verdict.kind() == pb::RESEND) {
-      results_.Resend(*chunk, &socket_is_new, outbox);
+      results_.Resend(now, *chunk, &socket_is_new, outbox);
     }
   }
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
@@ -67,7 +68,7 @@ std::optional<uint64_t> OutputTransfer::OnRead(const Identity& identity, const O
   item.next.part += read.bytes.empty() ? 0 : 1;
   if (read.bytes.empty() || item.next.offset >= output.size) EndOutput(item);
   if (item.next.output < item.packet.large.size()) return std::nullopt;
-  outbox.Send(PeerId{Channel::kResults}, Wire{item.packet.envelope, {}});
+  outbox.Send(kBulkResults, Wire{item.packet.envelope, {}});
   const uint64_t chunk = item.chunk;
   queue_.pop_front();
   return chunk;
@@ -102,7 +103,7 @@ void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, 
   part.set_stream(output.stream);
   part.set_part(item.next.part);
   part.set_bytes(read.bytes);
-  outbox.Send(PeerId{Channel::kResults}, std::move(envelope));
+  outbox.Send(kBulkResults, std::move(envelope));
   item.last = item.next;
   ++parts_sent_;
 }

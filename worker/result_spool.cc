@@ -1,10 +1,24 @@
 #include "worker/result_spool.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 
 namespace fanmill::worker {
+namespace {
+
+// A full socket gets room again after 16 MiB have left, which takes 33 s at 4 Mbit/s.
+constexpr int kBulkPatienceLeases = 12;
+constexpr int kBulkDoublingsMax = 5;
+
+bool HasLargeOutputs(const HeldChunk& chunk) {
+  return std::ranges::any_of(chunk.packets,
+                             [](const ResultPacket& packet) { return !packet.large.empty(); });
+}
+
+}  // namespace
 
 bool ResultSpool::KnowSink(Outbox& outbox) {
   const pb::ClusterState& state = context_.member.state();
@@ -13,6 +27,8 @@ bool ResultSpool::KnowSink(Outbox& outbox) {
   sink_endpoint_ = state.sink().results();
   sink_epoch_ = state.sink_epoch();
   outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
+  bulk_replacements_ = 0;
+  if (uses_bulk_) ConnectBulk(outbox);
   return true;
 }
 
@@ -42,6 +58,7 @@ void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
   for (ResultPacket& packet : packets) {
     const bool large = !packet.large.empty();
     if (large) {
+      if (!std::exchange(uses_bulk_, true)) ConnectBulk(outbox);
       transfer_.Queue(chunk.id(), packet);
     } else {
       outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
@@ -62,19 +79,16 @@ void ResultSpool::FlushDueChunks(Instant now, Outbox& outbox) {
   }
 }
 
-void ResultSpool::Resend(HeldChunk& chunk, bool* socket_is_new, Outbox& outbox) {  // R42
+void ResultSpool::Resend(Instant now, HeldChunk& chunk, bool* socket_is_new,
+                         Outbox& outbox) {  // R42
   context_.Count("R42");
   ++chunk.resends;
-  // A socket that takes parts is alive, only slow; a new one would lose what waits in it.
-  const bool moves = transfer_.parts_sent() > parts_at_resend_;
-  parts_at_resend_ = transfer_.parts_sent();
-  if (chunk.resends > 1 && !moves && !*socket_is_new && has_sink()) {
-    Reconnect(outbox);
-    *socket_is_new = true;
-  }
+  if (HasLargeOutputs(chunk)) DoubtBulk(now, outbox);
   const bool under_way = transfer_.Has(chunk.id());
   for (const ResultPacket& packet : chunk.packets) {
     if (packet.large.empty()) {
+      if (chunk.resends > 1 && has_sink() && !std::exchange(*socket_is_new, true))
+        Reconnect(outbox);
       outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
     } else if (!under_way) {
       transfer_.Queue(chunk.id(), packet);
@@ -82,7 +96,32 @@ void ResultSpool::Resend(HeldChunk& chunk, bool* socket_is_new, Outbox& outbox) 
   }
 }
 
+void ResultSpool::OnBulkFull(Instant now, Outbox& outbox) {
+  transfer_.GoBack(now);
+  if (std::exchange(parts_at_full_, transfer_.parts_sent()) < transfer_.parts_sent()) {
+    bulk_dead_at_ = kNever;
+  }
+  DoubtBulk(now, outbox);
+}
+
+// A dead socket looks like a slow one, and a new socket loses the parts that wait in the old one.
+// The patience therefore doubles, until it suffices for a slow link. R42
+void ResultSpool::DoubtBulk(Instant now, Outbox& outbox) {
+  const int leases = kBulkPatienceLeases << std::min(bulk_replacements_, kBulkDoublingsMax);
+  if (bulk_dead_at_ == kNever) bulk_dead_at_ = now + context_.options.lease * leases;
+  if (now < bulk_dead_at_) return;
+  context_.Count("bulk_socket_replaced");
+  ++bulk_replacements_;
+  ConnectBulk(outbox);
+}
+
+void ResultSpool::ConnectBulk(Outbox& outbox) {
+  bulk_dead_at_ = kNever;
+  if (has_sink()) outbox.Send(PeerId{Channel::kNet}, ConnectBulkResults(sink_endpoint_));
+}
+
 void ResultSpool::Discard(HeldChunk& chunk, Outbox& outbox) {
+  if (HasLargeOutputs(chunk)) bulk_dead_at_ = kNever;
   DropResults(chunk, outbox);
   EraseIfOver(chunk, outbox);
 }

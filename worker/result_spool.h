@@ -1,5 +1,5 @@
 // ResultSpool: sends results to the sink, and keeps them until they are not needed any more. It
-// decides when to pack them, what to send again, and when to replace the socket to the sink.
+// decides when to pack them, what to send again, and when to replace a socket to the sink.
 #ifndef FANMILL_WORKER_RESULT_SPOOL_H_
 #define FANMILL_WORKER_RESULT_SPOOL_H_
 
@@ -22,15 +22,18 @@ class ResultSpool {
   // Connects to the sink of the cluster's state. Returns false if that sink is not new.
   bool KnowSink(Outbox& outbox);
   bool has_sink() const { return !sink_endpoint_.empty(); }
-  void Reconnect(Outbox& outbox);  // REQUIRES: has_sink
+  // Replaces the socket for small results. REQUIRES: has_sink
+  void Reconnect(Outbox& outbox);
 
   // Sends the pending results of a finished chunk at once, and those of other chunks soon.
   void Send(Instant now, HeldChunk& chunk, Outbox& outbox);
   void FlushDueChunks(Instant now, Outbox& outbox);
-  void Resend(HeldChunk& chunk, bool* socket_is_new, Outbox& outbox);
+  void Resend(Instant now, HeldChunk& chunk, bool* socket_is_new, Outbox& outbox);
   // Deletes the results of a forsaken chunk, and the chunk itself unless a slot has tasks of it.
   void Discard(HeldChunk& chunk, Outbox& outbox);
   void OnOutputRead(const OutputRead& read, Outbox& outbox);
+  // The socket for large outputs has refused a message.
+  void OnBulkFull(Instant now, Outbox& outbox);
 
   uint64_t SpoolRoom() const;
   Instant NextDeadline() const;
@@ -44,6 +47,8 @@ class ResultSpool {
   };
 
   void Flush(HeldChunk& chunk, Outbox& outbox);
+  void ConnectBulk(Outbox& outbox);
+  void DoubtBulk(Instant now, Outbox& outbox);
   void DropResults(HeldChunk& chunk, Outbox& outbox);
   void EraseIfOver(HeldChunk& chunk, Outbox& outbox);
 
@@ -51,7 +56,10 @@ class ResultSpool {
   HeldChunks& held_;
   const SlotAccounts& accounts_;
   OutputTransfer transfer_{context_.options.retry_after};
-  uint64_t parts_at_resend_ = 0;    // of transfer_.parts_sent()
+  bool uses_bulk_ = false;          // true from the first large output on
+  uint64_t parts_at_full_ = 0;      // transfer_.parts_sent() at the last OnBulkFull
+  Instant bulk_dead_at_ = kNever;   // unless the socket shows progress before
+  int bulk_replacements_ = 0;       // with this sink
   std::deque<FlushDue> flush_due_;  // in the order of their time
   Duration unix_offset_{0};         // as the executor last reported it
   uint64_t sink_epoch_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 
 namespace fanmill {
@@ -45,7 +46,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
                  [&](const OutputRead& read) { results_.OnOutputRead(read, outbox); },
                  [&](const OutputPeeked& peeked) { live_output_.OnPeeked(peeked, outbox); },
-                 [&](const Undeliverable& lost) { OnUndeliverable(now, lost); },
+                 [&](const Undeliverable& lost) { OnUndeliverable(now, lost, outbox); },
                  [&](const BadFrame&) { Count("bad_frame"); },  // R1
                  [&](const auto&) { Count("stray"); },
              },
@@ -70,10 +71,10 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
   }
 }
 
-void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable) {
+void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {
   Count("undeliverable");
   // What else did not leave comes again by R10, R20 and R31.
-  if (undeliverable.to.channel == Channel::kResults) results_.transfer().GoBack(now);
+  if (undeliverable.to == kBulkResults) results_.OnBulkFull(now, outbox);
 }
 
 void Session::NoticePause(Instant now) {  // R55

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "lib/core/bulk_results.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/routes.h"
@@ -303,7 +304,7 @@ std::string Describe(const Message& message) {
           [](const LaneFailed& m) { return Line("LaneFailed").Text("reason", m.reason).Take(); },
           [](const CloseLane&) { return std::string("CloseLane"); },
           [](const Connect& m) {
-            Line line("Connect");
+            Line line(IsBulk(m) ? "Connect bulk" : "Connect");
             return line.Word("channel", ChannelName(m.channel)).Text("to", m.endpoint).Take();
           },
           [](const Disconnect& m) {

@@ -122,7 +122,8 @@ Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory sta
 
 absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(const DaemonFlags& flags) {
   RaiseFileLimit();
-  absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenSockets(flags.common);
+  absl::StatusOr<std::unique_ptr<Sockets>> sockets =
+      OpenSockets(flags.common, flags.role == "sink");
   if (!sockets.ok()) return sockets.status();
   absl::StatusOr<Addresses> addresses = Resolve(flags, **sockets);
   if (!addresses.ok()) return addresses.status();

@@ -68,11 +68,12 @@ void StartLogging(const CommonFlags& flags) {
   spdlog::set_level(spdlog::level::from_str(flags.log_level));
 }
 
-absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags) {
+absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags, bool serves_facts) {
   ShareOneHeap();
   SocketsOptions options;
   options.insecure_network = flags.insecure_network;
   options.key = flags.key;
+  options.serves_facts = serves_facts;
   return Sockets::Open(std::move(options));
 }
 

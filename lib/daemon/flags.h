@@ -40,7 +40,8 @@ Option* AddControllerOption(CommandSpec& app, std::string& controller);
 void StartLogging(const CommonFlags& flags);
 
 // With the key of `flags`, if there is one.
-absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags);
+absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags,
+                                                     bool serves_facts = false);
 
 // "fanmill-sink: MESSAGE" on stderr; returns the exit code that belongs to the status.
 int Complain(const CommonFlags& flags, const absl::Status& status);

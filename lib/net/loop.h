@@ -76,7 +76,8 @@ class Loop {
 
   Sockets& sockets_;
   LoopOptions options_;
-  std::array<std::unique_ptr<Line>, 8> lines_;  // by channel; lanes that were bound are in lanes_
+  // By channel, and then kBulkResults. The lanes that were bound are in lanes_.
+  std::array<std::unique_ptr<Line>, 9> lines_;
   std::optional<Lanes> lanes_;
   std::vector<Peer> peers_;
   Node* node_ = nullptr;

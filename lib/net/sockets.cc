@@ -24,6 +24,12 @@ constexpr int kZapEnforceDomain = 93;
 constexpr int64_t kFrameSlackBytes = 64 << 10;
 // Results that are too large fail their tasks, so they must arrive. R117
 constexpr int64_t kResultsReceivedBytesMax = 64 << 20;
+// A transfer has up to 8 requests in flight, and may repeat them. libzmq frees the room of sent
+// messages only after half of the queue, and the relay drops a request without room.
+constexpr int kRelayedFactsRequestsMax = 32;
+// Values of ZMQ_AFFINITY, which has a bit for each I/O thread. libzmq encrypts in these threads.
+constexpr uint64_t kFirstIoThread = 1;
+constexpr uint64_t kSecondIoThread = 2;
 constexpr Duration kDoorkeeperPatience = Seconds(5);
 constexpr char kRaiseOpenFiles[] = "; raise the limit of open files (ulimit -n)";
 
@@ -166,7 +172,7 @@ Sockets::~Sockets() {
 absl::StatusOr<std::unique_ptr<Sockets>> Sockets::Open(SocketsOptions options) {
   try {
     std::unique_ptr<Sockets> sockets(new Sockets(std::move(options)));
-    StartThreadsOf(sockets->context_);
+    StartThreadsOf(sockets->context_, sockets->options_.serves_facts ? 2 : 1);
     return sockets;
   } catch (const std::system_error&) {
     return absl::UnavailableError(
@@ -214,6 +220,12 @@ zmq::socket_t Sockets::NewSocket(Channel channel, bool bound, uint64_t lane) {
   SetOptions(socket, channel, bound, options_.relays ? kRelayedResultsMax : kQueuedResultsMax);
   // At each new connection, an XSUB sends all subscriptions at once and drops those without room.
   if (forwards && !bound) socket.set(zmq::sockopt::sndhwm, 0);
+  const bool facts = channel == Channel::kFacts;
+  if (options_.relays && facts && !bound)
+    socket.set(zmq::sockopt::sndhwm, kRelayedFactsRequestsMax);
+  if (options_.serves_facts) {
+    socket.set(zmq::sockopt::affinity, facts ? kSecondIoThread : kFirstIoThread);
+  }
   if (options_.relays && bound) {
     // Every user of the machine can find an abstract socket, but only the gate may connect.
     const pid_t own = getpid();

@@ -45,6 +45,7 @@ struct SocketsOptions {
   std::optional<KeyPair> key = std::nullopt;
   bool insecure_network = false;  // without a key: not this machine alone
   bool relays = false;            // signals use XPUB and XSUB, and kRelayedResultsMax applies
+  bool serves_facts = false;  // The sockets for facts carry files, and get their own I/O thread.
 };
 
 // Owns the context, and belongs to one thread until everything that listens does. Sockets are made

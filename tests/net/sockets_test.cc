@@ -70,6 +70,35 @@ zmq::socket_t ConnectStranger(zmq::context_t& context, const std::string& endpoi
   return stranger;
 }
 
+TEST(Sockets, GiveFactsTheirOwnIoThreadOnlyInAServerOfFacts) {
+  const auto affinity = [](bool serves_facts, Channel channel) {
+    const auto sockets = *Sockets::Open({.serves_facts = serves_facts});
+    return sockets->Bind(channel, AnyPort())->socket.get(zmq::sockopt::affinity);
+  };
+  EXPECT_EQ(affinity(true, Channel::kResults), 1u);
+  EXPECT_EQ(affinity(true, Channel::kFacts), 2u);
+  EXPECT_EQ(affinity(false, Channel::kFacts), 0u);
+}
+
+TEST(Sockets, OfARelayAlwaysHaveRoomForEightRequestsInFlight) {  // R132
+  const auto sink_sockets = *Sockets::Open({.serves_facts = true});
+  const auto relay_sockets = *Sockets::Open({.relays = true, .serves_facts = true});
+  Sockets::Bound sink = *sink_sockets->Bind(Channel::kFacts, AnyPort());
+  sink.socket.set(zmq::sockopt::rcvtimeo, 20'000);
+  zmq::socket_t back = *relay_sockets->Connect(Channel::kFacts, sink.address);
+  EXPECT_GE(back.get(zmq::sockopt::sndhwm), 2 * 8);
+  Line line(Channel::kFacts, false, std::move(back));
+  const Frame request = Frame::Own(std::string(256 << 10, 'x'));
+  for (int i = 0; i < 100; ++i) {
+    for (int part = 0; i >= 8 && part < 2; ++part) {
+      zmq::message_t received;
+      ASSERT_TRUE(sink.socket.recv(received).has_value());
+    }
+    line.Touch();
+    ASSERT_EQ(line.Send(0, request), Sent::kTaken) << i;
+  }
+}
+
 TEST(Sockets, AdmitTheClustersKeyAndNoOther) {
   const KeyPair key = RandomKeyPair();
   Controller controller(key, 2);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 #include "lib/core/wire.h"
@@ -68,15 +69,18 @@ void Network::Unbind(HostId host, Channel channel, uint64_t lane) {
 }
 
 void Network::Connect(HostId host, const fanmill::Connect& connect) {
-  Disconnect(host, connect.channel);
+  const PeerId peer = IsBulk(connect) ? kBulkResults : PeerId{connect.channel};
+  Disconnect(host, peer);
   const uint64_t socket = next_socket_++;
   sockets_.emplace(socket, Socket{host, connect});
-  connected_[{host, connect.channel}] = socket;
+  connected_[{host, peer}] = socket;
   scheduler_.In(Delay(), [this, socket] { TryConnect(socket); });
 }
 
-void Network::Disconnect(HostId host, Channel channel) {
-  const auto found = connected_.find({host, channel});
+void Network::Disconnect(HostId host, Channel channel) { Disconnect(host, PeerId{channel}); }
+
+void Network::Disconnect(HostId host, PeerId peer) {
+  const auto found = connected_.find({host, peer});
   if (found == connected_.end()) return;
   CloseSocket(found->second);
   connected_.erase(found);
@@ -269,7 +273,7 @@ bool Network::Send(HostId host, PeerId to, const Message& message, bool* unreach
   *unreachable = false;
   const Frame frame = Encode(message);
   FANMILL_CHECK(frame.bytes.size() <= FrameBytesMax(to.channel), "a frame is too large");
-  const auto connected = connected_.find({host, to.channel});
+  const auto connected = connected_.find({host, to == kBulkResults ? to : PeerId{to.channel}});
   if (connected != connected_.end()) return SendConnected(sockets_.at(connected->second), frame);
   const BoundKey key{host, to.channel, to.channel == Channel::kLane ? to.id : 0};
   const auto bound = bound_.find(key);

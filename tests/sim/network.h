@@ -35,7 +35,7 @@ class Network {
   // A bound socket. `lane` is the token on kLane, else 0.
   void Bind(HostId host, Channel channel, uint64_t lane, const std::string& endpoint);
   void Unbind(HostId host, Channel channel, uint64_t lane);
-  // Replaces the host's connected socket of that channel.
+  // Replaces the host's connected socket of that channel, or the one of kBulkResults.
   void Connect(HostId host, const fanmill::Connect& connect);
   void Disconnect(HostId host, Channel channel);
   // The process died or left: all its sockets are gone. What was in flight may still arrive.
@@ -82,6 +82,7 @@ class Network {
   void Sever(uint64_t link, bool forever);
   void Cut(Link& link);
   void Forget(const BoundKey& key, uint64_t link);
+  void Disconnect(HostId host, PeerId peer);
   void CloseSocket(uint64_t socket);
   void Carry(uint64_t link, bool back, Frame frame);
   void Arrive(uint64_t link, bool back, const Frame& frame);
@@ -107,7 +108,7 @@ class Network {
   std::map<BoundKey, Bound> bound_;
   std::map<std::string, BoundKey> bound_at_;  // by endpoint
   std::map<uint64_t, Socket> sockets_;
-  std::map<std::pair<HostId, Channel>, uint64_t> connected_;  // -> socket
+  std::map<std::pair<HostId, PeerId>, uint64_t> connected_;  // -> socket
   std::map<uint64_t, Link> links_;
   std::map<HostId, Instant> cut_off_;  // until when
 };

@@ -15,6 +15,7 @@ namespace fanmill {
 
 using Lines = std::vector<std::string>;
 
+inline constexpr char kConnectsBulk[] = "Connect bulk channel=results to=\"tcp://s:21002\"";
 inline constexpr uint64_t kCluster = 77;
 inline constexpr uint64_t kEpoch = 7;  // the ventilator's
 inline constexpr uint64_t kLaneToken = 50;
