@@ -353,6 +353,8 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   account.set_backing_off_us(static_cast<uint64_t>(parts[kBackingOff]));
   account.set_tail_us(static_cast<uint64_t>(parts[kTail]));
   account.set_draining_us(static_cast<uint64_t>(parts[kDraining]));
+  account.set_files_us(static_cast<uint64_t>(std::min(batch.files_us, parts[kTransferring])));
+  if (batch.file_bytes.ByteSizeLong() > 0) *account.mutable_file_bytes() = batch.file_bytes;
   if (parts[kUnfit] > 0) account.set_scarce(ScarceUntil(end, batch));
   if (parts[kOther] > 0) AddOthers(end, batch, account);
   return account;

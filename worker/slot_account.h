@@ -61,6 +61,10 @@ class SlotAccounts {
   void Ran(Instant now, uint32_t slot, Instant began, Instant ended, bool idle,
            Duration stopped = Duration{0});
 
+  // Adds the slot's wait for files and their bytes. Call it before Ran. R182
+  void AddFiles(const TasksRan& ran);
+  void AddReturned(uint32_t batch, uint64_t bytes);
+
   bool Knows(uint32_t batch) const { return batches_.contains(batch); }
   std::vector<uint32_t> BatchesOutside(const RangeSet& set) const;
   // Returns when the batch started, as far as this worker knows. It may be before its arrival. R133
@@ -123,6 +127,8 @@ class SlotAccounts {
     std::optional<Instant> origin;
     std::optional<Instant> start;  // of the account
     Parts at_start{};
+    int64_t files_us = 0;  // a part of kTransferring
+    pb::FileBytes file_bytes;
     std::optional<pb::SlotAccount> final;
   };
   struct Slot {

@@ -137,6 +137,7 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
     ++ended;
     failed += outcome.status == pb::OK ? 0 : 1;
   }
+  accounts_.AddFiles(ran);
   accounts_.Ran(now, ran.slot, ran.began, ran.ended, ran.idle, stopped_run);
   const auto returned = static_cast<uint32_t>(ran.ok_count + ran.outcomes.size() - ended);
   schedule_.Ran(now, ran.slot, ended, run);
@@ -155,6 +156,7 @@ void TaskFlow::OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox)
   HeldChunk* const chunk = held_.Find(uploaded.chunk);
   if (chunk == nullptr || !chunk->uploading.contains(uploaded.handle)) return;  // It was dropped.
   context_.Count("R183");
+  accounts_.AddReturned(chunk->batch(), uploaded.bytes);
   SlotOutcome outcome = std::move(chunk->uploading.extract(uploaded.handle).mapped());
   outcome.upload = 0;
   outcome.attachment = uploaded.attachment;

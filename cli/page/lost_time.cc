@@ -58,6 +58,8 @@ Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
       return part("reserved", "another batch needed several slots at once");
     case Cause::kBlocked:
       return part("blocked", "");
+    case Cause::kFiles:
+      return part("files", "the files of a task had not arrived yet");
   }
   return part("rule", "");
 }

@@ -193,7 +193,7 @@ std::string ReportPage(const PageFacts& facts) {
       MissingDetails(batch), MissingNumbers(batch));
   const Html columns = Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
                                 OwnerSection(batch), MoreSlotsSection(batch), WorkerSection(batch),
-                                DeclaredSection(batch), TaskTimeSection(batch),
+                                FileSection(batch), DeclaredSection(batch), TaskTimeSection(batch),
                                 SlowestSection(batch), UsageSection(batch)});
   const Html script = batch.has_every_attempt ? Fill("<script>{}</script>", kReportJs) : Html();
   const size_t other_bytes = page.text().size() + columns.text().size() + script.text().size();

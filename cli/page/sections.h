@@ -35,6 +35,7 @@ Section ReplaySection(const BatchView& batch);
 Section MoreSlotsSection(const BatchView& batch);
 
 Section WorkerSection(const BatchView& batch);    // workers.cc
+Section FileSection(const BatchView& batch);      // workers.cc
 Section DeclaredSection(const BatchView& batch);  // declared.cc
 
 Section UsageSection(const BatchView& batch);  // usage.cc

@@ -1,15 +1,17 @@
-// Compares the speed of the workers.
+// Compares the speed of the workers, and lists the bytes of their files.
 #include <algorithm>
 #include <vector>
 
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill::page {
 namespace {
 
 constexpr size_t kSlowestWorkersShown = 12;
 constexpr size_t kFastestWorkersShown = 2;
+constexpr size_t kFileRowsShown = 14;
 
 double SpeedAt(const WorkerView& worker, double quantile) {
   return InSeconds(worker.speed.Quantile(quantile));
@@ -90,6 +92,42 @@ Section WorkerSection(const BatchView& batch) {
           omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker")),
           Unjudged(batch)),
       230 + 36 * workers.size()};
+}
+
+Section FileSection(const BatchView& batch) {  // R182
+  if (!batch.timing.has_files) return {};
+  std::vector<const WorkerView*> workers;
+  uint64_t fetched = 0;
+  uint64_t returned = 0;
+  for (const WorkerView& worker : batch.workers) {
+    if (worker.has_account) workers.push_back(&worker);
+    fetched += worker.timing.file_bytes.fetched();
+    returned += worker.timing.file_bytes.returned();
+  }
+  std::ranges::stable_sort(workers, std::greater(), [](const WorkerView* worker) {
+    return worker->timing.file_bytes.fetched() + worker->timing.file_bytes.returned();
+  });
+  workers.resize(std::min(workers.size(), kFileRowsShown));
+  const auto size = [](uint64_t bytes) { return Escape(SizeText(bytes), 32); };
+  Html rows;
+  for (const WorkerView* worker : workers) {
+    const pb::FileBytes& bytes = worker->timing.file_bytes;
+    rows += Fill(
+        "<tr><th scope=row>{}</th><td class=n>{}</td><td class=n>{}</td><td class=n>{}</td>"
+        "<td class=n>{}</td></tr>",
+        worker->Name(), size(bytes.fetched()), size(bytes.cached()), size(bytes.in_place()),
+        size(bytes.returned()));
+  }
+  const size_t omitted = batch.workers.size() - workers.size();
+  return {
+      Fill("The workers fetched {} of files and returned {}", size(fetched), size(returned)),
+      Fill("<table><thead><tr><th scope=col>worker</th><th class=n scope=col>fetched</th>"
+           "<th class=n scope=col>cached</th><th class=n scope=col>in place</th>"
+           "<th class=n scope=col>returned</th></tr></thead><tbody>{}</tbody></table>"
+           "<p class=cap>A worker does not fetch a file that is in its cache, or in place at "
+           "the submitter's path.{}</p>",
+           rows, omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker"))),
+      200 + 36 * workers.size()};
 }
 
 }  // namespace fanmill::page

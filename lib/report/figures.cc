@@ -130,6 +130,8 @@ const char* CauseWords(Cause cause) {
       return "reserved for a wider task";
     case Cause::kBlocked:
       return "waiting for --after-each";
+    case Cause::kFiles:
+      return "waiting for files";
   }
   return "";
 }

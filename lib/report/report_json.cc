@@ -22,9 +22,10 @@ Json SecondsOrNull(const std::optional<uint64_t>& us) {
   return us.has_value() ? Json(InSeconds(*us)) : Json(nullptr);
 }
 
-Json LostJson(const LostTime& lost) {
+Json LostJson(const TimingReport& report, const LostTime& lost) {
   Json json = Json::object();
   for (size_t i = 0; i < kCauses; ++i) {
+    if (static_cast<Cause>(i) == Cause::kFiles && !report.has_files) continue;
     json[std::string(CauseName(static_cast<Cause>(i)))] = InSeconds(lost[i]);
   }
   return json;
@@ -33,14 +34,20 @@ Json LostJson(const LostTime& lost) {
 // Before the end no slot has told what it offered.
 Json Capacity(bool ended, uint64_t us) { return ended ? Json(InSeconds(us)) : Json(nullptr); }
 
-Json WorkerJson(bool ended, const WorkerTiming& worker) {
-  return Json{{"number", worker.number},
-              {"name", Printable(worker.name, kNameBytes)},
-              {"slots", worker.slots},
-              {"tasks", worker.tasks},
-              {"run_s", InSeconds(worker.run_us)},
-              {"capacity_s", Capacity(ended, worker.capacity_us)},
-              {"lost", LostJson(worker.lost_us)}};
+Json WorkerJson(const TimingReport& report, const WorkerTiming& worker) {
+  Json json{{"number", worker.number},
+            {"name", Printable(worker.name, kNameBytes)},
+            {"slots", worker.slots},
+            {"tasks", worker.tasks},
+            {"run_s", InSeconds(worker.run_us)},
+            {"capacity_s", Capacity(report.ended, worker.capacity_us)},
+            {"lost", LostJson(report, worker.lost_us)}};
+  if (!report.has_files) return json;
+  json["file_bytes"] = {{"fetched", worker.file_bytes.fetched()},
+                        {"cached", worker.file_bytes.cached()},
+                        {"in_place", worker.file_bytes.in_place()},
+                        {"returned", worker.file_bytes.returned()}};
+  return json;
 }
 
 Json TextOrNull(const std::string& text) {
@@ -113,10 +120,10 @@ std::string ToJson(const TimingReport& report) {
   json["efficiency"] = OrNull(report.efficiency);
   json["speedup"] = OrNull(report.speedup);
   json["cost_ratio"] = OrNull(report.cost_ratio);
-  json["lost"] = LostJson(report.lost_us);
+  json["lost"] = LostJson(report, report.lost_us);
   json["per_worker"] = Json::array();
   for (const WorkerTiming& worker : report.per_worker) {
-    json["per_worker"].push_back(WorkerJson(report.ended, worker));
+    json["per_worker"].push_back(WorkerJson(report, worker));
   }
   json["task_seconds"] = Json::object();
   for (const auto& [name, us] : report.task_us) json["task_seconds"][name] = InSeconds(us);

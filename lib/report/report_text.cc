@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "lib/core/size_text.h"
 #include "lib/report/figures.h"
 #include "lib/report/timing_report.h"
 
@@ -149,6 +150,21 @@ std::string Workers(const TimingReport& report) {
   return text;
 }
 
+std::string FileRows(const TimingReport& report) {  // R182
+  if (!report.has_files) return "";
+  std::string text = absl::StrFormat("\nFiles\n%6s  %-17s %12s %12s %12s %12s\n", "worker", "name",
+                                     "fetched", "cached", "in place", "returned");
+  for (size_t i = 0; i < std::min(report.per_worker.size(), kWorkerLinesMax); ++i) {
+    const WorkerTiming& worker = report.per_worker[i];
+    const pb::FileBytes& bytes = worker.file_bytes;
+    const auto size = [&](uint64_t count) { return worker.slots == 0 ? "?" : SizeText(count); };
+    absl::StrAppendFormat(&text, "%6d  %-17s %12s %12s %12s %12s\n", worker.number,
+                          Printable(worker.name, 17), size(bytes.fetched()), size(bytes.cached()),
+                          size(bytes.in_place()), size(bytes.returned()));
+  }
+  return text;
+}
+
 std::string Missing(const TimingReport& report) {
   if (report.complete) return "";
   if (report.missing.empty()) {
@@ -172,8 +188,8 @@ std::string Missing(const TimingReport& report) {
 std::string ToText(const TimingReport& report) {
   return absl::StrCat(ExpectedLine(report), ElapsedLine(report), Work(report), Wall(report),
                       Counts(report), WhereTheTimeWent(report), TaskTimes(report),
-                      UsageLines(report, false), Workers(report), AdviceLines(report),
-                      Durability(report), Missing(report));
+                      UsageLines(report, false), Workers(report), FileRows(report),
+                      AdviceLines(report), Durability(report), Missing(report));
 }
 
 }  // namespace fanmill

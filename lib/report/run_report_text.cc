@@ -50,6 +50,8 @@ std::string InOwnWords(const TimingReport& report, Cause cause) {
       return "waiting for free CPUs";
     case Cause::kBlocked:
       return "waiting for other tasks";
+    case Cause::kFiles:
+      return "waiting for files";
   }
   return "";
 }

@@ -31,12 +31,20 @@ struct Sources {
   uint64_t attempts_us = 0;    // slots that ran attempts of the batch
   uint64_t retrying_us = 0;    // part of it: further attempts
   LostTime accounted_us{};
+  pb::FileBytes file_bytes;
   std::map<std::string, uint64_t> other_owners;
   std::map<std::string, uint64_t> scarce;
   uint64_t tasks = 0;
   uint64_t run_us = 0;     // attempts that became ends, by their own clocks
   uint64_t failed_us = 0;  // attempts that failed and were repeated, likewise
 };
+
+void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
+  sum.set_fetched(sum.fetched() + bytes.fetched());
+  sum.set_cached(sum.cached() + bytes.cached());
+  sum.set_in_place(sum.in_place() + bytes.in_place());
+  sum.set_returned(sum.returned() + bytes.returned());
+}
 
 void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources) {
   const pb::SlotAccount& account = worker.account();
@@ -64,7 +72,10 @@ void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources
   for (const pb::OwnerTime& other : account.others())
     sources.other_owners[other.owner()] += other.us();
   Lost(sources.accounted_us, Cause::kBackingOff) += account.backing_off_us();
-  Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us();
+  const uint64_t files_us = std::min(account.files_us(), account.transferring_us());  // R182
+  Lost(sources.accounted_us, Cause::kFiles) += files_us;
+  Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us() - files_us;
+  AddFileBytes(account.file_bytes(), sources.file_bytes);
   Lost(sources.accounted_us, Cause::kOtherBatch) += account.other_us();
   Lost(sources.accounted_us, Cause::kTail) += account.tail_us();
   Lost(sources.accounted_us, Cause::kDraining) += account.draining_us();
@@ -106,10 +117,10 @@ uint64_t OfferedMost(const Sources& sources, const pb::BatchSummary& summary) {
 // Takes what is more than the slots had off what was lost, first where a batch's ends lie.
 void CutTo(uint64_t offered_us, WorkerTiming& timing) {
   uint64_t capacity_us = timing.run_us + Sum(timing.lost_us);
-  for (const Cause cause :
-       {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring, Cause::kStarting,
-        Cause::kDraining, Cause::kPaused, Cause::kBlocked, Cause::kReserved, Cause::kLimited,
-        Cause::kUnfit, Cause::kOtherBatch, Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
+  for (const Cause cause : {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring,
+                            Cause::kStarting, Cause::kDraining, Cause::kPaused, Cause::kBlocked,
+                            Cause::kReserved, Cause::kLimited, Cause::kUnfit, Cause::kOtherBatch,
+                            Cause::kFiles, Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
     if (capacity_us <= offered_us) return;
     const uint64_t cut = std::min(Lost(timing.lost_us, cause), capacity_us - offered_us);
     Lost(timing.lost_us, cause) -= cut;
@@ -125,6 +136,7 @@ WorkerTiming Time(uint32_t number, const Sources& sources, const pb::BatchSummar
   timing.tasks = sources.tasks;
   timing.run_us = sources.run_us;
   timing.lost_us = sources.accounted_us;
+  timing.file_bytes = sources.file_bytes;
   SplitAttempts(sources, summary.late() > 0, timing.lost_us);
   CutTo(OfferedMost(sources, summary), timing);
   // Usually slots * window. More where tasks ran whose slot has no account.
@@ -219,6 +231,8 @@ void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
     for (size_t i = 0; i < kCauses; ++i) timing.lost_us[i] += worker.lost_us[i];
     AddParts(sources.other_owners, Lost(worker.lost_us, Cause::kOtherBatch), other_owners);
     AddParts(sources.scarce, Lost(worker.lost_us, Cause::kUnfit), scarce);
+    timing.has_files |=
+        worker.file_bytes.ByteSizeLong() > 0 || Lost(worker.lost_us, Cause::kFiles) > 0;
     timing.per_worker.push_back(std::move(worker));
   }
   timing.task_run_us = timing.run_us / timing.cpus;
@@ -261,6 +275,8 @@ std::string_view CauseName(Cause cause) {
       return "reserved";
     case Cause::kBlocked:
       return "blocked";
+    case Cause::kFiles:
+      return "files";
   }
   return "";
 }

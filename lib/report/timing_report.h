@@ -47,8 +47,9 @@ enum class Cause {
   kUnfit,       // the waiting tasks did not fit the worker
   kReserved,    // the worker was being emptied for a wider task
   kBlocked,     // all waiting tasks waited for --after-each
+  kFiles,       // a task had the slot, and waited for its files. R182
 };
-inline constexpr size_t kCauses = 15;
+inline constexpr size_t kCauses = 16;
 using LostTime = std::array<uint64_t, kCauses>;  // microseconds, by cause
 
 // As in JSON: "starting", "waiting", ...
@@ -62,6 +63,7 @@ struct WorkerTiming {
   uint64_t run_us = 0;
   uint64_t capacity_us = 0;
   LostTime lost_us{};
+  pb::FileBytes file_bytes;
 };
 
 // The CPU time of the tasks whose workers measured it. R160
@@ -125,6 +127,7 @@ struct TimingReport {
   uint64_t capacity_us = 0;
   uint64_t longest_us = 0;
   LostTime lost_us{};
+  bool has_files = false;  // false: no output names Cause::kFiles or the bytes of files
   // The largest parts come first. Older workers name none, so the parts may add up to less.
   std::vector<NamedTime> other_owners;
   std::vector<NamedTime> scarce;

@@ -338,6 +338,25 @@ TEST(ReportPage, NamesAPauseAndTheReasonOfAHalt) {  // R155, R156
   EXPECT_THAT(TextOf(facts), HasSubstr("--halt was met: 3 tasks failed."));
 }
 
+TEST(ReportPage, NamesTheWaitForFilesAndTheirBytes) {  // R182
+  PageFacts facts = MakeBatch({});
+  EXPECT_THAT(TextOf(facts), Not(HasSubstr("fetched")));
+  pb::BatchSummary& summary = *facts.report.mutable_summary();
+  summary.set_elapsed_us(summary.elapsed_us() + 5'000'000);
+  for (pb::WorkerReport& worker : *facts.report.mutable_workers()) {
+    worker.mutable_account()->set_transferring_us(10'000'000);
+    worker.mutable_account()->set_files_us(10'000'000);
+  }
+  pb::FileBytes& bytes = *facts.report.mutable_workers(0)->mutable_account()->mutable_file_bytes();
+  bytes.set_fetched(3 << 20);
+  bytes.set_cached(77 << 10);
+  bytes.set_returned(2048);
+  EXPECT_THAT(Headings(facts), Contains(HasSubstr("were lost, most to “waiting for files”")));
+  EXPECT_THAT(Headings(facts), Contains("Smaller files or a faster network would have helped"));
+  EXPECT_THAT(Headings(facts), Contains("The workers fetched 3 MiB of files and returned 2 KiB"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("77 KiB"));
+}
+
 TEST(ReportPage, CallsTasksCancelledIfNoOtherTaskFailed) {  // R154
   PageFacts facts = MakeBatch({});
   facts.report.mutable_summary()->set_ok(97);

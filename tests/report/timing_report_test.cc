@@ -135,6 +135,38 @@ TEST(Lost, APauseIsTakenOutOfTheWaitingTime) {  // R155
   EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kPaused), 500'000u);
 }
 
+TEST(Lost, TheWaitForFilesIsTakenOutOfTheTransferringTime) {  // R182
+  Schedule schedule;
+  schedule.account(0).set_transferring_us(500'000);
+  EXPECT_THAT(ToJson(MakeTimingReport(schedule.report)), Not(HasSubstr("file")));
+  EXPECT_THAT(ToText(MakeTimingReport(schedule.report)), Not(ContainsRegex("[Ff]iles")));
+
+  schedule.account(0).set_files_us(400'000);
+  const TimingReport timing = MakeTimingReport(schedule.report);
+  ExpectAddsUp(timing);
+  EXPECT_EQ(Lost(timing, Cause::kTransferring), 100'000u);
+  EXPECT_EQ(json::parse(ToJson(timing))["lost"]["files"], 0.4);
+  EXPECT_THAT(ToText(timing), ContainsRegex("\n  waiting for files +0.400 s +10.0 %"));
+  EXPECT_THAT(ToRunText(timing), HasSubstr("400.0 ms  waiting for files\n"));
+
+  schedule.account(0).set_files_us(UINT64_MAX);
+  EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kFiles), 500'000u);
+}
+
+TEST(Files, TheBytesOfAllAccountsOfAWorkerAddUp) {  // R182
+  Schedule schedule;
+  pb::FileBytes& bytes = *schedule.account(0).mutable_file_bytes();
+  bytes.set_fetched(3 << 20);
+  bytes.set_cached(1024);
+  bytes.set_in_place(5);
+  bytes.set_returned(7);
+  *schedule.report.add_workers() = schedule.report.workers(0);
+  const TimingReport timing = MakeTimingReport(schedule.report);
+  EXPECT_EQ(json::parse(ToJson(timing))["per_worker"][0]["file_bytes"],
+            (json{{"fetched", 6 << 20}, {"cached", 2048}, {"in_place", 10}, {"returned", 14}}));
+  EXPECT_THAT(ToText(timing), ContainsRegex("1  north:100 +6 MiB +2 KiB +10 bytes +14 bytes\n"));
+}
+
 TEST(Lost, TheIdleTimeAfterAHaltIsTailAndNoPause) {  // R156
   Schedule schedule;
   const uint64_t tail_us = Lost(MakeTimingReport(schedule.report), Cause::kTail);
@@ -345,7 +377,7 @@ TEST(Json, HasTheFieldsOfItsSchemaInTheirOrder) {
   EXPECT_EQ(parsed["expected_s"], 3.3);
   EXPECT_EQ(parsed["capacity_s"], 4.0);
   EXPECT_EQ(parsed["lost"]["waiting"], 0.5);
-  EXPECT_EQ(parsed["lost"].size(), kCauses);
+  EXPECT_EQ(parsed["lost"].size(), kCauses - 1) << "all but files";
   EXPECT_EQ(parsed["per_worker"][1]["name"], "south:200");
   EXPECT_EQ(parsed["task_seconds"]["max"], 0.1);
   EXPECT_NEAR(parsed["task_seconds"]["p50"].get<double>(), 0.1, 0.001);

@@ -90,6 +90,7 @@ void Checker::CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker) 
     if (us > 0) coverage_.Count("seen." + cause + "_slots");
   }
   expect(explained_us <= a.waiting_us(), "the causes of the waits are longer than the waits");
+  expect(a.files_us() <= a.transferring_us(), "the wait for files is longer than its whole");
   const BatchPlan& plan = plan_.batches[plan_index];
   expect(a.limited_us() == 0 || plan.max_running != 0, "slots waited for a limit that it lacks");
   expect(a.blocked_us() == 0 || plan.after_each.has_value(), "slots waited for no earlier batch");

@@ -21,6 +21,36 @@ RangeSet Set(uint64_t batch) {
   return set;
 }
 
+TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
+  SlotAccounts accounts(2, At(0));
+  accounts.BecomeReady(At(0));
+  accounts.BatchStarted(At(0), 1, At(0));
+  accounts.Hand(At(10), 0, 1, false, 2);
+  EXPECT_FALSE(accounts.Account(At(10), 1).has_file_bytes());
+  TasksRan ran{};
+  ran.fetched_bytes = 100;
+  ran.cached_bytes = 20;
+  ran.in_place_bytes = 3;
+  const auto run = [&](int64_t wait, int64_t began, int64_t ended, bool idle) {
+    ran.files_wait = Micros(wait);
+    ran.began = At(began);
+    accounts.AddFiles(ran);
+    accounts.Ran(At(ended), 0, At(began), At(ended), idle);
+  };
+  run(30, 50, 60, false);
+  run(99, 65, 100, true);  // The slot has had this task for only 5 us.
+  accounts.AddReturned(1, 7);
+  accounts.AddReturned(2, 9);
+  const pb::SlotAccount account = accounts.Account(At(100), 1);
+  EXPECT_EQ(Sum(account), 200u);
+  EXPECT_EQ(account.transferring_us(), 2u * (40 + 5));
+  EXPECT_EQ(account.files_us(), 2u * (30 + 5));
+  EXPECT_EQ(account.file_bytes().fetched(), 200u);
+  EXPECT_EQ(account.file_bytes().cached(), 40u);
+  EXPECT_EQ(account.file_bytes().in_place(), 6u);
+  EXPECT_EQ(account.file_bytes().returned(), 7u);
+}
+
 TEST(SlotAccount, NamesTheCauseOfEveryMicrosecond) {
   SlotAccounts accounts(2, At(0));
   accounts.BatchStarted(At(100), 1, At(40));

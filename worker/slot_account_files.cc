@@ -1,0 +1,26 @@
+// The part of the accounts that concerns files. R182
+#include <algorithm>
+
+#include "worker/slot_account.h"
+
+namespace fanmill::worker {
+
+void SlotAccounts::AddFiles(const TasksRan& ran) {
+  const Slot& slot = slots_[ran.slot];
+  const auto known = batches_.find(slot.batch);
+  if (known == batches_.end()) return;
+  const Duration wait = std::min(ran.files_wait, ran.began - slot.since);
+  known->second.files_us += std::max<int64_t>(0, wait.count()) * slot.cpus;
+  pb::FileBytes& bytes = known->second.file_bytes;
+  bytes.set_fetched(bytes.fetched() + ran.fetched_bytes);
+  bytes.set_cached(bytes.cached() + ran.cached_bytes);
+  bytes.set_in_place(bytes.in_place() + ran.in_place_bytes);
+}
+
+void SlotAccounts::AddReturned(uint32_t batch, uint64_t bytes) {
+  const auto known = batches_.find(batch);
+  if (known == batches_.end()) return;
+  known->second.file_bytes.set_returned(known->second.file_bytes.returned() + bytes);
+}
+
+}  // namespace fanmill::worker
