@@ -94,9 +94,10 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
                     "%N at the end stands for --max-running N")
           ->Check(NotEmpty)
           ->ValueName("RANGE");
-  auto* together = app.AddOption("-n,--max-args", per_task, "give each task N values: {1}, {2} ...")
+  auto* together = app.AddOption("-n,--max-args", per_task,
+                                 "give each task N values: {1}, {2} ...; with --pipe, N records")
                        ->Check(WhyNotWithoutValues)
-                       ->Range(1, kValuesPerTaskMax)
+                       ->Range(1, UINT32_MAX)
                        ->ValueName("N")
                        ->ShowDefault();
   app.AddOption("-I,--replace", replace,
@@ -108,8 +109,8 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
     from_array->Excludes(other);
   }
   for (auto* other : {nul_ended, comma, separated, named, together}) json->Excludes(other);
-  for (auto* other : {comma, separated}) other->Excludes(nul_ended)->Excludes(together);
-  named->Excludes(together);
+  for (auto* other : {comma, separated}) other->Excludes(nul_ended);
+  pipe.AddTo(app);
 }
 
 void BatchOptions::AddExecutionTo(CommandSpec& app) {

@@ -273,12 +273,14 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   const absl::Status settings = expects_by_task ? AddSettings(*this, spec) : WriteSettings(spec);
   if (!settings.ok()) return settings;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
+  if (absl::Status fits = CheckPipe(*this); !fits.ok()) return fits;
   if (!HasCommand(handler)) return spec;
   if (tool_start_timeout > Duration{0}) {
     spec.add_env(kToolStartTimeoutEntry + FormatDuration(tool_start_timeout));
   }
   if (absl::Status is = CheckCommand(*this, words->command); !is.ok()) return is;
   AddCommand(*this, words->command, spec);
+  if (absl::Status added = AddPipe(pipe, spec); !added.ok()) return added;
   if (const std::string note = NoteOnShellSigns(words->command); !note.empty()) Say(note);
   return spec;
 }

@@ -50,10 +50,12 @@ constexpr struct {
     {"--trim", "use: sed 's/^ *//; s/ *$//' list | fanmill run COMMAND"},
     {"--shuf", "use: shuf list | fanmill run COMMAND"},
     {"--filter", "use: grep PATTERN list | fanmill run COMMAND"},
-    {"--pipe --pipe-part --spreadstdin --block --block-size --round-robin --round --recstart "
-     "--recend --tee --cat --fifo --shard --bin --group-by",
-     "a task cannot read a part of stdin; give it a file: split -l1000 - part.; fanmill run "
-     "--shell 'wc -l < {}' ::: part.*"},
+    {"--round-robin --round --tee --shard --bin --group-by",
+     "--pipe starts one task for each block, in the order of the input; --block SIZE or -n N sets "
+     "the size of a block"},
+    {"--cat --fifo", "with --pipe, COMMAND can open its block as /dev/stdin"},
+    {"--regexp --remove-rec-sep --rrs",
+     "--recend and --recstart take literal text, and the blocks keep every byte"},
     {"--shebang", "use: fanmill run -a FILE COMMAND"},
     // COMMAND and its arguments.
     {"-i", "{} is the placeholder by default; -I TEXT changes it"},

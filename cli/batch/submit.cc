@@ -73,8 +73,8 @@ absl::Status ExpectEarlierTimes(const ClusterOptions& options, const SubmitOptio
 }
 
 void PrintNoTasks(const BatchOptions& options, const TaskSource& source) {
-  const bool may_be_one =
-      options.handler == "exec" && !options.command.empty() && options.ReadsStdin();
+  const bool may_be_one = options.handler == "exec" && !options.command.empty() &&
+                          options.ReadsStdin() && !options.pipe.any();
   Say(absl::StrCat("there are no tasks: ", source.if_empty(),
                    may_be_one ? ". To run COMMAND once, without values, use fanmill exec" : ""));
 }

@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/input/block_source.h"
 #include "cli/input/grouped_source.h"
 #include "cli/input/jsonl_source.h"
 #include "cli/input/line_reader.h"
@@ -28,6 +29,8 @@ namespace fanmill::cli {
 namespace {
 
 constexpr size_t kSpareCommandBytes = 4096;  // for the variables that each task is given, and more
+constexpr char kOneSign[] =
+    "--colsep: with --csv, the separator must be one ASCII character other than a quote";
 
 // LineSource: each line is one value. Refuses a first line that seems to be several.
 class LineSource : public ValueSource {
@@ -91,11 +94,11 @@ class FilledSource : public ValueSource {
   std::string_view blanks_;
 };
 
-absl::StatusOr<FileDescriptor> OpenFile(const std::string& path) {
+absl::StatusOr<FileDescriptor> OpenFile(const std::string& path, int flags) {
   const auto failed = [&path](const std::string& why) {
     return absl::InvalidArgumentError(absl::StrCat("cannot read ", path, ": ", why));
   };
-  FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | flags));
   if (file.get() < 0) return failed(ErrorText(errno));
   struct stat status = {};
   if (fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
@@ -263,8 +266,7 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
     format.is_sure = true;
   }
   if (format.quotes && (format.separator.size() != 1 || format.separator == "\"")) {
-    return absl::InvalidArgumentError(
-        "--colsep: with --csv, the separator must be one ASCII character other than a quote");
+    return absl::InvalidArgumentError(kOneSign);
   }
   if (options.header && lines.rules() >= InputRules::kThird) {
     absl::StatusOr<TableHeader> header = HeaderOf(options, spec, lines, format);
@@ -273,6 +275,15 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
     findings = std::move(header->findings);
   }
   return std::make_unique<TableSource>(std::move(lines), std::move(format));
+}
+
+absl::StatusOr<std::unique_ptr<ValueSource>> BlocksOf(const BatchOptions& options, int fd,
+                                                      const std::string& name, pb::Spec& spec) {
+  absl::StatusOr<std::string> separators = SeparatorOf(options.colsep);
+  if (!separators.ok()) return separators.status();
+  if (separators->size() > 1 || *separators == "\"") return absl::InvalidArgumentError(kOneSign);
+  if (options.csv && separators->empty()) *separators = ",;\t|";
+  return BlockSource::Open(options, fd, name, *std::move(separators), spec);
 }
 
 absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<ValueList> lists) {
@@ -296,12 +307,20 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
         !usable.ok())
       return usable;
   } else {
-    absl::StatusOr<FileDescriptor> file = OpenFile(name);
+    // --pipe-part refuses a FIFO, and does not wait for its writer first.
+    absl::StatusOr<FileDescriptor> file = OpenFile(name, options.pipe.part ? O_NONBLOCK : 0);
     if (!file.ok()) return file.status();
     opened.file = *std::move(file);
   }
-  LineReader lines(opened.file.get() < 0 ? STDIN_FILENO : opened.file.get(), name,
-                   options.nul ? LineEnd::kNul : LineEnd::kNewline, rules);
+  const int fd = opened.file.get() < 0 ? STDIN_FILENO : opened.file.get();
+  if (options.pipe.any()) {
+    auto blocks = BlocksOf(options, fd, name, spec);
+    if (!blocks.ok()) return blocks.status();
+    opened.source = *std::move(blocks);
+    opened.if_empty = name + " has no records";
+    return opened;
+  }
+  LineReader lines(fd, name, options.nul ? LineEnd::kNul : LineEnd::kNewline, rules);
   opened.if_empty = absl::StrCat(name, options.nul ? " has no values" : " has no lines");
   opened.name = name;
   auto source = SourceOf(options, std::move(lines), spec, opened.findings);
@@ -346,6 +365,7 @@ absl::StatusOr<OpenedSource> OpenArray(const std::string& text) {
 
 absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& spec,
                                         InputRules rules) {
+  if (options.pipe.any()) return OpenInput(options, spec, rules);
   absl::StatusOr<CommandAndLists> words = SplitValueLists(options.command);
   if (!words.ok()) return words.status();
   if (absl::Status lists = CheckLists(options, words->lists); !lists.ok()) return lists;

@@ -122,7 +122,7 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
   source.if_empty_ = std::move(opened->if_empty);
   source.packed_ = spec.packed();
   Recipe recipe = RecipeOf(spec);
-  if (options.header) {
+  if (options.header && !options.pipe.any()) {
     recipe.names = opened->names;
     absl::Status named = source.TakeNames(recipe.names);
     if (named.ok() && checks) named = MatchNames(options, rules, recipe, opened->findings);
@@ -272,7 +272,7 @@ absl::StatusOr<Got> TaskSource::Read(Duration timeout, Task& task) {
       std::exchange(looked_ahead_, false) ? Got::kOne : source_->Next(timeout, values_);
   if (!got.ok() || *got != Got::kOne) return got;
   if (plain_) {
-    task = {values_[0], std::nullopt};
+    task = {values_[0], std::nullopt, source_->block()};
     return got;
   }
   if (absl::Status made = MakeTask(task); !made.ok()) {
@@ -373,7 +373,7 @@ absl::Status TaskSource::AddTo(client::BatchWriter& writer,
     if (*got == Got::kEnd) break;
     absl::Status added;
     if (*got == Got::kOne) {
-      if (on_task) on_task(writer.added(), task.payload);
+      if (on_task) on_task(writer.added(), task);
       added = writer.Add(task.payload, task.cost);
       patience = Duration{0};
     } else if (patience == Duration{0} && writer.IsUnderWay()) {
@@ -393,7 +393,7 @@ TaskSource::OnTask Remembering(const TaskSource& source, TaskValues& values) {
     values.AddRange(0, range->first, range->step, range->count);
     return nullptr;
   }
-  return [&values](uint64_t task, std::string_view payload) { values.Add(task, payload); };
+  return [&values](uint64_t number, const auto& task) { values.Add(number, task.payload); };
 }
 
 }  // namespace fanmill::cli

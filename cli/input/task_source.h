@@ -35,9 +35,10 @@ class TaskSource {
   struct Task {
     std::string_view payload;  // good until the next one
     std::optional<Duration> cost;
+    std::string_view block;  // with --pipe, the task's whole stdin; valid as long as `payload`
   };
   // Called with each task just before it is added to the batch; tasks are numbered from 0.
-  using OnTask = std::function<void(uint64_t task, std::string_view payload)>;
+  using OnTask = std::function<void(uint64_t number, const Task& task)>;
 
   // Reads ahead what must be known before a batch is opened, such as the names in the first line,
   // and completes the spec with it. Fails on a bad option, an unreadable file, a {name} that there

@@ -11,7 +11,7 @@ namespace {
 
 // A task that takes long keeps its whole block.
 constexpr size_t kBlockTasksMax = 1024;
-constexpr size_t kBlockBytesMax = 64 << 10;  // begun with less
+constexpr size_t kValuesBlockBytesMax = 64 << 10;  // begun with less
 constexpr uint64_t kPayloadsHeldMax = 1'000'000;
 constexpr uint64_t kPayloadBytesHeldMax = 64 << 20;
 
@@ -22,7 +22,7 @@ void TaskValues::Add(uint64_t task, std::string_view payload) {
   auto last = blocks_.empty() ? blocks_.end() : std::prev(blocks_.end());
   const bool goes_on =
       last != blocks_.end() && !last->second.is_range && task == last->first + last->second.count &&
-      last->second.count < kBlockTasksMax && last->second.bytes.size() < kBlockBytesMax;
+      last->second.count < kBlockTasksMax && last->second.bytes.size() < kValuesBlockBytesMax;
   if (!goes_on) {
     FANMILL_CHECK(last == blocks_.end() || task >= last->first + last->second.count,
                   "tasks are added in their order");

@@ -22,6 +22,8 @@ class ValueSource {
   virtual absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) = 0;
   // Where these last ones stand, for a person: "line 3 of stdin".
   virtual std::string Where() const = 0;
+  // Returns the stdin of the last task with --pipe, which is valid until the next call of Next.
+  virtual std::string_view block() const { return {}; }
 };
 
 }  // namespace fanmill::cli

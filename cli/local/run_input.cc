@@ -239,10 +239,10 @@ absl::Status RunInput::AddTo(client::BatchWriter& writer, const std::function<bo
     // A range that is there is remembered as such.
     const bool remembers = values != nullptr && (writer.added() == 0 || !source_->range());
     const auto remember = remembers ? Remembering(*source_, *values) : nullptr;
-    return source_->AddTo(writer, interrupted, [&](uint64_t task, auto payload) {
+    return source_->AddTo(writer, interrupted, [&](uint64_t number, const auto& task) {
       while (remember && values->full() && !interrupted()) WaitFor(kLookForRoomEvery);
-      if (remember) remember(task, payload);
-      read = task + 1;
+      if (remember) remember(number, task);
+      read = number + 1;
     });
   }
   return absl::OkStatus();

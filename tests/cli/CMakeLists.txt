@@ -4,7 +4,7 @@ add_executable(cli_test append_queue_test.cc array_range_test.cc batch_options_t
                names_test.cc ordinary_files_test.cc sleep_value_test.cc slot_count_test.cc
                table_header_test.cc task_source_test.cc wait_kind_test.cc why_joining_test.cc
                run_times_test.cc sharing_options_test.cc
-               batch_table_test.cc)
+               batch_table_test.cc block_source_test.cc)
 target_link_libraries(cli_test PRIVATE fanmill_cli_batch fanmill_run nlohmann_json::nlohmann_json
                       GTest::gmock GTest::gtest_main)
 add_test(NAME cli_test COMMAND cli_test)

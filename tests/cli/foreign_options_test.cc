@@ -12,8 +12,8 @@ using ::testing::HasSubstr;
 
 TEST(ForeignOptions, EachHaveAHint) {
   for (const char* option : {"--skip-first-line",
-                             "--pipe-part",
-                             "--pipepart",
+                             "--group-by",
+                             "--groupby",
                              "--bf",
                              "--slf",
                              "--tf",
@@ -31,7 +31,7 @@ TEST(ForeignOptions, EachHaveAHint) {
                              "--tee",
                              "--cat",
                              "--fifo",
-                             "--block-size=1M",
+                             "--shard=1",
                              "--round-robin",
                              "--compress",
                              "--tmpdir",

@@ -22,6 +22,7 @@ struct Made {
   Words commands;  // each as a shell reads it
   std::vector<std::optional<Duration>> costs;
   Words payloads;
+  Words blocks;
   pb::Spec spec;
   std::optional<ArrayRange> range;
   std::string error;
@@ -49,6 +50,7 @@ inline void MakeAll(const BatchOptions& options, InputRules rules, Made& made) {
     if (*got == Got::kNothingYet) continue;
     made.commands.push_back(command.CommandLine(task.payload, made.commands.size() + 1));
     made.payloads.emplace_back(task.payload);
+    made.blocks.emplace_back(task.block);
     made.costs.push_back(task.cost);
   }
 }

@@ -19,10 +19,9 @@ TEST_F(Run, SaysHowToDoWhatOtherOptionsDoElsewhere) {
       {{"-L1", "echo"}, "unknown option -L1; each line is a task"},
       {{"-e", "END", "cat"}, "unknown option -e; use: sed '/^END$/,$d' list"},
       {{"-n0", "echo"}, "use -I{} to run COMMAND without the value"},
-      {{"--pipe-part", "wc"}, "unknown option --pipe-part; a task cannot read a part of stdin"},
+      {{"--round-robin", "wc"}, "unknown option --round-robin; --pipe starts one task for each"},
       {{"--maxargs=2", "echo"}, "unknown option --maxargs=2; did you mean --max-args?"},
-      {{"--block=1M", "wc"},
-       "unknown option --block=1M; a task cannot read a part of stdin; give it a file: split"},
+      {{"--shard=1", "wc"}, "unknown option --shard=1; --pipe starts one task for each"},
       {{"-d,", "echo"}, "unknown option -d,; each line is a value; use: tr , '\\n' |"},
       {{"--frobnicate", "echo"}, "unknown option --frobnicate; see fanmill run --help"}};
   for (const auto& [words, said] : all) {

@@ -37,6 +37,7 @@ fuzz_target(kept_run 3000 fanmill_journal nlohmann_json::nlohmann_json)
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
 fuzz_target(offer 10000 fanmill_core worker_process)
+fuzz_target(records 10000 fanmill_files)
 fuzz_target(recovery 10000 fanmill_verify controller_core sink_core ventilator_core)
 fuzz_target(template 10000 fanmill_command absl::strings)
 fuzz_target(tool_answers 10000 fanmill_core)

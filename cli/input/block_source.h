@@ -1,0 +1,67 @@
+// BlockSource: the tasks of --pipe and --pipe-part. A task's only value is its payload: the
+// BlockText of its bytes, and with --pipe also ":" and the CRC32C of its stdin. It holds about one
+// block in memory.
+#ifndef FANMILL_CLI_INPUT_BLOCK_SOURCE_H_
+#define FANMILL_CLI_INPUT_BLOCK_SOURCE_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/base/batch_options.h"
+#include "cli/input/value_source.h"
+#include "lib/files/record_cutter.h"
+
+namespace fanmill::cli {
+
+class BlockSource : public ValueSource {
+ public:
+  // `fd` outlives the source. `separators`: see CutRules. With --pipe-part, it writes the file's
+  // path, its size and the size of its header to the spec.
+  static absl::StatusOr<std::unique_ptr<ValueSource>> Open(const BatchOptions& options, int fd,
+                                                           std::string name, std::string separators,
+                                                           pb::Spec& spec);
+
+  absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override;
+  std::string Where() const override;
+  std::string_view block() const override { return block_; }
+
+ private:
+  BlockSource(int fd, std::string name, bool has_header, CutRules rules);
+  absl::Status OpenPart(v1::Files& files);
+  // These two return kNothingYet if the input has no bytes to read at the deadline.
+  absl::StatusOr<Got> ReadFirstRecord(Instant deadline);
+  absl::StatusOr<Got> Cut(RecordCutter& cutter, Instant deadline, size_t& size);
+  absl::StatusOr<size_t> SeekBlockEnd();
+  absl::StatusOr<bool> Read(Instant deadline);
+  void MakeRoom(size_t bytes);
+  absl::Status Unreadable(int error) const;
+  std::string_view text() const { return {buffer_.get() + begin_, end_ - begin_}; }
+
+  const int fd_;
+  const std::string name_;
+  const bool has_header_;
+  RecordCutter cutter_;
+  std::optional<RecordCutter> first_;   // finds the first record; none: that is done
+  std::optional<uint64_t> part_bytes_;  // the size of the file of --pipe-part
+  std::string header_;
+  // The bytes from `begin_` to `end_` are in no block yet. The header fits before them.
+  std::unique_ptr<char[]> buffer_;
+  size_t capacity_ = 0;
+  size_t begin_ = 0;
+  size_t end_ = 0;
+  uint64_t offset_ = 0;  // of `begin_` in the input
+  bool ended_ = false;
+  Duration stop_patience_ = Seconds(2);  // an end waits so long for the signal that caused it
+  uint64_t blocks_ = 0;
+  std::string payload_;
+  std::string_view block_;
+};
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_INPUT_BLOCK_SOURCE_H_

@@ -1,0 +1,120 @@
+#include "lib/files/record_cutter.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/byte_order_mark.h"
+#include "lib/core/size_text.h"
+
+namespace fanmill {
+namespace {
+
+// Two matches of such a mark can overlap, as "\n\n" does in "\n\n\n". Only the first one counts.
+bool OverlapsItself(std::string_view mark) {
+  for (size_t size = 1; size < mark.size(); ++size) {
+    if (mark.ends_with(mark.substr(0, size))) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+RecordCutter::RecordCutter(CutRules rules)
+    : rules_(std::move(rules)),
+      mark_(rules_.end + rules_.start),
+      can_seek_(rules_.records == 0 && rules_.separators.empty() && !OverlapsItself(mark_)) {
+  for (const char separator : rules_.separators) {
+    is_separator_[static_cast<uint8_t>(separator)] = true;
+  }
+}
+
+absl::StatusOr<size_t> RecordCutter::Cut(std::string_view text, bool is_all) {
+  if (can_seek_ && scanned_ == 0) {
+    if (is_all && text.size() <= rules_.block_bytes) return text.size();
+    if (!is_all && text.size() < rules_.block_bytes + lookahead()) return 0;
+    if (const size_t end = LastEnd(text, rules_.block_bytes); end != 0) return end;
+  }
+  absl::StatusOr<size_t> size = CutForwards(text, is_all);
+  if (!size.ok()) return size;
+  if (*size > rules_.bytes_max || (*size == 0 && text.size() >= rules_.bytes_max + lookahead())) {
+    last_end_ = 0;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "starts a block of more than ", SizeText(rules_.bytes_max), ", which is the maximum; ",
+        is_quoted_           ? "is a closing quote missing?"
+        : rules_.records > 1 ? "use a smaller -n"
+                             : "set the end of a record with --recend"));
+  }
+  if (*size == 0) return 0;
+  scanned_ = last_end_ = records_ = 0;
+  is_quoted_ = false;
+  may_open_ = true;
+  return size;
+}
+
+size_t RecordCutter::LastEnd(std::string_view text, size_t limit) const {
+  if (mark_.empty()) return limit;
+  if (limit < rules_.end.size()) return 0;
+  for (size_t size = std::min(limit - rules_.end.size() + 1, text.size()); size > 0;) {
+    const void* const found = memrchr(text.data(), mark_[0], size);
+    if (found == nullptr) break;
+    size = static_cast<size_t>(static_cast<const char*>(found) - text.data());
+    if (text.substr(size).starts_with(mark_)) return size + rules_.end.size();
+  }
+  return 0;
+}
+
+absl::StatusOr<size_t> RecordCutter::CutForwards(std::string_view text, bool is_all) {
+  const bool by_size = rules_.records == 0;
+  while (const size_t end = rules_.separators.empty() ? NextEnd(text) : NextRowEnd(text)) {
+    if (by_size && end > rules_.block_bytes) return last_end_ != 0 ? last_end_ : end;
+    last_end_ = end;
+    if (++records_ == rules_.records) return end;
+  }
+  const bool is_full = text.size() >= rules_.block_bytes + (is_all ? 1 : lookahead());
+  if (by_size && is_full && last_end_ != 0) return last_end_;
+  if (!is_all) return 0;
+  if (!is_quoted_) return text.size();
+  return absl::InvalidArgumentError(
+      "has a quote that is never closed; close it, or remove --csv to cut at each line end");
+}
+
+size_t RecordCutter::NextEnd(std::string_view text) {
+  const size_t from = std::max(scanned_, last_end_ + (rules_.end.empty() ? 1 : 0));
+  if (from + mark_.size() > text.size()) return 0;
+  const void* const found =
+      memmem(text.data() + from, text.size() - from, mark_.data(), mark_.size());
+  if (found == nullptr) {
+    scanned_ = text.size() - mark_.size() + 1;
+    return 0;
+  }
+  scanned_ = static_cast<size_t>(static_cast<const char*>(found) - text.data()) + rules_.end.size();
+  return scanned_;
+}
+
+size_t RecordCutter::NextRowEnd(std::string_view text) {
+  const bool has_mark = text.substr(last_end_).starts_with(kByteOrderMark);
+  const size_t first_cell = last_end_ + (has_mark ? kByteOrderMark.size() : 0);
+  bool is_quoted = is_quoted_;
+  bool may_open = may_open_;
+  for (size_t at = scanned_; at < text.size(); ++at) {
+    const char byte = text[at];
+    if (byte == '"') {
+      may_open = may_open || at == first_cell;
+      is_quoted = may_open && !is_quoted;
+    } else if (!is_quoted && byte == '\n') {
+      is_quoted_ = false;
+      may_open_ = true;
+      return scanned_ = at + 1;
+    } else if (!is_quoted) {
+      may_open = is_separator_[static_cast<uint8_t>(byte)];
+    }
+  }
+  scanned_ = text.size();
+  is_quoted_ = is_quoted;
+  may_open_ = may_open;
+  return 0;
+}
+
+}  // namespace fanmill
