@@ -41,6 +41,25 @@ TEST(ClusterSettings, KeepAnyTextInTheirFile) {
   EXPECT_EQ(ClusterSettings::Parse({"", "workers", "slots many", "later 1"}), ClusterSettings());
 }
 
+TEST(ClusterSettings, KeepNewerOptionsWhereEarlierVersionsDoNotReadThem) {
+  const WorkerSettings worker = {"", {"--tag", "ssd", "--cache", "/a #b", "--cache-size", "9"}};
+  const ClusterSettings settings = {.worker = worker};
+  EXPECT_EQ(settings.Lines(),
+            (std::vector<std::string>{"worker_option --tag", "worker_option ssd",
+                                      "newer_option --cache", "newer_option /a #b",
+                                      "newer_option --cache-size", "newer_option 9"}));
+  EXPECT_EQ(ClusterSettings::Parse(settings.Lines()), settings);
+
+  const std::string line = Host{"n1", 0, worker}.RecordLine();
+  EXPECT_EQ(line, "n1 tag=ssd #newer: cache='/a #b' cache-size=9");
+  EXPECT_EQ(ParseHost(line + " # a comment").value().value_or(Host()).worker, worker);
+
+  SlurmPlan slurm;
+  slurm.worker = worker;
+  EXPECT_EQ(slurm.Text().find("worker --cache"), std::string::npos);
+  EXPECT_EQ(SlurmPlan::Parse(slurm.Text()).worker, worker);
+}
+
 TEST(ClusterSettings, CountTheWorkersOfAnEarlierVersion) {
   const TempDir dir;
   WriteFile(dir / "pids", "1 1 sink\n2 1 worker-1\n3 1 worker-2 7\n");

@@ -15,7 +15,8 @@ namespace {
 constexpr char kBlanks[] = " \t\r";
 constexpr char kLineForm[] =
     "a line is: HOST [slots=N], and may also have setup=, host-dir=, route=, spill-dir=, "
-    "spool-bytes=, tool=, offer=, memory= and tag=";
+    "spool-bytes=, cache=, cache-size=, tool=, offer=, memory= and tag=";
+constexpr std::string_view kNewerMark = "#newer:";
 constexpr char kTunnelAt[] = "tunnel:";
 constexpr char kVia[] = "via:";
 constexpr uint32_t kTunnelPortMin = 1024;
@@ -60,9 +61,12 @@ std::optional<Route> ParseRoute(const std::string& text) {
 absl::StatusOr<std::vector<std::string>> SettingsIn(const std::string& text) {
   std::vector<std::string> words(1);
   char quote = 0;
-  for (size_t at = 0; at < text.size() && (quote != 0 || text[at] != '#'); ++at) {
+  for (size_t at = 0; at < text.size(); ++at) {
     const char letter = text[at];
-    if (quote == '"' && letter == '\\' && at + 1 < text.size()) {
+    if (quote == 0 && letter == '#') {
+      if (text.compare(at, kNewerMark.size(), kNewerMark) != 0) break;
+      at += kNewerMark.size() - 1;
+    } else if (quote == '"' && letter == '\\' && at + 1 < text.size()) {
       ++at;
       words.back() += text[at] == 'n' ? '\n' : text[at];
     } else if (quote == 0 ? letter == '\'' || letter == '"' : letter == quote) {
@@ -121,6 +125,18 @@ std::string Host::Line() const {
     line += SettingText(worker.options[i].substr(2), worker.options[i + 1]);
   }
   return line;
+}
+
+std::string Host::RecordLine() const {
+  Host older = *this;
+  Host newer;
+  older.worker.options.clear();
+  for (size_t i = 0; i < worker.options.size(); ++i) {
+    (IsNewerOption(worker.options[i - i % 2]) ? newer : older)
+        .worker.options.push_back(worker.options[i]);
+  }
+  if (newer.worker.empty()) return Line();
+  return older.Line() + " " + std::string(kNewerMark) + newer.Line();
 }
 
 std::string Host::Destination() const {

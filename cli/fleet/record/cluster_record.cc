@@ -73,7 +73,7 @@ std::vector<Host> ReadHosts(const std::string& path) {
 absl::Status WriteHostFile(const std::string& path, const std::vector<Host>& hosts) {
   std::vector<std::string> lines;
   lines.reserve(hosts.size());
-  for (const Host& host : hosts) lines.push_back(host.Line());
+  for (const Host& host : hosts) lines.push_back(host.RecordLine());
   return WriteRecordLines(path, lines);
 }
 

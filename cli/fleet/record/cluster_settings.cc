@@ -72,7 +72,10 @@ std::vector<std::string> ClusterSettings::Lines() const {
   if (workers.has_value()) add("workers", absl::StrCat(*workers));
   if (slots > 0) add("slots", absl::StrCat(slots));
   add("setup", worker.setup);
-  for (const std::string& word : worker.options) add("worker_option", word);
+  for (size_t i = 0; i < worker.options.size(); ++i) {
+    add(IsNewerOption(worker.options[i - i % 2]) ? "newer_option" : "worker_option",
+        worker.options[i]);
+  }
   add("durability", durability);
   if (restarts.has_value()) add("restarts", *restarts ? "yes" : "no");
   add("listen", place.listen);
@@ -95,7 +98,7 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
     if (name == "workers" && is_number) settings.workers = number;
     if (name == "slots" && is_number) settings.slots = number;
     if (name == "setup") settings.worker.setup = value;
-    if (name == "worker_option") settings.worker.options.push_back(value);
+    if (name == "worker_option" || name == "newer_option") settings.worker.options.push_back(value);
     if (name == "durability") settings.durability = value;
     if (name == "restarts") settings.restarts = value != "no";
     if (name == "listen") settings.place.listen = value;

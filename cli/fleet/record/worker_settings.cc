@@ -28,6 +28,8 @@ bool IsWorkerOption(const std::string& name) {
                              [&name](const WorkerOption& option) { return name == option.name; });
 }
 
+bool IsNewerOption(const std::string& name) { return name == "--cache" || name == "--cache-size"; }
+
 bool WorkerSettings::IsSameAs(const WorkerSettings& other) const {
   return setup == other.setup && MergedOptions({}, *this) == MergedOptions({}, other);
 }

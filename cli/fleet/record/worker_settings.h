@@ -21,6 +21,10 @@ inline constexpr WorkerOption kWorkerOptions[] = {
      false},
     {"--spool-bytes", "SIZE", "space in each worker for results that the sink does not have yet",
      false},
+    {"--cache", "DIR", "directory on each host for the files of tasks, and their scratch folders",
+     false},
+    {"--cache-size", "SIZE", "space on each host for files that no task needs at the moment",
+     false},
     {"--tool", "NAME=COMMAND", "let each worker offer the handler NAME, which runs this tool",
      true},
     {"--offer", "NAME=ITEMS",
@@ -35,6 +39,8 @@ inline constexpr WorkerOption kWorkerOptions[] = {
 };
 
 bool IsWorkerOption(const std::string& name);
+// Returns true if earlier versions lack the option. Records keep it where those do not read it.
+bool IsNewerOption(const std::string& name);
 
 struct WorkerSettings {
   std::string setup;                 // shell commands that prepare the worker's environment

@@ -111,7 +111,9 @@ std::string SlurmPlan::Text() const {
   for (const std::string& variable : variables) add("variable", variable);
   add("directory", directory);
   add("setup", worker.setup);
-  for (const std::string& option : worker.options) add("worker", option);
+  for (size_t i = 0; i < worker.options.size(); ++i) {
+    add(IsNewerOption(worker.options[i - i % 2]) ? "newer_option" : "worker", worker.options[i]);
+  }
   return text;
 }
 
@@ -131,7 +133,7 @@ SlurmPlan SlurmPlan::Parse(const std::string& text) {
     if (name == "variable") plan.variables.push_back(Unescaped(value));
     if (name == "directory") plan.directory = Unescaped(value);
     if (name == "setup") plan.worker.setup = Unescaped(value);
-    if (name == "worker") plan.worker.options.push_back(Unescaped(value));
+    if (name == "worker" || name == "newer_option") plan.worker.options.push_back(Unescaped(value));
   }
   return plan;
 }
