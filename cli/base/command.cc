@@ -23,6 +23,8 @@ constexpr size_t kReasonBytesMax = 400;
 std::atomic<int> signal_seen{0};
 static_assert(std::atomic<int>::is_always_lock_free);
 
+std::string (*message_rewording)(const std::string& line) = nullptr;
+
 void OnStopSignal(int number) { signal_seen = number; }
 
 }  // namespace
@@ -77,10 +79,14 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
 }
 
 void Say(const std::string& line) {
+  const std::string text = message_rewording == nullptr ? line : message_rewording(line);
+  if (text.empty() && !line.empty()) return;
   AboveProgress above;
   above.BeginLine();
-  std::fprintf(stderr, "fanmill: %s\n", line.c_str());
+  std::fprintf(stderr, "fanmill: %s\n", text.c_str());
 }
+
+void RewordMessages(std::string (*reword)(const std::string& line)) { message_rewording = reword; }
 
 void SayWaiting(uint32_t batch, const std::string& waiting) {
   if (waiting.empty()) return;

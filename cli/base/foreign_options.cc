@@ -126,8 +126,9 @@ constexpr struct {
     {"--basefile --bf --transferfile --tf --transfer --return --trc --cleanup",
      "Fanmill copies no files to other machines; tasks run in the directory with the same path "
      "there"},
-    {"-S --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster",
-     "start a cluster with fanmill up node1 node2, then use fanmill submit --wait"},
+    {"-S --hosts --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster",
+     "use fanmill run --hosts node1,node2 or --hosts ./FILE; or start a cluster with fanmill up "
+     "node1 node2, then use fanmill submit --wait"},
     {"--hostgroups --hgrp",
      "on a cluster (fanmill up node1 node2), fanmill submit --on TAGS chooses the workers"},
     {"--onall --nonall", "use: fanmill run --tag ssh {} COMMAND ::: node1 node2"},

@@ -74,10 +74,9 @@ class DemoCluster {
     plan.workers = kWorkers;
     plan.slots = kSlots;
     if (absl::Status made = MakeKeyFile(plan.key_file); !made.ok()) return made;
-    const auto start = [this](const std::vector<fleet::Part>& parts,
-                              const fleet::StartHooks& hooks) { return StartTied(parts, hooks); };
-    launch_.emplace(*record_, plan,
-                    fleet::LaunchHooks{[] { return SignalSeen() != 0; }, Say, start});
+    launch_.emplace(
+        *record_, plan,
+        fleet::LaunchHooks{[] { return SignalSeen() != 0; }, Say, fleet::TiedStart(children_)});
     return launch_->Run(kReadyPatience);
   }
 
@@ -93,17 +92,6 @@ class DemoCluster {
   }
 
  private:
-  absl::Status StartTied(const std::vector<fleet::Part>& parts, const fleet::StartHooks& hooks) {
-    for (const fleet::Part& part : parts) {
-      auto child = fleet::ChildProcess::Start(part.argv, hooks.log(part.name));
-      if (!child.ok()) return child.status();
-      const auto process = fleet::RecordedProcess::Of(child->pid(), part.name);
-      children_.push_back(*std::move(child));
-      if (absl::Status kept = hooks.on_started(process); !kept.ok()) return kept;
-    }
-    return absl::OkStatus();
-  }
-
   std::string folder_;
   std::optional<fleet::ClusterRecord> record_;
   std::vector<fleet::ChildProcess> children_;

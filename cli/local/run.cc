@@ -15,6 +15,7 @@
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/batch/submit.h"
+#include "cli/local/run_on_hosts.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"
 #include "lib/os/process.h"
@@ -36,7 +37,8 @@ constexpr char kRunExamples[] =
     "  fanmill run --csv --header -a hosts.csv ping -c1 {ip}\n"
     "  fanmill run -a urls.txt --retries 3 --timeout 10m curl -sSO\n"
     "  fanmill run --offer gpu=0,1 --need gpu=1 --memory 8G ./train ::: a b c\n"
-    "  ls *.png | fanmill run --tool python3 resize.py\n\n"
+    "  ls *.png | fanmill run --tool python3 resize.py\n"
+    "  fanmill run --hosts node1,node2 --send {} --return . ./count.sh ::: *.txt\n\n"
     "Ctrl-C lets the running tasks finish. A second Ctrl-C kills them, and so does one Ctrl-\\ or "
     "SIGTERM. Ctrl-Z also pauses the tasks. fanmill continue resumes a run that did not finish.\n\n"
     "Exit codes: 0 all tasks succeeded, 1 a task failed, 2 wrong usage, 3 stopped by --halt "
@@ -83,7 +85,8 @@ int RunOnCluster(const CommandLine& line, const RunOptions& options, bool names_
         absl::InvalidArgumentError("the workers of the cluster set how many tasks run at once "
                                    "(fanmill-worker --slots): drop either -j or --controller"));
   }
-  if (absl::Status fits = options.CheckForCluster(); !fits.ok()) return Complain(fits);
+  if (absl::Status fits = options.CheckForCluster("--controller"); !fits.ok())
+    return Complain(fits);
   return SubmitAndWait(line.cluster, options.batch, options.output, options.progress);
 }
 
@@ -104,10 +107,16 @@ void AddRun(CommandSpec& app, CommandLine& line) {
   options->AddTo(*run);
   run->lists_cluster_options = true;
   AddController(*run, *app.FindOption("--controller"));
-  run->run = [&line, options, run] {
+  auto hosts = std::make_shared<RunHosts>();
+  hosts->AddTo(*run);
+  run->run = [&line, options, hosts, run] {
     options->batch.command = line.command;
     const absl::Status meant = RefuseOtherMeaning(*run, line, options->batch);
     if (!meant.ok()) return Complain(meant);
+    if (!hosts->lists.empty()) {
+      const absl::Status open = CheckStdin(*options);
+      return open.ok() ? RunOnHosts(line, *options, *hosts) : Complain(open);
+    }
     return line.Names("--controller")
                ? RunOnCluster(line, *options, run->FindOption("--slots")->is_given)
                : Run(line, *options);

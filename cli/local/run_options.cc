@@ -187,18 +187,20 @@ absl::Status RunOptions::CheckStdout() const {
       "to /dev/null, or use --results DIR");
 }
 
-absl::Status RunOptions::CheckForCluster() const {
+absl::Status RunOptions::CheckForCluster(const char* option) const {
   if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
   if (!offers.empty()) {
-    return absl::InvalidArgumentError(
+    return absl::InvalidArgumentError(absl::StrCat(
         "the workers of the cluster offer their own items (fanmill-worker --offer): drop either "
-        "--offer or --controller");
+        "--offer or ",
+        option));
   }
   const bool here_alone = direct() || !delay.empty() || !report.empty() || !report_file.empty();
   if (!here_alone) return output.Check();
-  return absl::InvalidArgumentError(
+  return absl::InvalidArgumentError(absl::StrCat(
       "-u, --line-buffer, --delay, --report and --report-file work only on this machine: remove "
-      "them, or --controller. For the report of a batch on a cluster, use fanmill report");
+      "them, or ",
+      option, ". For the report of a batch on a cluster, use fanmill report"));
 }
 
 }  // namespace fanmill::cli

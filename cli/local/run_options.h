@@ -45,8 +45,8 @@ struct RunOptions {
   absl::Status Check() const;
   // Likewise: outputs would go to a stdout that is closed.
   absl::Status CheckStdout() const;
-  // Likewise, where --controller names a cluster.
-  absl::Status CheckForCluster() const;
+  // Likewise, for a cluster. `option` is --controller or --hosts.
+  absl::Status CheckForCluster(const char* option) const;
   Duration StartGap() const;  // REQUIRES: Check() was ok
   bool ReadsStdin() const { return batch.ReadsStdin(); }
   bool PrintsToStdout() const;

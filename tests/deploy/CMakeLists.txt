@@ -10,6 +10,10 @@ set_tests_properties(ssh_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 180 LABELS 
 add_test(NAME hosts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hosts_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(hosts_test PROPERTIES TIMEOUT 180 LABELS cluster)
 
+# fanmill run --hosts, with the same script.
+add_test(NAME run_hosts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run_hosts_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(run_hosts_test PROPERTIES TIMEOUT 240 LABELS cluster)
+
 # A cluster that repairs itself, and remembers its options.
 add_test(NAME restart_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restart_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(restart_test PROPERTIES TIMEOUT 240 LABELS cluster)

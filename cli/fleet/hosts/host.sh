@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
-# This script acts on another host for `fanmill up`, `add`, `logs`, `doctor` and `down`. They send it over ssh,
-# behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
+# This script acts on another host for `fanmill up`, `add`, `logs`, `doctor`, `down` and `run`. They send it
+# over ssh, behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
 #   verb         client, start, relay, why, look, log or stop
 #   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
@@ -18,6 +18,7 @@
 #   cluster      the cluster's own address. If it has changed, a running worker is replaced
 #   moves        for start: a running worker is also replaced if its controller or relay has changed
 #   is_outdated  a running worker is replaced; `old_dir` was its `dir`
+#   is_temporary for start: the folder is deleted when the worker has ended
 #   addresses    for relay: it listens at the first one that is free
 #
 # The folder holds the files key, worker ("PID START BOOT"), begun ("CLUSTER CONTROLLER LOG_LINES") and log.
@@ -87,6 +88,7 @@ nap() { sleep 0.1 2>/dev/null || sleep 1; }
 
 # The tasks of a worker end with it.
 end_worker() {
+  rm -f "$here"/watched.*
   runs || return 0
   # A setup may still be running, with children.
   grep -qs fanmill-worker "/proc/$pid/comm" || kill -TERM "-$pid" 2>/dev/null
@@ -185,9 +187,29 @@ become_worker() {
   if command -v setsid >/dev/null; then exec setsid "$@"; else exec "$@"; fi
 }
 
+# Prints the pid of a new worker, and deletes the folder after its end, unless `end_worker` has taken over. The log
+# of a worker that has failed stays for 10 s, because `explain` reads it.
+watch_worker() {
+  become_worker "$@" >>"$here/log" 2>&1 &
+  watched=$here/watched.$!
+  : >"$watched"
+  echo $!
+  exec >/dev/null
+  trap '' HUP
+  wait $! || for _ in 1 2 3 4 5 6 7 8 9 10; do [ ! -e "$watched" ] || sleep 1; done
+  [ ! -e "$watched" ] || { rm -rf "$here" && rmdir "${here%/*}"; }
+}
+
 # Sets `pid`.
 begin_worker() {
   echo "$cluster $controller $(wc -l 2>/dev/null <"$here/log" || echo 0)" >"$here/begun"
+  if [ -n "$is_temporary" ]; then
+    pid=$(
+      exec </dev/null 2>/dev/null
+      watch_worker "$@" &
+    )
+    return
+  fi
   become_worker "$@" </dev/null >>"$here/log" 2>&1 &
   pid=$!
 }

@@ -64,6 +64,7 @@ RemoteCall StartCallOf(const HostPlan& plan, const Host& host, const std::string
   const Host* const outdated = FindHost(plan.outdated, host.name);
   variables.insert({{"is_outdated", outdated == nullptr ? "" : "yes"},
                     {"old_dir", outdated == nullptr ? "" : outdated->dir},
+                    {"is_temporary", plan.is_temporary ? "yes" : ""},
                     {"patience", absl::StrCat(kOldWorkerPatience / Seconds(1))},
                     {"cluster", plan.controller.ForPeople()},
                     {"program", program.name},

@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_FLEET_HOSTS_HOST_CALL_H_
 #define FANMILL_CLI_FLEET_HOSTS_HOST_CALL_H_
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -27,6 +28,9 @@ struct HostPlan {
   ProgramFolder program;
   std::vector<Host> outdated = {};  // the earlier settings of the hosts whose worker is replaced
   std::vector<Host> relays = {};    // for the gateways of the hosts
+  // The cluster serves one run. Its workers leave soon without it, and their folders go with them.
+  bool is_temporary = false;
+  std::function<decltype(StartFree)> start = StartFree;  // for relays and tunnels on this machine
 };
 
 // The variables of host.sh.

@@ -37,6 +37,11 @@ std::string WhyEnded(const std::string& log) {
                           : "");
 }
 
+// A worker is ready within milliseconds, but the status of many workers is costly.
+Duration LookGap(size_t hosts) {
+  return std::min(Millis(5 * static_cast<int64_t>(hosts)), kAnswerWait);
+}
+
 bool IsLoopback(const std::string& address) { return IsLocal(Address{address, 0, ""}); }
 
 // Returns whether a host that has answered "client" shares the loopback addresses of this process.
@@ -70,8 +75,11 @@ absl::StatusOr<size_t> HostStart::Run(const std::vector<Host>& hosts, Duration p
   for (const Host& host : hosts) Begin(host);
   while (!pending_.empty()) {
     if (hooks_.interrupted()) return absl::CancelledError("interrupted");
-    if (const auto answer = calls_.Next(kAnswerWait)) OnAnswer(*answer);
-    if (Now() >= look_due_) LookForWorkers();
+    if (const auto answer = calls_.Next(LookGap(hosts.size()))) OnAnswer(*answer);
+    if (Now() >= look_due_) {
+      look_due_ = Now() + LookGap(hosts.size());
+      LookForWorkers();
+    }
     CheckLateWorkers();
   }
   return failed_;
@@ -93,7 +101,7 @@ void HostStart::Begin(const Host& host) {
 void HostStart::Start(Pending& pending, Archive archive) {
   const Host& host = pending.host;
   const Part worker = WorkerOn(host, plan_.program.name, FolderOn(plan_.cluster, host),
-                               pending.controller.ForPeople());
+                               pending.controller.ForPeople(), plan_.is_temporary);
   HostVariables variables = VariablesOf(pending.controller);
   // A worker at another address of this machine stays: it may have moved there earlier.
   variables["moves"] = host.route.kind == Route::kAny && !pending.is_second_try ? "" : "yes";
@@ -201,7 +209,6 @@ void HostStart::OnProgramSent() {
 }
 
 void HostStart::LookForWorkers() {
-  look_due_ = Now() + kAnswerWait;
   const bool has_workers =
       std::ranges::any_of(pending_, [](const auto& each) { return each.second.pid != 0; });
   if (!has_workers) return;

@@ -60,12 +60,12 @@ absl::Status StartMissing(const HostPlan& plan, std::vector<Part> parts) {
     absl::StrAppend(&text, process.Line(), "\n");
   }
   if (parts.empty()) return absl::OkStatus();
-  return StartFree(parts, {[&state](const std::string& name) { return RelayLog(state, name); },
-                           [&](const RecordedProcess& process) {
-                             absl::StrAppend(&text, process.Line(), "\n");
-                             return ReplaceFile(state + kRelayFile, text, false);
-                           },
-                           [] { return false; }});
+  return plan.start(parts, {[&state](const std::string& name) { return RelayLog(state, name); },
+                            [&](const RecordedProcess& process) {
+                              absl::StrAppend(&text, process.Line(), "\n");
+                              return ReplaceFile(state + kRelayFile, text, false);
+                            },
+                            [] { return false; }});
 }
 
 // The process group of an ssh includes the logins to its jump hosts.

@@ -202,6 +202,26 @@ absl::Status CheckSsh(const SshOptions& options) {
                    "command with --ssh"));
 }
 
+std::string DirectTarget(const SshOptions& options, const std::string& host) {
+  const FileDescriptor nothing(open("/dev/null", O_RDWR | O_CLOEXEC));
+  const absl::StatusOr<FileDescriptor> output = NamelessFile();
+  pid_t pid = 0;
+  FileDescriptor ended;
+  if (!CallsSsh(options) || !output.ok() ||
+      Spawn(SshCommand(options, "false", {"-G", "--", host}), nothing.get(), output->get(),
+            nothing.get(), pid, ended) != 0 ||
+      AwaitExit(pid) != 0) {
+    return "";
+  }
+  std::string target;
+  const std::vector<std::string> lines = absl::StrSplit(TextOf(*output), '\n');
+  for (const std::string& line : lines) {
+    if (line.starts_with("proxyjump ") || line.starts_with("proxycommand ")) return "";
+    if (line.starts_with("hostname ")) target = line.substr(line.find(' ') + 1);
+  }
+  return target;
+}
+
 RemoteCalls::RemoteCalls(SshOptions options)
     : options_(std::move(options)),
       settings_(std::begin(kScriptSettings), std::end(kScriptSettings)) {}

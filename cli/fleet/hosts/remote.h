@@ -44,6 +44,10 @@ std::vector<std::string> SshFlags(const std::vector<std::string>& settings);
 // Refuses a command that this machine does not have.
 absl::Status CheckSsh(const SshOptions& options);
 
+// Returns the name or address to which ssh connects for this host, without a login. It is empty if
+// ssh goes through another machine or program, or if the command is not ssh.
+std::string DirectTarget(const SshOptions& options, const std::string& host);
+
 inline constexpr Duration kLoginPatience = Seconds(25);
 
 struct RemoteCall {

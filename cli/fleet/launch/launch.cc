@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/fleet/launch/child_process.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/kin.h"
@@ -51,6 +50,19 @@ void StopAndAwait(const std::vector<RecordedProcess>& processes,
 }
 
 }  // namespace
+
+std::function<decltype(StartFree)> TiedStart(std::vector<ChildProcess>& children) {
+  return [&children](const std::vector<Part>& parts, const StartHooks& hooks) {
+    for (const Part& part : parts) {
+      auto child = ChildProcess::Start(part.argv, hooks.log(part.name));
+      if (!child.ok()) return child.status();
+      const auto process = RecordedProcess::Of(child->pid(), part.name);
+      children.push_back(*std::move(child));
+      if (absl::Status kept = hooks.on_started(process); !kept.ok()) return kept;
+    }
+    return absl::OkStatus();
+  };
+}
 
 std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& processes,
                                        Duration patience) {

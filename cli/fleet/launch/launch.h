@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/launch/start_free.h"
 #include "cli/fleet/record/cluster_record.h"
@@ -21,6 +22,9 @@ struct LaunchHooks {
   std::function<void(const std::string&)> say = {};      // what a person should know meanwhile
   std::function<decltype(StartFree)> start = StartFree;  // the parts outlive this process
 };
+
+// Returns a `start` whose parts end with this process, or with `children`.
+std::function<decltype(StartFree)> TiedStart(std::vector<ChildProcess>& children);
 
 class Launch {
  public:

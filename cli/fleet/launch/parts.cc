@@ -20,6 +20,7 @@ constexpr uint32_t kLanesOffset = 100;
 
 // A worker on another host ends by itself if `fanmill down` could not reach it.
 constexpr char kLostAfter[] = "1h";
+constexpr char kTemporaryLostAfter[] = "30s";
 
 // A setup may change the directory.
 std::string FullPath(const std::string& path) {
@@ -121,13 +122,13 @@ Part SupervisorOf(const std::string& state) {
 }
 
 Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,
-              const std::string& controller) {
+              const std::string& controller, bool is_temporary) {
   const std::string cache = ".cache/fanmill/";
   const std::string own = absl::StrCat(cache, folder);
-  Part worker{
-      host.name,
-      {absl::StrCat(cache, program, "/start"), "--controller", controller, "--key", own + "/key",
-       "--name", host.name, "--log", own + "/log", "--controller-timeout", kLostAfter}};
+  Part worker{host.name,
+              {absl::StrCat(cache, program, "/start"), "--controller", controller, "--key",
+               own + "/key", "--name", host.name, "--log", own + "/log", "--controller-timeout",
+               is_temporary ? kTemporaryLostAfter : kLostAfter}};
   if (host.slots > 0) {
     worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(host.slots)});
   }

@@ -57,7 +57,7 @@ Part SupervisorOf(const std::string& state);
 // The worker on another host, to be run in the home there. `program` and `folder` lie below
 // ~/.cache/fanmill.
 Part WorkerOn(const Host& host, const std::string& program, const std::string& folder,
-              const std::string& controller);
+              const std::string& controller, bool is_temporary = false);
 
 }  // namespace fanmill::fleet
 
