@@ -24,7 +24,8 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kTemporaryStartPatience = Seconds(30);
-constexpr Duration kTemporaryStopPatience = Seconds(3);  // for the shutdown, and again on a host
+constexpr Duration kTemporaryStopPatience = Seconds(3);
+constexpr Duration kTemporaryKillAfter = Seconds(1);  // on a host that has not confirmed the stop
 constexpr Duration kTemporaryLoginPatience = Seconds(5);
 constexpr int kSecondsWithoutWorkerMax = 30;  // by then, a worker without contact has left
 constexpr size_t kRoutesTriedMax = 8;
@@ -176,7 +177,7 @@ void TemporaryCluster::StopWorkers() {
     if (reply->done() || reached_.empty()) break;
   }
   deadline = Now() + kTemporaryLoginPatience;
-  fleet::StopHosts(plan_.ssh, plan_.cluster, reached_, kTemporaryStopPatience, {is_late, Say},
+  fleet::StopHosts(plan_.ssh, plan_.cluster, reached_, kTemporaryKillAfter, {is_late, Say},
                    [](const fleet::Host&) {})
       .IgnoreError();
 }

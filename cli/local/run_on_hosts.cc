@@ -70,6 +70,7 @@ std::string WithoutClusterAdvice(const std::string& line) {
   std::string text = absl::StrReplaceAll(
       line,
       {{"batch 1: ", ""},
+       {"none is ready; start one", "none is ready"},
        {". Ctrl-C stops only this command", ""},
        {"for a firewall, pass a multiple of 1000 to --port, or pass", "pass"},
        {", or start a relay with --via GATEWAY", ""},

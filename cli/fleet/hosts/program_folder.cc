@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <fstream>
 #include <map>
+#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -77,9 +78,9 @@ std::string StartScript(const std::string& loader, const std::string& program) {
                       "\" --library-path '$ORIGIN' \"${0%start}./", program, "\" \"$@\"\n");
 }
 
-// A file as POSIX describes it under "ustar Interchange Format". Owner and time are constant, so
-// that equal files give equal bytes. GNU tar warns about the time 0.
-std::string TarEntry(const std::string& name, const std::string& content) {
+// The header of a file as POSIX describes it under "ustar Interchange Format". Owner and time are
+// constant, so that equal files give equal bytes. GNU tar warns about the time 0.
+std::string TarHeader(const std::string& name, size_t size) {
   std::string entry(kTarBlock, '\0');
   const auto put = [&entry](size_t at, const std::string& text) {
     entry.replace(at, text.size(), text);
@@ -88,7 +89,7 @@ std::string TarEntry(const std::string& name, const std::string& content) {
   put(100, "0000755");  // mode
   put(108, "0000000");  // user
   put(116, "0000000");  // group
-  put(124, absl::StrFormat("%011o", content.size()));
+  put(124, absl::StrFormat("%011o", size));
   put(136, "00000000001");  // time
   put(148, "        ");     // the sum counts its own field as spaces
   put(156, "0");            // a regular file
@@ -98,10 +99,31 @@ std::string TarEntry(const std::string& name, const std::string& content) {
   for (const char byte : entry) sum += static_cast<unsigned char>(byte);
   put(148, absl::StrFormat("%07o", sum));
   entry[155] = '\0';
-  entry += content;
-  entry.resize((entry.size() + kTarBlock - 1) / kTarBlock * kTarBlock);
   return entry;
 }
+
+// Writes through a small buffer, because fresh memory for the whole stream costs more than a login.
+struct TarStream {
+  int fd;
+  uint32_t crc = 0;
+
+  bool Append(std::string_view bytes) {
+    crc = Crc32c(bytes, crc);
+    return WriteAll(fd, bytes);
+  }
+
+  bool AppendEntry(const std::string& name, std::istream&& content) {
+    const std::streamoff size = content.seekg(0, std::ios::end).tellg();
+    if (size <= 0 || !Append(TarHeader(name, static_cast<size_t>(size)))) return false;
+    content.seekg(0);
+    std::string buffer(kTarBlock * 256, '\0');
+    for (auto left = static_cast<size_t>(size); left > 0; left -= buffer.size()) {
+      buffer.resize(std::min(left, buffer.size()));
+      if (!content.read(buffer.data(), std::ssize(buffer)) || !Append(buffer)) return false;
+    }
+    return Append(std::string((kTarBlock - buffer.size() % kTarBlock) % kTarBlock, '\0'));
+  }
+};
 
 }  // namespace
 
@@ -110,27 +132,24 @@ absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
   absl::StatusOr<Libraries> libraries = LibrariesOf(executable);
   if (!libraries.ok()) return libraries.status();
   libraries->paths[program] = executable;
-  std::string archive = TarEntry("start", StartScript(libraries->loader, program));
   ProgramFolder folder;
+  folder.file = FileDescriptor(memfd_create(program.c_str(), MFD_CLOEXEC));
+  const auto failure = [](const std::string& path) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot pack ", path, " for other hosts: ", ErrorText(errno)));
+  };
+  TarStream tar{folder.file.get()};
+  if (tar.fd < 0 ||
+      !tar.AppendEntry("start", std::istringstream(StartScript(libraries->loader, program)))) {
+    return failure(executable);
+  }
   folder.files = {"start"};
   for (const auto& [name, path] : libraries->paths) {
-    std::ifstream file(path, std::ios::binary | std::ios::ate);
-    std::string content(file ? static_cast<size_t>(file.tellg()) : 0, '\0');
-    file.seekg(0).read(content.data(), static_cast<std::streamsize>(content.size()));
-    if (!file || content.empty()) {
-      return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", ErrorText(errno)));
-    }
-    archive += TarEntry(name, content);
+    if (!tar.AppendEntry(name, std::ifstream(path, std::ios::binary))) return failure(path);
     folder.files.push_back(name);
   }
-  archive.append(2 * kTarBlock, '\0');
-
-  folder.name = absl::StrFormat("%s-%s-%08x", program, Version(), Crc32c(archive));
-  folder.file = FileDescriptor(memfd_create(program.c_str(), MFD_CLOEXEC));
-  if (folder.file.get() < 0 || !WriteAll(folder.file.get(), archive)) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot pack ", executable, " for other hosts: ", ErrorText(errno)));
-  }
+  if (!tar.Append(std::string(2 * kTarBlock, '\0'))) return failure(executable);
+  folder.name = absl::StrFormat("%s-%s-%08x", program, Version(), tar.crc);
   folder.archive = absl::StrCat("/proc/", getpid(), "/fd/", folder.file.get());
   return folder;
 }
