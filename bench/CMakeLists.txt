@@ -10,6 +10,11 @@ target_link_libraries(recovery_bench PRIVATE sink_core ventilator_core controlle
 # The least that running commands can cost, to be measured beside ours by compare.
 add_executable(spawn_pool spawn_pool.cc)
 
+# The least that --pipe can cost, for files.py.
+find_package(Threads REQUIRED)
+add_executable(bare_splitter bare_splitter.cc)
+target_link_libraries(bare_splitter PRIVATE Threads::Threads)
+
 # The Guide's pipeline, to be measured beside ours by ring_bench.py and compare.
 add_executable(guide_pipeline guide_pipeline.cc)
 target_link_libraries(guide_pipeline PRIVATE PkgConfig::fanmill_zmq)
@@ -41,7 +46,7 @@ endif()
 
 # No test runs these, so they are built only on demand: cmake --build build --target benchmarks
 add_custom_target(benchmarks)
-foreach(name forecast_tape nodes_bench recovery_bench spawn_bench)
+foreach(name bare_splitter forecast_tape nodes_bench recovery_bench spawn_bench)
   if(TARGET ${name})
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(benchmarks ${name})

@@ -89,6 +89,7 @@ TABLES = {
     "sharing": [Command("bench/sharing.py", "bench/sharing.py --scale 0.01", 200)],
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
+    "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240)],
     "restart": [
         Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
                 recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",

@@ -13,7 +13,8 @@ PEERS = {  # by their Debian package
     "findutils": "xargs", "parallel": "GNU parallel", "openmpi-bin": "Open MPI",
     "nats-server": "NATS", "gearman-job-server": "gearman", "beanstalkd": "beanstalkd",
     "python3-distributed": "Dask", "python3-celery": "Celery", "redis-server": "Redis",
-    "python3-ipyparallel": "ipyparallel", "python3": "Python"}
+    "python3-ipyparallel": "ipyparallel", "python3": "Python", "openssh-client": "OpenSSH",
+    "rsync": "rsync"}
 
 
 def output(*command: str) -> str:
