@@ -6,6 +6,7 @@ add_subdirectory(files)
 add_subdirectory(os)
 add_subdirectory(net)
 add_subdirectory(report)
+add_subdirectory(transfer)
 add_subdirectory(client)
 add_subdirectory(api)
 

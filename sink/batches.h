@@ -4,10 +4,12 @@
 #define FANMILL_SINK_BATCHES_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "lib/core/limits.h"
 #include "sink/batch_fold.h"
 #include "sink/end_rows.h"
 
@@ -27,6 +29,12 @@ struct Batch {
   bool forgotten() const { return forgotten_row != 0; }
   uint64_t bytes = 0;  // of its durable rows in the journal
   bool read = false;   // a client has read its results to the end
+  // Its tasks have returned files, which the store counts. R180
+  bool has_files = false;
+  bool are_files_delivered = false;  // since the start of this process
+  uint64_t file_bytes = 0;
+  std::optional<Instant> files_read_at;
+  uint64_t AllBytes() const { return bytes + file_bytes; }
   // R105: of the record that stands for rows that were let go of; 0: there is none.
   uint64_t released_row = 0;
   // Written, not durable yet.
@@ -36,6 +44,8 @@ struct Batch {
   absl::btree_set<uint64_t> finalising;
   absl::btree_set<PartKey> arriving;  // parts of large outputs; as many as memory has room for
 };
+
+inline bool IsOfStore(uint32_t batch) { return batch == kPieceRows || batch == kStoreRecordRows; }
 
 // The error for a client that asks for a batch that the sink does not know.
 inline std::string NoSuchBatch(uint32_t number) {
@@ -58,7 +68,7 @@ class Batches {
   // The batch, made when new. Null for number 0, or when there are too many.
   Batch* Make(uint32_t number) {
     if (Batch* found = Find(number)) return found;
-    if (number == 0 || full()) return nullptr;
+    if (number == 0 || IsOfStore(number) || full()) return nullptr;
     return &batches_.emplace(number, Batch(number)).first->second;
   }
   void Erase(uint32_t number) { batches_.erase(number); }

@@ -91,6 +91,13 @@ uint64_t Commit::WriteRecord(uint32_t batch, pb::LedgerRecord record, Instant no
   return written_;
 }
 
+uint64_t Commit::WriteBytes(uint32_t batch, std::string bytes, Outbox& outbox) {
+  waiting_.push_back({++written_, batch, {}, nullptr, nullptr, bytes.size() + kJournalRowBytes});
+  held_bytes_ += HeldBytes(waiting_.back());
+  outbox.Send(PeerId{Channel::kJournal}, JournalWrite{written_, batch, std::move(bytes), {}});
+  return written_;
+}
+
 RangeSet Commit::WaitingOks(uint32_t batch) const {
   RangeSet oks;
   for (const LedgerRow& row : waiting_) {

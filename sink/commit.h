@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "lib/core/message.h"
 #include "lib/core/range_set.h"
@@ -40,6 +41,8 @@ class Commit {
   // Each returns the row's sequence.
   uint64_t WriteFrame(uint32_t batch, const Wire& wire, Instant now, Outbox& outbox);
   uint64_t WriteRecord(uint32_t batch, pb::LedgerRecord record, Instant now, Outbox& outbox);
+  // For the store, whose rows the ledger does not fold.
+  uint64_t WriteBytes(uint32_t batch, std::string bytes, Outbox& outbox);
 
   // Returns the tasks of the batch whose OK waits for the disk. It visits every waiting row.
   RangeSet WaitingOks(uint32_t batch) const;

@@ -31,7 +31,7 @@ void Ledger::MakePlace(Instant now, Outbox& outbox) {
   auto gone = std::ranges::find_if(forgotten_, is_gone);
   if (gone == forgotten_.end()) {
     if (now < readers_return_by_) return;
-    const absl::btree_set<uint32_t> being_read = reads_.BeingRead(SceneNow(now, outbox));
+    const absl::btree_set<uint32_t> being_read = BeingRead(now, outbox);
     const auto oldest = std::ranges::find_if(
         ended_, [&](uint32_t number) { return is_gone(number) && !being_read.contains(number); });
     if (oldest == ended_.end() || *oldest == ended_.back()) return;

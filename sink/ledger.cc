@@ -40,9 +40,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
           [&](const JournalCheckpoint& piece) { OnCheckpoint(now, piece); },
           [&](const JournalRecovered& page) { OnRecovered(now, page, outbox); },
           [&](const JournalDurable& durable) { OnDurable(now, durable.through, outbox); },
-          [&](const JournalRows& rows) {
-            if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
-          },
+          [&](const JournalRows& rows) { OnRows(now, rows, outbox); },
           [&](const JournalRoom& room) { OnJournalRoom(room); },
           [&](const StopAsked&) {
             done_ = true;
@@ -82,6 +80,8 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
       return LetGo(now, outbox);
     case pb::Envelope::kPruneRequest:
       return OnPrune(now, from, envelope.prune_request(), outbox);
+    case pb::Envelope::kStoreRequest:
+      return OnStore(now, from, envelope.store_request(), outbox);
     default:
       Count("unexpected");
   }
@@ -179,6 +179,27 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
     summary.set_batch(request.batch());
   }
   outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
+}
+
+void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
+  if (!store_.OnRows(rows, StoreScene(now, outbox))) {
+    if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
+  } else if (const uint64_t damaged = store_.TakeDamaged(); damaged > 0) {
+    Count("damaged_pieces", damaged);
+    notices_.push_back(
+        "the ledger has lost a piece of a file; check the disk. Tasks that need "
+        "the file cannot start until it is sent again");
+  }
+}
+
+void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox) {
+  if (!store_.is_loaded()) return Count("too_early");
+  Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
+  pb::StoreReply room;
+  const Store::Wanted wanted = store_.WantedBy(request);
+  if (wanted.bytes > 0) room.set_no_room(MakeRoomForPieces(wanted, now, outbox));
+  room.set_input_bytes_max(InputBytesMax());
+  store_.Ask(from, request, std::move(room), StoreScene(now, outbox));
 }
 
 void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {

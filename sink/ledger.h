@@ -5,6 +5,7 @@
 //   results ---> Commit (journal) ---durable---> BatchFold ---> Acks ---> ventilator
 //   facts   ---> records through the same Commit; AnswerFacts once they are durable
 //   reads   ---> Reads (rows again from the journal, judged by the fold)
+//   files   ---> Store (rows through the same Commit)
 //
 //   recovering --checkpoint, pages--> serving --stage 3 of a cluster wish--> leaving --> done
 #ifndef FANMILL_SINK_LEDGER_H_
@@ -28,6 +29,7 @@
 #include "sink/commit.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
+#include "sink/store.h"
 
 namespace fanmill {
 
@@ -58,6 +60,7 @@ struct LedgerOptions {
   // how many rows are let go of at once.
   bool journal_lasts = true;
   uint64_t release_rows = 64;
+  bool has_store = true;  // A start reads the store's index.
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);
   Duration leave_wait = Seconds(1);
@@ -109,7 +112,10 @@ class Ledger final : public Node {
   void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void AnswerAsker(uint64_t connection, const pb::FactsRequest& request, Outbox& outbox) const;
   void AnswerAskers(Outbox& outbox);
+  void OnRows(Instant now, const JournalRows& rows, Outbox& outbox);
+  void OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox);
   Reads::Scene SceneNow(Instant now, Outbox& outbox);
+  Store::Scene StoreScene(Instant now, Outbox& outbox) { return {now, member_.identity(), outbox}; }
 
   // known.cc: which batches there are, and which are over
   Batch* BatchFor(uint32_t number, Instant now, Outbox& outbox);
@@ -129,7 +135,14 @@ class Ledger final : public Node {
   uint64_t ReserveBytes() const;
   uint64_t RoomBytes() const;  // as others are told
   bool HasRoomFor(uint64_t bytes, Instant now, Outbox& outbox);
+  uint64_t InputBytesMax() const {
+    return (journal_room_ / 2) + (result_bytes_ + store_.held().bytes()) / 2;
+  }
+  // Returns why there is no room for the pieces, or "".
+  std::string MakeRoomForPieces(const Store::Wanted& wanted, Instant now, Outbox& outbox);
   void OnJournalRoom(const JournalRoom& room);
+  void CountFreed(uint64_t bytes);
+  absl::btree_set<uint32_t> BeingRead(Instant now, Outbox& outbox);
   void WarnIfNearlyFull();
   void MakeRoomFor(const pb::FactsRequest& request, Instant now, Outbox& outbox);
   void MakeRoom(uint64_t wanted, Instant now, Outbox& outbox);
@@ -186,6 +199,7 @@ class Ledger final : public Node {
   Commit commit_;
   Acks acks_;
   Reads reads_;
+  Store store_{batches_, commit_};
   CheckpointPace pace_;
   uint64_t loaded_bytes_ = 0;                // of the checkpoint that is read
   bool refused_checkpoint_ = false;          // and it cannot be
@@ -194,6 +208,7 @@ class Ledger final : public Node {
   uint64_t ventilator_epoch_ = 0;            // the newest seen
   uint64_t ventilator_epoch_row_ = 0;        // the row that makes it durable
   uint64_t journal_room_ = UINT64_MAX;       // as it last said, and what was freed since
+  uint64_t result_bytes_ = 0;                // when the journal last reported its room
   uint64_t journal_room_max_ = 0;            // the most it ever had
   uint64_t journal_beyond_ = 0;              // for what comes though there is no room
   uint64_t dropped_bytes_ = 0;               // freed since the journal last reported its room

@@ -17,14 +17,18 @@ constexpr size_t kFolderShownMax = 90;  // leaves space for the rest where `stat
 constexpr size_t kBatchesNamedMax = 3;
 // Results below this size are not worth a mention: without them, the disk is as full as before.
 constexpr uint64_t kMentionedBytesMin = 1 << 20;
+// Inputs that no task needs stay for later batches while all inputs have less than this.
+constexpr uint64_t kCachedInputBytesMax = uint64_t{50} << 30;
+// A reader of returned files asks again within this time.
+constexpr Duration kFilesReadWithin = Seconds(10);
 
 // Returns the largest batches that have results, the largest first.
 std::vector<const Batch*> Largest(const Batches& batches) {
   std::vector<const Batch*> largest;
   for (const auto& [number, batch] : batches.all()) {
-    if (!batch.forgotten() && batch.bytes >= kMentionedBytesMin) largest.push_back(&batch);
+    if (!batch.forgotten() && batch.AllBytes() >= kMentionedBytesMin) largest.push_back(&batch);
   }
-  std::ranges::stable_sort(largest, std::ranges::greater(), &Batch::bytes);
+  std::ranges::stable_sort(largest, std::ranges::greater(), &Batch::AllBytes);
   largest.resize(std::min(largest.size(), kBatchesNamedMax));
   return largest;
 }
@@ -32,7 +36,7 @@ std::vector<const Batch*> Largest(const Batches& batches) {
 uint64_t EndedBytes(const Batches& batches) {
   uint64_t bytes = 0;
   for (const auto& [number, batch] : batches.all()) {
-    if (!batch.forgotten() && batch.fold.closed()) bytes += batch.bytes;
+    if (!batch.forgotten() && batch.fold.closed()) bytes += batch.AllBytes();
   }
   return bytes;
 }
@@ -47,7 +51,7 @@ std::string SpaceText(const Batches& batches, bool has_limit) {
   for (const Batch* batch : largest) {
     const uint32_t number = batch->fold.batch();
     absl::StrAppend(&uses, uses.empty() ? "Batch " : ", batch ", number,
-                    uses.empty() ? " uses " : " ", SizeText(batch->bytes));
+                    uses.empty() ? " uses " : " ", SizeText(batch->AllBytes()));
     if (batch->fold.closed()) absl::StrAppend(&ended, " ", number);
   }
   if (!uses.empty()) uses += ". ";
@@ -97,6 +101,32 @@ bool Ledger::HasRoomFor(uint64_t bytes, Instant now, Outbox& outbox) {
   return false;
 }
 
+// Inputs get at most half of the space, so that results always fit. R180
+std::string Ledger::MakeRoomForPieces(const Store::Wanted& wanted, Instant now, Outbox& outbox) {
+  if (!wanted.is_input) return HasRoomFor(wanted.bytes, now, outbox) ? "" : WhyFull();
+  const uint64_t most = InputBytesMax();
+  const auto inputs = [&] { return store_.held().input_bytes() + wanted.bytes; };
+  using Need = HeldPieces::Need;
+  // The cache shrinks by an eighth more, so that not each piece needs a search.
+  if (const uint64_t aim = std::min(most, kCachedInputBytesMax); inputs() > aim) {
+    const auto is_enough = [&](uint64_t) { return inputs() <= aim - aim / 8; };
+    CountFreed(store_.Evict(Need::kCache, is_enough, StoreScene(now, outbox)));
+  }
+  if (inputs() > most) {
+    const auto is_enough = [&](uint64_t) { return inputs() <= most; };
+    CountFreed(store_.Evict(Need::kRetry, is_enough, StoreScene(now, outbox)));
+  }
+  if (inputs() > most) {
+    Count("R180");
+    return "the files of unfinished tasks use half of the sink's space in " + FolderText() +
+           ". More are sent when tasks have ended. If none can end, cancel a batch, or give the "
+           "sink more space";
+  }
+  MakeRoom(wanted.bytes + ReserveBytes(), now, outbox);
+  return journal_room_ >= wanted.bytes + ReserveBytes() && FreeBytes() >= wanted.bytes ? ""
+                                                                                       : WhyFull();
+}
+
 // `fanmill status` shows it.
 std::string Ledger::WhyFull() const {
   if (LacksMemoryAlone()) return "the sink is waiting for its disk to write results";
@@ -125,11 +155,34 @@ void Ledger::OnJournalRoom(const JournalRoom& room) {
   WarnIfNearlyFull();
 }
 
+// The journal deletes the rows before it commits the next one.
+void Ledger::CountFreed(uint64_t bytes) {
+  if (bytes == 0) return;
+  journal_room_ += std::min(bytes, UINT64_MAX - journal_room_);  // or none was told yet
+  dropped_bytes_ += bytes;
+  dropped_row_ = commit_.written() + 1;
+}
+
+absl::btree_set<uint32_t> Ledger::BeingRead(Instant now, Outbox& outbox) {
+  absl::btree_set<uint32_t> numbers = reads_.BeingRead(SceneNow(now, outbox));
+  if (store_.held().holds() == 0) return numbers;
+  for (const auto& [number, batch] : batches_.all()) {
+    const bool is_wanted = batch.has_files && !batch.are_files_delivered;
+    if (is_wanted && batch.files_read_at > now - kFilesReadWithin) numbers.insert(number);
+  }
+  return numbers;
+}
+
 // At 80 %, once each time that results come to use so much of the space that they can have.
 void Ledger::WarnIfNearlyFull() {
   if (!options_.full_text.empty()) return;
   uint64_t used = 0;
-  for (const auto& [number, batch] : batches_.all()) used += batch.forgotten() ? 0 : batch.bytes;
+  result_bytes_ = 0;
+  for (const auto& [number, batch] : batches_.all()) {
+    if (batch.forgotten()) continue;
+    used += batch.AllBytes();
+    result_bytes_ += batch.bytes;
+  }
   if (used < journal_room_) warned_of_nearly_full_ = false;
   if (used < kMentionedBytesMin || used / 4 < journal_room_) return;
   if (std::exchange(warned_of_nearly_full_, true)) return;
@@ -155,17 +208,21 @@ void Ledger::MakeRoomFor(const pb::FactsRequest& request, Instant now, Outbox& o
 // Deletes results until `wanted` bytes are free, or none if all that may go are too few.
 void Ledger::MakeRoom(uint64_t wanted, Instant now, Outbox& outbox) {
   if (journal_room_ >= wanted) return;
+  const auto is_enough = [&](uint64_t freed) { return journal_room_ + freed >= wanted; };  // R180
+  CountFreed(store_.Evict(HeldPieces::Need::kRetry, is_enough, StoreScene(now, outbox)));
+  if (journal_room_ >= wanted) return;
   uint64_t room = journal_room_;
   std::vector<const Batch*> chosen;
   for (const Batch* batch : Droppable(now, outbox)) {
     if (room >= wanted) break;
-    room += batch->bytes;
+    room += batch->AllBytes();
     chosen.push_back(batch);
   }
   if (room < wanted) return;
   for (const Batch* batch : chosen | std::views::reverse) {
-    if (room - batch->bytes >= wanted) {  // a small batch stays if a large one has to go anyway
-      room -= batch->bytes;
+    if (room - batch->AllBytes() >=
+        wanted) {  // a small batch stays if a large one has to go anyway
+      room -= batch->AllBytes();
       continue;
     }
     Count("R68");
@@ -175,17 +232,18 @@ void Ledger::MakeRoom(uint64_t wanted, Instant now, Outbox& outbox) {
 
 // Returns the ended batches whose results may be deleted, the first to go first.
 std::vector<const Batch*> Ledger::Droppable(Instant now, Outbox& outbox) {
-  if (ended_.empty() || now < readers_return_by_) return {};
-  const absl::btree_set<uint32_t> being_read = reads_.BeingRead(SceneNow(now, outbox));
+  if (ended_.empty() || now < readers_return_by_ || !store_.is_loaded()) return {};
+  const absl::btree_set<uint32_t> being_read = BeingRead(now, outbox);
   std::vector<const Batch*> read;
   std::vector<const Batch*> cancelled;  // unread, as the next
   std::vector<const Batch*> unread;
   for (const uint32_t number : ended_) {
     if (being_read.contains(number)) continue;
     const Batch* batch = batches_.Find(number);
-    (batch->read ? read : batch->fold.cancelled() ? cancelled : unread).push_back(batch);
+    const bool is_read = batch->read && (!batch->has_files || batch->are_files_delivered);  // R180
+    (is_read ? read : batch->fold.cancelled() ? cancelled : unread).push_back(batch);
   }
-  std::ranges::stable_sort(read, std::ranges::greater(), &Batch::bytes);
+  std::ranges::stable_sort(read, std::ranges::greater(), &Batch::AllBytes);
   read.insert(read.end(), cancelled.begin(), cancelled.end());
   if (HasLimit()) read.insert(read.end(), unread.begin(), unread.end());
   return read;
@@ -229,8 +287,7 @@ void Ledger::Forget(uint32_t number, Instant now, Outbox& outbox) {
   batch.fold.Shed();
   batch.end_rows = {};
   batch.arriving.clear();
-  journal_room_ += std::min(batch.bytes, UINT64_MAX - journal_room_);  // or none was told yet
-  dropped_bytes_ += batch.bytes;
+  CountFreed(batch.bytes + store_.DropBatch(number, outbox));
   pb::LedgerRecord record;
   *record.mutable_forgotten() = SavedEnd(batch, now);
   dropped_row_ = commit_.WriteRecord(0, std::move(record), now, outbox);
@@ -254,7 +311,7 @@ void Ledger::KeepNewest(Instant now, Outbox& outbox) {
   if (ended_.size() <= options_.keep_batches || now < readers_return_by_) return;
   const auto above = static_cast<int64_t>(ended_.size() - options_.keep_batches);
   const std::vector<uint32_t> old(ended_.begin(), ended_.begin() + above);
-  const absl::btree_set<uint32_t> being_read = reads_.BeingRead(SceneNow(now, outbox));
+  const absl::btree_set<uint32_t> being_read = BeingRead(now, outbox);
   for (const uint32_t number : old) {
     if (being_read.contains(number)) continue;
     Count("R109");
@@ -277,8 +334,9 @@ void Ledger::OnPrune(Instant now, PeerId from, const pb::PruneRequest& request, 
     reply.set_error(name + " has not ended, so its results are kept; to end it: fanmill cancel " +
                     std::to_string(request.batch()));
   } else if (!batch->forgotten()) {
-    reply.set_bytes(batch->bytes);
+    const uint64_t before = batch->bytes + store_.held().bytes();
     Forget(request.batch(), now, outbox);
+    reply.set_bytes(before - store_.held().bytes());
   }
   outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
 }

@@ -140,6 +140,10 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   if (phase_ != Phase::kRecovering) return Count("unexpected");
   for (const JournalRow& row : page.rows) {
     commit_.Recovered(row.sequence);
+    if (IsOfStore(row.batch)) {
+      pace_.Passed(row.bytes.bytes.size());
+      continue;
+    }
     const std::optional<LedgerRow> parsed = ParseRow(row, now);
     if (parsed.has_value()) {
       const bool forgotten = parsed->record != nullptr && parsed->record->has_forgotten();
@@ -158,6 +162,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   reads_.Recovered(commit_.durable());
   phase_ = Phase::kServing;
   if (commit_.durable() > 0) readers_return_by_ = now + options_.reads.check_every;
+  if (commit_.durable() > 0 && options_.has_store) store_.Load(1, outbox);
   for (const uint32_t number : touched_) {
     if (Batch* batch = batches_.Find(number)) batch->recovered = true;
   }
@@ -178,6 +183,7 @@ void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   reads_.Advance(SceneNow(now, outbox));  // first, for people wait there
   acks_.Flush(member_.identity(), commit_.durable(), RoomBytes(), outbox);
   AnswerAskers(outbox);
+  store_.OnDurable(StoreScene(now, outbox));
   SaveWhenDue(now, outbox);
 }
 
@@ -193,6 +199,7 @@ void Ledger::CloseIfComplete(Batch& batch, Instant now, Outbox& outbox) {
 
 void Ledger::Apply(const LedgerRow& row, Instant now) {
   pace_.Passed(row.bytes);
+  if (IsOfStore(row.batch)) return;
   if (row.record != nullptr && row.record->has_forgotten()) return;  // was done when it was written
   if (row.record != nullptr && row.record->has_ventilator_epoch()) {
     ventilator_epoch_ = std::max(ventilator_epoch_, row.record->ventilator_epoch());

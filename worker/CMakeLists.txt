@@ -1,6 +1,7 @@
 add_subdirectory(process)
 add_subdirectory(tool)
 add_subdirectory(exec)
+add_subdirectory(files)
 
 # The worker's side of the protocol: decides what runs, never runs it.
 add_library(worker_core STATIC batch_table.cc held_chunks.cc lane.cc leaving.cc live_output.cc
@@ -9,6 +10,6 @@ add_library(worker_core STATIC batch_table.cc held_chunks.cc lane.cc leaving.cc 
 target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
 
 add_executable(fanmill-worker main.cc death_report.cc handler_flags.cc offer_flags.cc)
-target_link_libraries(fanmill-worker PRIVATE worker_core worker_exec fanmill_daemon fanmill_version)
+target_link_libraries(fanmill-worker PRIVATE worker_core worker_files fanmill_daemon fanmill_version)
 fanmill_man_pages(fanmill-worker)
 fanmill_cold(fanmill-worker)

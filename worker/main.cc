@@ -39,6 +39,8 @@
 #include "worker/death_report.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
+#include "worker/files/file_stage.h"
+#include "worker/files/store_supply.h"
 #include "worker/handler_flags.h"
 #include "worker/offer_flags.h"
 #include "worker/process/guardian.h"
@@ -86,6 +88,8 @@ struct WorkerFlags {
   Resources resources;  // from `offer`
   uint64_t spool_bytes = SessionOptions().spool_bytes;
   std::string spill_dir = TemporaryDirectory();
+  std::string cache = DefaultCache();
+  uint64_t cache_bytes = 0;
   worker::DepartureOptions departure;
   Duration time_limit = Duration::max();
   Instant started = Now();
@@ -139,6 +143,16 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->Default("/var/tmp; if that is not writable, $TMPDIR, /tmp or the home")
       ->Check(NotEmpty)
       ->ValueName("DIR");
+  app.AddOption("--cache", flags.cache,
+                "directory for the files that tasks get with --send, and for their scratch folders")
+      ->Default("$FANMILL_CACHE, or /var/tmp/fanmill-UID")
+      ->Check(NotEmpty)
+      ->ValueName("DIR");
+  app.AddOption("--cache-size", flags.cache_bytes,
+                "space in the cache for files that later tasks may need again")
+      ->Check(Bytes(1, kMemoryBytesMax))
+      ->ValueName("SIZE")
+      ->Default("a quarter of the free space, at most 50G");
   AddTimeFlags(app, flags.departure);
   AddDuration(app, "--time-limit", flags.time_limit, Seconds(1),
               "expect to be killed after this time, as at the end of a job, and take only tasks "
@@ -230,6 +244,26 @@ class GuardedSession final : public WrappedNode {
   WorkerIdentity told_{};
 };
 
+// The session, from which the files learn where the sink is and which batches have ended.
+class SessionWithFiles final : public WrappedNode {
+ public:
+  SessionWithFiles(Node& node, const Session& session, StoreLink& link, FileStage& stage)
+      : WrappedNode(node), session_(session), link_(link), stage_(stage) {}
+
+  void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
+    WrappedNode::Handle(now, from, message, outbox);
+    if (from.channel != Channel::kControl) return;
+    const pb::ClusterState& state = session_.member().state();
+    link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch());
+    stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });
+  }
+
+ private:
+  const Session& session_;
+  StoreLink& link_;
+  FileStage& stage_;
+};
+
 // The working child.
 absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
   absl::Status files =
@@ -249,11 +283,17 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
     return static_cast<int>(more.size());
   });
   Executor executor(ExecutorOptionsOf(flags), table);
+  WorkRoot root(flags.cache);
+  root.RemoveThoseOfTheDead();
+  StoreLink link(flags.common.key, flags.common.insecure_network);
+  StoreSupply supply(root, link, flags.cache_bytes);
+  FileStage stage(executor, supply, root, HostName(), flags.slots);
   const SessionOptions options = SessionOptionsOf(flags, *controller);
   Session session(options);
   GuardedSession guarded(session, table, options);
   HostHealth host(flags.spill_dir, false);
-  HealthReporter reporter(guarded, host);
+  SessionWithFiles with_files(guarded, session, link, stage);
+  HealthReporter reporter(with_files, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
   Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
   spdlog::info(
@@ -266,7 +306,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   {
     Loop loop(**sockets, {flags.common.program, flags.common.trace_messages});
     loop.AddPeer(Channel::kPerson, person);
-    loop.AddPeer(Channel::kExecutor, executor);
+    loop.AddPeer(Channel::kExecutor, stage);
     code = loop.Run(node);
   }
   if (code == 0 && signals.size() >= 2) code = 128 + signals[1];

@@ -203,6 +203,7 @@ std::unique_ptr<Ledger> EmbeddedCluster::MakeSink() const {
   options.endpoints.set_results(Inside(Channel::kResults));
   options.endpoints.set_facts(Inside(Channel::kFacts));
   options.memory_bytes = kResultsInMemoryMax;
+  options.has_store = false;
   options.journal_lasts = options_.state.has_value();
   options.full_text =
       "no space left for unprinted output in " +

@@ -151,6 +151,12 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
   command_.env.resize(task_variables_ + 4);
 }
 
+void CommandMaker::MoveTo(const Workplace* workplace) {
+  if (workplace == nullptr || workplace->cwd.empty() || workplace->cwd == command_.cwd) return;
+  command_.cwd = workplace->cwd;
+  found_name_.clear();
+}
+
 SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   if (!spec_error_.empty()) return {EINVAL, spec_error_};
   Expanded expanded = Expand(task, slot);

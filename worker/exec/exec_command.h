@@ -28,6 +28,8 @@ class CommandMaker {
 
   const std::shared_ptr<const pb::Spec>& spec() const { return spec_; }
 
+  // The next commands run in the folder of the workplace, if it has one.
+  void MoveTo(const Workplace* workplace);
   // Makes command() the one of this task in this slot.
   SpawnFailure Make(const TaskToRun& task, uint32_t slot);
   // Makes command() the one of a tool, which has no placeholders. `mark`: one more variable.

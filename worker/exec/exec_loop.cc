@@ -206,6 +206,7 @@ void ExecLoop::TryAgain(uint32_t slot_number) {
 ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure) {
   Slot& slot = slots_[slot_number];
   const TaskToRun& task = slot.work.tasks[slot.next];
+  slot.maker->MoveTo(slot.work.workplace.get());
   *failure = slot.maker->Make(task, slot_number);
   if (failure->error != 0) return Start::kFailed;
   *failure = {EMFILE, OpenOutput(slot, task)};
@@ -234,7 +235,8 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
 
 Spawned ExecLoop::SpawnTask(Slot& slot) {
   std::optional<Command> granted;
-  if (slot.work.grant) granted = WithGrant(slot.maker->command(), slot.work, tools_.environment);
+  if (slot.work.grant || slot.work.workplace)
+    granted = WithGrant(slot.maker->command(), slot.work, tools_.environment);
   const Command& command = granted.has_value() ? *granted : slot.maker->command();
   if (!slot.capture) {
     return Spawn(command, inherited_out_.get(), inherited_err_.get(), changed_signals_);

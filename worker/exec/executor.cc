@@ -91,7 +91,6 @@ bool Executor::Deliver(Message message) {
                  },
                  [this](ReadOutput& read) { spills_.Read(read); },
                  [this](OutputDone& done) { spills_.Done(done); },
-                 [](FetchAhead&) {},
                  [](auto&) { FANMILL_CHECK(false, "no message for the executor"); },
              },
              message);

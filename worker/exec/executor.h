@@ -36,6 +36,8 @@ class Executor final : public LocalPeer {
   bool Deliver(Message message) override;
   int event_fd() const override { return answers_.event_fd(); }
   void Collect(std::vector<Message>& messages) override;
+  // Makes the event fire, so that Collect is called. From any thread.
+  void Wake() { answers_.Wake(); }
   // Until the lines that tasks wrote are printed, or never will be. From any thread.
   void AwaitLines();
   // Lines that are not printed yet never will be: nobody waits for whom reads them. From any

@@ -9,6 +9,13 @@
 namespace fanmill {
 
 Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment) {
+  if (work.workplace != nullptr) {
+    command.stdin_fd = work.workplace->stdin_fd;
+    for (const std::string& entry : work.workplace->env) {
+      const size_t equals = entry.find('=');
+      SetVariable(command.env, entry.substr(0, equals), entry.substr(equals + 1));
+    }
+  }
   if (work.grant == nullptr) return command;
   for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"}) {
     // A tool of the worker gets no variables of the batch.

@@ -20,7 +20,7 @@ inline bool IsSameGrant(const std::shared_ptr<const Grant>& a,
   return a == nullptr || b == nullptr ? a == b : *a == *b;
 }
 
-// Returns the command with the variables for the grant of `work`, if it has one. The batch's own
+// Returns the command with the workplace and the grant of `work`, if it has them. The batch's own
 // variables win over those for CPUs, but not over those for items.
 Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment);
 

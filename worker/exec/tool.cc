@@ -65,6 +65,7 @@ std::unique_ptr<ToolProcess> Tool::Start(Instant now, const RunTasks& work,
     tools_.tool.log({name_, slot + 1, line, is_own});
   };
   auto process = std::make_unique<ToolProcess>(times_, log, mark);
+  maker_.MoveTo(work.workplace.get());
   SpawnFailure failure = maker_.MakeTool(slot, mark);
   if (failure.error == 0) {
     failure = process->Start(now, WithGrant(maker_.command(), work, tools_.environment), watch);

@@ -23,6 +23,7 @@ ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work,
       since_(now) {}
 
 void ToolTasks::SendTo(ToolProcess& process, Instant now) {
+  process.set_answer_bytes_max(AnswerBytesMax());
   const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];
@@ -44,10 +45,10 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
       continue;
     }
     TaskOutcome outcome = TakeNext(pb::FAILED, answer.code, run);
-    if (answer.size > kTaskPayloadBytesMax) {
+    if (answer.size > answer.bytes.size()) {
       outcome.code = std::max(answer.code, kFaultCode);
       outcome.err = tool_.Sentence(
-          absl::StrCat("answered with ", answer.size, " bytes (maximum ", kTaskPayloadBytesMax,
+          absl::StrCat("answered with ", answer.size, " bytes (maximum ", AnswerBytesMax(),
                        "); write them to a file, and answer with its name\n"));
     } else if (answer.code != 0) {  // the end of a long text usually has the cause
       outcome.err =
@@ -112,6 +113,10 @@ Instant ToolTasks::Report(Instant now) {
   if (IsDone() || report_at_ <= now) tally_.Tell(IsDone());
   report_at_ = tally_.empty() ? kNever : std::min(report_at_, After(now, kReportEvery));
   return report_at_;
+}
+
+uint64_t ToolTasks::AnswerBytesMax() const {
+  return work_.spec->files().large_values() ? kBlockBytesMax : kTaskPayloadBytesMax;
 }
 
 TaskOutcome ToolTasks::TakeNext(pb::Status status, int code, Duration run) {

@@ -52,6 +52,7 @@ class ToolTasks {
   const RunTasks& work() const { return work_; }
 
  private:
+  uint64_t AnswerBytesMax() const;
   TaskOutcome TakeNext(pb::Status status, int code, Duration run);
   void NoteRunning();
 

@@ -51,7 +51,7 @@ AnswerReader::Got AnswerReader::Next() {
     missing_ = answer_.size;
   }
   const std::string_view bytes = rest().substr(0, *missing_);
-  if (answer_.size <= kTaskPayloadBytesMax) answer_.bytes.append(bytes);
+  if (answer_.size <= bytes_max_) answer_.bytes.append(bytes);
   begin_ += bytes.size();
   *missing_ -= bytes.size();
   if (*missing_ > 0) return Got::kNothing;

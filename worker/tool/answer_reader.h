@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "lib/core/limits.h"
+
 namespace fanmill {
 
 inline constexpr size_t kToolLineBytesMax = 4096;
@@ -17,13 +19,14 @@ struct ToolAnswer {
   std::string id;
   int code = 0;       // 0: ok
   uint64_t size = 0;  // as the tool announced it
-  std::string bytes;  // empty if `size` is above kTaskPayloadBytesMax
+  std::string bytes;  // empty if `size` is above the reader's limit
 };
 
 class AnswerReader {
  public:
   enum class Got { kNothing, kLog, kReady, kAnswer, kWrong };
 
+  void set_bytes_max(uint64_t bytes) { bytes_max_ = bytes; }
   void Add(std::string_view bytes);
   // REQUIRES: it has not returned kWrong.
   Got Next();
@@ -43,6 +46,7 @@ class AnswerReader {
 
   std::string buffer_;
   size_t begin_ = 0;
+  uint64_t bytes_max_ = kTaskPayloadBytesMax;
   bool is_ready_ = false;
   std::optional<uint64_t> missing_;  // bytes of the answer whose line was read
   ToolAnswer answer_;

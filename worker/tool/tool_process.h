@@ -49,6 +49,7 @@ class ToolProcess {
       : times_(times), log_(std::move(log)), sweep_(mark) {}
 
   SpawnFailure Start(Instant now, const Command& command, const WatchDescriptor& watch);
+  void set_answer_bytes_max(uint64_t bytes) { reader_.set_bytes_max(bytes); }
   // Queues a task for the next Advance. REQUIRES: kReady.
   void Send(Instant now, std::string id, std::string_view value);
   // Writes, reads and checks the time limits. Returns the new answers, in the order of the tasks.

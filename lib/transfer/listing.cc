@@ -1,0 +1,125 @@
+#include "lib/transfer/listing.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <map>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
+#include "lib/os/file.h"
+#include "lib/os/process.h"
+
+namespace fanmill {
+namespace {
+
+absl::Status CannotSend(const std::string& path, const std::string& why) {
+  return absl::InvalidArgumentError(
+      absl::StrCat("cannot send ", PathText(path.empty() ? "." : path), ": ", why));
+}
+
+class FileLister {
+ public:
+  explicit FileLister(const pb::Spec& spec) : root_(spec.cwd()) {
+    excluded_.push_back(PathPattern::OfExclude(".git"));
+    for (const std::string& glob : spec.files().excluded()) {
+      excluded_.push_back(PathPattern::OfExclude(glob));
+    }
+  }
+
+  absl::Status Add(const std::string& path) {
+    const std::string whole = JoinPath(root_, path);
+    struct stat status = {};
+    if (stat(whole.c_str(), &status) != 0 || access(whole.c_str(), R_OK) != 0) {
+      const bool is_glob = errno == ENOENT && path.find_first_of("*?") != std::string::npos;
+      return CannotSend(path, ErrorText(errno) + (is_glob ? "; --send takes no wildcards, so name "
+                                                            "the folder, or repeat the option"
+                                                          : ""));
+    }
+    if (S_ISDIR(status.st_mode)) return AddFolder(path, status);
+    if (!S_ISREG(status.st_mode)) {
+      return CannotSend(path, "it is a device, a FIFO or a socket; leave it out with --exclude");
+    }
+    if (static_cast<uint64_t>(status.st_size) > kFileBytesMax) {
+      return CannotSend(path, "it is larger than the limit of 1 TiB");
+    }
+    pb::FileEntry entry;
+    entry.mutable_content()->set_size(static_cast<uint64_t>(status.st_size));
+    entry.set_is_executable((status.st_mode & S_IXUSR) != 0);
+    entry.set_modified_ns(ModifiedNs(status));
+    return Keep(path, std::move(entry));
+  }
+
+  pb::FileList Take() {
+    pb::FileList list;
+    for (auto& [path, entry] : entries_) *list.add_files() = std::move(entry);
+    return list;
+  }
+
+ private:
+  absl::Status AddFolder(const std::string& path, const struct stat& status) {
+    const std::pair folder(status.st_dev, status.st_ino);
+    if (std::ranges::find(above_, folder) != above_.end()) {
+      return CannotSend(path, "it links to a folder that contains it; leave it out with --exclude");
+    }
+    std::vector<std::string> paths;
+    std::error_code error;
+    for (std::filesystem::directory_iterator next(JoinPath(root_, path), error), end;
+         !error && next != end; next.increment(error)) {
+      std::string below = JoinPath(path, next->path().filename().native());
+      const auto matches = [&below](const PathPattern& pattern) {
+        return pattern.Matches(below) == PathPattern::Match::kItself;
+      };
+      if (std::ranges::none_of(excluded_, matches)) paths.push_back(std::move(below));
+    }
+    if (error) return CannotSend(path, ErrorText(error.value()));
+    if (paths.empty() && !path.empty()) {
+      pb::FileEntry entry;
+      entry.set_is_folder(true);
+      return Keep(path, std::move(entry));
+    }
+    above_.push_back(folder);
+    for (const std::string& below : paths) {
+      if (absl::Status added = Add(below); !added.ok()) return added;
+    }
+    above_.pop_back();
+    return absl::OkStatus();
+  }
+
+  absl::Status Keep(const std::string& path, pb::FileEntry entry) {
+    if (absl::Status clean = CleanPath(path).status(); !clean.ok()) return clean;
+    entry.set_path(path);
+    entries_.insert_or_assign(path, std::move(entry));
+    if (entries_.size() <= kFilesPerListMax) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat(
+        "cannot send more than ", kFilesPerListMax, " files (reached at ", PathText(path),
+        "); leave some out with --exclude, or pack them into an archive"));
+  }
+
+  const std::string root_;
+  std::vector<PathPattern> excluded_;
+  std::vector<std::pair<dev_t, ino_t>> above_;
+  std::map<std::string, pb::FileEntry> entries_;
+};
+
+}  // namespace
+
+absl::StatusOr<pb::FileList> ListFiles(const pb::Spec& spec,
+                                       const std::vector<std::string>& paths) {
+  FileLister lister(spec);
+  for (const std::string& path : paths) {
+    const absl::StatusOr<std::string> clean = CleanPath(path);
+    if (!clean.ok()) {
+      return absl::InvalidArgumentError(absl::StrCat("--send: ", clean.status().message()));
+    }
+    if (absl::Status added = lister.Add(*clean); !added.ok()) return added;
+  }
+  return lister.Take();
+}
+
+}  // namespace fanmill

@@ -1,0 +1,120 @@
+#include "lib/transfer/parcel.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
+#include "lib/os/file.h"
+#include "lib/os/process.h"
+#include "lib/transfer/pieces.h"
+
+namespace fanmill {
+namespace {
+
+absl::Status CannotRead(const std::string& path, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat("cannot read ", PathText(path), ": ", why));
+}
+
+// A FIFO in the file's place must not block the call.
+FileDescriptor OpenToSend(const std::string& path) {
+  return FileDescriptor(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC));
+}
+
+// Reads the file into `item`. Returns false if it has changed meanwhile.
+absl::StatusOr<bool> HashFile(const TransferWatch& watch, Parcel::Item& item, struct stat& status) {
+  const FileDescriptor file = OpenToSend(item.path);
+  if (file.get() < 0 || fstat(file.get(), &status) != 0)
+    return CannotRead(item.path, ErrorText(errno));
+  if (!S_ISREG(status.st_mode)) return CannotRead(item.path, "it is not a regular file");
+  item.size = static_cast<uint64_t>(status.st_size);
+  if (item.size > kFileBytesMax)
+    return CannotRead(item.path, "it is larger than the limit of 1 TiB");
+  std::string bytes;
+  for (uint64_t piece = 0; piece < PieceCount(item.size); ++piece) {
+    bytes.resize(PieceSize(item.size, piece));
+    if (!ReadAllAt(file.get(), bytes, piece * kPieceBytesMax)) {
+      if (errno == 0) return false;
+      return CannotRead(item.path, ErrorText(errno));
+    }
+    item.names += Sha256(bytes);
+    if (absl::Status goes_on = watch({.hashed = bytes.size()}); !goes_on.ok()) return goes_on;
+  }
+  if (item.size <= kInlineContentBytesMax) item.text = std::move(bytes);
+  struct stat after = {};
+  char beyond = 0;
+  return fstat(file.get(), &after) == 0 && ModifiedNs(after) == ModifiedNs(status) &&
+         pread(file.get(), &beyond, 1, status.st_size) == 0;
+}
+
+}  // namespace
+
+pb::Content Parcel::AddBytes(std::string bytes) {
+  Item item{bytes.size(), "", "", std::move(bytes)};
+  for (uint64_t piece = 0; item.size > kInlineContentBytesMax && piece < PieceCount(item.size);
+       ++piece) {
+    item.names +=
+        Sha256(std::string_view(item.text).substr(piece * kPieceBytesMax, kPieceBytesMax));
+  }
+  return Add(std::move(item));
+}
+
+absl::Status Parcel::AddFile(const std::string& path, const TransferWatch& watch,
+                             pb::FileEntry& entry) {
+  for (int tries = 0; tries < 2; ++tries) {
+    Item item{0, "", path, ""};
+    struct stat status = {};
+    const absl::StatusOr<bool> is_steady = HashFile(watch, item, status);
+    if (!is_steady.ok()) return is_steady.status();
+    if (!*is_steady) continue;
+    *entry.mutable_content() = Add(std::move(item));
+    entry.set_is_executable((status.st_mode & S_IXUSR) != 0);
+    entry.set_modified_ns(ModifiedNs(status));
+    return absl::OkStatus();
+  }
+  return CannotRead(path, "it keeps changing; send it when it is complete, or send a copy");
+}
+
+absl::StatusOr<pb::Content> Parcel::AddList(const std::string& folder, pb::FileList list,
+                                            const TransferWatch& watch) {
+  for (pb::FileEntry& entry : *list.mutable_files()) {
+    if (entry.is_folder()) continue;
+    absl::Status added = AddFile(JoinPath(folder, entry.path()), watch, entry);
+    if (!added.ok()) return added;
+  }
+  if (list.ByteSizeLong() <= kFileListBytesMax) return AddBytes(list.SerializeAsString());
+  return absl::InvalidArgumentError(
+      "the list of files has more than 128 MiB; pack them into an archive");
+}
+
+pb::Content Parcel::Add(Item item) {
+  pb::Content content;
+  content.set_size(item.size);
+  if (IsInline(content)) {
+    content.set_name(std::move(item.text));
+    return content;
+  }
+  bytes_ += item.size;
+  items_.push_back(std::move(item));
+  content.set_name(AddBytes(items_.back().names).name());
+  return content;
+}
+
+absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece) {
+  if (item.size == 0) return absl::NotFoundError("the sink no longer has the files");
+  if (item.path.empty()) return item.text.substr(piece * kPieceBytesMax, kPieceBytesMax);
+  const FileDescriptor file = OpenToSend(item.path);
+  std::string bytes(PieceSize(item.size, piece), '\0');
+  if (file.get() >= 0 && ReadAllAt(file.get(), bytes, piece * kPieceBytesMax) &&
+      Sha256(bytes) == PieceName(item.names, piece)) {
+    return bytes;
+  }
+  return absl::AbortedError(absl::StrCat(PathText(item.path),
+                                         " has changed while it was being sent; ",
+                                         "send it when it is complete, or send a copy"));
+}
+
+}  // namespace fanmill

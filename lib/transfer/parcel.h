@@ -1,0 +1,51 @@
+// Parcel: files and bytes that are ready for the store. It has the names of their pieces and knows
+// where to read them, but it keeps no file open. R176
+#ifndef FANMILL_LIB_TRANSFER_PARCEL_H_
+#define FANMILL_LIB_TRANSFER_PARCEL_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "lib/files/content.h"
+#include "lib/transfer/watch.h"
+
+namespace fanmill {
+
+class Parcel {
+ public:
+  // One file or one text.
+  struct Item {
+    uint64_t size = 0;
+    std::string names;  // of its pieces, side by side
+    std::string path;   // empty: the text has its bytes
+    std::string text;
+  };
+
+  pb::Content AddBytes(std::string bytes);
+  // Hashes the regular file, and sets the entry's content, executable bit and time. A file that
+  // changes meanwhile is read once more. kInvalidArgument: it is unreadable, too large or changing.
+  absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);
+  // Adds each file of the list, whose paths are relative to `folder`, and then the list itself.
+  absl::StatusOr<pb::Content> AddList(const std::string& folder, pb::FileList list,
+                                      const TransferWatch& watch);
+  // Adds pieces that the store should have already. ReadPiece fails for them.
+  void AddNames(std::string names) { items_.push_back({0, std::move(names), "", ""}); }
+
+  const std::vector<Item>& items() const { return items_; }
+  uint64_t bytes() const { return bytes_; }  // of all items
+
+ private:
+  pb::Content Add(Item item);
+
+  std::vector<Item> items_;
+  uint64_t bytes_ = 0;
+};
+
+// kAborted: the file has changed since it was hashed. kNotFound: the item has only names.
+absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_PARCEL_H_

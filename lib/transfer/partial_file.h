@@ -1,0 +1,47 @@
+// PartialFile: a file that is being written under a temporary name. A lock shows that its writer
+// lives, so the next writer of the same name waits for it, or replaces what a dead one has left.
+#ifndef FANMILL_LIB_TRANSFER_PARTIAL_FILE_H_
+#define FANMILL_LIB_TRANSFER_PARTIAL_FILE_H_
+
+#include <sys/types.h>
+
+#include <memory>
+#include <string>
+
+#include "lib/os/file.h"
+
+namespace fanmill {
+
+class PartialFile {
+ public:
+  // Returns null with errno set, to EWOULDBLOCK if another writer has the name. The folder's
+  // descriptor outlives the file.
+  static std::unique_ptr<PartialFile> TryCreate(int folder, std::string name, mode_t mode);
+  PartialFile(const PartialFile&) = delete;
+  ~PartialFile();  // deletes the file unless it was renamed
+
+  int fd() const { return file_.get(); }  // for writing, until Rename
+  const std::string& name() const { return name_; }
+  // Returns false with errno set.
+  bool Rename(const std::string& name);
+
+ private:
+  PartialFile(int folder, std::string name, FileDescriptor lock)
+      : folder_(folder), name_(std::move(name)), lock_(std::move(lock)) {}
+
+  const int folder_;
+  std::string name_;  // empty: renamed
+  FileDescriptor lock_;
+  FileDescriptor file_;
+};
+
+// Locks the file or folder without waiting. Returns false if another descriptor has the lock. A
+// file system without locks grants it.
+bool TryLock(int fd);
+
+// Copies all bytes, as a reflink where the file system has them. Returns false with errno set.
+bool CopyBytes(int from, int to);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_PARTIAL_FILE_H_

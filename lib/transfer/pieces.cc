@@ -1,0 +1,54 @@
+#include "lib/transfer/pieces.h"
+
+#include <nettle/sha2.h>
+#include <nettle/version.h>
+#include <zstd.h>
+
+#include <memory>
+#include <utility>
+
+namespace fanmill {
+
+std::string Sha256(std::string_view bytes) {
+  sha256_ctx context;
+  sha256_init(&context);
+  sha256_update(&context, bytes.size(), reinterpret_cast<const uint8_t*>(bytes.data()));
+  std::string name(SHA256_DIGEST_SIZE, '\0');
+  auto* const digest = reinterpret_cast<uint8_t*>(name.data());
+#if NETTLE_VERSION_MAJOR < 4
+  sha256_digest(&context, name.size(), digest);
+#else
+  sha256_digest(&context, digest);
+#endif
+  return name;
+}
+
+pb::Piece PackPiece(std::string_view name, std::string bytes) {
+  thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
+                                                                                  ZSTD_freeCCtx);
+  thread_local std::string packed(ZSTD_compressBound(kPieceBytesMax), '\0');
+  const size_t size =
+      ZSTD_compressCCtx(context.get(), packed.data(), packed.size(), bytes.data(), bytes.size(), 1);
+  pb::Piece piece;
+  piece.set_name(std::string(name));
+  piece.set_is_compressed(ZSTD_isError(size) == 0 && size <= bytes.size() - bytes.size() / 8);
+  piece.set_bytes(piece.is_compressed() ? packed.substr(0, size) : std::move(bytes));
+  return piece;
+}
+
+std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, size_t size) {
+  std::string bytes = std::move(*piece.mutable_bytes());
+  if (piece.is_compressed()) {
+    thread_local const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(
+        ZSTD_createDCtx(), ZSTD_freeDCtx);
+    const std::string packed = std::exchange(bytes, std::string(size, '\0'));
+    if (ZSTD_decompressDCtx(context.get(), bytes.data(), size, packed.data(), packed.size()) !=
+        size) {
+      return std::nullopt;
+    }
+  }
+  if (bytes.size() != size || Sha256(bytes) != name) return std::nullopt;
+  return bytes;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,22 @@
+// The name of a piece, and its form on the wire. R176
+#ifndef FANMILL_LIB_TRANSFER_PIECES_H_
+#define FANMILL_LIB_TRANSFER_PIECES_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "lib/files/content.h"
+
+namespace fanmill {
+
+std::string Sha256(std::string_view bytes);
+
+// Compresses the bytes if that saves an eighth.
+pb::Piece PackPiece(std::string_view name, std::string bytes);
+// Returns the plain bytes, or nullopt unless they have this name and size.
+std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, size_t size);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_PIECES_H_

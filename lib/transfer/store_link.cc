@@ -1,0 +1,171 @@
+#include "lib/transfer/store_link.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <csignal>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "lib/os/await_events.h"
+#include "lib/os/clock.h"
+
+namespace fanmill {
+namespace {
+
+constexpr uint64_t kSmallRequestBytesMax = 32 << 10;  // The window does not count these.
+constexpr Duration kWatchEvery = Millis(50);
+constexpr Duration kLinkIdleWait = Seconds(3600);
+
+}  // namespace
+
+StoreLink::Exchange::~Exchange() {
+  const Lock lock(link_.mutex_);
+  for (const auto& request : open_) request->owner = nullptr;
+  if (!open_.empty()) link_.waiting_.remove_if([](const auto& each) { return !each->owner; });
+}
+
+void StoreLink::Exchange::Send(pb::StoreRequest request, uint64_t bytes) {
+  auto queued = std::make_shared<Request>();
+  request.set_batch(batch_);
+  *queued->envelope.mutable_store_request() = std::move(request);
+  queued->is_large = bytes > kSmallRequestBytesMax;
+  queued->owner = this;
+  Queue(std::move(queued));
+}
+
+void StoreLink::Exchange::Queue(std::shared_ptr<Request> request) {
+  const Lock lock(link_.mutex_);
+  request->reply.reset();
+  request->envelope.mutable_store_request()->set_request(++link_.last_request_);
+  open_.push_back(request);
+  link_.waiting_.push_back(std::move(request));
+  if (link_.thread_.joinable()) return link_.wake_->Wake();
+  try {
+    link_.wake_.emplace();
+    link_.trouble_ = absl::OkStatus();
+    link_.thread_ = std::thread(&StoreLink::Serve, &link_);
+  } catch (const std::system_error&) {
+    link_.trouble_ = absl::UnavailableError(
+        "cannot create a thread for files; raise the limit of processes (ulimit -u)");
+  }
+}
+
+absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
+  const Instant began = Now();
+  Request& oldest = *open_.front();
+  Lock lock(link_.mutex_);
+  const auto is_over = [&] { return oldest.reply.has_value() || !link_.trouble_.ok(); };
+  while (!link_.replied_.wait_for(lock, kWatchEvery, is_over)) {
+    const Duration silence = Now() - std::max(began, link_.heard_);
+    lock.unlock();
+    if (absl::Status goes_on = watch_({.silence = silence}); !goes_on.ok()) return goes_on;
+    lock.lock();
+  }
+  if (!oldest.reply.has_value()) return link_.trouble_;
+  last_ = std::move(open_.front());
+  open_.pop_front();
+  return *std::move(oldest.reply);
+}
+
+StoreLink::~StoreLink() {
+  if (!thread_.joinable()) return;
+  {
+    const Lock lock(mutex_);
+    is_over_ = true;
+  }
+  wake_->Wake();
+  thread_.join();
+}
+
+void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch) {
+  const Lock lock(mutex_);
+  self_ = self;
+  if (endpoint.empty() || (endpoint == endpoint_ && sink_epoch == sink_epoch_)) return;
+  endpoint_ = endpoint;
+  sink_epoch_ = sink_epoch;
+  needs_socket_ = true;
+  window_ = {};
+  if (thread_.joinable()) wake_->Wake();
+}
+
+void StoreLink::Serve() {
+  sigset_t all;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  absl::StatusOr<std::unique_ptr<ClientSockets>> sockets = absl::UnknownError("");
+  std::unique_ptr<Dealer> dealer;
+  for (Lock lock(mutex_); !is_over_;) {
+    wake_->Take();
+    RepeatLate();
+    if (needs_socket_ && !endpoint_.empty()) {
+      if (!sockets.ok()) sockets = ClientSockets::Open(key_ ? &*key_ : nullptr, insecure_network_);
+      trouble_ = sockets.ok() ? Connect(**sockets, dealer) : sockets.status();
+      replied_.notify_all();
+    }
+    const std::shared_ptr<Request> next = dealer == nullptr ? nullptr : TakeNext();
+    const Duration patience =
+        in_flight_.empty() ? kLinkIdleWait : in_flight_.front()->sent + window_.patience() - Now();
+    lock.unlock();
+    if (next != nullptr) dealer->Send(next->envelope);  // A refused one is like a lost one.
+    std::optional<pb::Envelope> reply = dealer ? dealer->Receive(Duration{0}) : std::nullopt;
+    if (next == nullptr && !reply.has_value()) {
+      std::vector<pollfd> events{{wake_->event_fd(), POLLIN, 0},
+                                 {dealer ? dealer->event_fd() : -1, POLLIN, 0}};
+      AwaitEvents(events, patience);
+    }
+    lock.lock();
+    if (reply.has_value()) OnReply(std::move(*reply->mutable_store_reply()));
+  }
+}
+
+// The requests in flight get no reply on a new socket, so they are sent again.
+absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer) {
+  waiting_.splice(waiting_.begin(), in_flight_);
+  auto connected = sockets.ConnectDealer(Channel::kFacts, endpoint_);
+  needs_socket_ = !connected.ok();
+  dealer = connected.ok() ? *std::move(connected) : nullptr;
+  return connected.status();
+}
+
+void StoreLink::RepeatLate() {
+  if (in_flight_.empty() || Now() < in_flight_.front()->sent + window_.patience()) return;
+  if (heard_ > in_flight_.front()->sent) {
+    return waiting_.splice(waiting_.begin(), in_flight_, in_flight_.begin());
+  }
+  window_.OnSilence();
+  needs_socket_ = true;
+}
+
+// The exchange with the fewest requests in flight goes first.
+std::shared_ptr<StoreLink::Request> StoreLink::TakeNext() {
+  waiting_.remove_if([](const auto& request) { return request->owner == nullptr; });
+  if (in_flight_.size() >= kStoreRequestsMax) return nullptr;
+  const auto large = static_cast<size_t>(std::ranges::count(in_flight_, true, &Request::is_large));
+  const auto rank = [&](const std::shared_ptr<Request>& request) {
+    if (request->is_large && large >= window_.size()) return kStoreRequestsMax;
+    return static_cast<size_t>(std::ranges::count(in_flight_, request->owner, &Request::owner));
+  };
+  const auto next = std::ranges::min_element(waiting_, {}, rank);
+  if (next == waiting_.end() || rank(*next) == kStoreRequestsMax) return nullptr;
+  Request& request = **next;
+  request.envelope.MergeFrom(NewEnvelope(self_));
+  request.sent = Now();
+  in_flight_.splice(in_flight_.end(), waiting_, next);
+  return in_flight_.back();
+}
+
+void StoreLink::OnReply(pb::StoreReply reply) {
+  heard_ = Now();
+  const auto asked = std::ranges::find(in_flight_, reply.request(), [](const auto& request) {
+    return request->envelope.store_request().request();
+  });
+  if (asked == in_flight_.end()) return;
+  window_.OnReply(heard_ - (*asked)->sent, (*asked)->is_large);
+  (*asked)->reply = std::move(reply);
+  in_flight_.erase(asked);
+  replied_.notify_all();
+}
+
+}  // namespace fanmill

@@ -1,0 +1,104 @@
+// StoreLink: one connection to the store, which any number of threads share. Its own thread sends
+// their requests in turns, keeps the window, and repeats each request until it has a reply. It has
+// a ZeroMQ context of its own, so its encryption delays no other message.
+#ifndef FANMILL_LIB_TRANSFER_STORE_LINK_H_
+#define FANMILL_LIB_TRANSFER_STORE_LINK_H_
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "absl/status/statusor.h"
+#include "lib/core/wire.h"
+#include "lib/files/window.h"
+#include "lib/net/client_sockets.h"
+#include "lib/net/keys.h"
+#include "lib/os/mailbox.h"
+#include "lib/transfer/watch.h"
+
+namespace fanmill {
+
+class StoreLink {
+  struct Request;
+
+ public:
+  // The requests of one thread, whose replies it takes in their order.
+  class Exchange {
+   public:
+    // The link and the watch outlive it.
+    Exchange(StoreLink& link, uint32_t batch, const TransferWatch& watch)
+        : link_(link), batch_(batch), watch_(watch) {}
+    Exchange(const Exchange&) = delete;
+    ~Exchange();  // withdraws the open requests
+
+    // `bytes` is the size of the pieces in the request or in its reply.
+    void Send(pb::StoreRequest request, uint64_t bytes = 0);
+    // Waits for the reply to the oldest open request. REQUIRES: there is one.
+    absl::StatusOr<pb::StoreReply> Receive();
+    // Sends the request whose reply came last once more.
+    void Repeat() { Queue(std::move(last_)); }
+    size_t open() const { return open_.size(); }
+
+   private:
+    void Queue(std::shared_ptr<Request> request);
+
+    StoreLink& link_;
+    const uint32_t batch_;
+    const TransferWatch& watch_;
+    std::deque<std::shared_ptr<Request>> open_;
+    std::shared_ptr<Request> last_;
+  };
+
+  // It starts its thread and connects at the first request.
+  StoreLink(std::optional<KeyPair> key, bool insecure_network)
+      : key_(std::move(key)), insecure_network_(insecure_network) {}
+  ~StoreLink();
+
+  // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
+  void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch);
+
+ private:
+  struct Request {
+    pb::Envelope envelope;
+    bool is_large = false;
+    const void* owner = nullptr;  // its Exchange; null: withdrawn
+    Instant sent{};
+    std::optional<pb::StoreReply> reply;
+  };
+  using Lock = std::unique_lock<std::mutex>;
+
+  void Serve();
+  absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
+  void RepeatLate();
+  std::shared_ptr<Request> TakeNext();
+  void OnReply(pb::StoreReply reply);
+
+  const std::optional<KeyPair> key_;
+  const bool insecure_network_;
+  std::optional<Mailbox<int>> wake_;  // while there is a thread
+  std::thread thread_;
+
+  std::mutex mutex_;  // guards the rest, and the requests
+  std::condition_variable replied_;
+  Identity self_;
+  std::string endpoint_;
+  uint64_t sink_epoch_ = 0;
+  bool needs_socket_ = true;
+  bool is_over_ = false;
+  absl::Status trouble_;
+  Window window_;
+  std::list<std::shared_ptr<Request>> waiting_;
+  std::list<std::shared_ptr<Request>> in_flight_;  // the oldest first
+  uint64_t last_request_ = 0;
+  Instant heard_{};
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_STORE_LINK_H_

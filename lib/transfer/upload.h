@@ -1,0 +1,28 @@
+// Sends the pieces that the store lacks, until it holds all of them durably. R178, R179
+#ifndef FANMILL_LIB_TRANSFER_UPLOAD_H_
+#define FANMILL_LIB_TRANSFER_UPLOAD_H_
+
+#include <cstdint>
+#include <span>
+
+#include "absl/status/statusor.h"
+#include "lib/transfer/parcel.h"
+#include "lib/transfer/store_link.h"
+
+namespace fanmill {
+
+struct Shipment {
+  pb::Hold::Kind kind;
+  uint64_t task;
+  const Parcel* parcel;
+};
+
+// Waits while the sink is silent or full. Returns the most bytes of inputs that the store takes.
+// Errors: those of the watch and of ReadPiece; kFailedPrecondition, the batch has ended;
+// kResourceExhausted, these inputs can never fit.
+absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
+                                std::span<const Shipment> shipments, const TransferWatch& watch);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_UPLOAD_H_

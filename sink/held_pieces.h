@@ -1,0 +1,83 @@
+// HeldPieces: the index of the store. It knows which batches hold which pieces, and which rows of
+// the ledger have them. A piece stays as long as it has a hold. A hold stays until the results of
+// its batch are deleted, or until it is no longer needed and Evict takes it. R178, R180
+#ifndef FANMILL_SINK_HELD_PIECES_H_
+#define FANMILL_SINK_HELD_PIECES_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
+#include "lib/core/message.h"
+#include "proto/records.pb.h"
+#include "sink/batches.h"
+
+namespace fanmill {
+
+class HeldPieces {
+ public:
+  struct Entry {
+    uint64_t row = 0;  // 0: the piece has not arrived. Its StoredPiece is in the next row.
+    uint32_t bytes = 0;
+    uint32_t holds = 0;
+    uint32_t input_holds = 0;
+    uint32_t returned_by = 0;  // the batch in whose file_bytes it counts
+  };
+  // Why a hold is kept. Evict takes the lower ones first.
+  enum class Need { kCache, kRetry, kNeeded };
+
+  explicit HeldPieces(Batches& batches) : batches_(batches) {}
+
+  const Entry* Find(std::string_view name) const;
+  bool Has(uint32_t batch, const pb::Hold& hold) const;
+  void AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold);
+  void AddPiece(const pb::StoredPiece& piece);
+
+  // Each of these deletes rows of the ledger.
+  void DropBatch(uint32_t batch, Outbox& outbox);
+  // Drops the oldest holds with a need up to `most`, until `is_enough` returns true.
+  void Evict(Need most, absl::FunctionRef<bool()> is_enough, Outbox& outbox);
+  void DropDamaged(std::string_view name, Outbox& outbox);
+  // Drops what a crash has left in the middle of a deletion.
+  void DropLeftovers(Outbox& outbox);
+
+  uint64_t bytes() const { return bytes_; }
+  uint64_t input_bytes() const { return input_bytes_; }
+  uint64_t index_bytes() const { return index_bytes_; }  // of the holds in memory, about
+  size_t holds() const { return holds_.size(); }
+
+ private:
+  using Name = std::array<char, kPieceNameBytes>;
+  using Key = std::tuple<uint32_t, uint64_t, uint64_t>;  // the batch, a hash of the hold, its row
+  struct Held {
+    uint32_t batch;
+    pb::Hold hold;
+  };
+
+  static Name NameOf(std::string_view name);
+  Need NeedOf(const Held& held) const;
+  void DropHold(uint64_t row);
+  void DropBytes(Entry& entry);
+  void Count(const Entry& entry, int sign);
+  void Forget(Outbox& outbox);
+
+  Batches& batches_;
+  absl::btree_map<Name, Entry> pieces_;
+  absl::btree_map<uint64_t, Held> holds_;  // by row
+  absl::btree_set<Key> keys_;
+  uint64_t bytes_ = 0;
+  uint64_t input_bytes_ = 0;
+  uint64_t index_bytes_ = 0;
+  std::vector<uint64_t> dropped_holds_;  // rows that Forget deletes
+  std::vector<uint64_t> dropped_pieces_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_SINK_HELD_PIECES_H_

@@ -1,0 +1,211 @@
+#include "sink/store.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/files/content.h"
+
+namespace fanmill {
+namespace {
+
+constexpr uint64_t kIndexPageBytes = 1 << 20;
+// A put gets its reply before it is durable, unless so much waits for the disk. More would use
+// memory, and delay the next result.
+constexpr uint64_t kUndurableBytesMax = 8 << 20;
+constexpr size_t kWaitingRequestsMax = 16384;  // of each kind; their senders repeat further ones
+constexpr size_t kGetsAtOnceMax = 32;
+// Room for 256 KiB of plain bytes in any number of pieces, with their names.
+constexpr uint64_t kGetBytesMax = 3 * kPieceBytesMax;
+constexpr uint64_t kIndexBytesMax = 64 << 20;  // Above it, the cache shrinks.
+constexpr Duration kSearchPause = Millis(100);
+constexpr Duration kSearchPausePerHold = Micros(2);
+
+bool IsWanted(const HeldPieces::Entry* entry) { return entry != nullptr && entry->row == 0; }
+
+}  // namespace
+
+void Store::Load(uint64_t from, Outbox& outbox) {
+  load_token_ = AskJournal(kStoreRecordRows, from, kIndexPageBytes, outbox);
+}
+
+bool Store::OnRows(const JournalRows& rows, const Scene& scene) {
+  if (!is_loaded() && rows.token == load_token_) {
+    OnIndex(rows, scene.outbox);
+    return true;
+  }
+  const auto read = reads_.extract(rows.token);
+  if (!read.empty()) OnPiece(read.mapped(), rows, scene);
+  return !read.empty();
+}
+
+void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
+  for (const JournalRow& row : rows.rows) {
+    pb::StoreRecord record;
+    const std::string_view bytes = row.bytes.bytes;
+    if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) record.Clear();
+    if (record.has_held()) {
+      held_.AddHold(row.sequence, record.batch(), record.held());
+    } else if (record.has_stored()) {
+      held_.AddPiece(record.stored());
+    } else {
+      ++damaged_;
+      outbox.Send(PeerId{Channel::kJournal}, JournalForget{kStoreRecordRows, {row.sequence}});
+    }
+  }
+  if (!rows.rows.empty()) return Load(rows.rows.back().sequence + 1, outbox);
+  load_token_ = 0;
+  held_.DropLeftovers(outbox);
+}
+
+Store::Wanted Store::WantedBy(const pb::StoreRequest& request) const {
+  Wanted wanted;
+  for (const pb::Piece& piece : request.put()) {
+    const HeldPieces::Entry* const entry = held_.Find(piece.name());
+    if (!IsWanted(entry)) continue;
+    wanted.bytes += piece.ByteSizeLong() + 3 * kJournalRowBytes;  // with its StoredPiece
+    wanted.is_input = wanted.is_input || entry->returned_by == 0;
+  }
+  return wanted;
+}
+
+void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room,
+                const Scene& scene) {
+  Reply reply{from, std::move(room)};
+  reply.reply.set_request(request.request());
+  Batch* const batch = batches_.Find(request.batch());
+  if (!request.get().empty()) {
+    if (batch != nullptr) batch->files_read_at = scene.now;
+    if (waiting_gets_.size() >= kWaitingRequestsMax) return;
+    waiting_gets_.push_back({std::move(reply), request.get()});
+    return StartGets(scene);
+  }
+  if (request.is_delivered()) {
+    if (batch != nullptr && batch->fold.closed()) batch->are_files_delivered = true;  // R180
+  } else if (batch != nullptr && batch->fold.closed()) {
+    reply.reply.set_has_ended(true);
+  } else if (!request.holds().empty()) {
+    Hold(request, reply, scene);
+  } else if (reply.reply.no_room().empty()) {
+    Put(request, scene);
+    if (commit_.held_bytes() > kUndurableBytesMax) reply.row = commit_.written();
+  }
+  if (reply.row <= commit_.durable()) return Send(std::move(reply), scene);
+  if (undurable_.size() < kWaitingRequestsMax) undurable_.push_back(std::move(reply));
+}
+
+void Store::Hold(const pb::StoreRequest& request, Reply& reply, const Scene& scene) {  // R178
+  std::string& missing = *reply.reply.mutable_missing();
+  for (const pb::Hold& hold : request.holds()) {
+    if (!held_.Has(request.batch(), hold)) {
+      pb::StoreRecord record;
+      record.set_batch(request.batch());
+      *record.mutable_held() = hold;
+      const uint64_t row =
+          commit_.WriteBytes(kStoreRecordRows, record.SerializeAsString(), scene.outbox);
+      held_.AddHold(row, request.batch(), hold);
+    }
+    for (size_t i = 0; i < hold.names().size() / kPieceNameBytes; ++i) {
+      const std::string_view name = PieceName(hold.names(), i);
+      if (IsWanted(held_.Find(name))) missing += name;
+    }
+  }
+  if (missing.empty()) reply.row = commit_.written();
+  if (held_.index_bytes() <= kIndexBytesMax) return;
+  const auto is_enough = [this](uint64_t) { return held_.index_bytes() <= kIndexBytesMax / 2; };
+  Evict(HeldPieces::Need::kCache, is_enough, scene);
+}
+
+void Store::Put(const pb::StoreRequest& request, const Scene& scene) {  // R179
+  for (const pb::Piece& piece : request.put()) {
+    if (!IsWanted(held_.Find(piece.name()))) continue;
+    pb::StoreRecord record;
+    pb::StoredPiece& stored = *record.mutable_stored();
+    stored.set_name(piece.name());
+    stored.set_bytes(piece.ByteSizeLong());
+    stored.set_row(commit_.WriteBytes(kPieceRows, piece.SerializeAsString(), scene.outbox));
+    commit_.WriteBytes(kStoreRecordRows, record.SerializeAsString(), scene.outbox);
+    held_.AddPiece(stored);
+  }
+}
+
+void Store::OnDurable(const Scene& scene) {
+  for (; !undurable_.empty() && undurable_.front().row <= commit_.durable();
+       undurable_.pop_front()) {
+    Send(std::move(undurable_.front()), scene);
+  }
+}
+
+void Store::StartGets(const Scene& scene) {  // R179
+  for (; !waiting_gets_.empty() && gets_.size() < kGetsAtOnceMax; waiting_gets_.pop_front()) {
+    Get& get = waiting_gets_.front();
+    const uint64_t id = ++last_token_;
+    uint64_t bytes = 0;
+    for (int i = 0; i * kPieceNameBytes < get.names.size() && bytes < kGetBytesMax; ++i) {
+      const std::string_view name = PieceName(get.names, i);
+      get.reply.reply.add_pieces()->set_name(std::string(name));
+      const HeldPieces::Entry* const entry = held_.Find(name);
+      if (entry == nullptr || entry->row == 0) continue;
+      reads_.emplace(AskJournal(kPieceRows, entry->row, 1, scene.outbox), Read{id, i, entry->row});
+      bytes += entry->bytes;
+      ++get.unread;
+    }
+    if (get.unread == 0) {
+      Send(std::move(get.reply), scene);
+    } else {
+      gets_.emplace(id, std::move(get));
+    }
+  }
+}
+
+void Store::OnPiece(const Read& read, const JournalRows& rows, const Scene& scene) {
+  Get& get = gets_.at(read.get);
+  pb::Piece& wanted = *get.reply.reply.mutable_pieces(read.piece);
+  const bool has_row = !rows.rows.empty() && rows.rows.front().sequence == read.row;
+  const std::string_view bytes = has_row ? rows.rows.front().bytes.bytes : "";
+  pb::Piece piece;
+  if (piece.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
+      piece.name() == wanted.name()) {
+    wanted = std::move(piece);
+  } else if (const auto* entry = held_.Find(wanted.name()); entry && entry->row == read.row) {
+    ++damaged_;
+    held_.DropDamaged(wanted.name(), scene.outbox);  // The next upload brings it again.
+  }
+  if (--get.unread > 0) return;
+  Send(std::move(get.reply), scene);
+  gets_.erase(read.get);
+  StartGets(scene);
+}
+
+uint64_t Store::Evict(HeldPieces::Need most, absl::FunctionRef<bool(uint64_t)> is_enough,
+                      const Scene& scene) {
+  if (!is_loaded() || scene.now < next_search_[most]) return 0;
+  const uint64_t before = held_.bytes();
+  held_.Evict(
+      most, [&] { return is_enough(before - held_.bytes()); }, scene.outbox);
+  const uint64_t freed = before - held_.bytes();
+  if (!is_enough(freed) && held_.holds() > 0) {
+    const auto holds = static_cast<int64_t>(held_.holds());
+    next_search_[most] = scene.now + kSearchPause + holds * kSearchPausePerHold;
+  }
+  return freed;
+}
+
+uint64_t Store::DropBatch(uint32_t batch, Outbox& outbox) {
+  if (!is_loaded()) return 0;  // The end of Load drops it.
+  const uint64_t before = held_.bytes();
+  held_.DropBatch(batch, outbox);
+  return before - held_.bytes();
+}
+
+uint64_t Store::AskJournal(uint32_t batch, uint64_t from, uint64_t bytes, Outbox& outbox) {
+  outbox.Send(PeerId{Channel::kJournal}, JournalRead{++last_token_, batch, from, bytes});
+  return last_token_;
+}
+
+void Store::Send(Reply reply, const Scene& scene) {
+  pb::Envelope envelope = NewEnvelope(scene.self);
+  *envelope.mutable_store_reply() = std::move(reply.reply);
+  scene.outbox.Send(reply.to, std::move(envelope));
+}
+
+}  // namespace fanmill

@@ -1,0 +1,95 @@
+// Store: replies to the requests for pieces of files. It keeps the pieces as rows of the ledger, so
+// they share its commits, its checksums and its space. It does not check their hashes: their
+// senders and receivers do. The ledger decides whether there is room. R178 to R180
+#ifndef FANMILL_SINK_STORE_H_
+#define FANMILL_SINK_STORE_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lib/core/wire.h"
+#include "sink/commit.h"
+#include "sink/held_pieces.h"
+
+namespace fanmill {
+
+class Store {
+ public:
+  struct Scene {
+    Instant now;
+    Identity self;
+    Outbox& outbox;
+  };
+  // The bytes that a request would add.
+  struct Wanted {
+    uint64_t bytes = 0;
+    bool is_input = false;
+  };
+
+  Store(Batches& batches, Commit& commit) : batches_(batches), commit_(commit), held_(batches) {}
+
+  // Reads the index of an earlier start. The store takes no request until it has all of it.
+  void Load(uint64_t from, Outbox& outbox);
+  bool is_loaded() const { return load_token_ == 0; }
+  // Returns false if the rows are for another part.
+  bool OnRows(const JournalRows& rows, const Scene& scene);
+
+  Wanted WantedBy(const pb::StoreRequest& request) const;
+  // `room` has the reply's fields about space. With `no_room`, the store takes no piece.
+  void Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room, const Scene& scene);
+  void OnDurable(const Scene& scene);
+
+  // These two return the bytes that they have freed. Evict stops when `is_enough` returns true for
+  // that number.
+  uint64_t Evict(HeldPieces::Need most, absl::FunctionRef<bool(uint64_t)> is_enough,
+                 const Scene& scene);
+  uint64_t DropBatch(uint32_t batch, Outbox& outbox);
+
+  const HeldPieces& held() const { return held_; }
+  uint64_t TakeDamaged() { return std::exchange(damaged_, 0); }
+
+ private:
+  struct Reply {
+    PeerId to;
+    pb::StoreReply reply;
+    uint64_t row = 0;  // It is sent when this row is durable.
+  };
+  struct Get {
+    Reply reply;
+    std::string names;
+    int unread = 0;
+  };
+  struct Read {
+    uint64_t get;
+    int piece;
+    uint64_t row;
+  };
+
+  void OnIndex(const JournalRows& rows, Outbox& outbox);
+  void Hold(const pb::StoreRequest& request, Reply& reply, const Scene& scene);
+  void Put(const pb::StoreRequest& request, const Scene& scene);
+  void StartGets(const Scene& scene);
+  void OnPiece(const Read& read, const JournalRows& rows, const Scene& scene);
+  uint64_t AskJournal(uint32_t batch, uint64_t from, uint64_t bytes, Outbox& outbox);
+  static void Send(Reply reply, const Scene& scene);
+
+  Batches& batches_;
+  Commit& commit_;
+  HeldPieces held_;
+  std::deque<Reply> undurable_;
+  std::deque<Get> waiting_gets_;
+  std::map<uint64_t, Get> gets_;             // whose pieces are being read
+  std::map<uint64_t, Read> reads_;           // by token
+  uint64_t last_token_ = uint64_t{1} << 63;  // The readers of results count from 1.
+  uint64_t load_token_ = 0;
+  uint64_t damaged_ = 0;
+  // After a search that has found too little, the next one with that need waits until this time.
+  std::map<HeldPieces::Need, Instant> next_search_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_SINK_STORE_H_

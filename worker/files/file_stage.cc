@@ -1,0 +1,261 @@
+#include "worker/files/file_stage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/handlers.h"
+#include "worker/exec/handler.h"
+
+namespace fanmill {
+namespace {
+
+constexpr uint32_t kUploadsPerSlotMax = 2;
+constexpr size_t kFetchesAheadMax = 4;
+constexpr size_t kHintsMax = 4096;
+
+absl::Status NoThreadForFiles() {
+  return absl::UnavailableError(
+      "cannot create a thread for the task's files; raise the limit of processes (ulimit -u)");
+}
+
+}  // namespace
+
+FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
+                     uint32_t slots)
+    : executor_(executor),
+      tools_{supply, root, std::move(host), kUploadsPerSlotMax * slots},
+      slots_(slots) {}
+
+FileStage::~FileStage() {
+  for (const auto& [handle, transfer] : transfers_) *transfer.is_stopped = true;
+  for (const Slot& slot : slots_) {
+    if (slot.run == nullptr) continue;
+    slot.run->Stop();
+    slot.run->OnEnded(slot.run->Refusal(absl::CancelledError("")));
+  }
+}
+
+bool FileStage::Deliver(Message message) {
+  if (auto* work = std::get_if<RunTasks>(&message); work != nullptr && work->spec->has_files()) {
+    return OnRun(std::move(*work));
+  }
+  if (auto* ahead = std::get_if<FetchAhead>(&message)) {
+    BatchOf(ahead->batch, ahead->spec);
+    for (std::string& attachment : ahead->attachments) {
+      if (hints_.size() < kHintsMax) hints_.push_back({ahead->batch, std::move(attachment)});
+    }
+    return true;  // Collect starts them, unless a slot takes the tasks first.
+  }
+  if (!has_seen_files_) return executor_.Deliver(std::move(message));
+  const auto stop_slot = [this](uint32_t slot) {
+    if (slots_[slot].run != nullptr) slots_[slot].run->Stop();
+  };
+  std::visit(Overloaded{
+                 [this](const StopTasks& stop) { OnStop(stop.batch); },
+                 [this](const DrainSlots&) { OnStop(0); },
+                 [&](const StopAttempt& stop) { stop_slot(stop.slot); },
+                 [&](const ClearSlot& clear) { stop_slot(clear.slot); },
+                 [this](const OutputDone& done) {
+                   const auto upload = transfers_.find(done.handle);
+                   if (upload != transfers_.end()) *upload->second.is_stopped = true;
+                 },
+                 [](const auto&) {},
+             },
+             message);
+  return executor_.Deliver(std::move(message));
+}
+
+bool FileStage::OnRun(RunTasks work) {
+  Batch& batch = BatchOf(work.batch, work.spec);
+  Slot& slot = slots_[work.slot];
+  slot = {work.batch, nullptr};
+  const pb::Files& files = work.spec->files();
+  const std::string_view attachment = work.tasks.front().attachment;
+  const bool has_process = work.spec->handler() == "exec" || IsTool(work.spec->handler());
+  const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
+                          !attachment.empty() || batch.files->uploads >= tools_.uploads_max;
+  if (!has_process || !needs_work) return executor_.Deliver(std::move(work));
+  const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
+  if (hint != hints_.end()) hints_.erase(hint);
+  std::shared_ptr<ScratchFolder>& folder = batch.folders[work.slot];
+  if (folder == nullptr) folder = std::make_shared<ScratchFolder>(tools_.root);
+  const auto run = std::make_shared<StagedRun>(tools_, std::move(work), batch.files, folder);
+  slot.run = run;
+  if (!jobs_.Start([this, run] { Drive(run); })) {
+    Post([this, run](auto& messages) { Finish({run->Refusal(NoThreadForFiles())}, messages); });
+  }
+  return false;
+}
+
+// The uploads go on, because the session decides whether it still wants their results.
+void FileStage::OnStop(uint32_t batch) {
+  const StopTasks stop{batch, false};
+  std::erase_if(hints_, [&stop](const Hint& hint) { return Concerns(stop, hint.batch); });
+  for (const auto& [handle, transfer] : transfers_) {
+    if (transfer.is_ahead && Concerns(stop, transfer.batch)) *transfer.is_stopped = true;
+  }
+  for (const Slot& slot : slots_) {
+    if (slot.run != nullptr && Concerns(stop, slot.batch)) slot.run->Stop();
+  }
+}
+
+void FileStage::Drive(const std::shared_ptr<StagedRun>& run) {
+  StagedRun::End end;
+  do {
+    for (const TaskOutcome& void_outcome : end.ran.outcomes) {
+      Post([this, out = void_outcome.out_spill, err = void_outcome.err_spill](auto&) {
+        for (const SpilledOutput& spill : {out, err}) executor_.Deliver(OutputDone{spill.handle});
+      });
+    }
+    absl::StatusOr<RunTasks> work = run->Prepare();
+    if (work.ok()) {
+      Post([this, run, work = *std::move(work)](auto&) mutable { Forward(*run, std::move(work)); });
+    }
+    end = work.ok() ? run->Conclude() : StagedRun::End{run->Refusal(work.status())};
+  } while (end.runs_again);
+  Post([this, end = std::move(end)](auto& messages) mutable { Finish(std::move(end), messages); });
+}
+
+void FileStage::Forward(StagedRun& run, RunTasks work) {
+  slots_[work.slot].is_prepared = true;
+  if (run.is_stopped()) return run.OnEnded(run.Refusal(absl::CancelledError("")));
+  executor_.Deliver(std::move(work));
+}
+
+void FileStage::Post(Step step) {
+  {
+    const std::lock_guard lock(mutex_);
+    steps_.push_back(std::move(step));
+  }
+  executor_.Wake();
+}
+
+void FileStage::Collect(std::vector<Message>& messages) {
+  if (!has_seen_files_) return executor_.Collect(messages);
+  std::vector<Message> answers;
+  executor_.Collect(answers);
+  for (Message& answer : answers) {
+    if (auto* ran = std::get_if<TasksRan>(&answer)) {
+      OnRan(std::move(*ran), messages);
+    } else if (const auto* stopped = std::get_if<TasksStopped>(&answer)) {
+      stopped_.push_back(*stopped);
+    } else {
+      messages.push_back(std::move(answer));
+    }
+  }
+  std::unique_lock lock(mutex_);
+  const std::vector<Step> steps = std::exchange(steps_, {});
+  lock.unlock();
+  for (const Step& step : steps) step(messages);
+  ReportStopped(messages);
+  FetchAheadIfIdle();
+}
+
+void FileStage::OnRan(TasksRan ran, std::vector<Message>& messages) {
+  const Slot& slot = slots_[ran.slot];
+  for (TaskOutcome& outcome : ran.outcomes) {
+    if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
+    auto returned = std::make_shared<Returned>(tools_.root);
+    returned->value = std::exchange(outcome.value, {});
+    StartUpload(slot.batch, std::move(returned), outcome);
+  }
+  if (slot.run != nullptr && ran.idle) return slot.run->OnEnded(std::move(ran));
+  if (slot.run != nullptr) slot.run->AddWait(ran);
+  messages.emplace_back(std::move(ran));
+}
+
+void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
+  Slot& slot = slots_[end.ran.slot];
+  if (end.returned != nullptr)
+    StartUpload(slot.batch, std::move(end.returned), end.ran.outcomes.front());
+  std::exchange(slot.run, nullptr)->AddWait(end.ran);
+  messages.emplace_back(std::move(end.ran));
+}
+
+void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
+                            TaskOutcome& outcome) {
+  outcome.upload = ++last_handle_;
+  auto report = [uploaded = Uploaded{outcome.upload, outcome.chunk}](
+                    const absl::StatusOr<std::string>& attachment, uint64_t bytes) mutable -> Step {
+    uploaded.attachment = attachment.value_or("");
+    uploaded.bytes = bytes;
+    if (!attachment.ok()) uploaded.error = absl::StrCat("fanmill: ", attachment.status().message());
+    return [uploaded](std::vector<Message>& messages) { messages.emplace_back(uploaded); };
+  };
+  const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
+    const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
+    returned->folder.Remove();
+    return report(attachment, errand.bytes.returned());
+  };
+  if (!StartTransfer(outcome.upload, {batch, false}, upload)) Post(report(NoThreadForFiles(), 0));
+}
+
+// A task that waits for its files comes first, so nothing is fetched ahead beside it.
+void FileStage::FetchAheadIfIdle() {
+  const auto prepares = [](const Slot& slot) { return slot.run != nullptr && !slot.is_prepared; };
+  if (hints_.empty() || std::ranges::any_of(slots_, prepares)) return;
+  auto fetches = static_cast<size_t>(
+      std::ranges::count_if(transfers_, [](const auto& entry) { return entry.second.is_ahead; }));
+  for (; !hints_.empty() && fetches < std::min(slots_.size(), kFetchesAheadMax); ++fetches) {
+    StartTransfer(
+        ++last_handle_, {hints_.front().batch, true},
+        [this, attachment = std::move(hints_.front().attachment)](const Errand& errand) -> Step {
+          tools_.supply.FetchAhead(errand, attachment);
+          return [](auto&) {};
+        });
+    hints_.pop_front();
+  }
+}
+
+bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
+                              std::function<Step(const Errand&)> work) {
+  const Batch& batch = batches_.at(transfer.batch);
+  const uint32_t uploads = transfer.is_ahead ? 0 : 1;
+  const bool has_started = jobs_.Start([=, this, spec = batch.spec, files = batch.files] {
+    const TransferWatch watch = [&transfer](const TransferNews&) {
+      return *transfer.is_stopped ? absl::CancelledError("stopped") : absl::OkStatus();
+    };
+    pb::FileBytes bytes;
+    Post([this, handle, files, uploads,
+          step = work({transfer.batch, *spec, watch, bytes})](auto& messages) {
+      transfers_.erase(handle);
+      files->uploads -= uploads;
+      step(messages);
+    });
+  });
+  if (!has_started) return false;
+  batch.files->uploads += uploads;
+  transfers_.emplace(handle, std::move(transfer));
+  return true;
+}
+
+void FileStage::ReportStopped(std::vector<Message>& messages) {
+  std::erase_if(stopped_, [&](const TasksStopped& stopped) {
+    const bool waits = std::ranges::any_of(slots_, [&stopped](const Slot& slot) {
+      return slot.run != nullptr && Concerns({stopped.batch, false}, slot.batch);
+    });
+    if (!waits) messages.emplace_back(stopped);
+    return !waits;
+  });
+}
+
+void FileStage::KeepOnly(absl::FunctionRef<bool(uint32_t)> is_live) {
+  for (auto next = batches_.begin(); next != batches_.end();) {
+    const auto entry = next++;
+    if (is_live(entry->first)) continue;
+    OnStop(entry->first);
+    // A large folder takes long to delete, so a job has the last reference.
+    jobs_.Start([ended = std::move(entry->second)] {});
+    batches_.erase(entry);
+  }
+}
+
+FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {
+  has_seen_files_ = true;
+  Batch& batch = batches_[number];
+  batch.spec = spec;
+  return batch;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,94 @@
+// FileStage: stands between the session and the executor. It holds a task back until its files are
+// in place, and takes the returned files after it. All slow work runs in jobs, and the messages of
+// a batch without files pass unchanged. R181, R183
+#ifndef FANMILL_WORKER_FILES_FILE_STAGE_H_
+#define FANMILL_WORKER_FILES_FILE_STAGE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "lib/os/local_peer.h"
+#include "worker/exec/executor.h"
+#include "worker/files/jobs.h"
+#include "worker/files/staged_run.h"
+
+namespace fanmill {
+
+class FileStage final : public LocalPeer {
+ public:
+  // All references outlive it. `host` is as in ExecutorOptions.
+  FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
+            uint32_t slots);
+  ~FileStage() override;
+
+  bool Deliver(Message message) override;
+  int event_fd() const override { return executor_.event_fd(); }
+  void Collect(std::vector<Message>& messages) override;
+
+  // Deletes the folders of the batches that the session no longer has.
+  void KeepOnly(absl::FunctionRef<bool(uint32_t batch)> is_live);
+
+ private:
+  struct Batch {
+    std::shared_ptr<const pb::Spec> spec;
+    std::shared_ptr<BatchFiles> files = std::make_shared<BatchFiles>();
+    std::map<uint32_t, std::shared_ptr<ScratchFolder>> folders;  // by slot
+  };
+  struct Slot {
+    uint32_t batch = 0;              // of its last tasks with files
+    std::shared_ptr<StagedRun> run;  // null: its tasks need no preparation
+    bool is_prepared = false;
+  };
+  struct Hint {
+    uint32_t batch;
+    std::string attachment;
+  };
+  struct Transfer {  // an upload, or a fetch ahead
+    uint32_t batch;
+    bool is_ahead;
+    std::shared_ptr<std::atomic<bool>> is_stopped = std::make_shared<std::atomic<bool>>(false);
+  };
+  using Step = std::function<void(std::vector<Message>&)>;
+
+  // These run on the loop's thread.
+  bool OnRun(RunTasks work);
+  void OnStop(uint32_t batch);
+  void Forward(StagedRun& run, RunTasks work);
+  void OnRan(TasksRan ran, std::vector<Message>& messages);
+  void Finish(StagedRun::End end, std::vector<Message>& messages);
+  void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
+  void FetchAheadIfIdle();
+  // Runs `work` as a job, and then its step on the loop's thread. Returns false without a thread.
+  bool StartTransfer(uint64_t handle, Transfer transfer, std::function<Step(const Errand&)> work);
+  void ReportStopped(std::vector<Message>& messages);
+  Batch& BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec);
+
+  // These run in jobs.
+  void Drive(const std::shared_ptr<StagedRun>& run);
+  void Post(Step step);
+
+  Executor& executor_;
+  const StagedRun::Tools tools_;
+  std::map<uint32_t, Batch> batches_;
+  std::vector<Slot> slots_;
+  std::deque<Hint> hints_;
+  std::map<uint64_t, Transfer> transfers_;    // by handle
+  std::vector<TasksStopped> stopped_;         // of the executor; they wait for the batch's slots
+  uint64_t last_handle_ = uint64_t{1} << 63;  // The handles of outputs count from 1.
+  bool has_seen_files_ = false;
+  std::mutex mutex_;  // guards the steps
+  std::vector<Step> steps_;
+  Jobs jobs_;  // It ends first.
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_FILE_STAGE_H_

@@ -1,0 +1,98 @@
+// FileSupply: where the files of a worker's tasks come from, and where the returned ones go. A
+// worker of a cluster uses the store, and that of `fanmill run` the user's own folder.
+#ifndef FANMILL_WORKER_FILES_FILE_SUPPLY_H_
+#define FANMILL_WORKER_FILES_FILE_SUPPLY_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "lib/core/local.h"
+#include "lib/files/content.h"
+#include "lib/transfer/watch.h"
+#include "worker/files/stamp.h"
+#include "worker/files/work_folder.h"
+
+namespace fanmill {
+
+// A task gets a link to a common file above this size, and a copy of any other file.
+inline constexpr uint64_t kLinkedBytesMin = 1 << 20;
+
+// A file for a task, and the place on this host that has its bytes.
+struct Source {
+  enum class Kind { kInEntry, kCached, kOriginal };
+
+  // Links to an entry come and go, so only an original has to keep its whole stamp.
+  bool IsUnchanged(const Stamp& now) const {
+    return kind == Kind::kOriginal ? now.mode != 0 && now == stamp : now.HasDataOf(stamp);
+  }
+  bool CanBeLinked() const {
+    return (entry.modified_ns() == 0 || stamp.modified_ns == entry.modified_ns()) &&
+           stamp.IsExecutable() == entry.is_executable();
+  }
+
+  pb::FileEntry entry;
+  Kind kind = Kind::kInEntry;
+  std::string path = {};
+  Stamp stamp = {};  // of `path`, when it had the right bytes
+};
+
+// The cache keeps the files of `sources` as long as this exists.
+struct Furnishing {
+  explicit Furnishing(WorkRoot& root) : pins(root) {}
+
+  WorkFolder pins;
+  std::vector<Source> sources;
+};
+
+struct TaskFiles {
+  std::shared_ptr<const Furnishing> own = {};        // null: none
+  std::shared_ptr<const FileDescriptor> block = {};  // all its bytes are the stdin; null: none
+  std::optional<std::string> value = {};             // replaces the payload
+};
+
+// What a task has returned.
+struct Returned {
+  explicit Returned(WorkRoot& root) : folder(root) {}
+  std::string PathOf(int file) const { return folder.path() + "/" + std::to_string(file); }
+
+  uint64_t task = 0;
+  uint64_t number = 0;  // as users see it
+  WorkFolder folder;
+  pb::FileList list;  // It has only paths and executable bits.
+  std::optional<std::string> value;
+};
+
+// The batch for which a thread works.
+struct Errand {
+  uint32_t batch;
+  const pb::Spec& spec;
+  const TransferWatch& watch;
+  pb::FileBytes& bytes;  // counts where the files came from
+};
+
+// Any number of threads call it, and each call may take long. An error is the task's own if it is
+// kInvalidArgument or kDataLoss, and otherwise the host's.
+class FileSupply {
+ public:
+  virtual ~FileSupply() = default;
+
+  virtual absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) = 0;
+  virtual absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) = 0;
+  virtual void FetchAhead(const Errand& errand, const std::string& attachment) {}
+  // Frees as much of the cache's disk as it can.
+  virtual void MakeRoom() {}
+  // The task will not run again.
+  virtual void OnSuccess(const TaskToRun& task) {}
+  // Returns when the files are safe, with the attachment for the result.
+  virtual absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) = 0;
+  // Returns true if a changed original can be replaced by the bytes that were sent.
+  virtual bool HasCopies() const = 0;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_FILE_SUPPLY_H_

@@ -1,0 +1,258 @@
+#include "worker/files/host_cache.h"
+
+#include <fcntl.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <system_error>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
+#include "lib/os/process.h"
+#include "lib/transfer/parcel.h"
+#include "lib/transfer/partial_file.h"
+#include "lib/transfer/pieces.h"
+
+namespace fanmill {
+namespace {
+
+constexpr uint64_t kDefaultCacheBytesMax = uint64_t{50} << 30;
+constexpr size_t kFetchedAtOnceMax = 32;  // Each has two descriptors.
+constexpr size_t kCheckedMax = 4 * kFilesPerListMax;
+constexpr Duration kAwaitOtherFetch = Millis(5);
+constexpr char kPartSuffix[] = ".part";
+
+std::string KeyOf(const pb::Content& content) {
+  return absl::StrCat(absl::BytesToHexString(Sha256(content.name())), "-", content.size());
+}
+
+uint64_t FreeBytesAt(const std::string& path) {
+  struct statvfs disk = {};
+  return statvfs(path.c_str(), &disk) == 0 ? uint64_t{disk.f_bavail} * disk.f_frsize : 0;
+}
+
+// Gives the entry the file's time and executable bit, so that a task can have a link to it.
+Stamp Dress(const std::string& path, const pb::FileEntry& file) {
+  const FileDescriptor entry(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  fchmod(entry.get(), file.is_executable() ? 0555 : 0444);
+  SetModified(entry.get(), file.modified_ns());
+  return Stamp::Of(entry.get());
+}
+
+}  // namespace
+
+struct HostCache::Request {
+  const Downloader& store;
+  const Errand& errand;
+  bool is_ahead;
+  WorkFolder& pins;
+};
+
+absl::Status HostCache::Locate(const pb::FileList& list, const std::string& origin,
+                               const Downloader& store, const Errand& errand, bool is_ahead,
+                               Furnishing& found) {
+  const Request request{store, errand, is_ahead, found.pins};
+  found.sources.reserve(list.files().size());
+  std::vector<Source*> missing;
+  for (const pb::FileEntry& entry : list.files()) {
+    Source& source = found.sources.emplace_back(Source{entry});
+    if (IsInline(entry.content())) {
+      errand.bytes.set_fetched(errand.bytes.fetched() + entry.content().size());
+      continue;
+    }
+    const absl::StatusOr<bool> is_here = UseOriginal(request, origin, source);
+    if (!is_here.ok()) return is_here.status();
+    if (!*is_here) missing.push_back(&source);
+  }
+  if (missing.empty()) return absl::OkStatus();
+  if (absl::Status made = found.pins.Make(); !made.ok()) return made;
+  if (mkdir(folder_.c_str(), S_IRWXU) != 0 && errno != EEXIST) return root_.Error(errno);
+  std::ranges::reverse(missing);
+  while (!missing.empty()) {
+    if (absl::Status fetched = FetchSome(request, missing); !fetched.ok()) return fetched;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> HostCache::UseOriginal(const Request& request, const std::string& origin,
+                                            Source& source) {
+  if (origin.empty()) return false;
+  source.path = JoinPath(origin, source.entry.path());
+  const Stamp stamp = Stamp::Of(source.path);
+  if (stamp.size != source.entry.content().size() ||
+      stamp.modified_ns != source.entry.modified_ns()) {
+    return false;
+  }
+  source.kind = Source::Kind::kOriginal;
+  absl::StatusOr<bool> is_right = Check(source.path, request.errand.watch, source);
+  pb::FileBytes& bytes = request.errand.bytes;
+  if (is_right.value_or(false)) bytes.set_in_place(bytes.in_place() + stamp.size);
+  return is_right;
+}
+
+absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source) {
+  const std::string key = KeyOf(source.entry.content());
+  const std::string entry = JoinPath(folder_, key);
+  source.kind = Source::Kind::kCached;
+  source.path = JoinPath(request.pins.path(), key);
+  const bool is_new_pin = link(entry.c_str(), source.path.c_str()) == 0;
+  if (!is_new_pin && access(source.path.c_str(), F_OK) != 0) return false;
+  absl::StatusOr<bool> is_right = Check(key, request.errand.watch, source);
+  if (!is_right.ok()) return is_right;
+  if (!*is_right) {
+    unlink(entry.c_str());
+    unlink(source.path.c_str());
+    return false;
+  }
+  struct stat status = {};
+  const bool is_only_user =
+      is_new_pin && stat(source.path.c_str(), &status) == 0 && status.st_nlink == 2;
+  if (is_only_user && source.stamp.size > kLinkedBytesMin && !source.CanBeLinked()) {
+    source.stamp = Dress(source.path, source.entry);
+  }
+  const std::lock_guard lock(mutex_);
+  Checked& checked = checked_[key];
+  checked = {source.stamp, key, checked.is_unused};
+  pb::FileBytes& bytes = request.errand.bytes;
+  if (!request.is_ahead && std::exchange(checked.is_unused, false)) {
+    bytes.set_fetched(bytes.fetched() + source.stamp.size);
+  } else {
+    bytes.set_cached(bytes.cached() + source.stamp.size);
+  }
+  return true;
+}
+
+// Takes files from the end of `missing`. One that another thread or worker is fetching stays there.
+absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& missing) {
+  const FileDescriptor folder(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (folder.get() < 0) return root_.Error(errno);
+  std::vector<Source*> later;
+  std::vector<const pb::FileEntry*> files;
+  std::vector<std::unique_ptr<PartialFile>> partials;
+  uint64_t bytes = 0;
+  for (; !missing.empty() && files.size() < kFetchedAtOnceMax; missing.pop_back()) {
+    Source& source = *missing.back();
+    const absl::StatusOr<bool> is_cached = UseEntry(request, source);
+    if (!is_cached.ok()) return is_cached.status();
+    if (*is_cached) continue;
+    later.push_back(&source);
+    const std::string key = KeyOf(source.entry.content());
+    auto partial = PartialFile::TryCreate(folder.get(), key + kPartSuffix, S_IRUSR | S_IWUSR);
+    if (partial == nullptr && errno != EWOULDBLOCK) return root_.Error(errno);
+    if (partial == nullptr || faccessat(folder.get(), key.c_str(), F_OK, 0) == 0) continue;
+    files.push_back(&source.entry);
+    partials.push_back(std::move(partial));
+    bytes += source.entry.content().size();
+  }
+  missing.insert(missing.end(), later.rbegin(), later.rend());
+  if (files.empty()) {
+    if (!later.empty()) WaitFor(kAwaitOtherFetch);
+    return request.errand.watch({});
+  }
+  if (bytes > FreeBytesAt(folder_)) return root_.Error(ENOSPC);
+  absl::Status got = request.store.Files(files, [&](size_t file, std::string_view piece) {
+    return WriteAll(partials[file]->fd(), piece) ? absl::OkStatus() : root_.Error(errno);
+  });
+  if (!got.ok()) return got;
+  for (size_t i = 0; i < files.size(); ++i) {
+    const std::string key = KeyOf(files[i]->content());
+    const std::string partial = JoinPath(folder_, partials[i]->name());
+    Remember(key, {Dress(partial, *files[i]), key, true});
+    if (link(partial.c_str(), JoinPath(request.pins.path(), key).c_str()) != 0 ||
+        !partials[i]->Rename(key)) {
+      return root_.Error(errno);
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  added_bytes_ += bytes;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> HostCache::Check(const std::string& name, const TransferWatch& watch,
+                                      Source& source) {
+  const std::string key = KeyOf(source.entry.content());
+  source.stamp = Stamp::Of(source.path);
+  {
+    const std::lock_guard lock(mutex_);
+    const auto known = checked_.find(name);
+    if (known != checked_.end() && known->second.key == key &&
+        source.IsUnchanged(known->second.stamp)) {
+      return true;
+    }
+  }
+  pb::FileEntry hashed;
+  const absl::Status read = Parcel().AddFile(source.path, watch, hashed);
+  if (absl::IsCancelled(read)) return read;
+  if (!read.ok() || KeyOf(hashed.content()) != key || !source.IsUnchanged(Stamp::Of(source.path)))
+    return false;
+  Remember(name, {source.stamp, key});
+  return true;
+}
+
+void HostCache::Remember(const std::string& name, Checked checked) {
+  const std::lock_guard lock(mutex_);
+  if (checked_.size() >= kCheckedMax) checked_.clear();
+  checked_[name] = std::move(checked);
+}
+
+// A new or deleted link sets an entry's ctime, which therefore is the time of its last use.
+void HostCache::Trim(bool deletes_all) {
+  const uint64_t most = deletes_all ? 0 : BytesMax();
+  {
+    // Other workers add entries too, so it looks again after some of its own.
+    const std::lock_guard lock(mutex_);
+    const bool is_known = counted_bytes_.has_value() && added_bytes_ < most / 16;
+    if (is_known && *counted_bytes_ + added_bytes_ <= most) return;
+    added_bytes_ = 0;
+  }
+  std::vector<std::tuple<int64_t, int64_t, uint64_t, std::string>> unpinned;
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator next(folder_, error), end; !error && next != end;
+       next.increment(error)) {
+    struct stat status = {};
+    if (lstat(next->path().c_str(), &status) != 0) continue;
+    bytes += static_cast<uint64_t>(status.st_size);
+    if (status.st_nlink > 1) continue;
+    unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, status.st_size,
+                          next->path());
+  }
+  std::ranges::sort(unpinned);
+  const uint64_t aim = bytes > most ? most - most / 8 : most;
+  for (const auto& [seconds, nanoseconds, size, path] : unpinned) {
+    if (bytes <= aim) break;
+    // The new file replaces a partial one whose writer is dead, and is deleted at once.
+    const bool is_gone = path.ends_with(kPartSuffix)
+                             ? PartialFile::TryCreate(AT_FDCWD, path, S_IRUSR | S_IWUSR) != nullptr
+                             : unlink(path.c_str()) == 0;
+    if (is_gone) bytes -= size;
+  }
+  const std::lock_guard lock(mutex_);
+  counted_bytes_ = bytes;
+}
+
+void HostCache::Remove(const pb::Content& content) {
+  const std::string key = KeyOf(content);
+  if (unlink(JoinPath(folder_, key).c_str()) != 0) return;
+  const std::lock_guard lock(mutex_);
+  checked_.erase(key);
+  added_bytes_ -= std::min(added_bytes_, content.size());
+}
+
+bool HostCache::HasRoomAhead(uint64_t bytes) {
+  return bytes <= BytesMax() / 2 && bytes <= FreeBytesAt(root_.cache()) / 4;
+}
+
+uint64_t HostCache::BytesMax() {
+  const std::lock_guard lock(mutex_);
+  if (bytes_max_ == 0) bytes_max_ = std::min(FreeBytesAt(root_.cache()) / 4, kDefaultCacheBytesMax);
+  return bytes_max_;
+}
+
+}  // namespace fanmill

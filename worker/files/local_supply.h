@@ -1,0 +1,50 @@
+// LocalSupply: the files of `fanmill run`. Its worker reads the originals, and writes returned
+// files to their target itself, so nothing is hashed or stored.
+#ifndef FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
+#define FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "worker/files/block_shelf.h"
+#include "worker/files/file_supply.h"
+
+namespace fanmill {
+
+class LocalSupply final : public FileSupply {
+ public:
+  // Writes one returned file, whose bytes are in `fd`, for the task with this number.
+  using Deliver = std::function<absl::Status(const pb::FileEntry& file, int fd, uint64_t number,
+                                             const TransferWatch& watch)>;
+
+  // The root and the shelf outlive it.
+  LocalSupply(WorkRoot& root, BlockShelf& shelf, Deliver deliver)
+      : root_(root), shelf_(shelf), deliver_(std::move(deliver)) {}
+  // REQUIRES: no task has started.
+  void SetCommonPaths(std::vector<std::string> paths) { common_paths_ = std::move(paths); }
+
+  absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override {
+    return Locate(errand, common_paths_);
+  }
+  absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
+  void OnSuccess(const TaskToRun& task) override { shelf_.Remove(task.payload); }
+  absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
+  bool HasCopies() const override { return false; }
+
+ private:
+  absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,
+                                                           const std::vector<std::string>& paths);
+
+  WorkRoot& root_;
+  BlockShelf& shelf_;
+  const Deliver deliver_;
+  std::vector<std::string> common_paths_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_

@@ -1,0 +1,218 @@
+#include "worker/files/staged_run.h"
+
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/handlers.h"
+#include "lib/core/notes.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+#include "worker/exec/tally.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kStagedWait = Millis(5);
+constexpr int kGatherTriesMax = 3;
+constexpr int kFilesFailedCode = 1;
+
+// Returns the outcome of a command, whose RunTasks has one task.
+TaskOutcome& OnlyOutcome(const TaskToRun& task, TasksRan& ran) {
+  if (std::exchange(ran.ok_count, 0) > 0) {
+    TaskOutcome& outcome =
+        ran.outcomes.emplace_back(EndedAs(task, pb::OK, 0, std::exchange(ran.ok_run, Duration{0})));
+    outcome.began = ran.ok_began;
+    outcome.cpu = ran.ok_cpu;
+    outcome.peak_kib = ran.ok_peak_kib;
+  }
+  return ran.outcomes.front();
+}
+
+}  // namespace
+
+absl::StatusOr<RunTasks> StagedRun::Prepare() {
+  const Instant began = Now();
+  const Errand errand{work_.batch, *work_.spec, watch_, bytes_};
+  absl::Status gathered = AwaitUploads();
+  for (int tries = 1; gathered.ok(); ++tries) {
+    gathered = Gather(errand);
+    if (gathered.ok() || tries == kGatherTriesMax) break;
+    // The cache may have been deleted meanwhile, or its disk may have room after an eviction.
+    if (absl::IsResourceExhausted(gathered)) tools_.supply.MakeRoom();
+    if (absl::IsResourceExhausted(gathered) || absl::IsAborted(gathered) ||
+        absl::IsUnavailable(gathered)) {
+      gathered = absl::OkStatus();
+    }
+  }
+  if (gathered.ok()) gathered = OpenFeed();
+  waited_ += Now() - began;
+  if (gathered.ok()) return WorkInPlace();
+  files_ = {};
+  return gathered;
+}
+
+absl::Status StagedRun::AwaitUploads() const {
+  while (batch_->uploads >= tools_.uploads_max && !is_stopped_) WaitFor(kStagedWait);
+  return watch_({});
+}
+
+absl::Status StagedRun::Gather(const Errand& errand) {
+  const TaskToRun& task = work_.tasks.front();
+  patterns_.clear();
+  const auto& returned = errand.spec.files().returned();
+  const auto texts = returned.empty() ? std::vector<std::string>()
+                                      : ExpandPaths(returned, RecipeOf(errand.spec), task.payload,
+                                                    task.number, ValuesAre::kLiteralInPatterns);
+  for (const std::string& text : texts) {
+    absl::StatusOr<PathPattern> pattern = PathPattern::Parse(text);
+    if (!pattern.ok())
+      return absl::InvalidArgumentError(absl::StrCat("--return: ", pattern.status().message()));
+    patterns_.push_back(*std::move(pattern));
+  }
+  files_ = {};
+  absl::StatusOr<TaskFiles> files = tools_.supply.FilesOf(errand, task);
+  if (!files.ok()) return files.status();
+  files_ = *std::move(files);
+  if (HasFolder() && !IsWorkersTool(errand.spec.handler())) return Furnish(errand);
+  if (!HasFolder() && files_.own == nullptr && patterns_.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the task has files but no folder for them; a tool of the worker cannot have one");
+}
+
+absl::Status StagedRun::Furnish(const Errand& errand) {
+  auto common = CommonFiles(errand);
+  if (!common.ok()) return common.status();
+  common_ = *std::move(common);
+  absl::Status furnished = folder_->Furnish(common_, files_.own.get(), patterns_);
+  if (furnished.ok()) files_.own.reset();  // The folder has copies.
+  if (absl::IsAborted(furnished)) {
+    const std::lock_guard lock(batch_->mutex);
+    if (batch_->common == common_) batch_->common.reset();
+  }
+  return furnished;
+}
+
+absl::StatusOr<std::shared_ptr<const Furnishing>> StagedRun::CommonFiles(const Errand& errand) {
+  std::unique_lock lock(batch_->mutex, std::defer_lock);
+  for (; !lock.try_lock(); WaitFor(kStagedWait)) {
+    if (is_stopped_) return watch_({});
+  }
+  if (batch_->common != nullptr) return batch_->common;
+  auto common = tools_.supply.CommonFiles(errand);
+  if (common.ok()) batch_->common = *common;
+  return common;
+}
+
+absl::Status StagedRun::OpenFeed() {
+  const pb::Files& files = work_.spec->files();
+  feed_.reset();
+  if (files_.block == nullptr && files.part_file().empty()) return absl::OkStatus();
+  absl::StatusOr<Feed> feed = files_.block != nullptr
+                                  ? Feed::OfWhole(std::move(files_.block))
+                                  : Feed::OfPart(files, work_.tasks.front().payload);
+  if (!feed.ok()) return feed.status();
+  feed_ = *std::move(feed);
+  const std::lock_guard lock(mutex_);
+  stdin_ = feed_->TakeReadEnd();
+  return absl::OkStatus();
+}
+
+RunTasks StagedRun::WorkInPlace() {
+  auto place = std::make_shared<Workplace>();
+  if (HasFolder()) place->env.push_back("FANMILL_FILES=" + folder_->path());
+  if (work_.spec->files().scratch()) {
+    place->cwd = folder_->path();
+    place->env.push_back("PWD=" + folder_->path());
+    place->env.push_back("TMPDIR=" + folder_->temporary());
+  }
+  RunTasks work = work_;
+  if (files_.value.has_value()) {
+    auto value = std::make_shared<const std::string>(*std::exchange(files_.value, std::nullopt));
+    work.tasks.front().payload = *value;
+    work.owner = std::move(value);  // `work_` keeps the chunk.
+  }
+  const std::lock_guard lock(mutex_);
+  place->stdin_fd = stdin_.get();
+  work.workplace = std::move(place);
+  return work;
+}
+
+void StagedRun::AddWait(TasksRan& ran) {
+  ran.files_wait = std::exchange(waited_, Duration{0});
+  ran.fetched_bytes = bytes_.fetched();
+  ran.cached_bytes = bytes_.cached();
+  ran.in_place_bytes = bytes_.in_place();
+  bytes_.Clear();
+}
+
+void StagedRun::OnEnded(TasksRan ran) {
+  const std::lock_guard lock(mutex_);
+  stdin_ = FileDescriptor();
+  ran_ = std::move(ran);
+  has_ended_ = true;
+  ended_.notify_one();
+}
+
+StagedRun::End StagedRun::Conclude() {
+  absl::Status fault = feed_.has_value() ? feed_->Run(has_ended_) : absl::OkStatus();
+  feed_.reset();
+  std::unique_lock lock(mutex_);
+  ended_.wait(lock, [this] { return has_ended_.load(); });
+  End end{std::move(ran_)};
+  has_ended_ = false;
+  lock.unlock();
+  if (IsTool(work_.spec->handler())) return end;  // Its process goes on, and so does its folder.
+  const TaskToRun& task = work_.tasks.front();
+  const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;
+  const bool has_run = status != pb::CANCELLED && status != pb::NOT_STARTED;
+  if (HasFolder()) {
+    if (has_run) fault.Update(JudgeLinks(end));
+    if (status != pb::OK || !fault.ok()) patterns_.clear();
+    auto returned = std::make_shared<Returned>(tools_.root);
+    returned->task = task.task;
+    returned->number = task.number;
+    fault.Update(folder_->Clear(patterns_, *returned));
+    if (fault.ok() && !returned->list.files().empty()) end.returned = std::move(returned);
+  }
+  if (fault.ok() && end.returned == nullptr) {
+    if (status == pb::OK) tools_.supply.OnSuccess(task);
+    return end;
+  }
+  TaskOutcome& outcome = OnlyOutcome(task, end.ran);
+  if (fault.ok() || !has_run) return end;
+  if (outcome.status == pb::OK) {
+    outcome.status = pb::FAILED;
+    outcome.code = kFilesFailedCode;
+  }
+  AddNote(absl::StrCat("fanmill: ", fault.message()), outcome);
+  return end;
+}
+
+absl::Status StagedRun::JudgeLinks(End& end) {
+  const Source* const changed = folder_->ChangedLink();
+  if (changed == nullptr) return absl::OkStatus();
+  end.runs_again = changed->kind == Source::Kind::kOriginal && tools_.supply.HasCopies() &&
+                   !work_.spec->no_rerun();
+  return absl::AbortedError(absl::StrCat(
+      PathText(changed->entry.path()),
+      " has changed during the task. All tasks share a common file above 1 MiB, so a task that ",
+      "writes to it needs a copy of its own"));
+}
+
+TasksRan StagedRun::Refusal(const absl::Status& why) const {
+  TasksRan ran{.slot = work_.slot, .idle = true, .outcomes = {}, .began = Now(), .ended = Now()};
+  ran.unix_offset = UnixOffset();
+  const bool is_hosts =
+      !tools_.host.empty() && !absl::IsInvalidArgument(why) && !absl::IsDataLoss(why);
+  const std::string text = absl::StrCat(is_hosts ? tools_.host + ": " : "", why.message());
+  const int error = !is_hosts ? 0 : absl::IsResourceExhausted(why) ? ENOSPC : ENOENT;  // R114
+  for (const TaskToRun& task : work_.tasks) {
+    ran.outcomes.push_back(absl::IsCancelled(why) ? NeverBegun(task)
+                                                  : NotStarted(task, text, error));
+    ran.outcomes.back().began = ran.ended;
+  }
+  return ran;
+}
+
+}  // namespace fanmill

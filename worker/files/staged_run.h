@@ -1,0 +1,101 @@
+// StagedRun: one RunTasks that needs files, from their arrival until its slot is clean again. A job
+// calls Prepare, passes the result to the executor, and calls Conclude, which waits for the end.
+// R181
+#ifndef FANMILL_WORKER_FILES_STAGED_RUN_H_
+#define FANMILL_WORKER_FILES_STAGED_RUN_H_
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "lib/core/local.h"
+#include "worker/files/feed.h"
+#include "worker/files/file_supply.h"
+#include "worker/files/scratch_folder.h"
+
+namespace fanmill {
+
+// What the slots of a worker share in one batch.
+struct BatchFiles {
+  std::mutex mutex;                          // One slot fetches the common files for all.
+  std::shared_ptr<const Furnishing> common;  // null: not found yet
+  std::atomic<uint32_t> uploads{0};
+};
+
+class StagedRun {
+ public:
+  struct Tools {
+    FileSupply& supply;
+    WorkRoot& root;
+    std::string host;      // as in ExecutorOptions
+    uint32_t uploads_max;  // No task of a batch starts while so many uploads of it wait.
+  };
+  struct End {
+    TasksRan ran;
+    std::shared_ptr<Returned> returned = {};  // of its only outcome; null: nothing
+    bool runs_again = false;                  // An original has changed, so `ran` does not count.
+  };
+
+  StagedRun(const Tools& tools, RunTasks work, std::shared_ptr<BatchFiles> batch,
+            std::shared_ptr<ScratchFolder> folder)
+      : tools_(tools),
+        work_(std::move(work)),
+        batch_(std::move(batch)),
+        folder_(std::move(folder)) {}
+
+  absl::StatusOr<RunTasks> Prepare();
+  End Conclude();
+  // Returns the end of tasks that cannot start. kCancelled gives them back.
+  TasksRan Refusal(const absl::Status& why) const;
+
+  // Other threads call the rest.
+  const RunTasks& work() const { return work_; }
+  void Stop() { is_stopped_ = true; }  // The tasks do not start, if they have not yet.
+  bool is_stopped() const { return is_stopped_; }
+  // Adds the wait and the bytes, once. REQUIRES: Prepare has returned.
+  void AddWait(TasksRan& ran);
+  void OnEnded(TasksRan ran);
+
+ private:
+  absl::Status AwaitUploads() const;
+  absl::Status Gather(const Errand& errand);
+  absl::Status Furnish(const Errand& errand);
+  absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
+  absl::Status OpenFeed();
+  RunTasks WorkInPlace();
+  absl::Status JudgeLinks(End& end);
+  bool HasFolder() const {
+    return work_.spec->files().scratch() || work_.spec->files().has_common();
+  }
+
+  const Tools& tools_;
+  const RunTasks work_;
+  const std::shared_ptr<BatchFiles> batch_;
+  const std::shared_ptr<ScratchFolder> folder_;
+  std::atomic<bool> is_stopped_{false};
+  const TransferWatch watch_ = [this](const TransferNews&) {
+    return is_stopped_ ? absl::CancelledError("stopped") : absl::OkStatus();
+  };
+  TaskFiles files_;
+  std::vector<PathPattern> patterns_;
+  std::shared_ptr<const Furnishing> common_;
+  std::optional<Feed> feed_;
+  Duration waited_{0};
+  pb::FileBytes bytes_;
+
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  FileDescriptor stdin_;
+  std::atomic<bool> has_ended_{false};
+  TasksRan ran_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_STAGED_RUN_H_

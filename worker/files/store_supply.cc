@@ -1,0 +1,126 @@
+#include "worker/files/store_supply.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+
+#include <cerrno>
+#include <optional>
+#include <utility>
+
+#include "lib/transfer/download.h"
+#include "lib/transfer/upload.h"
+
+namespace fanmill {
+namespace {
+
+pb::FileList ListOfBlock(const pb::Content& block) {
+  pb::FileList list;
+  pb::FileEntry& entry = *list.add_files();
+  entry.set_path("stdin");
+  *entry.mutable_content() = block;
+  return list;
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::CommonFiles(const Errand& errand) {
+  return LocateList(errand, errand.spec.files().common());
+}
+
+absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskToRun& task) {
+  const std::optional<pb::Attachment> attachment = ParseAttachment(task.attachment);
+  if (!attachment.has_value())
+    return absl::InvalidArgumentError("the task's attachment is invalid");
+  if (!attachment->error().empty()) return absl::InvalidArgumentError(attachment->error());
+  TaskFiles files;
+  if (attachment->has_files()) {
+    auto own = LocateList(errand, attachment->files());
+    if (!own.ok()) return own.status();
+    files.own = *std::move(own);
+  }
+  if (attachment->has_block()) {
+    absl::StatusOr<FileDescriptor> block = OpenBlock(errand, attachment->block());
+    if (!block.ok()) return block.status();
+    files.block = std::make_shared<const FileDescriptor>(*std::move(block));
+  }
+  if (attachment->has_value()) {
+    auto value = Downloader(link_, errand.batch, errand.watch)
+                     .Bytes(attachment->value(), "the task's value");
+    if (!value.ok()) return value.status();
+    errand.bytes.set_fetched(errand.bytes.fetched() + value->size());
+    files.value = *std::move(value);
+  }
+  return files;
+}
+
+// The task's own start repeats whatever fails here, and reports it.
+void StoreSupply::FetchAhead(const Errand& errand, const std::string& bytes) {
+  const pb::Attachment attachment = ParseAttachment(bytes).value_or(pb::Attachment());
+  const auto own = Downloader(link_, errand.batch, errand.watch).List(attachment.files());
+  WorkFolder probe(root_);  // The cache's directory has to exist.
+  if (!own.ok() || !probe.Make().ok()) return;
+  if (!cache_.HasRoomAhead(BytesOf(*own) + attachment.block().size())) return;
+  Locate(errand, *own, errand.spec.cwd(), true).IgnoreError();
+  Locate(errand, ListOfBlock(attachment.block()), "", true).IgnoreError();
+}
+
+absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& returned) {
+  Parcel parcel;
+  pb::Attachment attachment;
+  for (int i = 0; i < returned.list.files_size(); ++i) {
+    pb::FileEntry& entry = *returned.list.mutable_files(i);
+    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, entry); !read.ok())
+      return read;
+    entry.clear_modified_ns();
+  }
+  if (!returned.list.files().empty()) {
+    *attachment.mutable_files() = parcel.AddBytes(returned.list.SerializeAsString());
+  }
+  if (returned.value.has_value())
+    *attachment.mutable_value() = parcel.AddBytes(*std::move(returned.value));
+  const Shipment shipment{pb::Hold::RETURNED, returned.task, &parcel};
+  const absl::Status sent = Upload(link_, errand.batch, {&shipment, 1}, errand.watch).status();
+  if (!sent.ok()) return sent;
+  errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
+  return attachment.SerializeAsString();
+}
+
+absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::Locate(const Errand& errand,
+                                                                      const pb::FileList& list,
+                                                                      const std::string& origin,
+                                                                      bool is_ahead) {
+  // A file that exceeds the cache's limit goes after its use.
+  const std::shared_ptr<Furnishing> found(new Furnishing(root_), [this](Furnishing* used) {
+    const bool has_pins = !used->pins.path().empty();
+    delete used;
+    if (has_pins) cache_.Trim();
+  });
+  const Downloader store(link_, errand.batch, errand.watch);
+  const absl::Status located = cache_.Locate(list, origin, store, errand, is_ahead, *found);
+  if (!located.ok()) return located;
+  return found;
+}
+
+absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::LocateList(const Errand& errand,
+                                                                          const pb::Content& list) {
+  const auto files = Downloader(link_, errand.batch, errand.watch).List(list);
+  if (!files.ok()) return files.status();
+  return Locate(errand, *files, errand.spec.cwd(), false);
+}
+
+// A block leaves the cache at once, because no other task needs it.
+absl::StatusOr<FileDescriptor> StoreSupply::OpenBlock(const Errand& errand,
+                                                      const pb::Content& block) {
+  const auto found = Locate(errand, ListOfBlock(block), "", false);
+  if (!found.ok()) return found.status();
+  const bool is_inline = IsInline(block);
+  FileDescriptor file(is_inline
+                          ? memfd_create("block", MFD_CLOEXEC)
+                          : open((*found)->sources.front().path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (file.get() < 0 || (is_inline && !WriteAll(file.get(), block.name())))
+    return root_.Error(errno);
+  cache_.Remove(block);
+  return file;
+}
+
+}  // namespace fanmill

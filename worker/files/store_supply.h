@@ -1,0 +1,44 @@
+// StoreSupply: the files of a cluster's worker. They come from the store through the host's cache.
+#ifndef FANMILL_WORKER_FILES_STORE_SUPPLY_H_
+#define FANMILL_WORKER_FILES_STORE_SUPPLY_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "lib/transfer/store_link.h"
+#include "worker/files/file_supply.h"
+#include "worker/files/host_cache.h"
+
+namespace fanmill {
+
+class StoreSupply final : public FileSupply {
+ public:
+  // The root and the link outlive it. `cache_bytes_max` is as for HostCache.
+  StoreSupply(WorkRoot& root, StoreLink& link, uint64_t cache_bytes_max)
+      : root_(root), link_(link), cache_(root, cache_bytes_max) {}
+
+  absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override;
+  absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
+  void FetchAhead(const Errand& errand, const std::string& attachment) override;
+  void MakeRoom() override { cache_.Trim(true); }
+  absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
+  bool HasCopies() const override { return true; }
+
+ private:
+  absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,
+                                                           const pb::FileList& list,
+                                                           const std::string& origin,
+                                                           bool is_ahead);
+  absl::StatusOr<std::shared_ptr<const Furnishing>> LocateList(const Errand& errand,
+                                                               const pb::Content& list);
+  absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
+
+  WorkRoot& root_;
+  StoreLink& link_;
+  HostCache cache_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_STORE_SUPPLY_H_

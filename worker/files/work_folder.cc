@@ -1,0 +1,133 @@
+#include "worker/files/work_folder.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "lib/files/paths.h"
+#include "lib/os/own_directory.h"
+#include "lib/os/process.h"
+
+namespace fanmill {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kLockSuffix[] = ".lock";
+constexpr char kOtherCache[] = "--cache DIR or $FANMILL_CACHE";
+
+// Hosts may share the directory, and their locks may not reach each other.
+std::string OwnPrefix() { return absl::StrReplaceAll(HostName(), {{"/", "_"}}) + "@"; }
+
+void AllowAll(const fs::path& path) {
+  std::error_code error;
+  if (!fs::is_directory(fs::symlink_status(path, error))) return;
+  chmod(path.c_str(), S_IRWXU);
+  for (fs::directory_iterator next(path, error), end; !error && next != end;
+       next.increment(error)) {
+    AllowAll(next->path());
+  }
+}
+
+}  // namespace
+
+std::string DefaultCache() {
+  const char* const named = std::getenv("FANMILL_CACHE");
+  if (named != nullptr && named[0] != '\0') return named;
+  return absl::StrCat(TemporaryDirectory(), "/fanmill-", geteuid());
+}
+
+void RemoveTree(const std::string& path) {
+  if (rmdir(path.c_str()) == 0 || errno == ENOENT) return;
+  std::error_code error;
+  fs::remove_all(path, error);
+  if (!error) return;
+  AllowAll(path);
+  fs::remove_all(path, error);
+}
+
+absl::StatusOr<std::string> WorkRoot::NewFolder() {
+  const std::lock_guard lock(mutex_);
+  // The user may have deleted the whole cache.
+  for (int tries = 0;; ++tries) {
+    std::string folder = absl::StrCat(path_, "/", ++folders_);
+    if (!path_.empty() && mkdir(folder.c_str(), S_IRWXU) == 0) return folder;
+    if (!path_.empty() && (errno != ENOENT || tries > 0)) return Error(errno);
+    if (absl::Status opened = Open(); !opened.ok()) return opened;
+  }
+}
+
+absl::Status WorkRoot::Open() {
+  std::error_code error;
+  const std::string work = fs::absolute(cache_, error).string() + "/work";
+  for (const std::string& folder : {cache_, work}) {
+    const absl::Status made = MakeOwnDirectory(folder);
+    if (made.ok()) continue;
+    return absl::UnavailableError(absl::StrReplaceAll(
+        made.message(), {{"state directory", "cache"}, {"--state DIR", kOtherCache}}));
+  }
+  RemoveThoseOfTheDead();
+  const std::string path = absl::StrCat(work, "/", OwnPrefix(), absl::Hex(RandomId()));
+  const std::string lock_path = path + kLockSuffix;
+  lock_ = FileDescriptor(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (lock_.get() < 0) return Error(errno);
+  flock(lock_.get(), LOCK_EX);  // Without locks, no other worker gets this one either.
+  if (mkdir(path.c_str(), S_IRWXU) == 0) {
+    path_ = path;
+    return absl::OkStatus();
+  }
+  const absl::Status failed = Error(errno);
+  unlink(lock_path.c_str());
+  return failed;
+}
+
+// A folder exists only after its worker has the lock.
+void WorkRoot::RemoveThoseOfTheDead() const {
+  if (!CheckOwnDirectory(cache_).ok()) return;
+  std::error_code error;
+  for (fs::directory_iterator next(cache_ + "/work", error), end; !error && next != end;
+       next.increment(error)) {
+    const std::string path = next->path();
+    if (!next->path().filename().native().starts_with(OwnPrefix())) continue;
+    const std::string lock_path = path + kLockSuffix;
+    const FileDescriptor lock(open(lock_path.c_str(), O_RDWR | O_CLOEXEC));
+    if (lock.get() < 0 || flock(lock.get(), LOCK_EX | LOCK_NB) != 0) continue;
+    RemoveTree(path);
+    unlink(lock_path.c_str());
+  }
+}
+
+void WorkRoot::Remove() {
+  const std::lock_guard lock(mutex_);
+  if (path_.empty()) return;
+  RemoveTree(path_);
+  unlink((std::exchange(path_, "") + kLockSuffix).c_str());
+}
+
+absl::Status WorkRoot::Error(int error) const {
+  const bool is_full = error == ENOSPC || error == EDQUOT;
+  return {is_full ? absl::StatusCode::kResourceExhausted : absl::StatusCode::kUnavailable,
+          absl::StrCat("cannot keep the task's files in ", PathText(cache_), ": ", ErrorText(error),
+                       is_full ? "; free some space there, or choose" : "; choose",
+                       " another directory with ", kOtherCache)};
+}
+
+absl::Status WorkFolder::Make() {
+  if (!path_.empty()) return absl::OkStatus();
+  absl::StatusOr<std::string> made = root_.NewFolder();
+  if (made.ok()) path_ = *std::move(made);
+  return made.status();
+}
+
+void WorkFolder::Remove() {
+  if (!path_.empty()) RemoveTree(std::exchange(path_, ""));
+}
+
+}  // namespace fanmill

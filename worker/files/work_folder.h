@@ -1,0 +1,66 @@
+// The temporary folders of one worker. They lie in the directory of the cache, so that they can
+// have hard links to its files. A lock shows that the worker lives, and the next worker on the host
+// deletes the folders of a dead one.
+#ifndef FANMILL_WORKER_FILES_WORK_FOLDER_H_
+#define FANMILL_WORKER_FILES_WORK_FOLDER_H_
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "lib/os/file.h"
+
+namespace fanmill {
+
+// Returns $FANMILL_CACHE, or fanmill-UID in the temporary directory.
+std::string DefaultCache();
+
+// Deletes the file or folder, also if a task has taken the permissions from its folders.
+void RemoveTree(const std::string& path);
+
+// It creates nothing before the first NewFolder. Thread-safe.
+class WorkRoot {
+ public:
+  explicit WorkRoot(std::string cache) : cache_(std::move(cache)) {}
+  ~WorkRoot() { Remove(); }
+
+  absl::StatusOr<std::string> NewFolder();
+  void RemoveThoseOfTheDead() const;
+  void Remove();
+
+  const std::string& cache() const { return cache_; }
+  // Returns the error for an errno in the cache: kResourceExhausted if its disk is full.
+  absl::Status Error(int error) const;
+
+ private:
+  absl::Status Open();
+
+  const std::string cache_;
+  std::mutex mutex_;
+  std::string path_;
+  FileDescriptor lock_;
+  uint64_t folders_ = 0;
+};
+
+// A folder that exists from the first call of Make until the object's end.
+class WorkFolder {
+ public:
+  explicit WorkFolder(WorkRoot& root) : root_(root) {}
+  WorkFolder(const WorkFolder&) = delete;
+  ~WorkFolder() { Remove(); }
+
+  absl::Status Make();
+  void Remove();
+  const std::string& path() const { return path_; }  // empty: it does not exist
+  WorkRoot& root() const { return root_; }
+
+ private:
+  WorkRoot& root_;
+  std::string path_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_WORK_FOLDER_H_
