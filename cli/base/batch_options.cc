@@ -50,6 +50,8 @@ void BatchOptions::AddTo(CommandSpec& app) {
       ->Group(kTimeOptions);
   app.option_group = kExecutionOptions;
   AddHandlerOptions(app, *this);
+  files.AddTo(app);
+  files.AddForeignNamesTo(app);
 }
 
 void BatchOptions::AddSettingsTo(CommandSpec& app) {

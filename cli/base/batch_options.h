@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/base/file_options.h"
 #include "cli/base/pipe_options.h"
 #include "cli/base/sharing_options.h"
 #include "lib/client/status.h"
@@ -41,6 +42,7 @@ struct BatchOptions {
   uint32_t per_task = 1;  // values for each task
   std::string replace;    // in COMMAND, instead of {}
   PipeOptions pipe;
+  FileOptions files;
   uint32_t min_workers = 1;
   std::string start_timeout;
   bool hold = false;

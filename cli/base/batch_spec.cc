@@ -274,6 +274,7 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (!settings.ok()) return settings;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
   if (absl::Status fits = CheckPipe(*this); !fits.ok()) return fits;
+  if (absl::Status written = files.WriteTo(spec); !written.ok()) return written;
   if (!HasCommand(handler)) return spec;
   if (tool_start_timeout > Duration{0}) {
     spec.add_env(kToolStartTimeoutEntry + FormatDuration(tool_start_timeout));

@@ -89,7 +89,6 @@ constexpr struct {
      "--need NAME=COUNT gives each task items of a resource (fanmill-worker --offer)"},
     {"-w --nodelist --constraint --partition",
      "--on TAGS chooses the workers of a cluster by their tags or hosts"},
-    {"--exclude", "--not-on TAGS excludes workers of a cluster by their tags or hosts"},
     {"--on --not-on --priority --after --after-any --after-each",
      "this option is for batches on a cluster; use fanmill submit --wait"},
     {"--delay --line-buffer --lb -u --ungroup --report",
@@ -123,9 +122,6 @@ constexpr struct {
     {"--sqlmaster --sqlworker --sqlandworker --sql",
      "--output jsonl prints results that a database can load"},
     // Other machines.
-    {"--basefile --bf --transferfile --tf --transfer --return --trc --cleanup",
-     "Fanmill copies no files to other machines; tasks run in the directory with the same path "
-     "there"},
     {"-S --hosts --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster",
      "use fanmill run --hosts node1,node2 or --hosts ./FILE; or start a cluster with fanmill up "
      "node1 node2, then use fanmill submit --wait"},

@@ -23,7 +23,9 @@ constexpr int kColumnsMax = 1000;  // where nothing needs to fit
 
 // Guarded by the first of them.
 std::mutex line_mutex;
-std::string line_shown;      // empty: none
+std::string line_shown;  // empty: none
+std::string transfers[2];
+bool is_redrawn = false;     // by a Progress
 bool within_a_line = false;  // of somebody's output
 
 int Columns() {
@@ -44,7 +46,25 @@ bool InBackground() {
   return group >= 0 && group != getpgrp();
 }
 
+// REQUIRES: the caller has the lock.
+std::string TransferText() {
+  return transfers[0] + (transfers[0].empty() || transfers[1].empty() ? "" : ", ") + transfers[1];
+}
+
+// REQUIRES: likewise.
+void ShowLine(std::string line) {
+  if (within_a_line || InBackground()) return;
+  line_shown = std::move(line);
+  std::fprintf(stderr, "\r%s\033[K", line_shown.c_str());
+}
+
 }  // namespace
+
+void ShowTransfer(int place, std::string text) {
+  const std::lock_guard lock(line_mutex);
+  if (std::exchange(transfers[place], std::move(text)) == transfers[place]) return;
+  if (!is_redrawn && ProgressFits()) ShowLine(TransferText().substr(0, Columns() - 1));
+}
 
 AboveProgress::AboveProgress() : lock_(line_mutex) {
   if (InBackground()) line_shown.clear();
@@ -101,15 +121,16 @@ Progress::~Progress() {
   thread_.join();
   const AboveProgress above;
   line_shown.clear();
+  is_redrawn = false;
 }
 
 void Progress::Draw() const {
-  // The last column stays free: some terminals go to the next line there.
-  std::string line = ProgressLine(facts_(), Columns() - 1, WantedColours());
+  ProgressFacts facts = facts_();
   const std::lock_guard lock(line_mutex);
-  if (within_a_line || InBackground()) return;
-  line_shown = std::move(line);
-  std::fprintf(stderr, "\r%s\033[K", line_shown.c_str());
+  is_redrawn = true;
+  if (const std::string transfer = TransferText(); !transfer.empty()) facts.waiting = transfer;
+  // The last column stays free: some terminals go to the next line there.
+  ShowLine(ProgressLine(facts, Columns() - 1, WantedColours()));
 }
 
 }  // namespace fanmill::cli

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <functional>
 #include <mutex>
+#include <string>
 #include <string_view>
 #include <thread>
 
@@ -33,6 +34,10 @@ class Progress {
   bool over_ = false;
   std::thread thread_;
 };
+
+// Shows a text about a transfer of files on a terminal: in the line of a Progress, or else as that
+// line. Each `place`, 0 or 1, has its own text, and "" removes it. From any thread.
+void ShowTransfer(int place, std::string text);
 
 // For whatever else is printed: while it lives the line is off the terminal, if there is one, and
 // comes back afterwards. From any thread, and not twice in one.

@@ -12,6 +12,7 @@
 #include "cli/base/command.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/output/follow.h"
+#include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/outage.h"
@@ -33,6 +34,7 @@ constexpr char kResultsExamples[] =
     "  fanmill results last -k --tag\n"
     "  fanmill results 3.5-9,17\n"
     "  fanmill results 3 --failed --tag\n"
+    "  fanmill results 3 --return-to .\n"
     "  fanmill results 3 --results out --joblog jobs.tsv\n"
     "  fanmill results 3 --output jsonl | jq 'select(.status != \"ok\") | .values'";
 
@@ -193,13 +195,18 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
     warns = false;
     Say("tasks that ran under an older version of Fanmill have no start time; the joblog shows 0");
   };
+  ReturnedFiles files;
+  if (const std::string& folder = wanted.output.return_to; !folder.empty()) {
+    if (absl::Status opened = files.WriteTo(folder); !opened.ok()) return Complain(opened);
+  }
   auto followed = Follow(**cluster, batch, **output,
                          {.stop = [] { return SignalSeen() != 0; },
                           .on_result = check_start,
                           .only_failed = wanted.failed,
-                          .only_tasks = choice->positions});
+                          .only_tasks = choice->positions,
+                          .files = &files});
   if (!followed.ok()) return Complain(followed.status());
-  if (followed->ended) return Conclude(batch, *followed);
+  if (followed->ended) return files.ExitCode(Conclude(batch, *followed));
   return kExitSignalBase + (followed->reader_gone ? SIGPIPE : SignalSeen());
 }
 
@@ -211,6 +218,7 @@ void AddResults(CommandSpec& app, CommandLine& line) {
   results->footer = kResultsExamples;
   AddBatchName(*results, options->batch, {.tasks = true})->Required();
   options->output.AddTo(*results);
+  results->FindOption("--return-to")->Default("no file is written");
   results->AddFlag("--failed", options->failed, "print only the tasks that failed");
   results
       ->AddFlag("--json", options->json,

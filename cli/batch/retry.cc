@@ -21,6 +21,7 @@
 #include "cli/base/handler_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/caller_variables.h"
+#include "cli/batch/file_sender.h"
 #include "cli/batch/measured_times.h"
 #include "cli/batch/send_batch.h"
 #include "cli/output/follow.h"
@@ -391,12 +392,18 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   NewTasks tasks;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
                   TaskValues* in_flight) {
-    return ForEachPayload(*chosen, values, [&](uint64_t task, const std::string& payload) {
+    FileSender sender(writer, spec);
+    const auto add = [&](uint64_t task, const std::string& payload) {
       if (interrupted()) return absl::CancelledError("interrupted");
-      if (in_flight != nullptr) in_flight->Add(writer.added(), payload);
-      return writer.Add(payload,
-                        has_new_cost ? std::nullopt : costs->Of(task, values.CostOf(task)));
-    });
+      if (in_flight != nullptr) in_flight->Add(sender.added(), payload);
+      const auto cost = has_new_cost ? std::nullopt : costs->Of(task, values.CostOf(task));
+      if (!spec.has_files()) return writer.Add(payload, cost);
+      return sender.AddAgain({payload, cost, earlier->numbers.NumberOf(task)},
+                             values.AttachmentOf(task));
+    };
+    absl::Status added = spec.has_files() ? sender.HoldCommonAgain() : absl::OkStatus();
+    if (added.ok()) added = ForEachPayload(*chosen, values, add);
+    return added.ok() ? sender.Flush() : added;
   };
   return SendBatch(cluster_options, spec, tasks, options.waiting);
 }

@@ -7,12 +7,14 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
+#include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
@@ -20,6 +22,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/suits.h"
+#include "lib/files/paths.h"
 
 namespace fanmill::cli {
 namespace {
@@ -178,6 +181,10 @@ absl::Status WaitOptions::Check() const {
         "-k, --tag, --output, --results and --joblog need --wait; to print the outputs later, use "
         "fanmill results");
   }
+  if (!output.return_to.empty()) {
+    return absl::InvalidArgumentError(
+        "--return-to needs --wait; to write the files later, use fanmill results --return-to DIR");
+  }
   if (!progress) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "--progress needs --wait; to see the progress later, use fanmill wait");
@@ -214,6 +221,13 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
   }
 }
 
+bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
+  if (result.status != pb::NOT_STARTED || spec.files().scratch()) return false;
+  const bool lacks_program = absl::StrContains(result.err, ": " + JoinPath(spec.cwd(), "")) &&
+                             absl::StrContains(result.err, "command not found");
+  return lacks_program || absl::StrContains(result.err, "the working directory ");
+}
+
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
               const WaitOptions& wanted) {
   TaskValues values;
@@ -223,6 +237,17 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   auto output =
       wanted.wait ? Output::Open(wanted.output, std::move(words)) : std::make_unique<Output>();
   if (!output.ok()) return Complain(output.status());
+  ReturnedFiles files;
+  const absl::Status has_target =
+      wanted.wait ? files.WriteTo(wanted.output.return_to, spec) : absl::OkStatus();
+  if (!has_target.ok()) return Complain(has_target);
+  std::string cure;
+  Watch watch = WatchOfNewBatch(options);
+  watch.files = &files;
+  watch.on_result = [&](const client::Result& result) {
+    if (cure.empty() && LacksFiles(spec, result))
+      cure = OptionsForFiles(spec, values.Of(result.task).value_or(""));
+  };
   WatchSignals();
   std::optional<Following> follow;
   const auto over = [&follow] { return follow.has_value() && follow->over(); };
@@ -239,7 +264,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     auto second = Connect(options);
     if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
     hosts.Use(**second, batch);
-    follow.emplace(*std::move(second), batch, **output, WatchOfNewBatch(options));
+    follow.emplace(*std::move(second), batch, **output, std::move(watch));
     if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
   }
   const absl::Status sent = AddAndSeal(tasks, **writer, over, wanted.wait ? &values : nullptr);
@@ -252,7 +277,9 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     if (tasks.are_typed) line.emplace(options, batch, wanted.progress);
     follow->Result().IgnoreError();
     line.reset();
-    return ConcludeWait(batch, *follow);
+    const int code = files.ExitCode(ConcludeWait(batch, *follow));
+    if (!cure.empty()) Say("to copy the files there, add: " + cure);
+    return code;
   }
   // The next command may name the batch as `last`.
   const bool is_known = client::AwaitKnown(**cluster, batch).ok();

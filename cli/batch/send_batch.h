@@ -12,6 +12,7 @@
 #include "cli/input/task_values.h"
 #include "cli/output/output_options.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/result_reader.h"
 
 namespace fanmill::cli {
 
@@ -43,6 +44,9 @@ std::string BecauseText(const pb::BatchProgress& batch);
 // Prints a line if the new batch will not run as things are: no worker suits it, or it was
 // cancelled because of an earlier batch. REQUIRES: the controller knows the batch.
 void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec);
+
+// Returns true if the task has failed because its host lacks the directory or a file in it.
+bool LacksFiles(const pb::Spec& spec, const client::Result& result);
 
 // Prints the number of the batch, or with --wait its outputs. Returns the exit code.
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,

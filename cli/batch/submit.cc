@@ -7,11 +7,13 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
+#include "cli/batch/file_sender.h"
 #include "cli/batch/measured_times.h"
 #include "cli/batch/send_batch.h"
 #include "cli/input/dry_run.h"
@@ -38,6 +40,7 @@ constexpr char kSubmitExamples[] =
     "  fanmill submit --array 1-1000 --retries 2 --timeout 10m ./simulate {}\n"
     "  fanmill submit --csv --header -a runs.csv --expect {cost} ./job {name}\n"
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
+    "  fanmill submit --wait --send {} --return {.}.out ./count.sh {} ::: *.txt\n"
     "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates ./train {}\n"
     "  fanmill submit --after-each last -a rates ./evaluate {}\n"
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
@@ -52,10 +55,12 @@ struct SubmitOptions {
 absl::Status ResolveOptions(const ClusterOptions& options, const SharingOptions& sharing,
                             pb::Spec& spec) {
   const bool steers = spec.has_halt() || spec.costs_only_rank();
-  if (!steers && !sharing.HasOrder() && SharingOption(spec) == nullptr) return absl::OkStatus();
+  const bool shares = sharing.HasOrder() || SharingOption(spec) != nullptr;
+  if (!steers && !shares && !spec.has_files()) return absl::OkStatus();
   const auto cluster = Connect(options);
   if (!cluster.ok()) return cluster.status();
   absl::Status resolved = sharing.Resolve(**cluster, spec);
+  if (resolved.ok()) resolved = RequireFiles(**cluster, spec);
   if (!resolved.ok() || !steers) return resolved;
   return (*cluster)->Require(kRevisionSteering, spec.has_halt() ? "--halt" : "--expect size");
 }
@@ -90,6 +95,10 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   const absl::Status expects = ExpectEarlierTimes(options, submit, *spec, *source);
   if (!expects.ok()) return Complain(expects);
   if (submit.batch.dry_run) return DryRun(*source, *spec);
+  const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(*spec);
+  Parcel common;
+  const absl::Status hashed = paths.ok() ? HashCommonFiles(*paths, *spec, common) : paths.status();
+  if (!hashed.ok()) return Complain(hashed);
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
   if (!started.ok()) return Complain(started.status());
   options = *started;
@@ -99,8 +108,9 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
                   TaskValues* values) {
-    absl::Status added = source->AddTo(writer, interrupted,
-                                       values != nullptr ? Remembering(*source, *values) : nullptr);
+    FileSender sender(writer, *spec);
+    absl::Status added = spec->has_files() ? sender.SendCommon(common) : absl::OkStatus();
+    if (added.ok()) added = sender.AddAll(*source, interrupted, values);
     if (added.ok() && writer.added() == 0) PrintNoTasks(submit.batch, *source);
     return added;
   };

@@ -2,30 +2,70 @@
 
 #include <csignal>
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
+#include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
+#include "lib/core/size_text.h"
+#include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr Duration kFlushAfter = Millis(20);
 
+// The files stand in comments, so that a shell can still read the output.
+std::string FileLines(const char* what, const pb::FileList& list) {
+  std::string lines;
+  for (const pb::FileEntry& file : list.files()) {
+    absl::StrAppend(&lines, what, PathText(file.path()), ", ",
+                    file.is_folder() ? "an empty folder" : SizeText(file.content().size()), "\n");
+  }
+  return lines;
+}
+
+absl::Status PrintCommonFiles(pb::Spec& spec) {
+  const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(spec);
+  if (!paths.ok() || paths->empty()) return paths.status();
+  const absl::StatusOr<pb::FileList> list = ListFiles(spec, *paths);
+  if (!list.ok()) return list.status();
+  return WriteStdout(absl::StrCat(FileLines("# common: ", *list),
+                                  "# common in total: ", CountText(list->files().size(), "file"),
+                                  ", ", SizeText(BytesOf(*list)), "\n"));
+}
+
+std::string OwnFileLines(const pb::Spec& spec, std::string_view payload, uint64_t number) {
+  if (!spec.files().scratch()) return "";
+  const Recipe recipe = RecipeOf(spec);
+  const absl::StatusOr<pb::FileList> list =
+      ListFiles(spec, ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths));
+  std::string lines = list.ok()
+                          ? FileLines("#   sends ", *list)
+                          : absl::StrCat("#   does not start: ", list.status().message(), "\n");
+  for (const std::string& pattern : ExpandPaths(spec.files().returned(), recipe, payload, number,
+                                                ValuesAre::kLiteralInPatterns)) {
+    absl::StrAppend(&lines, "#   returns ", PathText(pattern), "\n");
+  }
+  return lines;
+}
+
 absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
   const Template command(RecipeOf(spec));
   const auto line_of = [&](std::string_view payload, uint64_t number) {
-    return IsTool(spec.handler()) ? std::string(payload) : command.CommandLine(payload, number);
+    if (IsTool(spec.handler())) return std::string(payload) + "\n";
+    return command.CommandLine(payload, number) + "\n" + OwnFileLines(spec, payload, number);
   };
   TaskSource::Task task;
   for (uint64_t number = 1; SignalSeen() == 0;) {
     const absl::StatusOr<Got> got = source.Next(kFlushAfter, task);
     if (!got.ok()) return got.status();
     if (*got == Got::kEnd) return FlushStdout();
-    absl::Status printed = *got == Got::kNothingYet
-                               ? FlushStdout()
-                               : WriteStdout(line_of(task.payload, number++) + "\n");
+    absl::Status printed =
+        *got == Got::kNothingYet ? FlushStdout() : WriteStdout(line_of(task.payload, number++));
     if (!printed.ok()) return printed;
   }
   return absl::CancelledError("interrupted");
@@ -33,9 +73,10 @@ absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
 
 }  // namespace
 
-int DryRun(TaskSource& source, const pb::Spec& spec) {
+int DryRun(TaskSource& source, pb::Spec spec) {
   WatchSignals();
-  const absl::Status printed = PrintCommands(source, spec);
+  absl::Status printed = PrintCommonFiles(spec);
+  if (printed.ok()) printed = PrintCommands(source, spec);
   if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;  // as quietly as any filter
   return printed.ok() ? kExitOk : Complain(printed);
 }

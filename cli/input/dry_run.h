@@ -7,7 +7,7 @@
 namespace fanmill::cli {
 
 // Prints the command of each task on a line of stdout, as a shell reads it. Returns the exit code.
-int DryRun(TaskSource& source, const pb::Spec& spec);
+int DryRun(TaskSource& source, pb::Spec spec);
 
 }  // namespace fanmill::cli
 

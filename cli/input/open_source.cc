@@ -164,9 +164,11 @@ Recipe WithNames(const pb::Spec& spec, std::vector<std::string> names) {
 std::vector<std::string> NamesInCommand(const pb::Spec& spec,
                                         const std::vector<std::string>& known) {
   std::vector<std::string> names;
-  for (const std::string& word : spec.argv()) {
-    for (const std::string& name : NamesIn(word, known)) {
-      if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+  for (const auto* words : {&spec.argv(), &spec.files().sent(), &spec.files().returned()}) {
+    for (const std::string& word : *words) {
+      for (const std::string& name : NamesIn(word, known)) {
+        if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+      }
     }
   }
   return names;

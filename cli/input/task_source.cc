@@ -76,6 +76,8 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
                         std::vector<std::string>& findings) {
   std::vector<std::string> words = recipe.words;
   words.push_back(options.expect);
+  words.insert(words.end(), options.files.sent.begin(), options.files.sent.end());
+  words.insert(words.end(), options.files.returned.begin(), options.files.returned.end());
   const std::vector<std::string> written = recipe.names;
   AcceptLookAlikes(words, recipe.names);
   if (rules >= InputRules::kThird && (options.csv || !options.colsep.empty())) {

@@ -250,7 +250,11 @@ void EmbeddedCluster::AddWorker() {
     if (options_.on_worker_left) options_.on_worker_left();
   };
   using enum Channel;
-  hub_.Add({*session, {}, {{kExecutor, &*executor_}, {kPerson, &person_}}, left});
+  LocalPeer* executor = &*executor_;
+  if (options_.supply != nullptr) {
+    executor = &stage_.emplace(*executor_, *options_.supply, *options_.root, "", table_.slots());
+  }
+  hub_.Add({*session, {}, {{kExecutor, executor}, {kPerson, &person_}}, left});
 }
 
 }  // namespace fanmill

@@ -24,6 +24,7 @@
 #include "lib/os/local_peer.h"
 #include "lib/os/person.h"
 #include "worker/exec/executor.h"
+#include "worker/files/file_stage.h"
 #include "worker/process/slot_table.h"
 
 namespace fanmill {
@@ -46,8 +47,10 @@ std::string JournalIn(const std::string& directory, const char* what);
 struct EmbeddedOptions {
   std::optional<EmbeddedState> state = {};  // none: nothing can be gone on with
   ExecutorOptions executor;                 // its spill_dir takes results too
-  Resources resources = {};                 // that the worker offers
-  uint64_t pid = 0;                         // who hears signals, for people
+  FileSupply* supply = nullptr;             // with `root`; null: no batch has files
+  WorkRoot* root = nullptr;
+  Resources resources = {};  // that the worker offers
+  uint64_t pid = 0;          // who hears signals, for people
   // That nobody has read yet, on disk: with more no task is handed out. With a state, results of
   // those that run are taken all the same, as far as the disk has room.
   uint64_t results_bytes_max = uint64_t{4} << 30;
@@ -109,6 +112,7 @@ class EmbeddedCluster {
   SlotTable& table_;
   Hub hub_;
   std::optional<Executor> executor_;  // before there is a worker
+  std::optional<FileStage> stage_;
   std::atomic<uint32_t> running_{0};
   std::atomic<Instant> oldest_start_{kNever};  // of a task that runs
   // Other threads ask the worker to stop as a person would: it drains at the first request, and

@@ -108,7 +108,7 @@ int Running::Go() {
   if (cluster.ok() && !goes_on()) looked = LookAtInput();
   const absl::Status& begun = cluster.ok() ? looked : cluster.status();
   // Its threads use what is here to the end.
-  EndGuarded(begun.ok() ? BeginIn(**cluster) : Complain(begun));
+  EndGuarded(begun.ok() ? files_.End(BeginIn(**cluster)) : Complain(begun));
 }
 
 absl::Status Running::LookAtInput() {
@@ -153,6 +153,11 @@ int Running::ShowOnly() {
 
 int Running::BeginIn(EmbeddedCluster& cluster) {
   if (absl::Status found = FindProgram(spec_); !found.ok()) return Complain(found);
+  const absl::Status has_files = files_.Begin(
+      spec_, {options_.output.return_to, order_.kept.has_value() ? order_.kept->path() : "",
+              order_.facts.durability == Durability::kFull,
+              std::bind_front(&TaskWords::NumberOf, &words_)});
+  if (!has_files.ok()) return Complain(has_files);
   words_ = WordsOf(RecipeOf(spec_), &values_);
   absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
   if (!output.ok()) return Complain(output.status());
@@ -231,6 +236,8 @@ absl::Status Running::OpenReportFile() {
 EmbeddedOptions Running::ClusterOptions() {
   EmbeddedOptions embedded;
   embedded.pid = pid_;
+  embedded.supply = &files_.supply();
+  embedded.root = &files_.root();
   embedded.start_gap = options_.StartGap();
   embedded.resources = order_.worker.resources;
   embedded.executor.memory_bytes = embedded.resources.memory_bytes;
@@ -250,7 +257,10 @@ EmbeddedOptions Running::ClusterOptions() {
     events_.TellTrouble(
         absl::UnavailableError(absl::StrCat("cannot write the output: ", ErrorText(error))));
   };
-  embedded.executor.is_last = [this](bool ok) { return tally_->OnEnd(ok); };
+  // A task with files may still fail after its command has succeeded.
+  embedded.executor.is_last = [this](bool ok) {
+    return tally_->OnEnd(ok && !spec_.files().scratch());
+  };
   embedded.executor.on_leftovers = [](const auto& leftovers) { Say(KilledText(leftovers)); };
   embedded.executor.tool.log = ShowToolLine;
   embedded.on_worker_left = [this] { events_.Tell(Events::kWorkerLeft); };
@@ -281,6 +291,7 @@ EmbeddedOptions Running::ClusterOptions() {
 
 int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   const bool ends_are_final = spec_.handler() == "exec" && spec_.retries() == 0 &&
+                              !spec_.files().scratch() &&
                               spec_.needs().memory_max_bytes() <= spec_.needs().memory_bytes();
   tally_.emplace(
       *Halt::Parse(options_.batch.halt), ends_are_final, cluster.epoch(),

@@ -17,6 +17,7 @@
 #include "cli/local/events.h"
 #include "cli/local/failed_tasks.h"
 #include "cli/local/output_room.h"
+#include "cli/local/run_files.h"
 #include "cli/local/run_input.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_progress.h"
@@ -94,6 +95,7 @@ class Running {
   std::optional<FailedTasksFile> failed_;
   std::optional<OutputRoom> output_room_;
   pb::Spec spec_;
+  RunFiles files_{order_.worker.places};
   std::optional<RunInput> input_;
   Events events_;
   TaskValues values_;

@@ -10,6 +10,7 @@
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
 #include "cli/output/reading_pause.h"
+#include "cli/output/returned_files.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/connection.h"
@@ -75,7 +76,8 @@ class Pause {
 class Follower {
  public:
   Follower(client::Cluster& cluster, uint32_t batch, Output& output, const Watch& watch)
-      : batch_(batch),
+      : cluster_(cluster),
+        batch_(batch),
         output_(output),
         watch_(watch),
         results_(cluster, batch,
@@ -131,7 +133,12 @@ class Follower {
     }
   }
 
-  absl::Status OnResult(const client::Result& result, Followed& followed) {
+  absl::Status OnResult(client::Result& result, Followed& followed) {
+    if (watch_.files != nullptr && !result.attachment.empty()) {
+      absl::Status taken =
+          watch_.files->Take(cluster_, batch_, output_.NumberOf(result.task), result);
+      if (!taken.ok()) return taken;
+    }
     if (std::exchange(is_still_, false)) watch_.on_pause("", pb::WAIT_NONE);
     if (!result.part) pause_.OnTaken();
     if (watch_.on_result) watch_.on_result(result);
@@ -157,6 +164,7 @@ class Follower {
     return Show();
   }
 
+  client::Cluster& cluster_;
   uint32_t batch_;
   Output& output_;
   const Watch& watch_;
@@ -234,6 +242,7 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
     if (!step.ok()) return step;
   }
   const bool is_whole = !watch.only_tasks.has_value();  // the causes cover all tasks
+  if (watch.files != nullptr) watch.files->End(followed.ended && is_whole && !watch.only_failed);
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (is_whole && !is_local && (followed.end.failed > 0 || followed.end.cancelled)) {
     AskAboutEnd(cluster, batch, followed);

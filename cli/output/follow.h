@@ -17,6 +17,8 @@
 
 namespace fanmill::cli {
 
+class ReturnedFiles;
+
 // Whoever watches a batch being followed; each may be left out. All are called by the thread that
 // follows.
 struct Watch {
@@ -43,6 +45,8 @@ struct Watch {
   std::function<absl::Status(std::optional<client::ReadPlace>)> on_shown = nullptr;
   // No more is made: what is there is taken, and then it is over, though the batch has not ended.
   std::function<bool()> no_more = nullptr;
+  // It gets each result before the output does. Without it, attachments are ignored.
+  ReturnedFiles* files = nullptr;
 };
 
 struct Followed {

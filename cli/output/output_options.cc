@@ -1,5 +1,6 @@
 #include "cli/output/output_options.h"
 
+#include "cli/base/file_options.h"
 #include "lib/daemon/flags.h"
 
 namespace fanmill::cli {
@@ -24,6 +25,7 @@ void OutputOptions::AddTo(CommandSpec& app) {
   app.AddFlag("--joblog-usage", joblog_usage,
               "add the columns CpuTime (seconds) and PeakMemory (bytes) to the joblog")
       ->Needs(log);
+  AddReturnTo(app, return_to, "the directory of the tasks");
 }
 
 absl::Status OutputOptions::Check() const {

@@ -19,6 +19,7 @@ struct OutputOptions {
   std::string results;  // a directory
   std::string joblog;   // a file
   bool joblog_usage = false;
+  std::string return_to;  // the folder for returned files; empty: not given
 
   // Where outputs that must wait go when they are too many for memory. No option of the command
   // line; /var/tmp, since /tmp is memory in many places.

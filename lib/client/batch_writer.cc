@@ -205,6 +205,7 @@ struct BatchWriter::State {
 BatchWriter::BatchWriter(std::unique_ptr<State> state) : state_(std::move(state)) {}
 BatchWriter::~BatchWriter() = default;
 uint32_t BatchWriter::batch() const { return state_->batch; }
+Cluster& BatchWriter::cluster() const { return state_->cluster; }
 void BatchWriter::OnFull(std::function<void(const std::string&)> tell) {
   state_->on_full = std::move(tell);
 }

@@ -41,6 +41,7 @@ class BatchWriter {
   ~BatchWriter();
 
   uint32_t batch() const;
+  Cluster& cluster() const;
   // Calls `tell` when the ventilator has had no room for a second. `why` is empty where its tasks
   // fill their share of the memory, which is told once; else it says what a person has to do.
   void OnFull(std::function<void(const std::string& why)> tell);

@@ -164,6 +164,15 @@ absl::StatusOr<uint32_t> Connection::Revision() {
   return revision_.value_or(0);
 }
 
+absl::StatusOr<std::string> Connection::FindSink(bool again) {
+  const std::string& endpoint = conversations_[Channel::kFacts].endpoint;
+  if (!endpoint.empty() && !again) return endpoint;
+  const absl::Status found =
+      LookUp({Channel::kFacts}, again ? kLookUpAgainPatience : options_.patience);
+  if (endpoint.empty() || absl::IsCancelled(found)) return found;
+  return endpoint;
+}
+
 absl::Status Connection::Interrupted() const {
   const bool now = options_.interrupted && options_.interrupted();
   return now ? absl::CancelledError("interrupted") : absl::OkStatus();

@@ -50,6 +50,11 @@ class Connection {
   // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
   absl::StatusOr<uint32_t> Revision();
   absl::Status ConnectServers();  // as in Cluster
+  // Returns the sink's endpoint for facts. `again`: asks the controller whether it has moved.
+  absl::StatusOr<std::string> FindSink(bool again);
+  const Identity& self() const { return self_; }
+  const KeyPair* key() const { return key_.get(); }  // null: none
+  absl::Status Interrupted() const;
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -73,7 +78,6 @@ class Connection {
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
-  absl::Status Interrupted() const;
   std::string Silent(Channel channel, Duration waited) const;
 
   Options options_;

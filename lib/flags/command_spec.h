@@ -17,6 +17,7 @@ namespace fanmill {
 // The headings of options, the same in every command and in this order.
 inline constexpr char kInputOptions[] = "Input";
 inline constexpr char kExecutionOptions[] = "Execution";
+inline constexpr char kFileOptions[] = "Files";
 inline constexpr char kResourceOptions[] = "Resources";
 inline constexpr char kOrderOptions[] = "Order";
 inline constexpr char kOutputOptions[] = "Output";
@@ -24,9 +25,9 @@ inline constexpr char kFailureOptions[] = "Failures";
 inline constexpr char kTimeOptions[] = "Time";
 inline constexpr char kClusterOptions[] = "Cluster";
 inline constexpr char kGeneralOptions[] = "General";
-inline constexpr const char* kOptionGroups[] = {kInputOptions, kExecutionOptions, kResourceOptions,
-                                                kOrderOptions, kOutputOptions,    kFailureOptions,
-                                                kTimeOptions,  kClusterOptions,   kGeneralOptions};
+inline constexpr const char* kOptionGroups[] = {
+    kInputOptions,  kExecutionOptions, kFileOptions, kResourceOptions, kOrderOptions,
+    kOutputOptions, kFailureOptions,   kTimeOptions, kClusterOptions,  kGeneralOptions};
 // The heading of options and subcommands that are accepted, but not listed.
 inline constexpr char kUnlisted[] = "";
 

@@ -78,14 +78,14 @@ absl::Status Parcel::AddFile(const std::string& path, const TransferWatch& watch
   return CannotRead(path, "it keeps changing; send it when it is complete, or send a copy");
 }
 
-absl::StatusOr<pb::Content> Parcel::AddList(const std::string& folder, pb::FileList list,
-                                            const TransferWatch& watch) {
+absl::Status Parcel::AddFiles(const std::string& folder, pb::FileList& list,
+                              const TransferWatch& watch) {
   for (pb::FileEntry& entry : *list.mutable_files()) {
     if (entry.is_folder()) continue;
     absl::Status added = AddFile(JoinPath(folder, entry.path()), watch, entry);
     if (!added.ok()) return added;
   }
-  if (list.ByteSizeLong() <= kFileListBytesMax) return AddBytes(list.SerializeAsString());
+  if (list.ByteSizeLong() <= kFileListBytesMax) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "the list of files has more than 128 MiB; pack them into an archive");
 }

@@ -27,9 +27,8 @@ class Parcel {
   // Hashes the regular file, and sets the entry's content, executable bit and time. A file that
   // changes meanwhile is read once more. kInvalidArgument: it is unreadable, too large or changing.
   absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);
-  // Adds each file of the list, whose paths are relative to `folder`, and then the list itself.
-  absl::StatusOr<pb::Content> AddList(const std::string& folder, pb::FileList list,
-                                      const TransferWatch& watch);
+  // Adds each file of the list, whose paths are relative to `folder`.
+  absl::Status AddFiles(const std::string& folder, pb::FileList& list, const TransferWatch& watch);
   // Adds pieces that the store should have already. ReadPiece fails for them.
   void AddNames(std::string names) { items_.push_back({0, std::move(names), "", ""}); }
 

@@ -206,6 +206,7 @@ SpawnFailure CommandMaker::FindProgram(const std::string& name) {
   Resolved resolved = Resolve(name, search_path_, command_.cwd);
   if (resolved.failure.error != 0) {
     if (resolved.failure.error == ENOENT) resolved.failure.text += HowToFind(name);
+    if (resolved.failure.error == ENOTDIR && is_remote_) resolved.failure.text += ", or use --send";
     return std::move(resolved.failure);
   }
   found_name_ = name;

@@ -102,7 +102,10 @@ absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source)
   source.kind = Source::Kind::kCached;
   source.path = JoinPath(request.pins.path(), key);
   const bool is_new_pin = link(entry.c_str(), source.path.c_str()) == 0;
-  if (!is_new_pin && access(source.path.c_str(), F_OK) != 0) return false;
+  if (const int error = errno; !is_new_pin && access(source.path.c_str(), F_OK) != 0) {
+    if (error == ENOENT && access(request.pins.path().c_str(), F_OK) == 0) return false;
+    return root_.Error(error);
+  }
   absl::StatusOr<bool> is_right = Check(key, request.errand.watch, source);
   if (!is_right.ok()) return is_right;
   if (!*is_right) {

@@ -1,0 +1,202 @@
+#include "cli/base/file_options.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/command/shell_quote.h"
+#include "lib/command/template.h"
+#include "lib/core/handlers.h"
+#include "lib/files/paths.h"
+#include "lib/flags/option_text.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr char kIgnoreFile[] = ".fanmillignore";
+constexpr uintmax_t kIgnoreFileBytesMax = 256 << 10;
+
+absl::Status OfOption(const char* option, std::string_view why) {
+  return absl::InvalidArgumentError(absl::StrCat(option, ": ", std::string(why)));
+}
+
+absl::Status ReadIgnoreFile(const std::string& folder, v1::Files& files) {
+  const std::string path = JoinPath(folder, kIgnoreFile);
+  std::error_code error;
+  if (!std::filesystem::exists(path, error)) return absl::OkStatus();
+  if (std::filesystem::file_size(path, error) > kIgnoreFileBytesMax) {
+    return OfOption(kIgnoreFile, "it must be a file of at most 256 KiB");
+  }
+  std::ifstream file(path);
+  if (!file) return OfOption(kIgnoreFile, "it is not readable");
+  const std::string text(std::istreambuf_iterator<char>(file), {});
+  if (text.find('\0') != std::string::npos) return OfOption(kIgnoreFile, "save it as UTF-8");
+  for (absl::string_view line :
+       absl::StrSplit(absl::StripPrefix(text, "\xEF\xBB\xBF"), absl::ByAnyChar("\r\n"))) {
+    line = absl::StripAsciiWhitespace(line);
+    if (line.empty() || line[0] == '#') continue;
+    if (line[0] == '!') {
+      return OfOption(kIgnoreFile, "a line cannot start with '!'; name such a file with --send");
+    }
+    files.add_excluded(std::string(line));
+  }
+  return absl::OkStatus();
+}
+
+// The text around the placeholders is checked now, and each task's whole path later.
+absl::Status CheckPath(const char* option, const std::string& word, const v1::Spec& spec) {
+  std::string sample;
+  for (const Piece& piece : ParseWord(word, RecipeOf(spec))) {
+    const auto* placeholder = std::get_if<Placeholder>(&piece);
+    sample += placeholder == nullptr ? std::get<std::string>(piece) : "{}";
+    if (placeholder == nullptr || placeholder->of == Placeholder::Of::kTaskNumber) continue;
+    if (placeholder->of == Placeholder::Of::kSlotNumber) {
+      return OfOption(option, "a path cannot contain {%}; use {#} for the number of the task");
+    }
+    if (spec.files().has_blocks()) {
+      return OfOption(option, "a task of --pipe has no value; use {#} for the number of the block");
+    }
+  }
+  const absl::Status clean = CleanPath(sample).status();
+  return clean.ok() ? clean : OfOption(option, std::string(clean.message()));
+}
+
+bool IsHere(const v1::Spec& spec, const std::string& path) {
+  std::error_code error;
+  const absl::StatusOr<std::string> clean = CleanPath(path);
+  return !clean.value_or("").empty() && std::filesystem::exists(JoinPath(spec.cwd(), path), error);
+}
+
+// The words of a script are only a guess, because it may quote them.
+std::vector<std::string> WordsOfCommand(const v1::Spec& spec) {
+  if (!spec.shell()) return {spec.argv().begin(), spec.argv().end()};
+  return absl::StrSplit(spec.argv(0), absl::ByAnyChar(" \t\n;&|<()'\""), absl::SkipEmpty());
+}
+
+}  // namespace
+
+void FileOptions::AddTo(CommandSpec& app) {
+  app.option_group = kFileOptions;
+  Option* const send =
+      app.AddOption("--send", sent,
+                    "copy a file or folder to the tasks. A path with a placeholder goes to its own "
+                    "task, and any other path to all. A program such as ./run.sh needs no --send")
+          ->Check(NotEmpty)
+          ->ValueName("PATH");
+  app.AddOption("--return", returned,
+                "copy files back after a task has succeeded. PATTERN may have placeholders, *, ?, "
+                "[] and **. A folder, such as '.', stands for its new and changed files")
+      ->Check(NotEmpty)
+      ->ValueName("PATTERN");
+  app.AddFlag(
+      "--scratch", scratch,
+      "run each task in a private folder, with a private TMPDIR; --send and --return imply it");
+  app.AddOption("--exclude", excluded,
+                "leave matching files out of sent folders, as each line of .fanmillignore does")
+      ->Check(NotEmpty)
+      ->ValueName("GLOB");
+  app.AddAlias("--transferfile,--transfer-file,--tf,--basefile,--bf", *send)->Group(kUnlisted);
+  app.Add("--cleanup", Option::Takes::kNothing)->Group(kUnlisted);
+}
+
+void FileOptions::AddForeignNamesTo(CommandSpec& app) {
+  app.Add("--transfer", Option::Takes::kNothing)->Group(kUnlisted)->store =
+      [this](const Option::Values&) { sends_value_ = true; };
+  app.AddOption("--trc", returned_with_value_)->Check(NotEmpty)->Group(kUnlisted);
+}
+
+absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
+  std::vector<std::string> paths = sent;
+  if (sends_value_ || !returned_with_value_.empty()) {
+    paths.push_back(spec.replace().empty() ? "{}" : spec.replace());
+  }
+  if (paths.empty() && !excluded.empty()) {
+    return OfOption(
+        "--exclude",
+        "it leaves files out of a folder of --send; to exclude workers, use --not-on TAGS");
+  }
+  if (paths.empty() && returned.empty() && !scratch) return absl::OkStatus();
+  if (!HasCommand(spec.handler())) {
+    return absl::InvalidArgumentError("--send, --return and --scratch need COMMAND, not --handler");
+  }
+  v1::Files& files = *spec.mutable_files();
+  files.set_scratch(true);
+  files.mutable_sent()->Assign(paths.begin(), paths.end());
+  files.mutable_excluded()->Assign(excluded.begin(), excluded.end());
+  for (const auto* patterns : {&returned, &returned_with_value_}) {
+    for (const std::string& pattern : *patterns) {
+      // A folder that exists here also exists when the task starts.
+      std::error_code error;
+      const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error);
+      files.add_returned(is_folder ? pattern + "/" : pattern);
+    }
+  }
+  return paths.empty() ? absl::OkStatus() : ReadIgnoreFile(spec.cwd(), files);
+}
+
+absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
+  std::vector<std::string> common;
+  if (!spec.files().scratch()) return common;
+  Recipe recipe = RecipeOf(spec);
+  for (std::string& path : std::exchange(*spec.mutable_files()->mutable_sent(), {})) {
+    if (absl::Status fits = CheckPath("--send", path, spec); !fits.ok()) return fits;
+    HasPlaceholder(path, recipe) ? spec.mutable_files()->add_sent(path) : common.push_back(path);
+  }
+  for (const std::string& pattern : spec.files().returned()) {
+    if (absl::Status fits = CheckPath("--return", pattern, spec); !fits.ok()) return fits;
+  }
+  if (IsTool(spec.handler()) && spec.files().sent_size() + spec.files().returned_size() > 0) {
+    return absl::InvalidArgumentError(
+        "a tool takes neither --return nor a placeholder in --send; pass its data as values");
+  }
+  const std::vector<std::string> words = WordsOfCommand(spec);
+  const std::string program = words.empty() ? "" : ProgramToSend(words[0]);
+  if (!program.empty() && !HasPlaceholder(program, recipe) &&
+      (!spec.shell() || IsHere(spec, program))) {
+    common.push_back(program);
+  }
+  return common;
+}
+
+std::string ProgramToSend(const std::string& word) {
+  return word.find('/') != std::string::npos && !word.starts_with('/') ? word : "";
+}
+
+void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default) {
+  app.AddOption("--return-to", folder, "write the returned files to DIR")
+      ->Check(NotEmpty)
+      ->ValueName("DIR")
+      ->Default(by_default)
+      ->Group(kFileOptions);
+}
+
+std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
+  const Recipe recipe = RecipeOf(spec);
+  std::vector<std::string> words = WordsOfCommand(spec);
+  if (Template(recipe).appends() && !IsTool(spec.handler())) words.emplace_back("{}");
+  std::vector<std::string> options;
+  for (size_t i = 0; i < words.size(); ++i) {
+    google::protobuf::RepeatedPtrField<std::string> word;
+    *word.Add() = words[i];
+    const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
+    const auto is_here = [&spec](const std::string& path) { return IsHere(spec, path); };
+    const bool is_own = HasPlaceholder(words[i], recipe);
+    if ((i == 0 && !is_own) || paths.empty() || !std::ranges::all_of(paths, is_here)) continue;
+    const bool is_plain =
+        is_own && words[i].find_first_of(" \t\n\"$&'()*,;<>?[\\`|") == std::string::npos;
+    const std::string option = "--send " + (is_plain ? words[i] : ShellQuote(words[i]));
+    if (std::ranges::find(options, option) == options.end()) options.push_back(option);
+  }
+  options.emplace_back(IsTool(spec.handler()) ? "--scratch" : "--return .");
+  return absl::StrJoin(options, " ");
+}
+
+}  // namespace fanmill::cli

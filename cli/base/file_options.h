@@ -1,0 +1,49 @@
+// The options that send files to the tasks of a batch, and return files from them.
+#ifndef FANMILL_CLI_BASE_FILE_OPTIONS_H_
+#define FANMILL_CLI_BASE_FILE_OPTIONS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/flags/command_spec.h"
+#include "proto/fanmill.pb.h"
+
+namespace fanmill::cli {
+
+class FileOptions {
+ public:
+  std::vector<std::string> sent;
+  std::vector<std::string> returned;
+  std::vector<std::string> excluded;
+  bool scratch = false;
+
+  void AddTo(CommandSpec& app);
+  // Adds the names of GNU parallel that need placeholders. REQUIRES: AddTo has been called.
+  void AddForeignNamesTo(CommandSpec& app);
+
+  // Writes all paths to the spec, the common ones too. REQUIRES: it has its handler and directory.
+  absl::Status WriteTo(v1::Spec& spec) const;
+
+ private:
+  bool sends_value_ = false;                      // --transfer
+  std::vector<std::string> returned_with_value_;  // --trc
+};
+
+// Checks the paths, takes those without a placeholder out of the spec, and returns them together
+// with the program. REQUIRES: the spec has the names of the values.
+absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec);
+
+// Returns the path if the first word of the command is a relative path, or else "".
+std::string ProgramToSend(const std::string& word);
+
+// Adds --return-to.
+void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);
+
+// Returns the options that bring the files of this task to a host that lacks them.
+std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BASE_FILE_OPTIONS_H_

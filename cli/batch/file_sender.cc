@@ -1,0 +1,268 @@
+#include "cli/batch/file_sender.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/output/follow.h"
+#include "lib/core/size_text.h"
+#include "lib/files/paths.h"
+#include "lib/os/clock.h"
+#include "lib/transfer/listing.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr uint64_t kFirstGroupBytes = 1 << 20;
+constexpr uint64_t kGroupBytesMax = 16 << 20;
+constexpr uint64_t kGroupsInStore = 8;  // At least so many fit into the store's space for inputs.
+constexpr size_t kGroupTasksMax = 512;
+constexpr Duration kGroupWait = Millis(20);
+constexpr Duration kPrintFullAfter = Seconds(1);
+constexpr uint64_t kNoticeBytes = 100'000'000;
+constexpr size_t kEntriesNamed = 3;
+
+// Names the largest entries of the deepest folder that has all files, once in a process.
+void NoteIfLarge(const pb::FileList& list) {
+  static bool is_noted = false;
+  if (BytesOf(list) <= kNoticeBytes || std::exchange(is_noted, true)) return;
+  const std::string& first = list.files().begin()->path();
+  const std::string& last = list.files().rbegin()->path();
+  const size_t same = std::ranges::mismatch(first, last).in1 - first.begin();
+  const size_t below = std::string_view(first).substr(0, same).rfind('/') + 1;
+  std::map<std::string, uint64_t> bytes;
+  for (const pb::FileEntry& file : list.files()) {
+    bytes[file.path().substr(0, file.path().find('/', below))] += file.content().size();
+  }
+  std::vector<std::pair<std::string, uint64_t>> entries(bytes.begin(), bytes.end());
+  std::ranges::stable_sort(entries, std::ranges::greater(),
+                           &std::pair<std::string, uint64_t>::second);
+  entries.resize(std::min(entries.size(), kEntriesNamed));
+  const auto show = [](std::string* text, const auto& entry) {
+    absl::StrAppend(text, PathText(entry.first), " (", SizeText(entry.second), ")");
+  };
+  Say(list.files_size() == 1 ? "sending " + absl::StrJoin(entries, "", show)
+                             : absl::StrCat("sending ", SizeText(BytesOf(list)),
+                                            "; the largest: ", absl::StrJoin(entries, ", ", show),
+                                            ". --exclude GLOB leaves files out"));
+}
+
+}  // namespace
+
+absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
+                             const pb::FileEntry* extra) {
+  if (paths.empty() && extra == nullptr) return absl::OkStatus();
+  absl::StatusOr<pb::FileList> list = ListFiles(spec, paths);
+  if (!list.ok()) return list.status();
+  NoteIfLarge(*list);
+  TransferLine line(TransferLine::Work::kReading, BytesOf(*list));
+  absl::Status hashed = parcel.AddFiles(spec.cwd(), *list, [&line](const TransferNews& news) {
+    line.Add(news);
+    return SignalSeen() == 0 ? absl::OkStatus() : absl::CancelledError("interrupted");
+  });
+  if (!hashed.ok()) return hashed;
+  if (extra != nullptr) {
+    *list->add_files() = *extra;
+    std::sort(list->mutable_files()->begin(), list->mutable_files()->end(),
+              [](const auto& one, const auto& other) { return one.path() < other.path(); });
+  }
+  *spec.mutable_files()->mutable_common() = parcel.AddBytes(list->SerializeAsString());
+  return absl::OkStatus();
+}
+
+absl::Status RequireFiles(client::Cluster& cluster, const pb::Spec& spec) {
+  if (!spec.has_files()) return absl::OkStatus();
+  const pb::Files& files = spec.files();
+  return cluster.Require(kRevisionFiles, files.has_blocks()   ? "--pipe or --pipe-part"
+                                         : files.scratch()    ? "--send, --return or --scratch"
+                                         : files.has_common() ? "--script"
+                                                              : "--stdin");
+}
+
+FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
+    : writer_(writer),
+      spec_(spec),
+      store_(writer.cluster(), writer.batch(), std::bind_front(&FileSender::OnNews, this),
+             std::bind_front(SayOutage, writer.batch(), "the sink")),
+      group_bytes_(kFirstGroupBytes) {}
+
+absl::Status FileSender::SendCommon(const Parcel& common) {
+  const Shipment shipment{pb::Hold::COMMON, 0, &common};
+  absl::Status sent = store_.Connect();
+  if (sent.ok()) sent = Upload({&shipment, 1});
+  return absl::IsAborted(sent) ? absl::InvalidArgumentError(sent.message()) : sent;
+}
+
+absl::Status FileSender::HoldCommonAgain() {
+  Parcel common;
+  absl::Status named = store_.Connect();
+  if (named.ok()) named = NameList(spec_.files().common(), common);
+  return named.ok() ? SendCommon(common) : named;
+}
+
+absl::Status FileSender::AddAll(TaskSource& source, const std::function<bool()>& interrupted,
+                                TaskValues* values) {
+  const bool has_blocks = spec_.files().has_blocks() && spec_.files().part_file().empty();
+  if (!has_blocks && spec_.files().sent().empty()) {
+    return source.AddTo(writer_, interrupted,
+                        values != nullptr ? Remembering(source, *values) : nullptr);
+  }
+  for (TaskSource::Task next; !interrupted();) {
+    const absl::StatusOr<Got> got =
+        source.Next(std::clamp(send_at_ - Now(), Duration{0}, kGroupWait), next);
+    if (!got.ok()) return got.status();
+    if (*got == Got::kEnd && interrupted()) break;
+    if (*got == Got::kEnd) return Flush();
+    absl::Status sent;
+    if (*got == Got::kOne) {
+      if (values != nullptr) values->Add(added(), next.payload);
+      sent = Add({std::string(next.payload), next.cost, added() + 1,
+                  has_blocks ? std::optional<std::string>(next.block) : std::nullopt});
+    } else {
+      sent = Flush();
+    }
+    if (!sent.ok()) return sent;
+  }
+  return absl::CancelledError("interrupted");
+}
+
+absl::Status FileSender::Add(Task task) {
+  Waiting waiting{std::move(task)};
+  if (std::optional<std::string>& block = waiting.task.block; block.has_value()) {
+    *waiting.attachment.mutable_block() =
+        waiting.rest.AddBytes(*std::exchange(block, std::nullopt));
+  }
+  if (absl::Status hashed = HashOwnFiles(waiting); !hashed.ok()) return hashed;
+  return Enqueue(std::move(waiting));
+}
+
+absl::Status FileSender::AddAgain(Task task, const std::string& attachment) {
+  Waiting waiting{std::move(task), ParseAttachment(attachment).value_or(pb::Attachment())};
+  const pb::Attachment& had = waiting.attachment;
+  absl::Status named = Name(had.block(), waiting.rest);
+  if (named.ok()) named = Name(had.value(), waiting.rest);
+  if (named.ok())
+    named = had.error().empty() ? NameList(had.files(), waiting.files) : HashOwnFiles(waiting);
+  return named.ok() ? Enqueue(std::move(waiting)) : named;
+}
+
+// A task whose files are unreadable carries the reason instead.
+absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
+  if (spec_.files().sent().empty()) return absl::OkStatus();
+  const Task& task = waiting.task;
+  waiting.files = {};
+  waiting.attachment.clear_error();
+  absl::StatusOr<pb::FileList> list = ListFiles(
+      spec_,
+      ExpandPaths(spec_.files().sent(), recipe_, task.payload, task.number, ValuesAre::kPaths));
+  absl::Status hashed = list.status();
+  if (hashed.ok()) {
+    NoteIfLarge(*list);
+    line_.emplace(TransferLine::Work::kReading, BytesOf(*list));
+    hashed = waiting.files.AddFiles(spec_.cwd(), *list, store_.watch());
+    line_.reset();
+  }
+  if (hashed.ok())
+    *waiting.attachment.mutable_files() = waiting.files.AddBytes(list->SerializeAsString());
+  if (!absl::IsInvalidArgument(hashed)) return hashed;
+  waiting.Refuse(hashed);
+  return absl::OkStatus();
+}
+
+absl::Status FileSender::Enqueue(Waiting waiting) {
+  const uint64_t bytes = waiting.files.bytes() + waiting.rest.bytes() + waiting.task.payload.size();
+  // The tasks before a large one need not wait for it.
+  if (bytes > group_bytes_) {
+    if (absl::Status sent = Flush(); !sent.ok()) return sent;
+  }
+  if (waiting_.empty()) send_at_ = Now() + kGroupWait;
+  waiting_bytes_ += bytes;
+  waiting_.push_back(std::move(waiting));
+  const bool is_due =
+      waiting_bytes_ >= group_bytes_ || waiting_.size() >= kGroupTasksMax || Now() >= send_at_;
+  return is_due ? Flush() : absl::OkStatus();
+}
+
+absl::Status FileSender::Flush() {
+  absl::Status sent = Send(0, waiting_.size());
+  // A file has changed since it was hashed, so each task reads its files once more.
+  for (size_t i = 0, count = absl::IsAborted(sent) ? waiting_.size() : 0; i < count; ++i) {
+    sent = HashOwnFiles(waiting_[i]);
+    if (sent.ok()) sent = Send(i, i + 1);
+    if (absl::IsAborted(sent)) waiting_[i].Refuse(std::exchange(sent, absl::OkStatus()));
+    if (!sent.ok()) break;
+  }
+  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+    if (!sent.ok()) return sent;
+    sent = writer_.Add(waiting.task.payload, waiting.task.cost,
+                       waiting.attachment.SerializeAsString());
+  }
+  waiting_bytes_ = 0;
+  send_at_ = kNever;
+  return sent.ok() ? writer_.Flush() : sent;
+}
+
+absl::Status FileSender::Send(size_t begin, size_t end) {
+  std::vector<Shipment> shipments;
+  for (size_t i = begin; i < end; ++i) {
+    for (const Parcel* parcel : {&waiting_[i].files, &waiting_[i].rest}) {
+      shipments.push_back({pb::Hold::OF_TASK, writer_.added() + i, parcel});
+    }
+  }
+  return Upload(shipments);
+}
+
+absl::Status FileSender::Upload(std::span<const Shipment> shipments) {
+  uint64_t bytes = 0;
+  for (const Shipment& shipment : shipments) bytes += shipment.parcel->bytes();
+  line_.emplace(TransferLine::Work::kSending, bytes);
+  const absl::StatusOr<uint64_t> room = store_.Upload(shipments);
+  line_.reset();
+  full_since_.reset();
+  if (room.ok() && *room != UINT64_MAX)
+    group_bytes_ = std::min(kGroupBytesMax, *room / kGroupsInStore);
+  return absl::IsNotFound(room.status()) ? FilesAreGone() : room.status();
+}
+
+absl::Status FileSender::NameList(const pb::Content& content, Parcel& parcel) {
+  const absl::StatusOr<pb::FileList> list = store_.downloader().List(content);
+  if (!list.ok()) return absl::IsDataLoss(list.status()) ? FilesAreGone() : list.status();
+  for (const pb::FileEntry& file : list->files()) {
+    if (absl::Status named = Name(file.content(), parcel); !named.ok()) return named;
+  }
+  return Name(content, parcel);
+}
+
+absl::Status FileSender::Name(const pb::Content& content, Parcel& parcel) {
+  absl::StatusOr<std::string> names = store_.downloader().Names(content, "");
+  if (names.ok()) parcel.AddNames(*std::move(names));
+  return absl::IsDataLoss(names.status()) ? FilesAreGone() : names.status();
+}
+
+absl::Status FileSender::FilesAreGone() const {
+  return absl::InvalidArgumentError(absl::StrCat("the sink has deleted the files of batch ",
+                                                 spec_.retry_of(),
+                                                 " to make room; submit the tasks again"));
+}
+
+absl::Status FileSender::OnNews(const TransferNews& news) {
+  if (line_.has_value()) line_->Add(news);
+  if (news.moved > 0) full_since_.reset();
+  if (!news.no_room.empty() &&
+      Now() - full_since_.emplace(full_since_.value_or(Now())) >= kPrintFullAfter) {
+    // The figures in the reason change all the time, so only its start counts.
+    const std::string_view kind = news.no_room.substr(0, news.no_room.find_first_of("(."));
+    if (std::exchange(printed_full_, kind) != kind) {
+      Say(absl::StrCat("batch ", writer_.batch(),
+                       ": cannot send more files yet: ", std::string(news.no_room)));
+    }
+  }
+  if (Now() < poll_at_) return absl::OkStatus();
+  poll_at_ = Now() + kGroupWait;
+  return writer_.Poll();  // The ventilator has to see that the submitter lives.
+}
+
+}  // namespace fanmill::cli

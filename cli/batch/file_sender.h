@@ -1,0 +1,94 @@
+// FileSender: adds tasks with files to a cluster's batch. The store holds a task's files before the
+// task is appended. Several tasks share the round trips and the commit of one upload. R177
+#ifndef FANMILL_CLI_BATCH_FILE_SENDER_H_
+#define FANMILL_CLI_BATCH_FILE_SENDER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/base/transfer_line.h"
+#include "cli/input/task_source.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/store.h"
+
+namespace fanmill::cli {
+
+// Lists the paths and the `extra` entry, whose content is in `parcel` already. Hashes the files
+// into `parcel`, and writes the list's name to the spec.
+absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
+                             const pb::FileEntry* extra = nullptr);
+
+// Returns an error that names the option if a server is too old for the files of the spec.
+absl::Status RequireFiles(client::Cluster& cluster, const pb::Spec& spec);
+
+class FileSender {
+ public:
+  struct Task {
+    std::string payload;
+    std::optional<Duration> cost = {};
+    uint64_t number = 0;  // as users see it
+    std::optional<std::string> block = {};
+  };
+
+  // The writer and the spec outlive it.
+  FileSender(client::BatchWriter& writer, const pb::Spec& spec);
+
+  // Call one of these two first. The second one is for the spec of an earlier batch.
+  absl::Status SendCommon(const Parcel& common);
+  absl::Status HoldCommonAgain();
+
+  // Adds all tasks of the source, as TaskSource::AddTo does, and flushes.
+  absl::Status AddAll(TaskSource& source, const std::function<bool()>& interrupted,
+                      TaskValues* values);
+  // The task may wait for others until Flush.
+  absl::Status Add(Task task);
+  // Likewise for a task of an earlier batch. If its files were unreadable, they are read again.
+  absl::Status AddAgain(Task task, const std::string& attachment);
+  absl::Status Flush();
+  uint64_t added() const { return writer_.added() + waiting_.size(); }
+
+ private:
+  struct Waiting {
+    void Refuse(const absl::Status& why) {
+      files = {};
+      attachment.clear_files();
+      attachment.set_error(std::string(why.message().substr(0, kAttachmentBytesMax / 2)));
+    }
+
+    Task task;
+    pb::Attachment attachment = {};
+    Parcel files = {};
+    Parcel rest = {};
+  };
+
+  absl::Status HashOwnFiles(Waiting& waiting);
+  absl::Status Enqueue(Waiting waiting);
+  absl::Status Send(size_t begin, size_t end);
+  absl::Status Upload(std::span<const Shipment> shipments);
+  absl::Status NameList(const pb::Content& list, Parcel& parcel);
+  absl::Status Name(const pb::Content& content, Parcel& parcel);
+  absl::Status FilesAreGone() const;
+  absl::Status OnNews(const TransferNews& news);
+
+  client::BatchWriter& writer_;
+  const pb::Spec& spec_;
+  const Recipe recipe_ = RecipeOf(spec_);
+  client::Store store_;
+  std::vector<Waiting> waiting_;
+  uint64_t waiting_bytes_ = 0;
+  uint64_t group_bytes_;  // So many are sent together.
+  Instant send_at_ = kNever;
+  Instant poll_at_{};
+  std::optional<TransferLine> line_;
+  std::optional<Instant> full_since_;
+  std::string printed_full_;
+};
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_FILE_SENDER_H_

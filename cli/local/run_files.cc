@@ -1,0 +1,74 @@
+#include "cli/local/run_files.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <fstream>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/base/file_options.h"
+#include "cli/output/returned_files.h"
+#include "lib/os/process.h"
+#include "lib/transfer/listing.h"
+#include "lib/transfer/partial_file.h"
+
+namespace fanmill::cli {
+
+absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
+  absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(spec);
+  if (!paths.ok()) return paths.status();
+  if (!paths->empty()) {
+    if (absl::Status listed = ListFiles(spec, *paths).status(); !listed.ok()) return listed;
+  }
+  supply_.SetCommonPaths(*std::move(paths));
+  const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
+  if (!folder.ok() || folder->empty()) return folder.status();
+  number_of_ = std::move(place.number_of);
+  target_.emplace(*folder, place.is_synced, [this](const std::string& conflict) {
+    has_conflict_ = true;
+    Log(0, conflict);
+    Say(conflict);
+  });
+  absl::Status opened = target_->Open();
+  return opened.ok() && !place.kept.empty() ? OpenLog(place.kept + "/returned") : opened;
+}
+
+// A record is a task's number, a blank, a path and a NUL. The number 0 has the text of a conflict.
+absl::Status RunFiles::OpenLog(const std::string& path) {
+  std::ifstream earlier(path);
+  uint64_t number = 0;
+  for (std::string text;
+       earlier >> number && earlier.get() == ' ' && std::getline(earlier, text, '\0');) {
+    has_conflict_ = has_conflict_ || number == 0;
+    number == 0 ? Say(text) : target_->NoteWritten(text, number);
+  }
+  log_ = FileDescriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+  if (log_.get() >= 0) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", ErrorText(errno)));
+}
+
+absl::Status RunFiles::Deliver(const pb::FileEntry& file, int fd, uint64_t number,
+                               const TransferWatch& watch) {
+  number = number_of_(number - 1);
+  absl::Status written = target_->Write(file, number, watch, [&](int to) {
+    return CopyBytes(fd, to) ? absl::OkStatus() : target_->CannotWrite(file.path(), errno);
+  });
+  if (written.ok()) written = target_->Sync();
+  if (written.ok()) Log(number, file.path());
+  if (!written.ok() && !absl::IsCancelled(written)) has_failed_ = true;
+  return written;
+}
+
+void RunFiles::Log(uint64_t number, const std::string& text) {
+  if (log_.get() >= 0) WriteAll(log_.get(), absl::StrCat(number, " ", text) + '\0');
+}
+
+int RunFiles::End(int code) {
+  root_.Remove();
+  return ExitCodeWithFiles(code, has_conflict_, has_failed_);
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,146 @@
+#include "cli/output/returned_files.h"
+
+#include <cerrno>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/output/follow.h"
+#include "lib/os/file.h"
+
+namespace fanmill::cli {
+namespace {
+
+// Small files come in groups, because each request takes a round trip.
+constexpr uint64_t kSmallFilesBytes = 8 << 20;
+
+}  // namespace
+
+absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to) {
+  if (!spec.files().returned().empty()) return return_to.empty() ? spec.cwd() : return_to;
+  if (return_to.empty()) return "";
+  return absl::InvalidArgumentError("--return-to needs --return, which names the files");
+}
+
+absl::Status ReturnedFiles::WriteTo(const std::string& folder) {
+  target_.emplace(folder, true, [this](const std::string& conflict) {
+    has_conflict_ = true;
+    Say(conflict);
+  });
+  return target_->Open();
+}
+
+absl::Status ReturnedFiles::WriteTo(const std::string& return_to, const pb::Spec& spec) {
+  const absl::StatusOr<std::string> folder = TargetOf(spec, return_to);
+  return folder.ok() && !folder->empty() ? WriteTo(*folder) : folder.status();
+}
+
+absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
+                                 client::Result& result) {
+  if (result.attachment.empty() || !result.ok()) return absl::OkStatus();
+  const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
+  if (!attachment.has_value())
+    return Note(absl::DataLossError("its attachment is invalid"), number);
+  if (!store_.has_value()) {
+    batch_ = batch;
+    const auto on_news = [this](const TransferNews& news) {
+      if (line_.has_value()) line_->Add(news);
+      return absl::OkStatus();
+    };
+    store_.emplace(cluster, batch, on_news, std::bind_front(SayOutage, batch, "the sink"));
+    if (absl::Status found = store_->Connect(); !found.ok()) return found;
+  }
+  if (attachment->has_value()) {
+    absl::StatusOr<std::string> value =
+        store_->downloader().Bytes(attachment->value(), "its result");
+    if (!value.ok()) return Note(value.status(), number);
+    result.value = *std::move(value);
+  }
+  if (!attachment->has_files()) return absl::OkStatus();
+  is_left_in_store_ = is_left_in_store_ || !target_.has_value();
+  absl::Status written = target_ ? WriteList(attachment->files(), number) : absl::OkStatus();
+  line_.reset();
+  return written;
+}
+
+absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t number) {
+  const absl::StatusOr<pb::FileList> list = store_->downloader().List(content);
+  if (!list.ok()) return Note(list.status(), number);
+  line_.emplace(TransferLine::Work::kReceiving, BytesOf(*list));
+  std::vector<const pb::FileEntry*> small;
+  uint64_t bytes = 0;
+  for (const pb::FileEntry& file : list->files()) {
+    absl::Status written;
+    if (file.content().size() > kPieceBytesMax) {
+      written = WriteOne(file, number);
+    } else if (small.push_back(&file); (bytes += file.content().size()) >= kSmallFilesBytes) {
+      written = WriteSmall(std::exchange(small, {}), number);
+      bytes = 0;
+    }
+    if (!written.ok()) return written;
+  }
+  return WriteSmall(small, number);
+}
+
+absl::Status ReturnedFiles::WriteSmall(std::span<const pb::FileEntry* const> files,
+                                       uint64_t number) {
+  std::vector<std::string> texts(files.size());
+  absl::Status got =
+      store_->downloader().Files(files, [&texts](size_t file, std::string_view bytes) {
+        texts[file] = bytes;
+        return absl::OkStatus();
+      });
+  if (!got.ok() && !absl::IsDataLoss(got)) return got;
+  for (size_t i = 0; i < files.size(); ++i) {
+    const auto fill = [&](int fd) {
+      return WriteAll(fd, texts[i]) ? absl::OkStatus()
+                                    : target_->CannotWrite(files[i]->path(), errno);
+    };
+    absl::Status written =
+        texts[i].size() == files[i]->content().size()
+            ? Note(target_->Write(*files[i], number, store_->watch(), fill), number)
+            : WriteOne(*files[i], number);
+    if (!written.ok()) return written;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReturnedFiles::WriteOne(const pb::FileEntry& file, uint64_t number) {
+  const pb::FileEntry* const only = &file;
+  const auto fill = [&](int fd) {
+    return store_->downloader().Files({&only, 1}, [&](size_t, std::string_view bytes) {
+      return WriteAll(fd, bytes) ? absl::OkStatus() : target_->CannotWrite(file.path(), errno);
+    });
+  };
+  return Note(target_->Write(file, number, store_->watch(), fill), number);
+}
+
+absl::Status ReturnedFiles::Note(const absl::Status& status, uint64_t number) {
+  if (!absl::IsDataLoss(status) && !absl::IsPermissionDenied(status)) return status;
+  has_failed_ = true;
+  is_left_in_store_ = is_left_in_store_ || absl::IsPermissionDenied(status);
+  Say(absl::StrCat("task ", number, ": ", status.message()));
+  return absl::OkStatus();
+}
+
+void ReturnedFiles::End(bool is_whole) {
+  if (!store_.has_value()) return;
+  if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
+    has_failed_ = true;
+    Say(std::string(synced.message()));
+  }
+  if (is_left_in_store_) {
+    Say(absl::StrCat("batch ", batch_, " has returned files that were not written; to write them: ",
+                     "fanmill results --return-to DIR ", batch_));
+  } else if (is_whole && !has_failed_) {
+    store_->ReportDelivered().IgnoreError();  // Without it, the sink only keeps them longer.
+  }
+}
+
+int ReturnedFiles::ExitCode(int code) const {
+  return ExitCodeWithFiles(code, has_conflict_, has_failed_);
+}
+
+}  // namespace fanmill::cli

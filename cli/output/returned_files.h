@@ -1,0 +1,63 @@
+// ReturnedFiles: gets the files and the large values that the results of a cluster's batch refer
+// to. A file that cannot be written is named on stderr and stays in the store, and the others
+// follow.
+#ifndef FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
+#define FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/base/exit_code.h"
+#include "cli/base/transfer_line.h"
+#include "lib/client/result_reader.h"
+#include "lib/client/store.h"
+#include "lib/transfer/target_folder.h"
+
+namespace fanmill::cli {
+
+class ReturnedFiles {
+ public:
+  // Creates the folder. Without this call, no file is written, and a notice names the option.
+  absl::Status WriteTo(const std::string& folder);
+  // Likewise with TargetOf, if the batch returns files.
+  absl::Status WriteTo(const std::string& return_to, const pb::Spec& spec);
+
+  // Writes the files of a result, and gives it its value. The cluster is the same in each call.
+  absl::Status Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
+                    client::Result& result);
+  // `is_whole`: Take has had all results of the batch, which has ended.
+  void End(bool is_whole);
+  // Returns the command's exit code, which would be `code` without files.
+  int ExitCode(int code) const;
+
+ private:
+  absl::Status WriteList(const pb::Content& content, uint64_t number);
+  absl::Status WriteSmall(std::span<const pb::FileEntry* const> files, uint64_t number);
+  absl::Status WriteOne(const pb::FileEntry& file, uint64_t number);
+  // Prints an error that concerns only one file, and returns any other one.
+  absl::Status Note(const absl::Status& status, uint64_t number);
+
+  std::optional<TargetFolder> target_;
+  std::optional<client::Store> store_;
+  std::optional<TransferLine> line_;
+  uint32_t batch_ = 0;
+  bool is_left_in_store_ = false;
+  bool has_conflict_ = false;
+  bool has_failed_ = false;
+};
+
+// Returns the folder for the returned files of a new batch, or "" if it returns none.
+absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to);
+
+// Returns the exit code of a command whose tasks alone would give `code`.
+inline int ExitCodeWithFiles(int code, bool has_conflict, bool has_failed) {
+  if (has_failed && code <= kExitTaskFailed) return kExitUnable;
+  return has_conflict && code == kExitOk ? kExitTaskFailed : code;
+}
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_OUTPUT_RETURNED_FILES_H_

@@ -1,0 +1,69 @@
+#include "lib/client/store.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/client/connection.h"
+#include "lib/core/duration_text.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::client {
+namespace {
+
+constexpr Duration kFindSinkAfter = Seconds(1);
+
+std::optional<KeyPair> KeyOf(const Connection& connection) {
+  return connection.key() == nullptr ? std::nullopt : std::optional(*connection.key());
+}
+
+}  // namespace
+
+Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
+             std::function<void(bool)> on_outage)
+    : cluster_(cluster),
+      batch_(batch),
+      on_news_(std::move(on_news)),
+      on_outage_(std::move(on_outage)),
+      link_(KeyOf(cluster.connection()), cluster.connection().options().insecure_network) {}
+
+absl::Status Store::Connect(bool again) {
+  const absl::StatusOr<std::string> endpoint = cluster_.connection().FindSink(again);
+  if (endpoint.ok()) link_.LeadTo(cluster_.connection().self(), *endpoint, 0);
+  return endpoint.status();
+}
+
+absl::Status Store::ReportDelivered() {
+  StoreLink::Exchange exchange(link_, batch_, watch_);
+  pb::StoreRequest request;
+  request.set_is_delivered(true);
+  exchange.Send(std::move(request));
+  return exchange.Receive().status();
+}
+
+absl::Status Store::OnNews(const TransferNews& news) {
+  Connection& connection = cluster_.connection();
+  absl::Status goes_on = connection.Interrupted();
+  if (goes_on.ok() && on_news_) goes_on = on_news_(news);
+  if (!goes_on.ok()) return goes_on;
+  if (news.silence < kFindSinkAfter) {
+    if (news.moved + news.skipped > 0 && std::exchange(is_silent_, false)) on_outage_(false);
+    return absl::OkStatus();
+  }
+  if (connection.ShutdownHeard()) {
+    return absl::UnavailableError(
+        absl::StrCat("the cluster was shut down during a transfer of the files of batch ", batch_));
+  }
+  const Duration patience = connection.options().patience;
+  if (news.silence > patience && !on_outage_) {
+    return absl::UnavailableError(
+        absl::StrCat("the sink did not answer a transfer of files within ",
+                     FormatDuration(patience), ". To find the cause: fanmill doctor"));
+  }
+  if (news.silence > patience && !std::exchange(is_silent_, true)) on_outage_(true);
+  if (Now() < next_look_up_) return absl::OkStatus();
+  next_look_up_ = Now() + 2 * kFindSinkAfter;
+  return Connect(true);
+}
+
+}  // namespace fanmill::client

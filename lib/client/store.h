@@ -1,0 +1,52 @@
+// Store: a client's access to the files of one batch in the sink. It connects at its first
+// transfer, and follows a sink that has moved. Not thread-safe.
+#ifndef FANMILL_LIB_CLIENT_STORE_H_
+#define FANMILL_LIB_CLIENT_STORE_H_
+
+#include <cstdint>
+#include <functional>
+#include <span>
+
+#include "absl/status/statusor.h"
+#include "lib/client/cluster.h"
+#include "lib/transfer/download.h"
+#include "lib/transfer/upload.h"
+
+namespace fanmill::client {
+
+class Store {
+ public:
+  // The cluster outlives it. `on_news` may be null. With `on_outage`, a silent sink is waited for,
+  // and reported as by BatchWriter::OnOutage. Without it, the cluster's patience is the limit.
+  Store(Cluster& cluster, uint32_t batch, TransferWatch on_news = nullptr,
+        std::function<void(bool silent)> on_outage = nullptr);
+
+  // As fanmill::Upload.
+  absl::StatusOr<uint64_t> Upload(std::span<const Shipment> shipments) {
+    return fanmill::Upload(link_, batch_, shipments, watch_);
+  }
+  Downloader downloader() { return {link_, batch_, watch_}; }
+  // Reports that all returned files are written, so the sink may delete them. R180
+  absl::Status ReportDelivered();
+
+  // It also ends the work when the cluster's options report an interrupt.
+  const TransferWatch& watch() const { return watch_; }
+  // Finds the sink. Call it before the first transfer.
+  absl::Status Connect(bool again = false);
+
+ private:
+  absl::Status OnNews(const TransferNews& news);
+
+  Cluster& cluster_;
+  const uint32_t batch_;
+  const TransferWatch on_news_;
+  const std::function<void(bool)> on_outage_;
+  const TransferWatch watch_ = [this](const TransferNews& news) { return OnNews(news); };
+  StoreLink link_;
+  Instant next_look_up_{};
+  bool is_silent_ = false;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_CLIENT_STORE_H_
