@@ -24,9 +24,12 @@
 #include "cli/base/receipts.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/caller_variables.h"
+#include "cli/batch/exec_files.h"
+#include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/output.h"
+#include "cli/output/returned_files.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/batch_writer.h"
@@ -43,7 +46,8 @@ namespace {
 
 constexpr char kAboutExec[] =
     "Run one command on a cluster, and wait for it.\n\n"
-    "COMMAND runs as typed: it has no placeholders, and no stdin. It runs in this directory and "
+    "COMMAND runs as typed: it has no placeholders, and no stdin without --stdin. It runs in this "
+    "directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
     "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. The "
     "output appears when it has ended.\n\n"
@@ -53,6 +57,7 @@ constexpr char kAboutExec[] =
 constexpr char kExecFooter[] =
     "  fanmill exec --timeout 1h ./merge results.csv\n"
     "  fanmill exec --detach --after 12 --memory 32G ./merge results.csv\n"
+    "  fanmill exec --send data.csv --return model.bin ./fit.py data.csv\n"
     "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
     "  make -j40 CC='fanmill exec cc'\n"
     "  snakemake -j40 --cluster-sync 'fanmill exec'\n\n"
@@ -76,6 +81,7 @@ constexpr Duration kExecReceiptPatience = Seconds(20);
 
 struct ExecOptions {
   BatchOptions batch;
+  ExecFileOptions files;
   bool clean_env = false;
   bool detach = false;
 };
@@ -187,8 +193,11 @@ class Execution {
       : options_(std::move(options)), spec_(std::move(spec)), slurm_(options_.controller) {}
 
   // Returns the exit code.
-  int Run(const std::string& payload, const SharingOptions& sharing, bool detach) {
-    absl::Status sent = Submit(payload, sharing);
+  int Run(const std::string& payload, const ExecOptions& wanted, ExecFiles files) {
+    const bool detach = wanted.detach;
+    absl::Status sent =
+        detach ? absl::OkStatus() : returned_.WriteTo(wanted.files.return_to, spec_);
+    if (sent.ok()) sent = Submit(payload, wanted.batch.sharing, std::move(files));
     if (sent.ok() && detach) sent = PrintNumber();
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
@@ -197,14 +206,19 @@ class Execution {
     return failed;
   }
 
+  // Returns true if the host has lacked the command's directory or program.
+  bool lacked_files() const { return lacked_files_; }
+  const pb::Spec& spec() const { return spec_; }
+
  private:
-  absl::Status Submit(const std::string& payload, const SharingOptions& sharing) {
+  absl::Status Submit(const std::string& payload, const SharingOptions& sharing, ExecFiles files) {
     auto cluster =
         Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
     if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
     if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
+    if (absl::Status able = RequireFiles(*cluster_, spec_); !able.ok()) return able;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
@@ -212,7 +226,10 @@ class Execution {
     if (!writer.ok()) return writer.status();
     batch_ = (*writer)->batch();
     (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
-    absl::Status added = (*writer)->Add(payload);
+    FileSender sender(**writer, spec_);
+    absl::Status added = spec_.has_files() ? sender.SendCommon(files.common) : absl::OkStatus();
+    if (added.ok()) added = sender.Add({.payload = payload, .block = std::move(files.block)});
+    if (added.ok()) added = sender.Flush();
     if (added.ok()) added = (*writer)->Seal();
     // The ventilator refuses only if the batch has ended, and its results then show how.
     return absl::IsFailedPrecondition(added) ? absl::OkStatus() : added;
@@ -242,7 +259,8 @@ class Execution {
       if (!next.ok()) return next.status();
       if (next->has_value()) {
         has_ended_ = !last.emplace(**std::move(next)).part;
-        absl::Status printed = (*output)->Take(*last);
+        absl::Status printed = returned_.Take(*cluster_, batch_, 1, *last);
+        if (printed.ok()) printed = (*output)->Take(*last);
         if (printed.ok()) printed = (*output)->Flush();
         if (!printed.ok()) return printed;
         continue;
@@ -252,7 +270,9 @@ class Execution {
       if (!end->has_value()) {
         if (absl::Status waits = OnLongWait(results); !waits.ok()) return waits;
       } else if (has_ended_ && results.missing() == 0) {
-        return ExecCodeOf(*last);
+        returned_.End(true);
+        lacked_files_ = LacksFiles(spec_, *last);
+        return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*last) : kExitExecFailed;
       } else if (!has_ended_ && (*end)->cancelled) {
         Say(absl::StrCat("the command was cancelled (batch ", batch_, ")", CancelReason()));
         Stop();
@@ -334,22 +354,31 @@ class Execution {
   uint32_t batch_ = 0;      // 0: not opened yet
   bool may_stop_ = true;    // a signal interrupts the calls that wait for the cluster
   bool has_ended_ = false;  // the task
+  bool lacked_files_ = false;
+  ReturnedFiles returned_;
   client::WaitingReasons reasons_;
   SlurmNotices slurm_;
 };
 
 int Exec(const CommandLine& line, const ExecOptions& options) {
-  const absl::StatusOr<std::string> payload = ExecPayload(line.command);
+  absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
   absl::StatusOr<pb::Spec> spec = ExecSpec(options, line.command);
   if (!spec.ok()) return ExecFailed(spec.status());
   if (options.batch.dry_run) {
     return PrintOut(ShellQuote(line.command) + "\n") == kExitOk ? kExitOk : kExitExecFailed;
   }
+  std::vector<std::string> words = line.command;
+  absl::StatusOr<ExecFiles> files = ReadExecFiles(options.files, options.batch.files, words, *spec);
+  if (!files.ok()) return ExecFailed(files.status());
+  if (options.files.script) payload = ExecPayload(words);
+  if (!payload.ok()) return ExecFailed(payload.status());
   WatchSignals();
   // The process ends next, so it does not wait for the threads of its sockets.
   static auto* const execution = new Execution(line.cluster, *std::move(spec));
-  return execution->Run(*payload, options.batch.sharing, options.detach);
+  const int code = execution->Run(*payload, options, *std::move(files));
+  if (execution->lacked_files()) SayHowToCopy(OptionsForExecFiles(line.command, execution->spec()));
+  return code;
 }
 
 }  // namespace
@@ -368,6 +397,15 @@ void AddExec(CommandSpec& app, CommandLine& line) {
                 "variables that are sent");
   options->batch.AddSettingsTo(*exec);
   options->batch.sharing.AddClusterOptionsTo(*exec);
+  options->batch.files.AddTo(*exec);
+  options->files.AddTo(*exec);
+  exec->FindOption("--return-to")->Excludes(exec->FindOption("--detach"));
+  exec->FindOption("--send")->text =
+      "copy a file or folder to the command. A program such as ./run.sh needs no --send";
+  exec->FindOption("--return")->text =
+      "copy files back after the command has succeeded. PATTERN may have *, ?, [] and **. A "
+      "folder, "
+      "such as '.', stands for its new and changed files";
   exec->FindOption("--dry-run")->text = "print the command, and run nothing";
   exec->FindOption("--timeout")->text = "stop an attempt that takes longer, such as 30s or 10m";
   exec->FindOption("--name")->Default("the command");

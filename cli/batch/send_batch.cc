@@ -228,6 +228,8 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
   return lacks_program || absl::StrContains(result.err, "the working directory ");
 }
 
+void SayHowToCopy(const std::string& options) { Say("to copy the files there, add: " + options); }
+
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
               const WaitOptions& wanted) {
   TaskValues values;
@@ -278,7 +280,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     follow->Result().IgnoreError();
     line.reset();
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
-    if (!cure.empty()) Say("to copy the files there, add: " + cure);
+    if (!cure.empty()) SayHowToCopy(cure);
     return code;
   }
   // The next command may name the batch as `last`.

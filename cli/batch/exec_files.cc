@@ -1,0 +1,89 @@
+#include "cli/batch/exec_files.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "cli/batch/file_sender.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+// A shell runs a file without a #! line as a script of its own.
+constexpr char kRunScript[] = R"(exec "$FANMILL_FILES/$0" "$@")";
+constexpr char kScriptPrefix[] = ".fanmill-script/";
+// No path contains it, so no path has a placeholder.
+constexpr char kNoPlaceholder[] = "\n\n{}\n\n";
+
+absl::StatusOr<std::string> ReadWholeStdin() {
+  std::string all;
+  std::string part(kPieceBytesMax, '\0');
+  while (all.size() <= kBlockBytesMax) {
+    const ssize_t got = read(STDIN_FILENO, part.data(), part.size());
+    if (got == 0) return all;
+    if (got < 0)
+      return absl::InvalidArgumentError("--stdin: cannot read stdin: " + ErrorText(errno));
+    all.append(part, 0, static_cast<size_t>(got));
+  }
+  return absl::InvalidArgumentError("--stdin takes at most 1 GiB; send a larger file with --send");
+}
+
+}  // namespace
+
+void ExecFileOptions::AddTo(CommandSpec& app) {
+  app.option_group = kFileOptions;
+  app.AddFlag(
+      "--script", script,
+      "send the file that COMMAND names, and run it by its #! line or with /bin/sh. It need "
+      "not be executable, and may be deleted at once");
+  app.AddFlag("--stdin", sends_stdin, "read all of stdin, and give it to the command");
+  AddReturnTo(app, return_to, "the directory of the command");
+}
+
+absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOptions paths,
+                                        std::vector<std::string>& words, pb::Spec& spec) {
+  for (std::string& pattern : paths.returned) {
+    pattern = absl::StrReplaceAll(pattern, {{"{", "\\{"}, {"}", "\\}"}});
+  }
+  if (absl::Status written = paths.WriteTo(spec); !written.ok()) return written;
+  std::vector<std::string> common;
+  if (spec.has_files()) {
+    spec.mutable_files()->clear_sent();  // All of them are common, also those with braces.
+    if (absl::Status fits = TakeCommonPaths(spec).status(); !fits.ok()) return fits;
+    common = std::move(paths.sent);
+    if (!options.script && !ProgramToSend(words[0]).empty()) common.push_back(words[0]);
+  }
+  ExecFiles files;
+  pb::FileEntry script;
+  if (options.script) {
+    const absl::Status read = files.common.AddFile(
+        words[0], [](const TransferNews&) { return absl::OkStatus(); }, script);
+    if (!read.ok()) return absl::InvalidArgumentError(absl::StrCat("--script: ", read.message()));
+    script.set_path(kScriptPrefix + words[0].substr(words[0].rfind('/') + 1));
+    script.set_is_executable(true);
+    words[0] = script.path();
+    words.insert(words.begin(), {"/bin/sh", "-c", kRunScript});
+  }
+  const absl::Status hashed =
+      HashCommonFiles(common, spec, files.common, options.script ? &script : nullptr);
+  if (!hashed.ok()) return hashed;
+  if (!options.sends_stdin) return files;
+  absl::StatusOr<std::string> block = ReadWholeStdin();
+  if (!block.ok()) return block.status();
+  files.block = *std::move(block);
+  spec.mutable_files();
+  return files;
+}
+
+std::string OptionsForExecFiles(const std::vector<std::string>& words, pb::Spec spec) {
+  spec.mutable_argv()->Assign(words.begin(), words.end());
+  spec.set_packed(false);
+  spec.set_replace(kNoPlaceholder);
+  return OptionsForFiles(spec, "");
+}
+
+}  // namespace fanmill::cli
