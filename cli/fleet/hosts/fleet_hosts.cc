@@ -14,6 +14,7 @@
 #include "cli/fleet/record/record_file.h"
 #include "cli/input/line_reader.h"
 #include "lib/command/shell_quote.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/flags/checks.h"
@@ -67,7 +68,7 @@ void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
     Option* const option = app.Add(each.name, takes, each.help);
     option->Check(NotEmpty)->Check(fleet::CheckHostSetting)->ValueName(each.value_name);
     if (option->Name() == "--spool-bytes") option->Check(Bytes(1, uint64_t{1} << 40));
-    if (option->Name() == "--cache-size") option->Check(Bytes(0, uint64_t{1} << 50));
+    if (option->Name() == "--cache-size") option->Check(Bytes(1, kMemoryBytesMax));
     option->store = [&worker, name = each.name](const Option::Values& values) {
       for (const std::string& value : values) {
         worker.options.insert(worker.options.end(), {name, value});
