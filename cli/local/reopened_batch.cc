@@ -106,6 +106,15 @@ absl::StatusOr<ReopenedBatch> ReopenedBatch::Read(const std::string& directory,
   return read;
 }
 
+RangeSet ReopenedBatch::EndedTasks() const {
+  RangeSet ended;
+  RangeSet failed;
+  RangeSet::Unpack(ends_.ok(), UINT64_MAX, &ended);
+  RangeSet::Unpack(ends_.failed(), UINT64_MAX, &failed);
+  for (const auto& [begin, end] : failed.ranges()) ended.Add(begin, end);
+  return ended;
+}
+
 // The end leaves the manifest before the ledger: the ventilator writes it again if the sink still
 // has it. The seal leaves the ledger first: with it, the sink refuses results of added tasks.
 absl::Status ReopenedBatch::Reopen(bool keep_ends, bool keep_seal) const {

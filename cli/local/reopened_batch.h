@@ -26,6 +26,7 @@ class ReopenedBatch {
 
   // Tasks that ended, and whose results were deleted after they had been printed. R105
   const RangeSet& gone() const { return gone_; }
+  RangeSet EndedTasks() const;  // those that do not run again
   bool ended() const { return closed_row_ != 0; }
   // Whether the manifest has the tasks. Older versions deleted them when the batch had ended.
   bool has_tasks() const { return has_tasks_; }

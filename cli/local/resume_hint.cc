@@ -41,10 +41,13 @@ std::string ContinueCommand(const RunOrder& order, uint64_t number) {
 }
 
 std::string HowToContinue(const RunOrder& order, const std::string& option) {
-  const bool needs_list = IsPassedList(order.options.batch.file) && !ProgressOf(order).sealed;
+  const BatchOptions& batch = order.options.batch;
+  const bool needs_list =
+      IsPassedList(batch.file) && (batch.pipe.stream || !ProgressOf(order).sealed);
   const std::string& file = order.stdout_target.name;
   return absl::StrCat(ContinueCommand(order, order.kept_run().number()), option,
                       needs_list ? " -a <(...)" : "",
+                      batch.pipe.stream && batch.ReadsStdin() ? " < SAME_INPUT" : "",
                       !order.options.PrintsToStdout() || file.empty() ? ""
                       : option == kAllOutput                          ? " > " + file
                                                                       : " >> " + file);

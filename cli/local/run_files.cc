@@ -26,7 +26,7 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
   supply_.SetCommonPaths(*std::move(paths));
   const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
   if (!folder.ok() || folder->empty()) return folder.status();
-  number_of_ = std::move(place.number_of);
+  if (!spec.has_numbers()) number_of_ = std::move(place.number_of);
   target_.emplace(*folder, place.is_synced, [this](const std::string& conflict) {
     has_conflict_ = true;
     Log(0, conflict);
@@ -52,7 +52,7 @@ absl::Status RunFiles::OpenLog(const std::string& path) {
 
 absl::Status RunFiles::Deliver(const pb::FileEntry& file, int fd, uint64_t number,
                                const TransferWatch& watch) {
-  number = number_of_(number - 1);
+  if (number_of_) number = number_of_(number - 1);
   absl::Status written = target_->Write(file, number, watch, [&](int to) {
     return CopyBytes(fd, to) ? absl::OkStatus() : target_->CannotWrite(file.path(), errno);
   });

@@ -66,6 +66,17 @@ bool MayDiffer(const RunOrder& order) {
   return is.has_value() && *is != *order.facts.file;
 }
 
+// {#} is the only name that a block has, so a task that runs again keeps it.
+void KeepNumbers(const std::vector<FailedTask>& tasks, pb::Spec& spec) {
+  RangeSet numbers;
+  for (const FailedTask& task : tasks) numbers.Add(task.number);
+  *spec.mutable_numbers() = numbers.Pack();
+}
+
+std::string NameOfInput(const RunOptions& options) {
+  return options.ReadsStdin() ? "stdin" : Printable(options.batch.file, kValueShownBytesMax);
+}
+
 }  // namespace
 
 absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, pb::Spec& spec) {
@@ -77,7 +88,12 @@ absl::StatusOr<RunInput> RunInput::Begin(const RunOptions& options, pb::Spec& sp
     if (!read.ok()) return read;
   }
   RunInput input;
-  input.source_ = *std::move(source);
+  if (options.batch.pipe.stream && !options.batch.dry_run) {
+    input.blocks_ = std::make_unique<BlockFeeder>(*std::move(source), NameOfInput(options),
+                                                  BlockFeeder::Earlier());
+  } else {
+    input.source_ = *std::move(source);
+  }
   return input;
 }
 
@@ -99,18 +115,64 @@ absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress
   input.over_ = kept->number == 0 && shown.batch != 0;
   spec.set_packed(order.facts.packed);
   spec.mutable_names()->Assign(order.facts.names.begin(), order.facts.names.end());
+  const PipeOptions& pipe = order.options.batch.pipe;
   if (order.facts.round > 1) {
     auto failed = FailedTasksFile::Read(order.kept->FailedOf(order.facts.round - 1));
     if (!failed.ok()) return failed.status();
+    if (pipe.any()) KeepNumbers(*failed, spec);
     input.again_ = *std::move(failed);
-  } else if (!input.over_) {
+  } else if (!input.over_ && !pipe.any()) {
     absl::Status opened = !kept->sealed      ? input.OpenSource(order, spec)
                           : MayDiffer(order) ? input.TakeAddedValues(order, spec)
                                              : absl::OkStatus();
     if (!opened.ok()) return opened;
   }
-  if (absl::Status same = input.Compare(order, spec, values); !same.ok()) return same;
+  const absl::Status same = pipe.stream ? input.ResumeBlocks(order, spec, values)
+                            : pipe.part ? input.ResumeParts(order, spec, values)
+                                        : input.Compare(order, spec, values);
+  if (!same.ok()) return same;
   return input;
+}
+
+absl::Status RunInput::ResumeBlocks(const RunOrder& order, pb::Spec& spec, TaskValues& values) {
+  BlockFeeder::Earlier earlier;
+  KeptValues kept;
+  kept.on_task = [&](uint64_t task, std::string_view payload) {
+    values.Add(task, payload);
+    earlier.tasks.push_back({task + 1, std::string(payload)});
+    return absl::OkStatus();
+  };
+  const absl::StatusOr<KeptBatch> read = ReadKeptValues(
+      JournalIn(order.kept->path(), kManifest), order.facts.durability, order.facts.token, kept);
+  if (!read.ok() || over_) return read.status();
+  const auto batch = ReopenedBatch::Read(order.kept->path(), order.facts.durability, kept_.number);
+  if (!batch.ok()) return batch.status();
+  earlier.ended = batch->EndedTasks();
+  earlier.takes_more = !kept_.sealed && !again_.has_value();
+  if (again_.has_value()) earlier.tasks = *again_;
+  if (!earlier.takes_more && earlier.ended.size() >= earlier.tasks.size()) return absl::OkStatus();
+  const std::string& file = order.options.batch.file;
+  if (order.options.ReadsStdin() ? !StdinGives() : IsPassedList(file) && !HasPassedList(file)) {
+    return absl::InvalidArgumentError(
+        "a run of --pipe does not store its input, so it needs the same input again: send all of "
+        "it to stdin, or name it with -a");
+  }
+  if (absl::Status opened = OpenSource(order, spec); !opened.ok()) return opened;
+  blocks_ = std::make_unique<BlockFeeder>(*std::exchange(source_, std::nullopt),
+                                          NameOfInput(order.options), std::move(earlier));
+  return blocks_->SkipEnded();
+}
+
+// The tasks of --pipe-part name bytes of the file, so the file must not have changed at all.
+absl::Status RunInput::ResumeParts(const RunOrder& order, pb::Spec& spec, TaskValues& values) {
+  if (order.has_new_list) {
+    return absl::InvalidArgumentError(
+        "the tasks of --pipe-part read the file that the run started with: remove -a");
+  }
+  if (MayDiffer(order)) return Changed(order, "--pipe-part needs the same size and time");
+  if (absl::Status opened = OpenSource(order, spec); !opened.ok()) return opened;
+  if (over_ || again_.has_value()) source_.reset();  // Only the spec was needed.
+  return Compare(order, spec, values);
 }
 
 // Whether the file has values behind those that the run had read, which are the same.
@@ -225,7 +287,17 @@ absl::Status RunInput::Changed(const RunOrder& order, const std::string& how) co
 }
 
 absl::Status RunInput::AddTo(client::BatchWriter& writer, const std::function<bool()>& interrupted,
-                             TaskValues* values, std::atomic<uint64_t>& read) {
+                             TaskValues* values, std::atomic<uint64_t>& read, BlockShelf& shelf) {
+  TaskSource::OnTask remember;
+  const auto on_task = [&](uint64_t number, const TaskSource::Task& task) {
+    while (remember && values->full() && !interrupted()) WaitFor(kLookForRoomEvery);
+    if (remember) remember(number, task);
+    read = number + 1;
+  };
+  if (blocks_ != nullptr) {
+    remember = [values](uint64_t number, const auto& task) { values->Add(number, task.payload); };
+    return blocks_->Feed(shelf, writer, interrupted, on_task);
+  }
   if (kept_.sealed) return absl::OkStatus();
   if (again_.has_value()) {
     for (uint64_t task = writer.added(); task < again_->size(); ++task) {
@@ -238,14 +310,15 @@ absl::Status RunInput::AddTo(client::BatchWriter& writer, const std::function<bo
   } else if (source_.has_value()) {
     // A range that is there is remembered as such.
     const bool remembers = values != nullptr && (writer.added() == 0 || !source_->range());
-    const auto remember = remembers ? Remembering(*source_, *values) : nullptr;
-    return source_->AddTo(writer, interrupted, [&](uint64_t number, const auto& task) {
-      while (remember && values->full() && !interrupted()) WaitFor(kLookForRoomEvery);
-      if (remember) remember(number, task);
-      read = number + 1;
-    });
+    if (remembers) remember = Remembering(*source_, *values);
+    return source_->AddTo(writer, interrupted, on_task);
   }
   return absl::OkStatus();
+}
+
+void RunInput::OnResult(const client::Result& result, const TaskValues& values, BlockShelf& shelf) {
+  if (blocks_ == nullptr || result.part) return;
+  blocks_->OnEnd(shelf, result.task, values.Of(result.task).value_or(""));
 }
 
 }  // namespace fanmill::cli

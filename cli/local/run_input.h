@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
+#include "cli/local/block_feeder.h"
 #include "cli/local/failed_tasks.h"
 #include "cli/local/kept_values.h"
 #include "cli/local/run_order.h"
@@ -42,10 +44,16 @@ class RunInput {
   // Adds the tasks that the batch lacks, but not the seal. Returns kCancelled once `interrupted`.
   // What tasks are made of goes into `values`, unless that is null; how many there are into `read`.
   absl::Status AddTo(client::BatchWriter& writer, const std::function<bool()>& interrupted,
-                     TaskValues* values, std::atomic<uint64_t>& read);
+                     TaskValues* values, std::atomic<uint64_t>& read, BlockShelf& shelf);
+  // Returns true if AddTo has left a task of the batch without its block.
+  bool OwesBlocks() const { return blocks_ != nullptr && blocks_->OwesBlocks(); }
+  // Frees the block of a task that has ended. Thread-safe.
+  void OnResult(const client::Result& result, const TaskValues& values, BlockShelf& shelf);
 
  private:
   absl::Status OpenSource(const RunOrder& order, pb::Spec& spec);
+  absl::Status ResumeBlocks(const RunOrder& order, pb::Spec& spec, TaskValues& values);
+  absl::Status ResumeParts(const RunOrder& order, pb::Spec& spec, TaskValues& values);
   absl::Status Compare(const RunOrder& order, const pb::Spec& spec, TaskValues& values);
   absl::Status CheckTask(uint64_t task, std::string_view payload, bool packed, bool from_stdin);
   absl::StatusOr<bool> HasMoreValues(const RunOrder& order, pb::Spec spec);
@@ -55,6 +63,7 @@ class RunInput {
   bool over_ = false;
   KeptBatch kept_;
   std::optional<TaskSource> source_;
+  std::unique_ptr<BlockFeeder> blocks_;  // with --pipe, it has the source
   std::optional<std::vector<FailedTask>> again_;
 };
 

@@ -381,7 +381,9 @@ absl::Status Running::Add(client::BatchWriter* writer, RunInput& input,
                           const std::function<bool()>& interrupted) {
   if (writer == nullptr) return absl::OkStatus();
   const bool told_of = options_.batch.handler != "noop" || options_.output.any();
-  absl::Status sent = input.AddTo(*writer, interrupted, told_of ? &values_ : nullptr, read_);
+  absl::Status sent =
+      input.AddTo(*writer, interrupted, told_of ? &values_ : nullptr, read_, files_.shelf());
+  if (sent.ok()) files_.shelf().Close();
   if (sent.ok() && !sealed_) sent = Seal(*writer);
   // What was read from a pipe is nowhere else.
   if (absl::IsCancelled(sent) && stopping_.signal() != 0 && order_.kept.has_value()) {
@@ -391,7 +393,8 @@ absl::Status Running::Add(client::BatchWriter* writer, RunInput& input,
   }
   read_ = writer->added();
   sealed_ = sealed_ || sent.ok();
-  cut_ = !sent.ok() && !absl::IsCancelled(sent) && writer->AwaitDurable().ok();
+  cut_ =
+      !sent.ok() && !absl::IsCancelled(sent) && !input.OwesBlocks() && writer->AwaitDurable().ok();
   return sent;
 }
 
@@ -417,7 +420,8 @@ absl::Status Running::OnWrongValue(const absl::Status& why) {
   cut_code_ = Complain(why);
   const uint64_t left = read_ - std::min(tally_->Facts().done, read_.load());
   if (left > 0) Say(absl::StrCat("finishing the tasks that were read before it (", left, " left)"));
-  const bool to_mend = absl::IsInvalidArgument(why) && order_.facts.file.has_value();
+  const bool to_mend =
+      absl::IsInvalidArgument(why) && order_.facts.file.has_value() && !options_.batch.pipe.part;
   if (!order_.kept.has_value() || !to_mend) return absl::OkStatus();
   order_.facts.file.reset();
   return order_.facts.Write(order_.kept->path());
@@ -432,6 +436,7 @@ Watch Running::Watching(Output& output, bool over) {
     if (options_.ungrouped && WroteToNobody(result)) _exit(kGoneCode);
     const bool whole = result.ok() && result.dropped == 0;
     if (failed_.has_value() && !result.part && !whole) KeepFailed(result, output);
+    input_->OnResult(result, values_, files_.shelf());
     tally_->OnResult(result);
   };
   watch.on_pause = [this](const std::string& why, pb::WaitKind kind) {

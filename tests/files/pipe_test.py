@@ -1,0 +1,147 @@
+"""fanmill run --pipe and --pipe-part with real tasks, and how fanmill continue resumes them."""
+import gzip
+import os
+import pathlib
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+
+FANMILL = os.path.join(os.environ["FANMILL_BUILD"], "bin", "fanmill")
+LINES = b"".join(b"%d\n" % number for number in range(10, 50))  # 20 blocks of -n2
+# Task 3 waits for the file "go". Each task that starts leaves its number in "ran".
+GATED = "echo {#} >> ran; [ {#} != 3 ] || until [ -e go ]; do sleep 0.02; done; cat"
+
+
+class Pipe(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        self.place = {"cwd": self.folder,
+                      "env": dict(os.environ, XDG_STATE_HOME=str(self.folder))}
+        self.input = self.folder / "input"
+        self.input.write_bytes(LINES)
+
+    def fanmill(self, *words, stdin=None, code=0):
+        given = {"stdin": subprocess.DEVNULL} if stdin is None else {"input": stdin}
+        done = subprocess.run([FANMILL, *words], capture_output=True, timeout=60, **given,
+                              **self.place)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done
+
+    def ran(self):
+        path = self.folder / "ran"
+        return [int(line) for line in path.read_text().split()] if path.exists() else []
+
+    def interrupt(self, how, *words, stdin=b"", is_all=True):
+        """Sends the signal while task 3 runs, and returns what the run has printed."""
+        with subprocess.Popen([FANMILL, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, start_new_session=True, **self.place) as run:
+            self.addCleanup(run.kill)
+            run.stdin.write(stdin)
+            run.stdin.close() if is_all else run.stdin.flush()
+            deadline = time.monotonic() + 60
+            while 3 not in self.ran():
+                self.assertLess(time.monotonic(), deadline)
+                time.sleep(0.01)
+            run.send_signal(how)
+            if how == signal.SIGINT:
+                run.stderr.readline()  # The run has handled the signal.
+                (self.folder / "go").touch()
+            self.assertNotEqual(run.wait(60), 0)
+            printed = run.stdout.read()
+        (self.folder / "go").touch()
+        return printed
+
+    def stopped_run(self, how, *words, **more):
+        return self.interrupt(how, "run", "-kj1", "-n2", *words, "--shell", GATED, **more)
+
+    def test_gives_each_task_its_block_and_keeps_every_byte(self):
+        data = b"".join(b"%d,x\r\n" % number for number in range(300000)) + b"no line end"
+        self.input.write_bytes(data)
+        self.assertEqual(self.fanmill("run", "-k", "--pipe", "cat", stdin=data).stdout, data)
+        for option in ("--pipe", "--pipe-part"):
+            done = self.fanmill("run", "-kj3", option, "--block=50k", "-a", "input", "cat")
+            self.assertEqual(done.stdout, data)
+
+    def test_repeats_the_header(self):
+        self.input.write_bytes(b'h\n"a\nb"\n5" c\n')
+        for option in ("--pipe", "--pipe-part"):
+            done = self.fanmill("run", "-k", option, "--csv", "--header", "-n1", "-a", "input",
+                                "--shell", "echo {#}; cat")
+            self.assertEqual(done.stdout, b'1\nh\n"a\nb"\n2\nh\n5" c\n')
+
+    def test_a_task_need_not_read_its_block(self):
+        self.fanmill("run", "--pipe", "true", stdin=b"line\n" * 1000000)
+
+    def test_a_retry_gets_the_same_block(self):
+        done = self.fanmill("run", "-kj1", "--pipe", "-n4", "--retries=1", "--retry-delay=1ms",
+                            "--shell", "mkdir {#} 2> /dev/null && exit 1; cat", stdin=LINES)
+        self.assertEqual(done.stdout, LINES)
+
+    def test_empty_and_wrong_input_and_a_dry_run_start_no_task(self):
+        words = ("--pipe", "-n25", "touch", "{#}")
+        self.fanmill("run", *words, stdin=b"")
+        self.assertIn(b"gzip -dc", self.fanmill("run", *words, stdin=gzip.compress(LINES),
+                                                code=2).stderr)
+        self.assertEqual(self.fanmill("run", "--dry-run", *words, stdin=LINES).stdout,
+                         b"touch 1\ntouch 2\n")
+        self.assertFalse((self.folder / "1").exists())
+
+    def test_continues_after_ctrl_c_with_the_same_stdin_only(self):
+        printed = self.stopped_run(signal.SIGINT, "--pipe", stdin=LINES[:31], is_all=False)
+        self.assertIn(b"same input again", self.fanmill("continue", code=2).stderr)
+        self.assertIn(b"ends after 0 blocks", self.fanmill("continue", stdin=b"", code=2).stderr)
+        self.assertIn(b"block 2 differs",
+                      self.fanmill("continue", stdin=LINES.replace(b"12", b"21"), code=2).stderr)
+        self.assertEqual(printed + self.fanmill("continue", stdin=LINES).stdout, LINES)
+        self.assertEqual(self.ran(), list(range(1, 21)))
+
+    def test_continues_after_a_kill_and_prints_all_output(self):
+        for option in ("--pipe", "--pipe-part"):
+            self.stopped_run(signal.SIGKILL, option, "-a", "input")
+            self.assertEqual(self.fanmill("continue", "--all-output").stdout, LINES)
+            for name in ("go", "ran"):
+                (self.folder / name).unlink()
+
+    def test_refuses_a_part_file_that_has_changed(self):
+        printed = self.stopped_run(signal.SIGINT, "--pipe-part", "-a", "input")
+        time_ns = self.input.stat().st_mtime_ns
+        os.utime(self.input, (1, 1))
+        self.assertIn(b"input has changed", self.fanmill("continue", code=2).stderr)
+        os.utime(self.input, ns=(time_ns, time_ns))
+        self.assertEqual(printed + self.fanmill("continue").stdout, LINES)
+
+    def fail_even_tasks(self, *words, **more):
+        script = "[ -e go ] || [ $(({#} % 2)) = 1 ] && echo {#} >> ran && cat"
+        self.fanmill("run", "-kj1", "--header", "-n2", *words, "--shell", script, code=1, **more)
+        (self.folder / "go").touch()
+        (self.folder / "ran").unlink()
+        lines = LINES.splitlines(keepends=True)
+        return b"".join(lines[0] + b"".join(lines[at:at + 2]) for at in range(3, 40, 4))
+
+    def test_runs_only_the_failed_blocks_again(self):
+        for option in ("--pipe", "--pipe-part"):
+            rest = self.fail_even_tasks(option, "-a", "input")
+            self.assertEqual(self.fanmill("continue", "--failed").stdout, rest)
+            self.assertEqual(self.ran(), list(range(2, 21, 2)))
+            (self.folder / "go").unlink()
+
+    def test_a_changed_block_fails_no_task(self):
+        printed = self.stopped_run(signal.SIGTERM, "--pipe", stdin=LINES)
+        changed = self.fanmill("continue", stdin=LINES.replace(b"16", b"61"), code=2)
+        self.assertIn(b"block 4 differs", changed.stderr)
+        self.assertTrue(LINES.startswith(printed))
+        self.assertEqual(self.fanmill("continue", "--all-output", stdin=LINES).stdout, LINES)
+
+    def test_ctrl_c_fails_no_task_that_waits_for_its_block(self):
+        self.stopped_run(signal.SIGTERM, "--pipe", stdin=LINES)
+        (self.folder / "ran").unlink()
+        self.interrupt(signal.SIGINT, "continue", "-j3", stdin=LINES[:18], is_all=False)
+        self.assertEqual(self.fanmill("continue", "--all-output", stdin=LINES).stdout, LINES)
+
+
+if __name__ == "__main__":
+    unittest.main()
