@@ -337,7 +337,7 @@ def main() -> None:
     try:
         sys.exit(subprocess.call(
             ["unshare", "--net", "--mount-proc", "--pid", "--kill-child", sys.executable, __file__,
-             *sys.argv[1:], "--inside", work]))
+             *sys.argv[1:], "--inside", work], start_new_session=True))
     except KeyboardInterrupt:
         sys.exit(130)
     finally:
