@@ -117,6 +117,13 @@ absl::StatusOr<Got> BlockSource::ReadFirstRecord(Instant deadline) {
   const bool ends_in_nul = cutter_.rules().end.find('\0') != std::string::npos;
   if (absl::Status is = CheckIsText(text(), name_, ends_in_nul); !is.ok()) return is;
   if (!got.ok()) return got;
+  // The whole input would be one record, or the header.
+  if (cutter_.rules().end == "\n" && size > 0 && size == text().size() && !text().ends_with('\n') &&
+      text().find('\r') < size - 1 && cutter_.rules().start.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        name_, " ends its lines with carriage returns only. Use --recend '\\r', or convert it ",
+        "first: tr '\\r' '\\n' < ", FileInCommand(name_)));
+  }
   const std::string_view record = text().substr(0, has_header_ ? size : 0);
   // Excel's line for the separator stands before the header.
   const bool names_separator = offset_ == 0 && !cutter_.rules().separators.empty() &&

@@ -151,6 +151,7 @@ TEST(BlockSource, RefusesInputThatItCannotCut) {
   for (const char* option : {"--pipe", "--pipe-part"}) {
     EXPECT_THAT(MakeOf("\x1f\x8b..", {option, "cat"}).error, HasSubstr("compressed with gzip"));
     EXPECT_THAT(MakeOf({"a\0b\0\n\0", 6}, {option, "cat"}).error, HasSubstr("UTF-16"));
+    EXPECT_THAT(MakeOf("h\ra\r", {option, "--header", "cat"}).error, HasSubstr("--recend '\\r'"));
     EXPECT_THAT(MakeOf("a\nb,\"c\nd\n", {option, "--csv", "cat"}).error,
                 HasSubstr("FILE: the record at byte 3 has a quote that is never closed"));
   }
