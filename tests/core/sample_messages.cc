@@ -189,6 +189,12 @@ void AddFacts(Samples& samples) {
   rows.add_rows()->set_stdout_bytes("out");
   samples.Add(Channel::kFacts, v1::CLIENT).mutable_prune_request()->set_batch(1);
   samples.Add(Channel::kFacts, v1::SINK).mutable_prune_reply()->set_batch(1);
+  v1::StoreRequest& store = *samples.Add(Channel::kFacts, v1::CLIENT).mutable_store_request();
+  store.set_batch(1);
+  store.add_holds()->set_names(std::string(32, 'n'));
+  v1::Piece& piece = *samples.Add(Channel::kFacts, v1::SINK).mutable_store_reply()->add_pieces();
+  piece.set_name(std::string(32, 'n'));
+  piece.set_bytes("bytes");
 }
 
 }  // namespace

@@ -1,0 +1,75 @@
+// The session's part in files: it announces waiting tasks, and holds a result back for its upload.
+#include "lib/core/outcome_code.h"
+#include "tests/worker/stage.h"
+
+namespace fanmill {
+namespace {
+
+class Uploads : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kUpload = 99;
+
+  // One task succeeds, and its files are on their way.
+  void Succeed() {
+    stage_.Join();
+    stage_.HearChunk(1, 0, 1);
+    stage_.HearSpec(1);
+    TaskOutcome outcome = Outcome(1, 0, pb::OK, "text");
+    outcome.upload = kUpload;
+    stage_.HearOutcome(0, outcome);
+    ASSERT_FALSE(stage_.Said(pb::Envelope::kResults).has_results());
+  }
+  pb::ResultChunk ResultAfter(const Uploaded& uploaded) {
+    stage_.Hear(Channel::kExecutor, uploaded);
+    return stage_.Said(pb::Envelope::kResults).results();
+  }
+  bool IsReportedAsFinished() {
+    stage_.AskReport();
+    return stage_.Said(pb::Envelope::kLeaseReport).lease_report().held(0).finished();
+  }
+
+  Stage stage_{StageOptions(1)};
+};
+
+TEST_F(Uploads, TasksWithAttachmentsAreAnnouncedAndRunOneByOne) {  // R181
+  stage_.Join();
+  stage_.HearChunk(1, 0, 3, [](pb::TaskChunk& chunk) {
+    for (const char* attachment : {"a", "b", "c"}) chunk.add_attachment(attachment);
+  });
+  stage_.HearSpec(1);
+  EXPECT_EQ(stage_.SaidLocal<FetchAhead>().at(0).attachments, (Lines{"a", "b", "c"}));
+  stage_.HearRan(0, 1, 0, 1, Micros(1));
+  const RunTasks next = stage_.SaidLocal<RunTasks>().at(0);
+  ASSERT_EQ(next.tasks.size(), 1U);
+  EXPECT_EQ(next.tasks[0].attachment, "b");
+}
+
+TEST_F(Uploads, AResultWaitsForItsFilesButItsSlotDoesNot) {  // R183
+  Succeed();
+  EXPECT_FALSE(IsReportedAsFinished());
+  stage_.HearChunk(2, 1, 1);
+  EXPECT_EQ(stage_.SaidLocal<RunTasks>().size(), 1U);
+  const pb::ResultChunk result = ResultAfter({kUpload, Chunk(1), "files"});
+  EXPECT_TRUE(result.status().empty());
+  EXPECT_EQ(result.attachment(0), "files");
+  EXPECT_EQ(result.bytes(), "text");
+  EXPECT_TRUE(IsReportedAsFinished());
+}
+
+TEST_F(Uploads, ATaskFailsIfItsFilesCannotBeSent) {  // R183
+  Succeed();
+  const pb::ResultChunk result = ResultAfter({kUpload, Chunk(1), "", 0, "unreadable"});
+  EXPECT_EQ(result.status(0), pb::FAILED);
+  EXPECT_EQ(result.code(0), kOutputLostCode);
+  EXPECT_EQ(result.bytes(), "textunreadable\n");
+}
+
+TEST_F(Uploads, ADroppedChunkStopsItsUpload) {  // R183
+  Succeed();
+  stage_.HearVerdict(1, pb::DROP);
+  EXPECT_EQ(stage_.SaidLocal<OutputDone>().at(0).handle, kUpload);
+  EXPECT_EQ(ResultAfter({kUpload, Chunk(1), "files"}).batch(), 0U);
+}
+
+}  // namespace
+}  // namespace fanmill
