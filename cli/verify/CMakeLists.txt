@@ -6,8 +6,9 @@ add_library(fanmill_verify STATIC batch_check.cc book_check.cc file_check.cc fin
 target_link_libraries(fanmill_verify PUBLIC fanmill_core PRIVATE absl::strings
   nlohmann_json::nlohmann_json)
 
-add_library(fanmill_verify_files STATIC prove.cc row_file.cc)
-target_link_libraries(fanmill_verify_files PUBLIC fanmill_verify fanmill_journal)
+add_library(fanmill_verify_files STATIC prove.cc row_file.cc store_check.cc)
+target_link_libraries(fanmill_verify_files PUBLIC fanmill_verify fanmill_journal
+                      PRIVATE fanmill_transfer)
 
 add_library(fanmill_cli_verify STATIC verify.cc)
 target_link_libraries(fanmill_cli_verify PUBLIC fanmill_cli_base PRIVATE fanmill_verify_files)

@@ -19,7 +19,7 @@ std::string_view FileName(File file) {
 std::string_view RuleName(Rule rule) {
   static constexpr std::string_view kNames[kRules] = {
       "damaged", "unreadable",   "gap",          "last",   "opened", "appended", "sealed", "stray",
-      "parts",   "final_failed", "after_closed", "no_end", "closed", "counts",   "lost"};
+      "parts",   "final_failed", "after_closed", "no_end", "closed", "counts",   "lost",   "piece"};
   return kNames[static_cast<size_t>(rule)];
 }
 

@@ -34,8 +34,9 @@ enum class Rule {
   kClosed,       // what CLOSED says is what the rows before it come to
   kCounts,       // the files say the same
   kLost,         // what one file tells of, another one has
+  kPiece,        // the store has the pieces that its index and the results name
 };
-inline constexpr size_t kRules = static_cast<size_t>(Rule::kLost) + 1;
+inline constexpr size_t kRules = static_cast<size_t>(Rule::kPiece) + 1;
 std::string_view RuleName(Rule rule);  // for programs: "final_failed"
 
 struct Finding {

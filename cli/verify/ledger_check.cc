@@ -74,6 +74,14 @@ const LedgerBatch* LedgerCheck::Find(uint32_t batch) const {
   return found == batches_.end() ? nullptr : &found->second.told;
 }
 
+std::map<uint32_t, uint64_t> LedgerCheck::WithAttachments() const {
+  std::map<uint32_t, uint64_t> found;
+  for (const auto& [number, batch] : batches_) {
+    if (batch.told.has_attachments) found.emplace(number, batch.told.closed_row);
+  }
+  return found;
+}
+
 // The newest of a batch has all that those before it had.
 void LedgerCheck::TakeReleased(const Row& row) {
   if (row.is_frame || WhyUnreadable(row, record_) != nullptr || !record_.has_released()) return;
@@ -133,6 +141,7 @@ void LedgerCheck::TakeRecord(const Row& row, Batch& batch, Findings& findings) {
 // R61, R62, R64
 void LedgerCheck::Results(const Row& row, Batch& batch, Findings& findings) const {
   const pb::ResultChunk& chunk = envelope_.results();
+  batch.told.has_attachments |= !chunk.attachment().empty();
   if (batch.told.closed_row == 0 && !AllPartsAreThere(row, batch, findings)) return;
   ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t task) {
     if (IsStray(row, batch, task, findings)) return;

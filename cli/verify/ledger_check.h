@@ -28,6 +28,7 @@ struct LedgerBatch {
   uint64_t late = 0;        // results that count for nothing
   uint64_t closed_row = 0;  // 0: not closed
   bool cancelled = false;
+  bool has_attachments = false;
   uint64_t tasks = 0;            // when closed: of the seal, else as CLOSED adds up
   uint64_t cancelled_tasks = 0;  // when closed
   bool disputed = false;         // CLOSED and the rows before it do not agree
@@ -46,6 +47,8 @@ class LedgerCheck {
   void Take(const Row& row, Findings& findings);
   // Null when there is nothing of it.
   const LedgerBatch* Find(uint32_t batch) const;
+  // Returns the batches whose results have attachments, each with its closed_row.
+  std::map<uint32_t, uint64_t> WithAttachments() const;
   // Whether it says of a batch that rows of it went on purpose. R68, R105
   bool forgot() const { return forgot_; }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/verify/proving.h"
 #include "cli/verify/row_file.h"
+#include "cli/verify/store_check.h"
 
 namespace fanmill::verify {
 namespace {
@@ -64,8 +65,11 @@ absl::Status PinTogether(Files& files) {
       "busy");
 }
 
-absl::Status Read(RowFile& rows, File file, Proving& proving) {
-  absl::Status read = rows.ReadRows([&](const Row& row) { proving.Take(file, row); });
+absl::Status Read(RowFile& rows, File file, Proving& proving, StoreCheck* store = nullptr) {
+  absl::Status read = rows.ReadRows([&](const Row& row) {
+    proving.Take(file, row);
+    if (store != nullptr) store->Take(row);
+  });
   if (!read.ok()) return read;
   const absl::StatusOr<uint64_t> last = rows.Last();
   if (last.ok()) proving.End(file, *last, rows.committed());
@@ -78,7 +82,13 @@ absl::Status ReadAll(Files& files, Proving& proving) {
   absl::Status released =
       files.ledger.ReadRows([&](const Row& row) { proving.TakeReleased(row); }, 0);
   if (!released.ok()) return released;
-  return Read(files.ledger, File::kLedger, proving);
+  StoreCheck store(files.ledger, proving.findings());
+  absl::Status read = Read(files.ledger, File::kLedger, proving, &store);
+  store.CheckIndex();
+  for (const auto& [batch, closed_row] : proving.ledger().WithAttachments()) {
+    if (read.ok()) read = store.CheckResults(batch, closed_row);
+  }
+  return read;
 }
 
 absl::StatusOr<Proofs> ProveOnce(const States& states, const Wanted& wanted) {

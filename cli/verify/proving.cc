@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "lib/core/limits.h"
+
 namespace fanmill::verify {
 
 FileCheck& Proving::RowsOf(File file) {
@@ -21,6 +23,15 @@ void Proving::TakeReleased(const Row& row) {
 }
 
 void Proving::Take(File file, const Row& row) {
+  if (file == File::kLedger && (row.batch == kPieceRows || row.batch == kStoreRecordRows)) {
+    has_files_ |= ledger_rows_.Take({row.sequence, 0, row.is_frame, row.sound, {}}, findings_);
+    return;
+  }
+  if (file == File::kManifest && !manifest_rows_.batches().contains(row.batch)) {
+    pb::ManifestRecord first;
+    has_files_ |= first.ParseFromArray(row.bytes.data(), static_cast<int>(row.bytes.size())) &&
+                  first.opened().spec().has_files();
+  }
   if (!RowsOf(file).Take(row, findings_)) return;
   switch (file) {
     case File::kBook:
@@ -60,7 +71,7 @@ Evidence Proving::Of(uint32_t batch) const {
 // says so, and then from the manifest (R135). The book says so too when it lets go of old members
 // and reports.
 void Proving::JudgeGaps() {
-  bool ledger_forgot = ledger_.forgot() || book_.forgot_batches();
+  bool ledger_forgot = ledger_.forgot() || book_.forgot_batches() || has_files_;
   bool manifest_forgot = book_.forgot_batches() || manifest_.forgot_tokens();
   for (const auto& [batch, told] : book_.batches()) {
     if (told.report_row == 0) continue;

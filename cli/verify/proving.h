@@ -31,6 +31,8 @@ class Proving {
 
   // The rest: REQUIRES that all three have ended. Whether any file knows of the batch.
   bool Knows(uint32_t batch) const;
+  const LedgerCheck& ledger() const { return ledger_; }
+  Findings& findings() { return findings_; }
   Proofs Conclude();  // once
 
  private:
@@ -40,6 +42,7 @@ class Proving {
 
   const Wanted wanted_;
   Findings findings_;
+  bool has_files_ = false;  // The store deletes rows without a record of it. R180
   FileCheck book_rows_{File::kBook};
   FileCheck manifest_rows_{File::kManifest};
   FileCheck ledger_rows_{File::kLedger};

@@ -20,7 +20,8 @@ namespace {
 
 // Bytes too large for a row lie in files beside the database, where the table `large` says. What is
 // to be forgotten is deleted by and by, and is gone as soon as the table `forgetting` says so.
-std::string RowsSql(bool has_large, bool has_forgetting, std::optional<uint32_t> batch) {
+std::string RowsSql(bool has_large, bool has_forgetting, std::optional<uint32_t> batch,
+                    uint64_t only_row) {
   return absl::StrCat(
       "SELECT rows.sequence, rows.batch, is_frame, crc, rows.bytes, ",
       has_large ? "ifnull(segment, 0), ifnull(offset, 0), ifnull(length, 0)" : "0, 0, 0",
@@ -29,6 +30,7 @@ std::string RowsSql(bool has_large, bool has_forgetting, std::optional<uint32_t>
                        " WHERE (through IS NULL OR through < rows.sequence)"
                      : " WHERE true",
       batch.has_value() ? absl::StrCat(" AND rows.batch = ", *batch) : "",
+      only_row != 0 ? absl::StrCat(" AND rows.sequence = ", only_row) : "",
       " ORDER BY rows.sequence");
 }
 
@@ -156,7 +158,7 @@ absl::StatusOr<uint64_t> RowFile::Last() {
 }
 
 absl::Status RowFile::ReadRows(absl::FunctionRef<void(const Row&)> visit,
-                               std::optional<uint32_t> batch) {
+                               std::optional<uint32_t> batch, uint64_t only_row) {
   const absl::StatusOr<bool> has_rows = HasTable("rows");
   if (!has_rows.ok()) return has_rows.status();
   if (!*has_rows) return absl::OkStatus();
@@ -164,7 +166,7 @@ absl::Status RowFile::ReadRows(absl::FunctionRef<void(const Row&)> visit,
   if (!has_large.ok()) return has_large.status();
   const absl::StatusOr<bool> has_forgetting = HasTable("forgetting");
   if (!has_forgetting.ok()) return has_forgetting.status();
-  Statement read = reader_.Prepare(RowsSql(*has_large, *has_forgetting, batch));
+  Statement read = reader_.Prepare(RowsSql(*has_large, *has_forgetting, batch, only_row));
   while (true) {
     const absl::StatusOr<bool> more = read.Step();
     if (!more.ok()) return more.status();

@@ -37,7 +37,7 @@ class RowFile {
   // In ascending order; of one batch, or of all. REQUIRES: pinned. kAborted: it has changed so much
   // meanwhile that what was pinned cannot be read to its end; to be tried again from Open on.
   absl::Status ReadRows(absl::FunctionRef<void(const Row&)> visit,
-                        std::optional<uint32_t> batch = std::nullopt);
+                        std::optional<uint32_t> batch = std::nullopt, uint64_t only_row = 0);
 
  private:
   RowFile(std::string file, bool alone, Database reader, Database watch)

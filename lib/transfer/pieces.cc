@@ -37,17 +37,24 @@ pb::Piece PackPiece(std::string_view name, std::string bytes) {
 }
 
 std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, size_t size) {
+  piece.set_name(std::string(name));
+  std::optional<std::string> bytes = UnpackPiece(std::move(piece), size);
+  if (bytes.has_value() && bytes->size() != size) bytes.reset();
+  return bytes;
+}
+
+std::optional<std::string> UnpackPiece(pb::Piece piece, size_t size_max) {
   std::string bytes = std::move(*piece.mutable_bytes());
   if (piece.is_compressed()) {
     thread_local const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(
         ZSTD_createDCtx(), ZSTD_freeDCtx);
-    const std::string packed = std::exchange(bytes, std::string(size, '\0'));
-    if (ZSTD_decompressDCtx(context.get(), bytes.data(), size, packed.data(), packed.size()) !=
-        size) {
-      return std::nullopt;
-    }
+    const std::string packed = std::exchange(bytes, std::string(size_max, '\0'));
+    const size_t size =
+        ZSTD_decompressDCtx(context.get(), bytes.data(), size_max, packed.data(), packed.size());
+    if (ZSTD_isError(size) != 0) return std::nullopt;
+    bytes.resize(size);
   }
-  if (bytes.size() != size || Sha256(bytes) != name) return std::nullopt;
+  if (bytes.size() > size_max || Sha256(bytes) != piece.name()) return std::nullopt;
   return bytes;
 }
 

@@ -16,6 +16,8 @@ std::string Sha256(std::string_view bytes);
 pb::Piece PackPiece(std::string_view name, std::string bytes);
 // Returns the plain bytes, or nullopt unless they have this name and size.
 std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, size_t size);
+// Returns the plain bytes, or nullopt unless they have the piece's own name.
+std::optional<std::string> UnpackPiece(pb::Piece piece, size_t size_max = kPieceBytesMax);
 
 }  // namespace fanmill
 

@@ -1,6 +1,8 @@
 """What each of the three files says of each batch, for verify.py."""
+import hashlib
 
 FAULTS_SHOWN = 20
+PIECE_ROWS, STORE_RECORD_ROWS = 2**32 - 3, 2**32 - 2  # in place of a batch
 RESULT_OK = 0  # of enum Status
 
 
@@ -111,12 +113,14 @@ class Facts:
             missing.extend(range(expected, min(row.sequence, expected + FAULTS_SHOWN)))
             self.missing[journal.name] = self.missing.get(journal.name, 0) + row.sequence - expected
             expected = row.sequence + 1
+            of_store = journal.name == "ledger.db" and row.batch in (PIECE_ROWS, STORE_RECORD_ROWS)
             if not row.sound:
-                self.fault(journal.name, row.sequence, row.batch, None, "not what was written (CRC)")
+                self.fault(journal.name, row.sequence, 0 if of_store else row.batch, None,
+                           "not what was written (CRC)")
                 continue
-            self.present[journal.name].add(row.batch)
+            self.present[journal.name].add(0 if of_store else row.batch)
             try:
-                take(row)
+                (self.take_store if of_store else take)(row)
             except Exception as error:  # pylint: disable=broad-except
                 if "DecodeError" not in type(error).__name__:
                     raise
@@ -168,6 +172,7 @@ class Facts:
         if (fact == "opened") == batch.in_manifest:
             complain("opened again" if batch.in_manifest else "comes before its batch was opened")
         batch.in_manifest = True
+        self.forgot["ledger.db"] |= record.opened.spec.HasField("files")  # R180
         over = batch.sealed is not None or batch.closed_there is not None
         if fact == "appended":
             if over:
@@ -193,6 +198,15 @@ class Facts:
             if batch.closed_there is not None:
                 complain("closes again")
             batch.closed_there = (row.sequence, record.closed)
+
+    def take_store(self, row):
+        """Checks the hash of a plain piece. Python's library cannot read a compressed one."""
+        self.forgot["ledger.db"] = True  # R180: the store deletes rows without a record of it.
+        if row.batch != PIECE_ROWS:
+            return
+        piece = self.fanmill.Piece.FromString(row.bytes)
+        if not piece.is_compressed and hashlib.sha256(piece.bytes).digest() != piece.name:
+            self.fault("ledger.db", row.sequence, 0, None, "the piece does not match its SHA-256")
 
     def take_ledger(self, row):
         if row.is_frame:

@@ -10,9 +10,11 @@
 #include <filesystem>
 #include <fstream>
 
+#include "absl/strings/str_join.h"
 #include "cli/verify/prove.h"
 #include "lib/journal/crc32c.h"
 #include "lib/journal/row_store.h"
+#include "lib/transfer/pieces.h"
 #include "tests/os/temp_dir.h"
 #include "tests/verify/journals.h"
 
@@ -268,6 +270,112 @@ TEST(Prove, FindsThePartsStatesApart) {
   EXPECT_EQ(Prove({dir / "a", dir / "a", dir / "a"}, {}).status().code(),
             absl::StatusCode::kNotFound);
   EXPECT_TRUE(Prove({dir / "a", dir / "a", dir / "b"}, {}).ok());
+}
+
+// ---- the store ----------------------------------------------------------------------------------
+
+// Batch 1 has one task, which returns the file "out".
+class StoredFiles : public testing::Test {
+ protected:
+  StoredFiles() {
+    journals_.Started(1);
+    journals_.Open(1);
+    journals_.Append(1, 0, 1);
+    journals_.Begin(1);
+  }
+
+  // Writes the hold, the piece and the index row. Returns the row of the piece.
+  uint64_t Put(const std::string& bytes) {
+    pb::StoreRecord record;
+    record.mutable_held()->set_names(Sha256(bytes));
+    journals_.Write(File::kLedger, kStoreRecordRows, record.SerializeAsString());
+    const std::string piece = PackPiece(Sha256(bytes), bytes).SerializeAsString();
+    record.mutable_stored()->set_name(Sha256(bytes));
+    record.mutable_stored()->set_row(journals_.Write(File::kLedger, kPieceRows, piece));
+    return journals_.Write(File::kLedger, kStoreRecordRows, record.SerializeAsString()) - 1;
+  }
+
+  // The file has nine equal pieces, so that its index is a piece too. So is the list.
+  void PutAllButTheBytes() {
+    Put(index_);
+    Put(List());
+  }
+
+  std::string List() const {
+    pb::FileList list;
+    for (const std::string& path : {std::string("out"), std::string(250, 'z')}) {
+      list.add_files()->set_path(path);
+    }
+    list.mutable_files(0)->mutable_content()->set_size(9 * kPieceBytesMax);
+    list.mutable_files(0)->mutable_content()->set_name(Sha256(index_));
+    return list.SerializeAsString();
+  }
+
+  void Succeed() {
+    pb::Attachment attachment;
+    attachment.mutable_files()->set_size(List().size());
+    attachment.mutable_files()->set_name(Sha256(List()));
+    pb::Envelope result = Journals::Results(1, {0});
+    result.mutable_results()->add_attachment(attachment.SerializeAsString());
+    journals_.Frame(1, result);
+  }
+
+  void Delete(std::initializer_list<uint64_t> rows) {
+    for (const uint64_t row : rows) journals_.rows[File::kLedger].erase(row);
+  }
+
+  std::vector<std::string> Problems() {
+    const TempDir dir;
+    WriteState(journals_, dir / "s");
+    const absl::StatusOr<Proofs> proofs = Prove({dir / "s", dir / "s", dir / "s"}, {});
+    if (!proofs.ok()) return {proofs.status().ToString()};
+    EXPECT_EQ(proofs->batches.size(), 1u);
+    std::vector<std::string> problems;
+    for (const Finding& finding : proofs->findings.shown()) problems.push_back(Sentence(finding));
+    return problems;
+  }
+
+  Journals journals_;
+  const std::string bytes_ = std::string(kPieceBytesMax, 'b');
+  const std::string index_ = absl::StrJoin(std::vector(9, Sha256(bytes_)), "");
+};
+
+TEST_F(StoredFiles, AreSoundWithEvictedPiecesAndTheLeftoversOfCrashes) {  // R180
+  const uint64_t evicted = Put("evicted");
+  const uint64_t half_deleted = Put("half deleted");
+  const uint64_t half_written = Put("half written");
+  Delete({evicted - 1, evicted, evicted + 1, half_deleted - 1, half_deleted, half_written + 1});
+  Put(bytes_);
+  PutAllButTheBytes();
+  Succeed();
+  EXPECT_THAT(Problems(), IsEmpty());
+}
+
+TEST_F(StoredFiles, MustComeBeforeTheirResultUnlessTheyWereSentAgain) {  // R183
+  const uint64_t other = Put("other");
+  PutAllButTheBytes();
+  Succeed();
+  Put(bytes_);
+  EXPECT_THAT(Problems(), ElementsAre("ledger.db row 11, batch 1, task 1: the returned file 'out' "
+                                      "is lost, or was not stored before this result"));
+  Delete({other, other + 1});
+  EXPECT_THAT(Problems(), IsEmpty());
+}
+
+TEST_F(StoredFiles, AreLostWithoutTheirList) {
+  Put(bytes_);
+  Succeed();
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("task 1: the list of returned files is lost")));
+}
+
+TEST_F(StoredFiles, AreLostIfAPieceHasOtherBytes) {
+  const uint64_t row = Put(bytes_);
+  PutAllButTheBytes();
+  Succeed();
+  journals_.rows[File::kLedger][row].bytes = PackPiece(Sha256(bytes_), "other").SerializeAsString();
+  EXPECT_THAT(Problems(),
+              ElementsAre("ledger.db row 3: this piece of a file does not match its SHA-256",
+                          HasSubstr("row 4: the store lists a piece"), HasSubstr("'out' is lost")));
 }
 
 }  // namespace
