@@ -8,12 +8,12 @@ import subprocess
 import sys
 import unittest
 
-BUILD = sys.argv[1]
+BUILD = os.path.abspath(sys.argv[1])
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
            "fanmill-relay"]
 COLUMNS = 80
-GROUPS = ["Input", "Execution", "Resources", "Order", "Output", "Failures", "Time", "Cluster",
-          "General"]
+GROUPS = ["Input", "Execution", "Files", "Resources", "Order", "Output", "Failures", "Time",
+          "Cluster", "General"]
 OPTION = re.compile(r" {2,6}((?:-\S+, )*-\S+)(?: (\S+))?(?: {2,}(.*))?$")  # names, value, text
 ENDS_AT_ONCE = {"--help", "--version", "--completion"}
 UNKNOWN = "--no-such-option"
@@ -29,12 +29,13 @@ VALUES = {
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
     "BATCH": "08", "BATCHES": "08,last", "NAME[=COUNT]": "gpu=2", "SIZE[,LARGEST]": "64M,1G",
-    "TAGS": "x,y",
+    "TAGS": "x,y", "PATH": "help_test.py",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
                "--joblog-usage": ["--joblog", VALUES["FILE"]], "--word": ["09"],
-               "--tool-start-timeout": ["--tool"]}
+               "--tool-start-timeout": ["--tool"], "--exclude": ["--send", VALUES["PATH"]],
+               "--ssh": ["--hosts", VALUES["HOST"]], "--tunnel": ["--hosts", VALUES["HOST"]]}
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.
@@ -44,7 +45,7 @@ NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart"}
 def run(*words):
     path = os.path.join(BUILD, "bin", words[0])
     return subprocess.run([path, *words[1:]], input="1\n2\n", capture_output=True, text=True,
-                          env=ENVIRONMENT, timeout=60)
+                          env=ENVIRONMENT, cwd=os.path.dirname(os.path.abspath(__file__)), timeout=60)
 
 
 @functools.lru_cache(maxsize=None)
