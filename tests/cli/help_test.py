@@ -34,12 +34,13 @@ VALUES = {
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
                "--joblog-usage": ["--joblog", VALUES["FILE"]], "--word": ["09"],
-               "--tool-start-timeout": ["--tool"], "--exclude": ["--send", VALUES["PATH"]],
-               "--ssh": ["--hosts", VALUES["HOST"]], "--tunnel": ["--hosts", VALUES["HOST"]]}
+               "--tool-start-timeout": ["--tool"], "--exclude": ["--send", VALUES["PATH"]]}
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.
 NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart"}
+# These need --hosts in run, and not in the other commands that have them.
+NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
 
 
 def run(*words):
