@@ -32,6 +32,21 @@ RangeSet ListedBatches(const pb::ClusterState& state) {
   return listed;
 }
 
+// Gives these tasks back as stopped if their files are still on their way. Returns true if any is.
+bool StopUploads(HeldChunk& chunk, const RangeSet& indexes, Outbox& outbox) {  // R183
+  const auto stop = [&](const auto& upload) {
+    const SlotOutcome& outcome = upload.second;
+    if (chunk.forsaken || !indexes.Contains(outcome.index)) return false;
+    for (const uint64_t handle : SpillsOf(outcome)) {
+      outbox.Send(PeerId{Channel::kExecutor}, OutputDone{handle});
+    }
+    chunk.returned.Add(outcome.index);
+    chunk.stopped.Add(outcome.index);
+    return true;
+  };
+  return std::erase_if(chunk.uploading, stop) > 0;
+}
+
 }  // namespace
 
 bool TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
@@ -243,6 +258,7 @@ bool TaskFlow::Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox) {
     // The tasks behind the first cancelled one go back too, so that the waiting ones have no gaps.
     const uint32_t first = FirstIn(indexes, chunk->next, chunk->waiting_end);
     gave_back = chunk->GiveBack(chunk->waiting_end - first) > 0 || gave_back;
+    gave_back = StopUploads(*chunk, indexes, outbox) || gave_back;
     Changed(now, *chunk);
     by_chunk[named.chunk()] = std::move(indexes);
   }

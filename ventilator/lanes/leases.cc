@@ -80,8 +80,9 @@ void Leases::AddCauses(const Lane& lane, pb::LeaseReply& reply) const {
 
 void Leases::AddCancelled(const Lane& lane, pb::LeaseReply& reply) const {  // R154
   for (const auto& [id, chunk] : lane.chunks) {
-    const Batch* batch = chunk.finished ? nullptr : mill_.Find(chunk.batch);
+    const Batch* batch = mill_.Find(chunk.batch);
     if (batch == nullptr || batch->states.cancels().empty()) continue;
+    if (chunk.finished && !batch->spec.has_files()) continue;  // Uploads outlast their tasks. R183
     RangeSet indexes = chunk.IndexesOf(batch->states.cancels().tasks());
     // The worker may still hold a task that the ventilator has taken from the chunk. R148
     if (batch->copies.stage() == Copies::Stage::kNone) indexes = Subtract(indexes, chunk.gone);
