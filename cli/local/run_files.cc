@@ -54,7 +54,8 @@ absl::Status RunFiles::Deliver(const pb::FileEntry& file, int fd, uint64_t numbe
                                const TransferWatch& watch) {
   if (number_of_) number = number_of_(number - 1);
   absl::Status written = target_->Write(file, number, watch, [&](int to) {
-    return CopyBytes(fd, to) ? absl::OkStatus() : target_->CannotWrite(file.path(), errno);
+    if (CopyBytes(fd, to, watch)) return absl::OkStatus();
+    return errno == ECANCELED ? watch({}) : target_->CannotWrite(file.path(), errno);
   });
   if (written.ok()) written = target_->Sync();
   if (written.ok()) Log(number, file.path());

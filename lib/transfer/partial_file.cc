@@ -14,7 +14,7 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kCopyStepBytes = 64 << 20;
+constexpr size_t kCopyStepBytes = 16 << 20;
 
 bool HasName(int fd, int folder, const std::string& name) {
   struct stat opened = {};
@@ -63,13 +63,15 @@ bool PartialFile::Rename(const std::string& name) {
 
 bool TryLock(int fd) { return flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK; }
 
-bool CopyBytes(int from, int to) {
+bool CopyBytes(int from, int to, const TransferWatch& watch) {
   if (ioctl(to, FICLONE, from) == 0) return true;
-  for (off_t offset = 0;;) {
+  for (off_t offset = 0; watch({}).ok();) {
     const ssize_t copied = sendfile(to, from, &offset, kCopyStepBytes);
     if (copied == 0) return true;
     if (copied < 0 && errno != EINTR) return false;
   }
+  errno = ECANCELED;
+  return false;
 }
 
 }  // namespace fanmill

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "lib/os/file.h"
+#include "lib/transfer/watch.h"
 
 namespace fanmill {
 
@@ -39,8 +40,9 @@ class PartialFile {
 // file system without locks grants it.
 bool TryLock(int fd);
 
-// Copies all bytes, as a reflink where the file system has them. Returns false with errno set.
-bool CopyBytes(int from, int to);
+// Copies all bytes, as a reflink where the file system has them. Returns false with errno set,
+// to ECANCELED if the watch ends the copy.
+bool CopyBytes(int from, int to, const TransferWatch& watch);
 
 }  // namespace fanmill
 

@@ -29,6 +29,14 @@ bool GetsLink(const Source& source) {
          source.CanBeLinked();
 }
 
+// A chmod in one task reaches the cache's entry through the link. Added rights stay, because a task
+// in another slot may have added them.
+void RestoreRights(const Source& source) {
+  if (source.kind != Source::Kind::kCached) return;
+  const mode_t mode = Stamp::Of(source.path).mode;
+  if ((source.stamp.mode & ~mode) != 0) chmod(source.path.c_str(), mode | source.stamp.mode);
+}
+
 absl::Status SourceHasChanged(const Source& source) {
   return absl::AbortedError(absl::StrCat(PathText(source.entry.path()),
                                          " keeps changing while it is being copied for the task"));
@@ -46,7 +54,8 @@ bool ForbidsPrograms(const std::string& path) {
 }  // namespace
 
 absl::Status ScratchFolder::Furnish(std::shared_ptr<const Furnishing> common, const Furnishing* own,
-                                    std::span<const PathPattern> patterns) {
+                                    std::span<const PathPattern> patterns,
+                                    const TransferWatch& watch) {
   if (!folder_.path().empty() && access(path().c_str(), F_OK) != 0) Reset();
   if (absl::Status made = folder_.Make(); !made.ok()) return made;
   for (const std::string& folder : {path(), temporary()}) {
@@ -61,14 +70,15 @@ absl::Status ScratchFolder::Furnish(std::shared_ptr<const Furnishing> common, co
   const bool has_new_sources = std::exchange(common_, common) != common;
   for (const Source& source : common->sources) {
     if (has_new_sources && source.stamp.size > kLinkedBytesMin) remove(source.entry.path());
+    if (GetsLink(source)) RestoreRights(source);
     if (placed_.contains(source.entry.path())) continue;
-    if (absl::Status placed = Place(source, false); !placed.ok()) return placed;
+    if (absl::Status placed = Place(source, false, watch); !placed.ok()) return placed;
   }
   if (const Source* changed = ChangedLink()) return SourceHasChanged(*changed);
   for (const Source& source : own == nullptr ? std::span<const Source>() : own->sources) {
     remove(source.entry.path());
     own_paths_.push_back(source.entry.path());
-    if (absl::Status placed = Place(source, true); !placed.ok()) return placed;
+    if (absl::Status placed = Place(source, true, watch); !placed.ok()) return placed;
   }
   for (const PathPattern& pattern : patterns) {
     if (absl::Status made = MakeFolder(pattern.Folder()); !made.ok()) return made;
@@ -77,7 +87,8 @@ absl::Status ScratchFolder::Furnish(std::shared_ptr<const Furnishing> common, co
 }
 
 // Programs such as gzip refuse both kinds of link, so only large common files are links.
-absl::Status ScratchFolder::Place(const Source& source, bool is_own) {
+absl::Status ScratchFolder::Place(const Source& source, bool is_own, const TransferWatch& watch) {
+  if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
   const pb::FileEntry& entry = source.entry;
   if (entry.is_folder()) return MakeFolder(entry.path());
   if (absl::Status made = MakeFolder(FolderOf(entry.path())); !made.ok()) return made;
@@ -90,7 +101,7 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own) {
   const std::string to = JoinPath(path(), entry.path());
   const bool is_link = !is_own && GetsLink(source);
   if (!is_link) {
-    absl::Status copied = Copy(source, to);
+    absl::Status copied = Copy(source, to, watch);
     if (!copied.ok()) unlink(to.c_str());
     if (!copied.ok()) return copied;
   } else if ((source.kind == Source::Kind::kCached ? link : symlink)(source.path.c_str(),
@@ -101,7 +112,8 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own) {
   return absl::OkStatus();
 }
 
-absl::Status ScratchFolder::Copy(const Source& source, const std::string& to) const {
+absl::Status ScratchFolder::Copy(const Source& source, const std::string& to,
+                                 const TransferWatch& watch) const {
   const mode_t mode = source.entry.is_executable() ? 0777 : 0666;
   const FileDescriptor copy(
       open(to.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode));
@@ -112,7 +124,7 @@ absl::Status ScratchFolder::Copy(const Source& source, const std::string& to) co
     const FileDescriptor from(open(source.path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (from.get() < 0 && errno != ENOENT && errno != EACCES) return Error();
     if (!source.IsUnchanged(Stamp::Of(from.get()))) return SourceHasChanged(source);
-    if (!CopyBytes(from.get(), copy.get())) return Error();
+    if (!CopyBytes(from.get(), copy.get(), watch)) return errno == ECANCELED ? watch({}) : Error();
     if (!source.IsUnchanged(Stamp::Of(from.get()))) return SourceHasChanged(source);
   }
   return SetModified(copy.get(), source.entry.modified_ns()) ? absl::OkStatus() : Error();

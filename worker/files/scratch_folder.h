@@ -24,7 +24,7 @@ class ScratchFolder {
   // Puts the missing files in place, and creates the folders that the patterns need. `own` may be
   // null. kAborted: a source has changed since it was found.
   absl::Status Furnish(std::shared_ptr<const Furnishing> common, const Furnishing* own,
-                       std::span<const PathPattern> patterns);
+                       std::span<const PathPattern> patterns, const TransferWatch& watch);
   std::string path() const { return folder_.path() + "/work"; }
   std::string temporary() const { return folder_.path() + "/tmp"; }
 
@@ -46,8 +46,8 @@ class ScratchFolder {
     const Placed* unchanged;  // null: new or changed
   };
 
-  absl::Status Place(const Source& source, bool is_own);
-  absl::Status Copy(const Source& source, const std::string& to) const;
+  absl::Status Place(const Source& source, bool is_own, const TransferWatch& watch);
+  absl::Status Copy(const Source& source, const std::string& to, const TransferWatch& watch) const;
   absl::Status MakeFolder(std::string_view folder);
   bool Walk(const std::string& folder, std::vector<Found>& found) const;
   absl::Status Take(std::vector<Found>& found, std::span<const PathPattern> patterns,

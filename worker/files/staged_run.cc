@@ -84,7 +84,7 @@ absl::Status StagedRun::Furnish(const Errand& errand) {
   auto common = CommonFiles(errand);
   if (!common.ok()) return common.status();
   common_ = *std::move(common);
-  absl::Status furnished = folder_->Furnish(common_, files_.own.get(), patterns_);
+  absl::Status furnished = folder_->Furnish(common_, files_.own.get(), patterns_, watch_);
   if (furnished.ok()) files_.own.reset();  // The folder has copies.
   if (absl::IsAborted(furnished)) {
     const std::lock_guard lock(batch_->mutex);
