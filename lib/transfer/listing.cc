@@ -36,14 +36,11 @@ class FileLister {
     const std::string whole = JoinPath(root_, path);
     struct stat status = {};
     if (stat(whole.c_str(), &status) != 0 || access(whole.c_str(), R_OK) != 0) {
-      const bool is_glob = errno == ENOENT && path.find_first_of("*?") != std::string::npos;
-      return CannotSend(path, ErrorText(errno) + (is_glob ? "; --send takes no wildcards, so name "
-                                                            "the folder, or repeat the option"
-                                                          : ""));
+      return Unreadable(path, errno);
     }
     if (S_ISDIR(status.st_mode)) return AddFolder(path, status);
     if (!S_ISREG(status.st_mode)) {
-      return CannotSend(path, "it is a device, a FIFO or a socket; leave it out with --exclude");
+      return CannotSend(path, absl::StrCat("it is a device, a FIFO or a socket", ExcludeCure()));
     }
     if (static_cast<uint64_t>(status.st_size) > kFileBytesMax) {
       return CannotSend(path, "it is larger than the limit of 1 TiB");
@@ -62,6 +59,20 @@ class FileLister {
   }
 
  private:
+  absl::Status Unreadable(const std::string& path, int error) const {
+    std::string why = ErrorText(error);
+    std::error_code ignored;
+    if (error == ENOENT && std::filesystem::is_symlink(JoinPath(root_, path), ignored)) {
+      why = "it is a link to a missing file";
+    } else if (error == ENOENT && above_.empty() && path.find_first_of("*?") != std::string::npos) {
+      why += "; --send takes no wildcards, so name the folder, or repeat the option";
+    }
+    return CannotSend(path, why + ExcludeCure());
+  }
+
+  // --exclude applies only inside a folder.
+  const char* ExcludeCure() const { return above_.empty() ? "" : "; leave it out with --exclude"; }
+
   absl::Status AddFolder(const std::string& path, const struct stat& status) {
     const std::pair folder(status.st_dev, status.st_ino);
     if (std::ranges::find(above_, folder) != above_.end()) {
@@ -77,7 +88,7 @@ class FileLister {
       };
       if (std::ranges::none_of(excluded_, matches)) paths.push_back(std::move(below));
     }
-    if (error) return CannotSend(path, ErrorText(error.value()));
+    if (error) return Unreadable(path, error.value());
     if (paths.empty() && !path.empty()) {
       pb::FileEntry entry;
       entry.set_is_folder(true);
