@@ -1,0 +1,204 @@
+"""A real cluster whose workers do not see the submitter's folder, with a gate before its sink."""
+import contextlib
+import fcntl
+import functools
+import importlib.util
+import os
+import pathlib
+import random
+import re
+import socket
+import subprocess
+import threading
+
+_SPEC = importlib.util.spec_from_file_location(
+    "operate_rig", pathlib.Path(__file__).parents[1] / "operate" / "rig.py")
+operate = importlib.util.module_from_spec(_SPEC)
+_SPEC.loader.exec_module(operate)
+
+MIB = 1 << 20
+UP, DOWN = 0, 1  # to the sink, and from it
+SINK_PORTS = (21002, 21005)
+# Without these two rights, root has to respect the modes of files as any owner does.
+AS_OWNER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
+
+
+@functools.cache
+def unshare():
+    """Returns the words that give a command its own mounts, or None."""
+    for words in (["unshare", "--mount"], ["unshare", "--map-root-user", "--mount"]):
+        with contextlib.suppress(OSError):
+            probe = [*words, *AS_OWNER, "mount", "-t", "tmpfs", "none", "/tmp"]
+            if subprocess.run(probe, capture_output=True).returncode == 0:
+                return words
+    return None
+
+
+def noise(size):
+    return random.randbytes(size)
+
+
+class Gate:
+    """A TCP proxy that counts the bytes of each way, and can hold a transfer in its middle."""
+    SMALL = 64 << 10  # A connection that has moved no more than this is never held.
+
+    def __init__(self, host, target):
+        self.moved = [0, 0]
+        self.limits = [None, None]
+        self.holds = False
+        self.cuts = 0
+        self.changed = threading.Condition()
+        self.servers = [socket.create_server((host, port)) for port in SINK_PORTS]
+        for server, port in zip(self.servers, SINK_PORTS):
+            threading.Thread(target=self._serve, args=(server, (target, port)), daemon=True).start()
+
+    def shut(self, way, after=MIB):
+        self.holds = False
+        self.limits[way] = self.moved[way] + after
+
+    def open(self):
+        with self.changed:
+            self.limits = [None, None]
+            self.changed.notify_all()
+
+    def cut(self):
+        """Opens the gate, but breaks the connections that it holds."""
+        self.cuts += 1
+        self.open()
+
+    def close(self):
+        self.open()
+        for server in self.servers:
+            server.shutdown(socket.SHUT_RDWR)
+            server.close()
+
+    def _is_shut(self, way):
+        return self.limits[way] is not None and self.moved[way] > self.limits[way]
+
+    def _serve(self, server, target):
+        with contextlib.suppress(OSError):
+            while client := server.accept()[0]:
+                threading.Thread(target=self._link, args=(client, target), daemon=True).start()
+
+    def _link(self, client, target):
+        with client, contextlib.suppress(OSError), socket.create_connection(target) as sink:
+            for end in (client, sink):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            back = threading.Thread(target=self._pump, args=(sink, client, DOWN), daemon=True)
+            back.start()
+            self._pump(client, sink, UP)
+            back.join()
+
+    def _pump(self, source, target, way):
+        total = 0
+        with contextlib.suppress(OSError):
+            while data := source.recv(self.SMALL):
+                total += len(data)
+                with self.changed:
+                    cuts = self.cuts
+                    while cuts == self.cuts and total > self.SMALL and self._is_shut(way):
+                        self.holds = True
+                        self.changed.wait()
+                    if cuts != self.cuts:
+                        break
+                    self.moved[way] += len(data)
+                target.sendall(data)
+        for end in (source, target):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+
+class FilesTest(operate.ClusterTest):
+    """Commands run in `self.work`. A test starts its own workers, which share `self.cache`."""
+    slots = 0
+    gate = None
+
+    def setUp(self):
+        super().setUp()
+        self.work = self.folder / "home" / "work"
+        self.work.mkdir(parents=True)
+        self.cache = self.folder / "cache"
+        self.env["FANMILL_CACHE"] = str(self.cache)
+
+    def other_address(self, offset):
+        """Returns another loopback address that belongs to this test."""
+        first, second, rest = self.head.split(".", 2)
+        return f"{first}.{int(second) - 64 * offset}.{rest}"
+
+    def start_server(self, role, *options):
+        if role != "sink":
+            return super().start_server(role, *options)
+        if self.gate is None:
+            self.gate = Gate(self.other_address(1), self.head)
+            self.addCleanup(self.gate.close)
+        self.start(role, "fanmill-sink", "--listen", self.head, "--durability", "os",
+                   "--advertise", self.other_address(1), "--state", self.folder / "state", *options)
+
+    def after(self, script):
+        """Returns the words that run a command after the script, which may mount and unmount."""
+        if unshare() is None:
+            self.skipTest("needs a mount namespace")
+        return [*unshare(), "sh", "-c", script + ' && exec "$@"', "sh"]
+
+    def start_host(self, name, *options, slots=1, script=":", sees_work=False, host=None):
+        """Starts a worker, by default on a host of its name, and waits until it is ready."""
+        script += f" && hostname {host or name}" + " && mount -t tmpfs none home" * (not sees_work)
+        words = self.after(script)
+        words.insert(1, "--uts")
+        self.start(name, *words, *AS_OWNER, "fanmill-worker", "--name", name,
+                   "--slots", str(slots), *options)
+        self.until(lambda: re.search(f"ready .*{name}", self.fanmill("status", code=None).stdout))
+
+    def fanmill(self, *words, code=0, stdin="", before=()):
+        """Runs the command in the submitter's folder, with only the rights of an owner."""
+        owner = AS_OWNER if os.geteuid() == 0 and unshare() else []
+        done = subprocess.run([*before, *owner, "fanmill", *map(str, words)], env=self.env,
+                              cwd=getattr(self, "work", self.folder), input=stdin, text=True,
+                              capture_output=True, timeout=operate.PATIENCE_S)
+        if code is not None:
+            self.assertEqual(done.returncode, code, f"{words}\n{done.stderr}{self.logs()}")
+        return done
+
+    def wait(self, *words, **options):
+        return self.fanmill("submit", "--wait", "-k", *words, **options)
+
+    def start_command(self, name, *words):
+        return self.start(name, "fanmill", *map(str, words), cwd=self.work)
+
+    def assert_ends(self, name, code=0):
+        """Waits for the process, and returns its output."""
+        self.assertEqual(self.parts[name].wait(operate.PATIENCE_S), code, self.logs())
+        return (self.folder / f"{name}.log").read_text()
+
+    def write(self, path, data=b"text\n", mode=0o644):
+        """Creates a file in the submitter's folder, and returns its bytes."""
+        path = self.work / path
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data.encode() if isinstance(data, str) else data)
+        path.chmod(mode)
+        return path.read_bytes()
+
+    def tree(self, folder="."):
+        """Returns the bytes of each file below the folder, by its path."""
+        root = self.work / folder
+        return {str(path.relative_to(root)): path.read_bytes()
+                for path in root.rglob("*") if path.is_file()}
+
+    def entries(self):
+        """Returns the complete files of the cache."""
+        return [path for path in self.cache.glob("files/*") if path.suffix != ".part"]
+
+    def kill_host(self, name):
+        """Kills the worker, and waits until its child has released the locks of its folders."""
+        self.kill(name)
+        for path in self.cache.glob("work/*.lock"):
+            with open(path) as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX)
+
+    def await_no_folders(self):
+        self.until(lambda: not any(os.listdir(root) for root in self.cache.glob("work/*")
+                                   if root.is_dir()))
+
+    def results(self, *words, code=0):
+        """Returns the JSON object of each task, in their order."""
+        return self.objects(words[0], "--output=jsonl", "-k", *words[1:], code=code)
