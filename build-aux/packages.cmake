@@ -54,7 +54,8 @@ set(CPACK_PACKAGE_CONTACT "Fanmill developers <fanmill@localhost>")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 
-fanmill_package(fanmill cppzmq libabsl libcli11 libfmt libprotobuf libspdlog libsqlite3 nlohmann-json3)
+fanmill_package(fanmill cppzmq libabsl libcli11 libfmt libprotobuf libspdlog libsqlite3 libzstd nettle
+                nlohmann-json3)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SHLIBDEPS ON)
 # `fanmill dashboard` loads it on demand, so dpkg-shlibdeps does not see it.
@@ -65,15 +66,16 @@ Fanmill runs thousands to millions of commands in parallel. Each task has
 exactly one result, even if workers or servers are killed. An interrupted run
 resumes where it stopped, and a report shows how the time was spent.")
 
-if(absl_archives AND NOT FANMILL_SANITIZE)
+if(absl_archives AND fanmill_zstd_library MATCHES "\\.a$" AND NOT FANMILL_SANITIZE)
   add_subdirectory(build-aux/library)
-  fanmill_package(libfanmill-dev cppzmq libabsl libfmt libprotobuf libspdlog nlohmann-json3)
+  fanmill_package(libfanmill-dev cppzmq libabsl libfmt libprotobuf libspdlog libzstd nlohmann-json3)
 else()
-  message(STATUS "libfanmill.a is left out: it needs Abseil's static libraries, and no sanitizer")
+  message(STATUS "libfanmill.a is left out: it needs static libraries of Abseil and zstd, and no sanitizer")
 endif()
 set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_DEPENDS libzmq3-dev)
-set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_RECOMMENDS fanmill)
+# The library loads nettle on demand. Debian 13 calls the package libnettle8t64, which provides this name.
+set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_RECOMMENDS "fanmill, libnettle8")
 set(CPACK_COMPONENT_LIBFANMILL-DEV_DESCRIPTION "C++ library for Fanmill
 Headers and a static library for programs that submit tasks to a Fanmill
 cluster, and for tools that run such tasks.")
@@ -82,7 +84,7 @@ fanmill_package(python3-fanmill)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_SECTION python)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_DEPENDS "python3 (>= 3.10), python3-protobuf, python3-zmq")
-set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_RECOMMENDS fanmill)
+set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_RECOMMENDS "fanmill, libzstd1")
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/postinst
     ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/prerm)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -11,7 +11,7 @@ add_custom_command(OUTPUT ${files}
 
 foreach(name py.typed __init__.py __main__.py _batch.py _chunks.py _cluster.py _codec.py
         _connection.py _discovery.py _errors.py _function.py _inputs.py _keeper.py _local.py
-        _reader.py _result.py _spec.py _terms.py _tool.py _watch.py _writer.py)
+        _reader.py _result.py _spec.py _store.py _terms.py _tool.py _watch.py _writer.py)
   add_custom_command(OUTPUT ${package}/${name}
     COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name} ${package}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name})

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -69,6 +70,19 @@ struct ClusterOptions {
   std::function<void(uint32_t batch, const std::string& reason)> on_waiting = PrintWaiting;
 };
 
+// A file that every task of a batch reads at $FANMILL_FILES/NAME. It is not executable.
+struct CommonFile {
+  std::string name = {};   // a relative path, such as "model/weights"
+  std::string path = {};   // the file on this machine that has the content
+  std::string bytes = {};  // the content, if there is no path
+};
+
+// Names bytes in the cluster's store. Equal bytes have equal references.
+struct Reference {
+  uint64_t size = 0;
+  std::string name = {};  // binary
+};
+
 // The work that a batch does for each value. Set exactly one of handler, tool and command.
 struct Job {
   std::string handler = {};            // a name that workers offer: fanmill-worker --tool NAME=...
@@ -94,6 +108,12 @@ struct Job {
   std::vector<uint32_t> after = {};      // The batch starts when these batches have succeeded.
   std::vector<uint32_t> after_any = {};  // The batch starts when these batches have ended.
   uint32_t after_each = 0;  // Each task follows the task with its number in this batch; 0: none.
+
+  std::vector<CommonFile> files = {};  // for the tool or command. They imply `use_store`.
+  // Allows Batch::Put and files for single tasks. Workers that are too old for files get no task.
+  // A tool's values and results may then have 1 GiB instead of 1 MiB. They also may without this
+  // field, if the cluster has a worker when the batch starts, and none of its parts is too old.
+  bool use_store = false;
 };
 
 // The end of one task.
@@ -159,10 +179,18 @@ class Batch {
   // The number for Cluster::Attach and for commands such as `fanmill status`.
   uint32_t id() const;
 
-  // Adds a task of at most 1 MiB to an open batch, and returns its Result::task. Blocks while the
-  // cluster has no room. The task may stay in a buffer until Flush or Close, or until the program
-  // waits for a result of any batch of this Cluster.
+  // Adds a task to an open batch, and returns its Result::task. Job::use_store states the limit of
+  // the value. Blocks while the cluster has no room. The task may stay in a buffer until Flush or
+  // Close, or until the program waits for a result of any batch of this Cluster.
   uint64_t Add(std::string_view value);
+  // Adds a task that reads each file at $FANMILL_FILES/NAME. The references come from this batch.
+  uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files);
+  // Both store bytes until the batch ends, and return when they are durable. They need an open
+  // batch of a tool or a command with Job::use_store.
+  Reference Put(std::string_view bytes);
+  Reference PutFile(const std::string& path);
+  // Returns stored bytes. Throws kDataLost if the sink has deleted them.
+  std::string Get(const Reference& reference);
   // Returns when all tasks so far are durable. Call it before the program waits for other things.
   void Flush();
   // Like Flush, and ends the list of tasks. Both do nothing if the batch is closed.
@@ -172,7 +200,7 @@ class Batch {
   // so far has had its result, or at the end of the results after Cancel.
   std::optional<Result> Next();
   // Returns true as soon as Next would not block, or false after the timeout. A silent server can
-  // delay the return by a few seconds.
+  // delay the return by a few seconds, and a result above 1 MiB by the time of its transfer.
   bool Wait(std::chrono::milliseconds timeout);
   // Calls Next for a range-based for loop. The loop may call Add.
   ResultRange Results();

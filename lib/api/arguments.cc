@@ -12,6 +12,7 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/net/own_cluster.h"
@@ -128,11 +129,14 @@ pb::Spec SpecOf(const Job& job) {
   return spec;
 }
 
-void CheckValue(uint64_t task, std::string_view value) {
-  if (value.size() <= kTaskPayloadBytesMax) return;
+void CheckValue(uint64_t task, std::string_view value, const pb::Spec& spec) {
+  const bool may_be_large = spec.files().large_values();
+  const uint64_t limit = may_be_large ? kBlockBytesMax : kTaskPayloadBytesMax;
+  if (value.size() <= limit) return;
+  const char* const cure = may_be_large || !IsTool(spec.handler()) ? "" : ", or set Job::use_store";
   ThrowInvalid(absl::StrCat("the value at index ", task, " has ", value.size(),
-                            " bytes; the limit is ", kTaskPayloadBytesMax,
-                            ". Put it into a file and pass the file's name"));
+                            " bytes; the limit is ", limit,
+                            ". Put it into a file and pass the file's name", cure));
 }
 
 }  // namespace fanmill::client

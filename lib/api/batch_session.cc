@@ -55,7 +55,8 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
 BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec)
     : session_(std::move(session)),
       writer_(OpenWriter(session_->cluster(), spec)),
-      id_(writer_->batch()) {
+      id_(writer_->batch()),
+      spec_(spec) {
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
   writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
   session_->writers().insert(writer_.get());
@@ -69,15 +70,43 @@ BatchSession::~BatchSession() {
   if (AwaitKnown(cluster, id_).ok()) cluster.Cancel(id_).IgnoreError();
 }
 
-uint64_t BatchSession::Add(std::string_view value) {
+uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, Reference>& files) {
   if (writer_ == nullptr) {
     ThrowInvalid(absl::StrCat(
         "batch ", id_, " is not open; Add works only between Cluster::Open and Close or Cancel"));
   }
   const uint64_t task = writer_->added();
-  CheckValue(task, value);
-  CheckSent(writer_->Add(value));
+  const bool is_large = value.size() > kTaskPayloadBytesMax;
+  if (!is_large && files.empty()) {
+    CheckSent(writer_->Add(value));
+    return task;
+  }
+  CheckValue(task, value, spec_);
+  if (!files.empty()) RequireFolder();
+  Parcel parcel;
+  pb::Attachment attachment;  // R177
+  if (!files.empty()) *attachment.mutable_files() = AddListTo(parcel, files);
+  if (is_large) *attachment.mutable_value() = parcel.AddBytes(std::string(value));
+  CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task));
+  CheckSent(writer_->Add(is_large ? "" : value, {}, attachment.SerializeAsString()));
   return task;
+}
+
+Reference BatchSession::Put(absl::FunctionRef<pb::Content(Parcel&)> add) {
+  RequireFolder();
+  Parcel parcel;
+  const pb::Content content = add(parcel);
+  SendCommon(parcel);
+  return {content.size(), content.name()};
+}
+
+std::string BatchSession::Get(const Reference& reference) {
+  return OrThrow(files_.Get(ContentOf(reference), "the reference"));
+}
+
+void BatchSession::RequireFolder() const {
+  if (writer_ != nullptr && spec_.files().has_common()) return;
+  ThrowInvalid("files need an open batch of a tool or a command with Job::use_store");
 }
 
 void BatchSession::Flush() {
@@ -109,7 +138,10 @@ bool BatchSession::WaitUntil(Instant deadline) {
 
 std::optional<api::Result> BatchSession::Next() {
   while (!IsReady()) Read(kReadSlice);
-  if (end_.has_value()) ThrowIfIncomplete(*end_);
+  if (end_.has_value()) {
+    files_.OnAllRead();
+    ThrowIfIncomplete(*end_);
+  }
   return std::exchange(next_, std::nullopt);
 }
 
@@ -148,12 +180,16 @@ bool BatchSession::Cancel() {
 }
 
 bool BatchSession::IsReady() const {
-  if (next_.has_value()) return next_has_input_ || !includes_inputs_;
+  if (next_.has_value()) return !next_value_.has_value() && (next_has_input_ || !includes_inputs_);
   return end_.has_value() || (writer_ != nullptr && results_ == writer_->added());
 }
 
 // Takes one step towards the next result. Returns false if nothing arrived.
 bool BatchSession::Read(Duration timeout) {
+  if (next_.has_value() && next_value_.has_value()) {
+    ReadLargeValue(*next_value_, *next_);
+    return true;
+  }
   if (next_.has_value()) return next_has_input_ = ReadInput(*next_);
   if (!follower_.reader().buffered()) SendBufferedTasks();
   std::optional<Result> row = OrThrow(follower_.Next(timeout));
@@ -161,10 +197,23 @@ bool BatchSession::Read(Duration timeout) {
     end_ = OrThrow(follower_.CheckEnd());
     return false;
   }
+  next_value_ = files_.OnResult(row->attachment);
   next_ = joiner_.Take(*std::move(row));
   next_has_input_ = false;
   if (next_.has_value()) ++results_;
   return true;
+}
+
+void BatchSession::ReadLargeValue(const pb::Content& content, api::Result& result) {
+  session_->RestorePatience();
+  absl::StatusOr<std::string> value = files_.Get(content, "the result");
+  if (absl::IsDataLoss(value.status())) {
+    result.status = api::Result::Status::kLost;
+    result.error = absl::StrCat("lost: ", value.status().message());
+  } else {
+    result.value = OrThrow(std::move(value));
+  }
+  next_value_.reset();
 }
 
 bool BatchSession::ReadInput(api::Result& result) {
@@ -179,6 +228,11 @@ bool BatchSession::ReadInput(api::Result& result) {
   ventilator_outage_.OnAnswer();
   if (absl::IsNotFound(input.status())) OrThrow(absl::DataLossError(input.status().message()));
   result.input = OrThrow(std::move(input));
+  const std::optional<pb::Attachment> attached = ParseAttachment(inputs_.AttachmentOf(result.task));
+  if (attached.has_value() && attached->has_value()) {
+    session_->RestorePatience();
+    result.input = OrThrow(files_.Get(attached->value(), "the task's value"));
+  }
   inputs_.Forget(result.task);
   if (!is_packed_.has_value()) is_packed_ = OrThrow(inputs_.ReadSpec()).packed();
   if (*is_packed_) result.input = JoinedByTabs(result.input);

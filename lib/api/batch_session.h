@@ -4,12 +4,15 @@
 #define FANMILL_LIB_API_BATCH_SESSION_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "fanmill/client.h"
+#include "lib/api/batch_files.h"
 #include "lib/api/result_joiner.h"
 #include "lib/api/session.h"
 #include "lib/client/batch_follower.h"
@@ -29,7 +32,10 @@ class BatchSession {
   Session& session() { return *session_; }
   uint32_t id() const { return id_; }
 
-  uint64_t Add(std::string_view value);
+  void SendCommon(const Parcel& parcel) { CheckSent(files_.Send(parcel, pb::Hold::COMMON)); }
+  uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files = {});
+  Reference Put(absl::FunctionRef<pb::Content(Parcel&)> add);
+  std::string Get(const Reference& reference);
   void Flush();
   void Close();
   bool WaitUntil(Instant deadline);
@@ -40,9 +46,11 @@ class BatchSession {
   bool Cancel();
 
  private:
+  void RequireFolder() const;
   void CheckSent(const absl::Status& sent);
   bool IsReady() const;
   bool Read(Duration timeout);
+  void ReadLargeValue(const pb::Content& content, api::Result& result);
   bool ReadInput(api::Result& result);
   void SendBufferedTasks();
   void ThrowIfIncomplete(const BatchEnd& end) const;
@@ -55,6 +63,8 @@ class BatchSession {
   const std::shared_ptr<Session> session_;
   std::unique_ptr<BatchWriter> writer_;  // null: the batch is closed
   const uint32_t id_;
+  const pb::Spec spec_;  // empty if another handle has opened the batch
+  BatchFiles files_{*session_, id_, [this](const std::string& reason) { OnWaiting(reason); }};
   bool is_new_ = writer_ != nullptr;  // the controller may not know the batch yet
   BatchFollower follower_{session_->cluster(), id_, Observer(), {.is_new = is_new_}};
   ResultJoiner joiner_;
@@ -64,6 +74,7 @@ class BatchSession {
   std::optional<bool> is_packed_;  // an input holds several values
   WaitingReasons reasons_;
   std::optional<api::Result> next_;
+  std::optional<pb::Content> next_value_;  // which is still in the store
   bool next_has_input_ = false;
   uint64_t results_ = 0;  // read so far
   std::optional<BatchEnd> end_;

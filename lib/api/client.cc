@@ -27,6 +27,17 @@ std::shared_ptr<State> MakeForThisProcess(Arguments&&... arguments) {
           }};
 }
 
+// Checks all arguments before the batch exists, and sends its common files.
+std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, const Job& job,
+                                      const std::vector<std::string>& values) {
+  pb::Spec spec = client::SpecOf(job);
+  const Parcel common = client::PlanFiles(*session, job, spec);
+  for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task], spec);
+  auto batch = MakeForThisProcess<BatchSession>(session, spec);
+  batch->SendCommon(common);
+  return batch;
+}
+
 }  // namespace
 
 inline namespace api {
@@ -39,8 +50,7 @@ Cluster::Cluster(const ClusterOptions& options) : session_(MakeForThisProcess<Se
 
 Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values) {
   const Session::Call call(*session_);
-  for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task]);
-  auto batch = MakeForThisProcess<BatchSession>(session_, client::SpecOf(job));
+  auto batch = OpenFor(session_, job, values);
   for (const std::string& value : values) batch->Add(value);
   batch->Close();
   return Batch(std::move(batch));
@@ -48,7 +58,7 @@ Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values) {
 
 Batch Cluster::Open(const Job& job) {
   const Session::Call call(*session_);
-  return Batch(MakeForThisProcess<BatchSession>(session_, client::SpecOf(job)));
+  return Batch(OpenFor(session_, job, {}));
 }
 
 Batch Cluster::Attach(uint32_t id) {
@@ -62,6 +72,26 @@ uint32_t Batch::id() const { return state_->id(); }
 uint64_t Batch::Add(std::string_view value) {
   const Session::Call call(state_->session());
   return state_->Add(value);
+}
+
+uint64_t Batch::Add(std::string_view value, const std::map<std::string, Reference>& files) {
+  const Session::Call call(state_->session());
+  return state_->Add(value, files);
+}
+
+Reference Batch::Put(std::string_view bytes) {
+  const Session::Call call(state_->session());
+  return state_->Put([bytes](Parcel& parcel) { return parcel.AddBytes(std::string(bytes)); });
+}
+
+Reference Batch::PutFile(const std::string& path) {
+  const Session::Call call(state_->session());
+  return state_->Put([&path](Parcel& parcel) { return client::AddFileTo(parcel, path); });
+}
+
+std::string Batch::Get(const Reference& reference) {
+  const Session::Call call(state_->session());
+  return state_->Get(reference);
 }
 
 void Batch::Flush() {

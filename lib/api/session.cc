@@ -1,8 +1,12 @@
 #include "lib/api/session.h"
 
+#include <algorithm>
+
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::client {
 
@@ -17,7 +21,7 @@ Session::Call::Call(Session& session) : session_(session) {
         "this Cluster is busy with another call; create a Cluster for each thread, and do not use "
         "it in on_waiting");
   }
-  session.cluster_->SetPatience(session.options_.patience);  // a BatchFollower shortens it
+  session.RestorePatience();
 }
 
 Session::Session(const ClusterOptions& options)
@@ -25,6 +29,20 @@ Session::Session(const ClusterOptions& options)
       on_waiting_(options.on_waiting),
       cluster_(OrThrow(Cluster::Connect(options_))) {
   OrThrow(cluster_->Listen());
+}
+
+bool Session::AllPartsKnowFiles() {  // R175
+  constexpr Duration kAnswerLasts = Seconds(10);
+  if (Now() < ask_for_parts_at_) return all_know_files_;
+  const absl::StatusOr<pb::CommandReply> status = cluster_->LastStatus(OwnName());
+  if (!status.ok()) return all_know_files_;
+  std::set<uint32_t> revisions;
+  for (const pb::Member& member : status->members()) {
+    if (member.role() == pb::WORKER && !member.gone()) revisions.insert(member.revision());
+  }
+  if (revisions.empty()) return all_know_files_ = false;
+  if (status->revision() > 0) ask_for_parts_at_ = Now() + kAnswerLasts;
+  return all_know_files_ = std::min(status->revision(), *revisions.begin()) >= kRevisionFiles;
 }
 
 void Session::ReportWaiting(uint32_t batch, const std::string& reason) const {

@@ -33,7 +33,11 @@ class Session {
   explicit Session(const ClusterOptions& options);
 
   Cluster& cluster() { return *cluster_; }
+  void RestorePatience() { cluster_->SetPatience(options_.patience); }  // A reader shortens it.
   void ReportWaiting(uint32_t batch, const std::string& reason) const;
+  // Returns true if the cluster has a worker, and all its parts know files. The answer may be some
+  // seconds old, so that short batches need no further request.
+  bool AllPartsKnowFiles();
   // The writers of all open batches. A wait for results keeps their tasks moving.
   std::set<BatchWriter*>& writers() { return writers_; }
 
@@ -43,6 +47,8 @@ class Session {
   const std::function<void(uint32_t, const std::string&)> on_waiting_;
   const std::unique_ptr<Cluster> cluster_;
   std::set<BatchWriter*> writers_;
+  bool all_know_files_ = false;
+  Instant ask_for_parts_at_{};
   std::atomic_flag busy_;
 };
 

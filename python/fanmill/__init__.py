@@ -22,8 +22,9 @@ from ._errors import Cancelled, Error, Failed, TaskFailed, Timeout, Unavailable 
 from ._function import refuse_while_loading  # noqa: E402
 from ._tool import serve  # noqa: E402
 
-__all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Report", "Result", "Tool",
-           "Cancelled", "Error", "Failed", "TaskFailed", "Timeout", "Unavailable"]
+__all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Item", "Reference",
+           "Report", "Result", "Tool", "Cancelled", "Error", "Failed", "TaskFailed", "Timeout",
+           "Unavailable"]
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -33,13 +34,14 @@ if TYPE_CHECKING:
     from ._cluster import Cluster
     from ._result import Result
     from ._spec import Command, Tool
+    from ._store import Item, Reference
 else:
     def __getattr__(name):
         if name not in __all__:
             raise AttributeError(f"module 'fanmill' has no attribute {name!r}")
         _check_version()
-        from . import _batch, _cluster, _result, _spec
-        return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec))[name]
+        from . import _batch, _cluster, _result, _spec, _store
+        return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec) | vars(_store))[name]
 
 
 def connect(controller: "str | None" = None, key: "str | PathLike[str] | None" = None, *,

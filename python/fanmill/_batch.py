@@ -6,11 +6,12 @@ from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._codec import codec_named
-from ._connection import Connection, pauses
+from ._connection import REVISION_FILES, Connection, pauses
 from ._errors import Error, Timeout, printable
 from ._inputs import Inputs
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
+from ._store import Data, Parcel, Reference, Store
 from ._watch import ENDS, Watch
 
 _ACCOUNTS_WAIT_S = 3.0
@@ -53,14 +54,27 @@ class Batch:
 
         With `inputs`, each result contains its item.
         """
-        decoder = ResultDecoder(self._decode)
         watch = Watch(self._connection, self.id, timeout)
+        store = Store(self._connection, watch)
+        decoder = ResultDecoder(self._decode, store)
         items = Inputs(self._connection, watch, self._decode)
         for page in read_pages(self._connection, watch):
             for result in decoder.results(page):
                 if inputs:
                     result.input = items.take(result.task)
                 yield result
+        store.on_all_read()
+
+    def put(self, data: Data, *, timeout: float | None = None) -> Reference:
+        """Stores bytes, or the file at a path, until the batch ends."""
+        store, parcel = self._store(timeout), Parcel()
+        content = parcel.add(data)
+        store.send(parcel)
+        return Reference(content.size, content.name)
+
+    def get(self, reference: Reference, *, timeout: float | None = None) -> bytes:
+        """Returns stored bytes. Raises Error if the sink has deleted them."""
+        return self._store(timeout).get(reference)
 
     def report(self) -> Report:
         """Returns the current report, without waiting for the batch to end."""
@@ -96,6 +110,16 @@ class Batch:
         """
         self._connection.claim()
         return cancel(self._connection, self.id, timeout)
+
+    def _store(self, timeout: float | None) -> Store:
+        self._connection.claim()
+        require_files(self._connection)
+        return Store(self._connection, Watch(self._connection, self.id, timeout))
+
+
+def require_files(connection: Connection) -> None:
+    if connection.revision() < REVISION_FILES:
+        raise Error("this cluster is too old for files; update its controller, ventilator and sink")
 
 
 def cancel(connection: Connection, batch: int, timeout: float | None) -> bool:  # R92

@@ -8,23 +8,26 @@ import os
 import sys
 import time
 import weakref
-from typing import Any, Callable, Generator, Iterable, Iterator
+from typing import Any, Callable, Generator, Iterable, Iterator, Union, cast
 
 from . import fanmill_pb2 as pb
 from ._batch import Batch, ask_about, cancel
 from ._chunks import Chunks
-from ._codec import CHUNKS, codec_named
+from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import REPEAT_S, Connection, await_message
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
-from ._spec import Work, batch_spec, codec_for
+from ._spec import Work, add_files, batch_spec, codec_for
+from ._store import Files, Item, Parcel, Store
 from ._terms import require_terms
 from ._watch import Watch, log
-from ._writer import Source, Writer, check_size
+from ._writer import Source, Writer, iterate, pack
 
 _AHEAD = 100_000
 _REOPEN_S = 4 * REPEAT_S  # the ventilator ignores a repeat while it stores the first request
+
+Items = Union[Iterable[Any], Callable[[Batch], Iterable[Any]]]
 
 
 class Cluster:
@@ -33,7 +36,10 @@ class Cluster:
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
     default for a function) or "bytes". The `options` are name, retries, no_rerun, task_timeout,
     grace, min_workers, cwd, env and python; cpus, memory, need, on, not_on, priority and
-    max_running; and after, after_any and after_each, which take a Batch or its number.
+    max_running; and after, after_any and after_each, which take a Batch or its number. The option
+    `files` maps names to bytes or paths, and every task reads them at $FANMILL_FILES/NAME.
+
+    `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
 
     def __init__(self, connection: Connection, on_close: Callable[[], None] = lambda: None) -> None:
@@ -48,7 +54,7 @@ class Cluster:
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def map(self, work: Work, items: Iterable[Any], *, ahead: int = _AHEAD,
+    def map(self, work: Work, items: Items, *, ahead: int = _AHEAD,
             codec: str | None = None, timeout: float | None = None, chunksize: int = 1,
             return_exceptions: bool = False, **options: Any) -> Generator[Any, None, None]:
         """Yields the value of each item, in the order of the items.
@@ -65,30 +71,14 @@ class Cluster:
                 raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
             if options.get("after_each") is not None:
                 raise ValueError("after_each matches single items, so chunksize must be 1")
-            chunks = Chunks(items, chunksize)
+            chunks = Chunks(cast(Iterable[Any], items), chunksize)
             lists = self.map(work, chunks, ahead=-(-ahead // chunksize), codec=CHUNKS,
                              timeout=timeout, return_exceptions=True, **options)
             return chunks.flatten(lists, return_exceptions)
         submission = self._prepare(work, items, ahead, codec, options)
+        return self._values(submission, timeout, return_exceptions)
 
-        def values() -> Generator[Any, None, None]:
-            decoder = ResultDecoder(codec_named(submission.codec)[1])
-            early: dict[int, Any] = {}
-            turn = 0
-            with self._writing(submission) as writer:
-                watch = Watch(self._connection, writer.batch, timeout)
-                for page in read_pages(self._connection, watch, writer):
-                    early.update(decoder.values(page))
-                    while turn in early:
-                        value = early.pop(turn)
-                        if type(value) is TaskFailed and not return_exceptions:
-                            raise value
-                        yield value
-                        turn += 1
-                    writer.consumed = turn
-        return values()
-
-    def stream(self, work: Work, items: Iterable[Any], *, ahead: int = _AHEAD,
+    def stream(self, work: Work, items: Items, *, ahead: int = _AHEAD,
                codec: str | None = None, timeout: float | None = None, inputs: bool = False,
                **options: Any) -> Generator[Result, None, None]:
         """Works like map(), but yields a Result as soon as its task succeeds or fails.
@@ -99,11 +89,10 @@ class Cluster:
 
         def results() -> Generator[Result, None, None]:
             _, decode = codec_named(submission.codec)
-            decoder = ResultDecoder(decode)
             submission.source.kept = {} if inputs else None
             kept = submission.source.kept
-            with self._writing(submission) as writer:
-                watch = Watch(self._connection, writer.batch, timeout)
+            with self._writing(submission, timeout) as (writer, watch):
+                decoder = ResultDecoder(decode, writer.store)
                 for page in read_pages(self._connection, watch, writer):
                     for result in decoder.results(page):
                         if kept is not None:
@@ -119,7 +108,6 @@ class Cluster:
         All calls share one batch, so only the first ones wait for the batch and its tools to start.
         """
         pending: list[Any] = []
-        encode, _ = codec_named(codec_for(work, options.get("codec")))
 
         def items() -> Iterator[Any]:
             while pending:
@@ -127,7 +115,10 @@ class Cluster:
 
         def call(item: Any) -> Any:
             self._connection.claim()
-            check_size("the item", encode(item))  # the same error inside map() would end the batch
+            # The same errors inside map() would end the batch.
+            value = encode(item.value if type(item) is Item else item)
+            if len(value) > VALUE_BYTES_MAX or type(item) is Item:
+                pack("the item", value, item, submission.request.spec)
             pending.append(item)
             for value in values:
                 if isinstance(value, TaskFailed):
@@ -135,17 +126,19 @@ class Cluster:
                 return value
             raise Error("the batch of this caller has ended; make a new one with caller()")
 
-        values = self.map(work, items(), ahead=1, chunksize=1, return_exceptions=True, **options)
+        timeout = options.pop("timeout", None)
+        submission = self._prepare(work, items(), 1, options.pop("codec", None), options)
+        encode, _ = codec_named(submission.codec)
+        values = self._values(submission, timeout, return_exceptions=True)
         with contextlib.closing(values):
             yield call
             next(values, None)  # seals the batch
 
-    def submit(self, work: Work, items: Iterable[Any], *, codec: str | None = None,
+    def submit(self, work: Work, items: Items, *, codec: str | None = None,
                timeout: float | None = None, **options: Any) -> Batch:
         """Returns when all items are durable. The batch then runs without this program."""
         submission = self._prepare(work, items, sys.maxsize, codec, options)
-        with self._writing(submission) as writer:
-            watch = Watch(self._connection, writer.batch, timeout)
+        with self._writing(submission, timeout) as (writer, watch):
             durable = 0
             while (is_busy := writer.step()) or not (writer.is_sealed or writer.refusal):
                 if writer.durable > durable:
@@ -178,15 +171,45 @@ class Cluster:
         """Cancels unfinished maps and streams, and ends a cluster of fanmill.local()."""
         self._close()
 
-    def _prepare(self, work: Work, items: Iterable[Any], ahead: int, codec: str | None,
+    def _prepare(self, work: Work, items: Items, ahead: int, codec: str | None,
                  options: dict[str, Any]) -> _Submission:
         self._connection.claim()
         codec = codec_for(work, codec)
+        files: Files | None = options.pop("files", None)
         request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
-        return _Submission(request, Source(items, codec_named(codec)[0]), codec, ahead)
+
+        def made() -> Iterator[Any]:
+            batch = Batch(self._connection, submission.batch, submission.codec, self)
+            yield from iterate(cast(Callable[[Batch], Iterable[Any]], items)(batch))
+
+        is_made = callable(items) and not hasattr(items, "__iter__")
+        source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0])
+        common = add_files(self._connection, request.spec, files)
+        submission = _Submission(request, source, codec, ahead, common)
+        return submission
+
+    def _values(self, submission: _Submission, timeout: float | None,
+                return_exceptions: bool) -> Generator[Any, None, None]:
+        early: dict[int, Any] = {}
+        turn = 0
+        large = pb.TerminalRow
+        with self._writing(submission, timeout) as (writer, watch):
+            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store)
+            for page in read_pages(self._connection, watch, writer):
+                early.update(decoder.values(page))
+                while turn in early:
+                    value = early.pop(turn)
+                    if type(value) is large:
+                        value = decoder.fetch(value)
+                    if type(value) is TaskFailed and not return_exceptions:
+                        raise value
+                    yield value
+                    turn += 1
+                writer.consumed = turn
 
     @contextlib.contextmanager
-    def _writing(self, submission: _Submission) -> Iterator[Writer]:
+    def _writing(self, submission: _Submission,
+                 timeout: float | None) -> Iterator[tuple[Writer, Watch]]:
         """Opens the batch, and cancels it if the block ends with an exception."""
         connection = self._connection
         connection.claim()
@@ -194,8 +217,13 @@ class Cluster:
         try:
             self._unfinished.add(submission)
             opened = submission.open(connection, connection.patience)
+            watch = Watch(connection, opened.batch, timeout)
+            store = Store(connection, watch)
+            store.send(submission.common)
             with connection.link("ventilator") as link:
-                yield Writer(link, opened, submission.source, submission.ahead)
+                yield Writer(link, opened, submission.source, submission.ahead,
+                             submission.request.spec, store), watch
+            store.on_all_read()
         except BaseException:
             submission.abandon(connection)
             raise
@@ -211,6 +239,7 @@ class _Submission:
     source: Source
     codec: str
     ahead: int
+    common: Parcel
     batch: int = 0
     pid: int = 0  # the process that has to cancel the batch
 

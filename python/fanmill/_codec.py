@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     Decode = Callable[[bytes], Any]
 
 VALUE_BYTES_MAX = 1 << 20
+LARGE_VALUE_BYTES_MAX = 1 << 30
 CHUNKS = "json-chunks"  # the codec of a function that is called for each element of a list
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import math
 import os
 import threading
 import time
@@ -23,6 +24,8 @@ REPEAT_S = 0.5
 _NEW_SOCKET_AFTER_S = 2.0
 _WAIT_MS = 100
 _PROTOCOL = 1
+REVISION_FILES = 3
+_PARTS_KNOWN_S = 10.0
 
 
 def pauses(longest: float = 0.05) -> Iterator[float]:
@@ -105,8 +108,8 @@ class Connection:
     """The links of one thread to one cluster."""
 
     def __init__(self, access: Access, patience: float,
-                 has_ended: Callable[[], bool] = lambda: False) -> None:
-        """`has_ended` serves a caller that can see the processes of the cluster."""
+                 has_ended: Callable[[], bool] | None = None) -> None:
+        """`has_ended` serves a caller that has started the processes of the cluster."""
         if not patience > 0:
             raise ValueError(f"patience must be above 0, not {patience}")
         self.access = access
@@ -117,6 +120,8 @@ class Connection:
         self._endpoints = {"controller": access.endpoint}
         self._wish = pb.RUN
         self._is_closed = False
+        self._all_know_files = False
+        self._ask_for_parts_at = 0.0
         self._join()
 
     def clone(self) -> Connection:
@@ -152,10 +157,11 @@ class Connection:
                 link.socket.close()
 
     def command(self, verb: pb.Command.Verb, batch: int = 0,
-                patience: float | None = None) -> pb.CommandReply:
+                patience: float | None = None, last_of: str = "") -> pb.CommandReply:
         """Returns the controller's reply, which may contain an error."""
         request = next(self.requests)
-        answer = self._ask(pb.Envelope(command=pb.Command(verb=verb, batch=batch, request=request)),
+        command = pb.Command(verb=verb, batch=batch, request=request, last_of=last_of)
+        answer = self._ask(pb.Envelope(command=command),
                            lambda each: each.command_reply.request == request, patience)
         reply = answer.command_reply
         self._learn(reply.state, reply.wish)
@@ -178,9 +184,30 @@ class Connection:
             self.endpoint_of(peer)
         return self.command(pb.Command.ENDPOINTS).revision
 
+    def all_parts_know_files(self, owner: str) -> bool:
+        """Returns True if the cluster has a worker, and none of its parts is too old (R175).
+
+        The answer may be some seconds old, so that short batches need no further request.
+        """
+        if self._has_ended and not self._ask_for_parts_at:  # its worker may not have joined yet
+            self._all_know_files = self.revision() >= REVISION_FILES
+            self._ask_for_parts_at = math.inf
+        if time.monotonic() >= self._ask_for_parts_at:
+            with contextlib.suppress(Unavailable):
+                status = self.command(pb.Command.STATUS, last_of=owner)
+                workers = [each.revision for each in status.members
+                           if each.role == pb.WORKER and not each.gone]
+                self._all_know_files = min(status.revision, *workers or [0]) >= REVISION_FILES
+                if workers and status.revision:
+                    self._ask_for_parts_at = time.monotonic() + _PARTS_KNOWN_S
+        return self._all_know_files
+
     def is_ending(self) -> bool:
         """Returns True if the cluster is shutting down, or has shut down."""
-        return bool(self._wish != pb.RUN or self._signals.poll(0) or self._has_ended())
+        return bool(self._wish != pb.RUN or self._signals.poll(0) or self._is_gone())
+
+    def _is_gone(self) -> bool:
+        return self._has_ended is not None and self._has_ended()
 
     def _join(self) -> None:
         self._idle: dict[str, Link] = {}
@@ -196,7 +223,7 @@ class Connection:
 
     def _ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool],
              patience: float | None = None) -> pb.Envelope:
-        if self._has_ended():
+        if self._is_gone():
             raise Unavailable("the cluster of fanmill.local() has ended")
         with self.link("controller") as link:
             return link.ask(request, is_reply, patience or self.patience)

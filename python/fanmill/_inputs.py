@@ -8,6 +8,7 @@ from typing import Any, Callable
 from . import fanmill_pb2 as pb
 from ._connection import REPEAT_S, Connection, pauses
 from ._errors import Error, Unavailable, printable
+from ._store import Store
 from ._watch import Watch
 
 
@@ -19,12 +20,17 @@ class _Block:
         self.left = append.count
         self._range = append.range if append.HasField("range") else None
         self._payloads = append.payloads
+        self._attachments = append.attachment
         self._offsets = [0, *itertools.accumulate(append.payload_size)]
 
-    def value(self, task: int) -> bytes:
+    def value(self, task: int, store: Store) -> bytes:
         if self._range is not None:
             return b"%d" % (self._range.start + task * self._range.step)
         index = task - self.tasks.start
+        if self._attachments:
+            attachment = pb.Attachment.FromString(self._attachments[index])
+            if attachment.HasField("value"):
+                return store.get(attachment.value)
         return self._payloads and self._payloads[self._offsets[index]:self._offsets[index + 1]]
 
 
@@ -54,7 +60,7 @@ class Inputs:
         block.left -= 1
         if not block.left:
             del self._blocks[at]
-        return self._decode(block.value(task))
+        return self._decode(block.value(task, Store(self._connection, self._watch)))
 
     def _fetch(self) -> bool:
         """Returns False if the ventilator is silent, or has not stored more yet (R113)."""

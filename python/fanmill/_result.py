@@ -7,6 +7,7 @@ from typing import Any, Callable, Iterable, Iterator
 
 from . import fanmill_pb2 as pb
 from ._errors import Error, TaskFailed, printable
+from ._store import Lost, Store
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
 _SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
@@ -52,8 +53,9 @@ class Result:
 class ResultDecoder:
     """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
 
-    def __init__(self, decode: Callable[[bytes], Any]) -> None:
+    def __init__(self, decode: Callable[[bytes], Any], store: Store) -> None:
         self._decode = decode
+        self._store = store
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
         self._count = 0
 
@@ -61,19 +63,29 @@ class ResultDecoder:
         return self._results(page, page.rows)
 
     def values(self, page: pb.ReadReply) -> dict[int, Any]:
-        """Returns a value or a TaskFailed for each task. This is much faster than results()."""
+        """Returns a value or a TaskFailed for each task. This is much faster than results().
+
+        A large value stays in the store until the caller needs it: it passes that row to fetch().
+        """
         decode = self._decode
         values = {}
         others = []
         for row in page.rows:
             if value := row.value:  # only a task that succeeded has one
                 values[row.task] = decode(value)
+            elif row.attachment and pb.Attachment.FromString(row.attachment).HasField("value"):
+                values[row.task] = row
             else:
                 others.append(row)
         self._count += len(values)
         for result in self._results(page, others):
             values[result.task] = result.value if result.ok else TaskFailed(result)
         return values
+
+    def fetch(self, row: pb.TerminalRow) -> Any:
+        result, = self._results(pb.ReadReply(), [row])
+        self._count -= 1  # values() has counted it
+        return result.value if result.ok else TaskFailed(result)
 
     def _results(self, page: pb.ReadReply, rows: Iterable[pb.TerminalRow]) -> Iterator[Result]:
         for row in rows:
@@ -90,7 +102,16 @@ class ResultDecoder:
             if row.dropped and status == "ok":  # the value may be cut
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
-            value = self._decode(row.value or out) if status == "ok" else None
+            data = row.value or out
+            if row.attachment:
+                attachment = pb.Attachment.FromString(row.attachment)
+                self._store.has_returned_files |= attachment.HasField("files")
+                try:
+                    if attachment.HasField("value"):
+                        data = self._store.get_result(attachment.value)
+                except Lost as why:
+                    status, err = "lost", b"%b%b\n" % (err, str(why).encode())
+            value = self._decode(data) if status == "ok" else None
             start, run = row.start_unix_us / 1e6, row.run_us / 1e6
             shared = (value, status, row.code, out, err, row.attempt, run, row.worker, row.host,
                       row.slot)

@@ -9,8 +9,11 @@ import sys
 from typing import Any, Callable, Mapping, Union
 
 from . import fanmill_pb2 as pb
+from ._batch import require_files
+from ._connection import Connection
 from ._function import locate
-from ._terms import add_terms
+from ._store import Files, Parcel
+from ._terms import OWN_HANDLERS, add_terms
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
@@ -46,7 +49,8 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
                **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
-                        + ", ".join(batch_spec.__kwdefaults__ | add_terms.__kwdefaults__))
+                        + ", ".join([*batch_spec.__kwdefaults__, "files",
+                                     *add_terms.__kwdefaults__]))
     if no_rerun and retries:
         raise ValueError("no_rerun excludes retries; drop one of them")
     spec = pb.Spec(name=name, retries=retries, no_rerun=no_rerun, min_workers=min_workers,
@@ -79,6 +83,21 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
         raise ValueError(f"the command line and the environment have {spec.ByteSize()} bytes; the "
                          f"limit is {_SPEC_BYTES_MAX}. Put large data into a file")
     return spec
+
+
+def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Parcel:
+    """Returns the common files. Large values are allowed if that excludes no worker (R175)."""
+    parcel = Parcel()
+    if files is not None:
+        require_files(connection)
+        if spec.argv:
+            spec.files.common.CopyFrom(parcel.add_list(files))
+        elif files:
+            raise ValueError(f"files do not apply to {spec.handler!r}, a handler of the workers")
+    is_tool = spec.handler == "tool" or spec.handler not in OWN_HANDLERS
+    if is_tool and (files is not None or connection.all_parts_know_files(spec.owner)):
+        spec.files.large_values = True
+    return parcel
 
 
 def _micros(option: str, seconds: float, least: float) -> int:

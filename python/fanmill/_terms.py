@@ -26,7 +26,7 @@ _TAGS_BYTES_MAX = 4096
 _PRIORITY_MAX = 1_000_000
 _EARLIER_BATCHES_MAX = 1024
 _UINT32_MAX = (1 << 32) - 1
-_OWN_HANDLERS = ("exec", "noop", "sleep", "tool")
+OWN_HANDLERS = ("exec", "noop", "sleep", "tool")
 _RESERVED = {"cpus": "the option cpus", "memory": "the option memory", "tags": "the option on",
              "time": "another name"}
 
@@ -53,7 +53,7 @@ def add_terms(spec: pb.Spec, *, cpus: int | None = None, memory: str | None = No
     _add_tags(spec.needs, _texts("on", on), _texts("not_on", not_on))
     if spec.no_rerun and spec.needs.memory_max_bytes:
         raise ValueError("with no_rerun, no task runs again with more memory; give memory one size")
-    if spec.handler not in _OWN_HANDLERS and (spec.needs.memory_bytes or spec.needs.items):
+    if spec.handler not in OWN_HANDLERS and (spec.needs.memory_bytes or spec.needs.items):
         raise ValueError(f"memory and need do not apply to {spec.handler!r}, a handler of the "
                          "workers; use a function or a fanmill.Tool")
     spec.priority = _number("priority", priority, -_PRIORITY_MAX, _PRIORITY_MAX)

@@ -9,7 +9,7 @@ import io
 import os
 import sys
 
-from ._codec import VALUE_BYTES_MAX, codec_named
+from ._codec import LARGE_VALUE_BYTES_MAX, codec_named
 from ._errors import Failed
 from ._function import refuse_while_loading
 
@@ -61,9 +61,9 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
             try:
                 value = encode(function(decode(value)))
                 size = len(value)
-                if size > VALUE_BYTES_MAX:
-                    raise Failed(f"the result has {size} bytes; the limit is {VALUE_BYTES_MAX}. "
-                                 "Put it into a file and return the file's name")
+                if size > LARGE_VALUE_BYTES_MAX:  # the worker knows the limit of the batch
+                    raise Failed(f"the result has {size} bytes; the limit is 1 GiB. Put it into a "
+                                 "file and return the file's name")
                 answer = b"ok %b %d\n%b" % (words[1], size, value)
             except Exception as error:
                 answer = _failure(words[1], error)

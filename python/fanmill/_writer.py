@@ -7,9 +7,10 @@ import time
 from typing import Any, Callable, Iterable, Iterator, Sized
 
 from . import fanmill_pb2 as pb
-from ._codec import VALUE_BYTES_MAX
+from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
 from ._connection import REPEAT_S, Link
 from ._errors import Error, printable
+from ._store import Item, Parcel, Store
 
 _APPEND_TASKS_MAX = 8192
 _APPEND_BYTES_AIM = 256 << 10
@@ -25,10 +26,22 @@ def iterate(items: Iterable[Any]) -> Iterator[Any]:
     return iter(items)
 
 
-def check_size(what: str, value: bytes) -> None:
+def pack(what: str, value: bytes, item: Any, spec: pb.Spec) -> tuple[Parcel, pb.Attachment]:
+    """Returns the parts of a task that travel through the store, if the batch allows them."""
+    limit = LARGE_VALUE_BYTES_MAX if spec.files.large_values else VALUE_BYTES_MAX
+    if len(value) > limit:
+        raise ValueError(f"{what} has {len(value)} bytes; the limit is {limit}. Pass large data in "
+                         "files, or lower the chunksize. With files={}, a function or a tool "
+                         "takes 1 GiB")
+    parcel, attachment = Parcel(), pb.Attachment()
     if len(value) > VALUE_BYTES_MAX:
-        raise ValueError(f"{what} has {len(value)} bytes; the limit is {VALUE_BYTES_MAX}. Pass "
-                         "large data in files, or lower the chunksize")
+        attachment.value.CopyFrom(parcel.add(value))
+    if type(item) is Item:
+        if not spec.files.HasField("common"):
+            raise ValueError(f"{what} has files, so its batch needs the option files, which may be "
+                             "{}, and a function, a Tool or a Command")
+        attachment.files.CopyFrom(parcel.add_list(item.files))
+    return parcel, attachment
 
 
 class Source:
@@ -38,6 +51,7 @@ class Source:
         self.taken = 0
         self.is_over = False
         self.kept: dict[int, bytes] | None = None  # if set, receives the value of each task
+        self.last: Any = None  # only the last item of an append can be large, or have files
         self._items = iterate(items)
         self._may_block = not isinstance(items, Sized)
         self._encode = encode
@@ -51,7 +65,13 @@ class Source:
         encode, now = self._encode, time.monotonic
         until = now() + _GATHER_S
         for item in itertools.islice(self._items, most):
-            value = encode(item)
+            try:
+                value = encode(item)
+            except TypeError:
+                if type(item) is not Item:
+                    raise
+                values.append(encode(item.value))
+                break
             values.append(value)
             size += len(value)
             if size > _APPEND_BYTES_AIM or now() > until:
@@ -62,15 +82,18 @@ class Source:
             self.kept.update(enumerate(values, self.taken))
         self.taken += len(values)
         if values:
-            check_size(f"task {self.taken - 1}", values[-1])
+            self.last = item
         return values
 
 
 class Writer:
     """Keeps each append until it is durable. Only the caller's iterable can block a step."""
 
-    def __init__(self, link: Link, opened: pb.BatchOpened, source: Source, ahead: int) -> None:
+    def __init__(self, link: Link, opened: pb.BatchOpened, source: Source, ahead: int,
+                 spec: pb.Spec, store: Store) -> None:
         self.link = link
+        self.store = store
+        self._spec = spec
         self.batch = opened.batch
         self.consumed = 0  # results that the caller has used; the writer stays `ahead` of them
         self.durable = 0
@@ -127,13 +150,27 @@ class Writer:
                 or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
             return False
         if values := self._source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way):
+            attachment = self._send_files(self._source.taken - 1, values)
             if not self._unsaved:
                 self._contact = time.monotonic()
             message = self._append(first, values)
+            if attachment:
+                message.append.attachment.extend([b""] * (len(values) - 1) + [attachment])
             self._unsaved.append(message)
             self._unsaved_bytes += message.append.ByteSize()
             self.link.send(message)
         return True
+
+    def _send_files(self, task: int, values: list[bytes]) -> bytes:
+        """Returns the attachment of the last task, and empties its value if that is large. R177"""
+        item, self._source.last = self._source.last, None
+        if len(values[-1]) <= VALUE_BYTES_MAX and type(item) is not Item:
+            return b""
+        parcel, attachment = pack(f"task {task}", values[-1], item, self._spec)
+        self.store.send(parcel, task)
+        if attachment.HasField("value"):
+            values[-1] = b""
+        return bytes(attachment.SerializeToString())
 
     def _append(self, first: int, values: list[bytes]) -> pb.Envelope:
         return pb.Envelope(append=pb.AppendTasks(

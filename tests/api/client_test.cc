@@ -337,6 +337,54 @@ TEST_F(Client, RefusesBadArgumentsBeforeItOpensABatch) {
   EXPECT_TRUE(ByTask(batch).at(0).ok());
 }
 
+// The tool answers a short value with the output of that command, and a long one with itself.
+const Job kEvaluates{.tool = {"bash", "-c", R"sh(echo ready 1
+  while read -r _ id size; do
+    file=$(mktemp); head -c "$size" >"$file"
+    if [ "$size" -lt 999 ]; then sh "$file" >"$file.out"; mv "$file.out" "$file"; fi
+    echo "ok $id $(stat -c %s "$file")"; cat "$file"; rm "$file"
+  done)sh"}};
+
+std::string Numbers(size_t size) {
+  std::string text;
+  while (text.size() < size) text += std::to_string(text.size()) + "\n";
+  return text;
+}
+
+TEST_F(Client, CarriesValuesAndResultsAbove1MiB) {  // R177, R183
+  const std::string large = Numbers(3 << 20);
+  Batch batch = cluster.Submit(kEvaluates, {large, "echo small", "head -c 1048577 /dev/zero"});
+  batch.IncludeInputs();
+  auto results = ByTask(batch);
+  EXPECT_TRUE(results[0].value == large && results[0].input == large) << results[0].error;
+  EXPECT_EQ(results[1].value, "small\n");
+  EXPECT_TRUE(results[2].value == std::string(1048577, '\0')) << results[2].error;
+  EXPECT_TRUE(ByTask(cluster.Attach(batch.id()))[0].value == large);
+}
+
+TEST_F(Client, GivesTasksCommonFilesAndTheirOwn) {  // R175, R176
+  const std::string large = Numbers(300'000);
+  Job job = kEvaluates;
+  job.files = {{.name = "in/text", .bytes = large}, {.name = "shell", .path = "/bin/sh"}};
+  Batch batch = cluster.Open(job);
+  const Reference own = batch.Put(large + "own");
+  EXPECT_TRUE(batch.Get(own) == large + "own");
+  batch.Add("cd $FANMILL_FILES; cmp shell /bin/sh && cat in/text own", {{"own", own}});
+  batch.Add("cmp $FANMILL_FILES/own /bin/sh && echo same", {{"own", batch.PutFile("/bin/sh")}});
+  batch.Add("ls $FANMILL_FILES");
+  ExpectError(kInvalid, "invalid file name", [&] { batch.Add("", {{"../own", own}}); });
+  ExpectError(kInvalid, "invalid Reference", [&] { batch.Get({1000, "short"}); });
+  ExpectError(kInvalid, "cannot read", [&] { batch.PutFile("/absent"); });
+  ExpectError(kDataLost, "has lost", [&] { batch.Get({1000, std::string(32, 'x')}); });
+  batch.Close();
+  auto results = ByTask(batch);
+  EXPECT_TRUE(results[0].value == large + large + "own") << results[0].error;
+  EXPECT_EQ(results[1].value, "same\n");
+  EXPECT_EQ(results[2].value, "in\nshell\n");
+  ExpectError(kInvalid, "Job::use_store", [&] { cluster.Open(echo).Put("a"); });
+  ExpectError(kInvalid, "no folder", [&] { cluster.Open({.handler = "a", .files = job.files}); });
+}
+
 TEST(ResultJoiner, HasTheUsageOnlyIfItIsKnown) {  // R160
   client::Result row;
   row.status = v1::OK;

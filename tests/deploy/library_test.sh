@@ -25,6 +25,8 @@ mv installed moved
 
 echo "== the library exports only its own names"
 nm -gjC --defined-only "$(find moved -name libfanmill.a)" | sed '/fanmill::api::/d' | diff - /dev/null
+echo "== the library needs no nettle or zstd at link time"
+nm -uj "$(find moved -name libfanmill.a)" | sed -n '/^nettle_/p; /^ZSTD_.*ompress.Ctx/p' | diff - /dev/null
 
 echo "== find_package, through a link like the one from /lib to /usr/lib"
 mkdir linked

@@ -1,5 +1,6 @@
 """The functions that the tests send to workers."""
 import os
+import pathlib
 import signal
 import time
 
@@ -29,6 +30,11 @@ def act(step):
         os.mkdir(argument)
         raise fanmill.Failed("first attempt")
     return argument
+
+
+def read_files(names):
+    folder = pathlib.Path(os.environ["FANMILL_FILES"])
+    return b"|".join((folder / name).read_bytes() for name in names.decode().split())
 
 
 def surroundings(name):

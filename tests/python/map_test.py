@@ -34,7 +34,7 @@ class Map(rig.LocalTest):
         self.assertEqual(self.map(same, [b"", b"", bytes(range(256)), "ü"], codec="bytes"),
                          [b"", b"", bytes(range(256)), "ü".encode()])
 
-    def test_takes_values_up_to_the_limit(self):
+    def test_takes_values_up_to_1_mib_without_the_store(self):
         items = [bytes([n]) * (1 << 20) for n in range(10)]
         self.assertTrue(self.map(same, items, codec="bytes") == items)
         with self.assertRaisesRegex(ValueError, "task 1 has 1048577 bytes"):
@@ -58,7 +58,8 @@ class Map(rig.LocalTest):
 
     def test_output_that_is_cut_is_no_value(self):
         page = pb.ReadReply(rows=[{"status": pb.OK, "stdout_bytes": b"12", "dropped": 3}])
-        self.assertIn("lost: the worker dropped 3 bytes", str(ResultDecoder(bytes).values(page)[0]))
+        decoder = ResultDecoder(bytes, store=None)
+        self.assertIn("lost: the worker dropped 3 bytes", str(decoder.values(page)[0]))
 
     def test_imports_nothing_from_the_directory_of_the_tasks(self):
         for name in ("types.py", "fanmill.py"):
@@ -161,7 +162,7 @@ class Map(rig.LocalTest):
             self.assertEqual(call(("", 1)), 1)
             self.assertRaises(fanmill.TaskFailed, call, ("fail", 1))
             self.assertRaises(TypeError, call, {1})
-            self.assertRaises(ValueError, call, "x" * (1 << 20))
+            self.assertRaises(ValueError, call, fanmill.Item(("", 1), {"a": b""}))
             self.assertIsNone(call(("", None)))
         self.assertEqual(len(list(self.cluster.batch(number).results())), 3)
         self.assertRaisesRegex(fanmill.Error, "has ended", call, ("", 1))

@@ -31,7 +31,7 @@ class Serve(unittest.TestCase):
         self.assertEqual(done.stderr, "a\nb\n")
 
     def test_a_bad_result_fails_only_its_task(self):
-        done = rig.run(*EVALUATES, input=tasks("1/0", "7", "bytes(2**20+1)", "{}['k'*2**21]", "''"))
+        done = rig.run(*EVALUATES, input=tasks("1/0", "7", "bytes(2**30+1)", "{}['k'*2**21]", "''"))
         self.assertRegex(done.stdout, "(?s)fail 0 1 .*ZeroDivisionError.*fail 1 1 .*not int.*"
                                       "fail 2 1 .*the limit is.*fail 3 1 .*KeyError.*ok 4 0\n$")
         self.assertLess(len(done.stdout), 64 << 10)

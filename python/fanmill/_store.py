@@ -1,0 +1,248 @@
+"""Puts bytes into the sink's store, and gets them back (R176, R178 to R180).
+
+It sends plain pieces, and needs zstd only for the pieces that other parts have compressed.
+"""
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import dataclasses
+import functools
+import hashlib
+import importlib
+import io
+import itertools
+import os
+import stat
+import time
+from typing import Any, BinaryIO, Callable, Iterable, Iterator, Mapping, Union
+
+from . import fanmill_pb2 as pb
+from ._connection import Connection, await_message
+from ._errors import Cancelled, Error, Unavailable, printable
+from ._watch import Watch, log
+
+_PIECE_BYTES = 256 << 10
+_INLINE_BYTES_MAX = 256
+_NAME_BYTES = 32
+_HOLD_PIECES_MAX = 4096
+_FILES_MAX = 100_000
+_WINDOW = 4
+_FIRST_REPEAT_S = 1.0
+_ASK_FOR_ROOM_S = 0.05
+
+
+@dataclasses.dataclass(frozen=True)
+class Reference:
+    """Names bytes in the cluster's store. Equal bytes have equal references."""
+
+    size: int
+    name: bytes
+
+
+Data = Union[bytes, bytearray, memoryview, str, "os.PathLike[str]"]  # a str is a path
+Files = Mapping[str, Union[Data, Reference]]
+
+
+@dataclasses.dataclass(frozen=True)
+class Item:
+    """An item whose task reads each of the files at $FANMILL_FILES/NAME."""
+
+    value: Any
+    files: Files
+
+
+class Lost(Error):
+    """The store lacks a piece."""
+
+
+class Parcel:
+    """Bytes and files that are ready for the store. It keeps no file open."""
+
+    def __init__(self) -> None:
+        self.pieces: dict[bytes, tuple[bytes | str, int]] = {}  # the source and the offset
+        self.size = 0  # of the distinct pieces
+
+    def add(self, data: Data) -> pb.Content:
+        source = _source_of(data)
+        names, size = [], 0
+        with _open(source) as file:
+            while piece := file.read(_PIECE_BYTES):
+                if not size and len(piece) <= _INLINE_BYTES_MAX:
+                    return pb.Content(size=len(piece), name=piece)
+                names.append(hashlib.sha256(piece).digest())
+                self.size += len(piece) * (names[-1] not in self.pieces)
+                self.pieces[names[-1]] = source, size
+                size += len(piece)
+        return pb.Content(size=size, name=self.add(b"".join(names)).name if size else b"")
+
+    def add_list(self, files: Files) -> pb.Content:
+        if not isinstance(files, Mapping) or len(files) > _FILES_MAX:
+            raise TypeError(f"files must map at most {_FILES_MAX} names to bytes or paths")
+        listed = pb.FileList()
+        for name in sorted(files, key=os.fsencode):
+            path, data = os.fsencode(name), files[name]
+            if {b"", b".", b".."} & set(path.split(b"/")) or b"\0" in path:
+                raise ValueError(f"invalid file name {name!r} (expected a relative path without "
+                                 "'.' and '..')")
+            listed.files.add(path=path, content=pb.Content(size=data.size, name=data.name)
+                             if isinstance(data, Reference) else self.add(data))
+        return self.add(listed.SerializeToString())
+
+    def puts(self, names: bytes) -> Iterator[pb.StoreRequest]:
+        request = pb.StoreRequest()
+        for name in _split(names):
+            source, offset = self.pieces[name]
+            with _open(source) as file:
+                file.seek(offset)
+                piece = file.read(_PIECE_BYTES)
+            if isinstance(source, str) and hashlib.sha256(piece).digest() != name:
+                raise Error(f"{source!r} has changed while it was being sent; send a copy")
+            if request.put and request.ByteSize() + len(piece) > _PIECE_BYTES:
+                yield request
+                request = pb.StoreRequest()
+            request.put.add(name=name, bytes=piece)
+        yield request
+
+
+class Store:
+    """The files of the watched batch. It uses no socket before its first transfer."""
+
+    def __init__(self, connection: Connection, watch: Watch) -> None:
+        self._connection = connection
+        self._watch = watch
+        self._has_large_results = False
+        self.has_returned_files = False  # these wait for `fanmill results`
+
+    def send(self, parcel: Parcel, task: int | None = None) -> None:
+        """Returns when the pieces are durable. They stay until the task or the batch has ended."""
+        kind = pb.Hold.COMMON if task is None else pb.Hold.OF_TASK
+        names = iter(parcel.pieces)
+        while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
+            hold = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task or 0, names=group)])
+            why = ""
+            while missing := (held := [*self._ask([hold])][0]).missing:
+                for reply in self._ask(parcel.puts(missing)):
+                    if reply.no_room:
+                        why = self._await_room(parcel, held, reply.no_room, why)
+                        break
+
+    def get(self, content: pb.Content | Reference) -> bytes:
+        if content.size <= _INLINE_BYTES_MAX:
+            return content.name
+        count = -(-content.size // _PIECE_BYTES)
+        names = _split(self.get(Reference(count * _NAME_BYTES, content.name)))
+        if len(names) != count or len(names[-1]) != _NAME_BYTES:
+            raise ValueError("invalid Reference; use one that put() has returned")
+        whole = io.BytesIO()
+        for at, reply in enumerate(self._ask(pb.StoreRequest(get=name) for name in names)):
+            piece = b"".join(_decompressor()(each.bytes, _PIECE_BYTES) if each.is_compressed
+                             else each.bytes for each in reply.pieces)
+            if hashlib.sha256(piece).digest() != names[at]:
+                raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was deleted, "
+                           "or the disk is damaged (see fanmill verify)")
+            whole.write(piece)
+        return whole.getvalue()
+
+    def get_result(self, content: pb.Content) -> bytes:
+        self._has_large_results = True
+        return self.get(content)
+
+    def on_all_read(self) -> None:
+        """Allows the sink to delete the large results. Without this, it keeps them for longer."""
+        if self._has_large_results and not self.has_returned_files:
+            request = pb.StoreRequest(batch=self._watch.batch, is_delivered=True,
+                                      request=next(self._connection.requests))
+            with contextlib.suppress(Unavailable), self._connection.link("sink") as link:
+                link.ask(pb.Envelope(store_request=request),
+                         lambda reply: reply.store_reply.request == request.request,
+                         self._connection.patience)
+
+    def _await_room(self, parcel: Parcel, held: pb.StoreReply, why: str, logged: str) -> str:
+        if parcel.size > held.input_bytes_max:
+            raise Error(f"the files need more than the {held.input_bytes_max} bytes that the sink "
+                        "has for inputs. Send less, or give the sink a larger disk (--disk)")
+        if not logged:
+            log.warning("fanmill: batch %d cannot send files yet: %s", self._watch.batch,
+                        printable(why))
+        time.sleep(_ASK_FOR_ROOM_S)
+        return why
+
+    def _ask(self, requests: Iterable[pb.StoreRequest]) -> Iterator[pb.StoreReply]:
+        """Yields the replies in the order of the requests. It waits for a sink that restarts."""
+        waiting = iter(requests)
+        asked: dict[int, pb.Envelope] = {}
+        replies: dict[int, pb.StoreReply] = {}
+        pause = _FIRST_REPEAT_S
+        with self._connection.link("sink") as link:
+            heard = time.monotonic()
+            while True:
+                for request in itertools.islice(waiting, _WINDOW - len(asked)):
+                    request.batch = self._watch.batch
+                    request.request = next(self._connection.requests)
+                    asked[request.request] = pb.Envelope(store_request=request)
+                    link.send(asked[request.request])
+                if not asked:
+                    return
+                if (reply := replies.pop(oldest := next(iter(asked)), None)) is not None:
+                    if reply.has_ended:
+                        raise Cancelled(f"batch {self._watch.batch} has ended or was cancelled, "
+                                        "and takes no more files")
+                    del asked[oldest]
+                    self._watch.on_progress()
+                    yield reply
+                    heard = time.monotonic()
+                elif time.monotonic() > heard + pause:  # a slow network needs ever longer pauses
+                    for number in asked.keys() - replies.keys():
+                        link.send(asked[number])
+                    heard, pause = time.monotonic(), pause * 1.5
+                else:
+                    await_message(link)
+                replies.update((each.store_reply.request, each.store_reply)
+                               for each in link.receive() if each.store_reply.request in asked)
+                self._watch.check()
+
+
+def _source_of(data: Data) -> bytes | str:
+    if isinstance(data, (str, os.PathLike)):
+        return os.fsdecode(data)
+    return data if isinstance(data, bytes) else memoryview(data).tobytes()
+
+
+def _open(source: bytes | str) -> BinaryIO:
+    if isinstance(source, bytes):
+        return io.BytesIO(source)
+    if not stat.S_ISREG(os.stat(source).st_mode):
+        raise ValueError(f"cannot send {source!r}, because it is not a regular file")
+    return open(source, "rb")
+
+
+def _split(names: bytes) -> list[bytes]:
+    return [names[at:at + _NAME_BYTES] for at in range(0, len(names), _NAME_BYTES)]
+
+
+@functools.cache
+def _decompressor() -> Callable[[bytes, int], bytes]:
+    """The function takes a frame and its largest size. It returns b"" for a damaged frame."""
+    try:
+        decompress = ctypes.CDLL("libzstd.so.1").ZSTD_decompress
+    except OSError:
+        for name in "compression.zstd", "zstandard":
+            with contextlib.suppress(ImportError):
+                return functools.partial(_decompress_with, importlib.import_module(name))
+        raise Error("results above 1 MiB need zstd: install libzstd.so.1 (on Debian: libzstd1), or "
+                    "run: pip install zstandard") from None
+    decompress.argtypes = [ctypes.c_char_p, ctypes.c_size_t] * 2
+    decompress.restype = ctypes.c_ssize_t  # an error is negative
+
+    def run(frame: bytes, most: int) -> bytes:
+        plain = ctypes.create_string_buffer(most)
+        return ctypes.string_at(plain, max(0, decompress(plain, most, frame, len(frame))))
+    return run
+
+
+def _decompress_with(zstd: Any, frame: bytes, most: int) -> bytes:
+    try:
+        return bytes(zstd.ZstdDecompressor().decompress(frame, most))
+    except zstd.ZstdError:
+        return b""

@@ -1,0 +1,82 @@
+#!/usr/bin/python3
+"""Files, references, and values above 1 MiB (R175 to R180)."""
+import os
+import random
+import unittest
+
+import fanmill
+import rig
+from functions import read_files, same
+
+NOISE = random.Random(1).randbytes((3 << 20) + 1)  # it travels plain
+TEXT = b"a worker compresses this\n" * 100_000
+
+
+class Files(rig.LocalTest):
+    def test_carries_large_values_and_results(self):
+        items = [b"a", NOISE, b"", TEXT, bytes((1 << 20) + 1), b"z"]
+        self.assertTrue(list(self.cluster.map(same, items, codec="bytes")) == items)
+        batch = self.cluster.submit(same, items, codec="bytes")
+        results = sorted(batch.results(inputs=True), key=lambda result: result.task)
+        self.assertTrue([(each.input, each.value) for each in results] == [*zip(items, items)])
+        with self.cluster.caller(same) as call:
+            self.assertTrue(call(["x" * (2 << 20)]) == ["x" * (2 << 20)])
+
+    def test_gives_tasks_common_files_and_their_own(self):
+        (self.folder / "noise").write_bytes(NOISE)
+        files = {"in/noise": self.folder / "noise", "small": b"s", "empty": b""}
+
+        def items(batch):
+            text = batch.put(TEXT)
+            self.assertTrue(batch.get(text) == TEXT)
+            yield fanmill.Item("own small", {"own": text})
+            yield "in/noise empty"
+            yield fanmill.Item("own", {"own": bytearray(257)})
+
+        values = list(self.cluster.map(read_files, items, codec="bytes", files=files))
+        self.assertTrue(values == [TEXT + b"|s", NOISE + b"|", bytes(257)])
+
+    def test_gives_a_command_its_files(self):
+        cat = fanmill.Command("sh", "-c", 'cat "$FANMILL_FILES"/{}')
+        items = [fanmill.Item("own", {"own": b"mine"}), "own"]
+        mine, absent = self.cluster.map(cat, items, files={}, return_exceptions=True)
+        self.assertEqual(mine, b"mine")
+        self.assertIn("No such file", str(absent))
+
+    def test_names_wrong_arguments(self):
+        for error, text, work, items, files in (
+                (ValueError, "invalid file name", same, [1], {"../a": b""}),
+                (ValueError, "not a regular file", same, [1], {"a": self.folder}),
+                (FileNotFoundError, "absent", same, [1], {"a": "/absent"}),
+                (TypeError, "must map", same, [1], ["a"]),
+                (ValueError, "a handler of the workers", "noop", [""], {"a": b""}),
+                (ValueError, "needs the option files", same, [fanmill.Item(1, {})], None)):
+            with self.subTest(text), self.assertRaisesRegex(error, text):
+                self.cluster.submit(work, items, files=files)
+        batch = self.cluster.submit("noop", [""])
+        list(batch.results())
+        self.assertRaisesRegex(fanmill.Cancelled, "has ended", batch.put, TEXT)
+        self.assertRaisesRegex(fanmill.Error, "has lost", batch.get,
+                               fanmill.Reference(999, os.urandom(32)))
+
+
+class Restarts(rig.Test):
+    def test_a_transfer_waits_for_the_sink_and_large_values_need_a_known_worker(self):
+        parts = self.enterContext(rig.Parts(self.folder))
+        with parts.connect() as cluster:
+            def items(batch):
+                parts.kill("sink")
+                parts.start("sink")
+                yield NOISE
+            self.assertEqual(list(cluster.map("noop", [""])), [b""])  # the worker has joined
+            self.assertTrue(list(cluster.map(same, items, codec="bytes")) == [NOISE])
+
+        parts.running["worker"].terminate()
+        parts.running["worker"].wait()
+        with parts.connect() as cluster:  # the next worker may be an older one
+            self.assertRaisesRegex(ValueError, "the limit is 1048576", cluster.submit, "a", [TEXT])
+            self.assertTrue(cluster.submit("a", [TEXT], files={}).cancel())
+
+
+if __name__ == "__main__":
+    unittest.main()
