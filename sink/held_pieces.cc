@@ -50,6 +50,7 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
   index_bytes_ += kHoldIndexBytes + hold.names().size();
   const bool is_returned = hold.kind() == pb::Hold::RETURNED;
   if (Batch* const owner = is_returned ? batches_.Make(batch) : nullptr) owner->has_files = true;
+  if (!is_returned) input_rows_.insert(row);
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
     Entry& entry = pieces_[NameOf(PieceName(hold.names(), i))];
     Count(entry, -1);
@@ -77,18 +78,30 @@ void HeldPieces::DropBatch(uint32_t batch, Outbox& outbox) {
     DropHold(std::get<2>(*key));
   }
   Forget(outbox);
+  if (unowned_bytes_ > 0) FindOwners();
+}
+
+// A returned piece counts for one batch. When that one goes, it counts for another that has it.
+void HeldPieces::FindOwners() {
+  for (const auto& [row, held] : holds_) {
+    for (uint64_t i = 0; held.hold.kind() == pb::Hold::RETURNED && i < NamesOfHold(held.hold);
+         ++i) {
+      Entry& entry = pieces_.at(NameOf(PieceName(held.hold.names(), i)));
+      Count(entry, -1);
+      entry.returned_by = held.batch;
+      Count(entry, 1);
+    }
+  }
 }
 
 void HeldPieces::Evict(Need most, absl::FunctionRef<bool()> is_enough, Outbox& outbox) {
   for (const Need need : {Need::kCache, Need::kRetry}) {
-    for (auto next = holds_.begin(); need <= most && next != holds_.end() && !is_enough();) {
-      if (NeedOf(next->second) > need) {
-        ++next;
-        continue;
-      }
-      const uint64_t row = next->first;
+    for (auto next = input_rows_.begin();
+         need <= most && next != input_rows_.end() && !is_enough();) {
+      const uint64_t row = *next++;
+      if (NeedOf(holds_.at(row)) > need) continue;
       DropHold(row);
-      next = holds_.upper_bound(row);
+      next = input_rows_.upper_bound(row);
     }
   }
   Forget(outbox);
@@ -112,7 +125,7 @@ void HeldPieces::DropLeftovers(Outbox& outbox) {
 
 HeldPieces::Need HeldPieces::NeedOf(const Held& held) const {
   const Batch* const batch = batches_.Find(held.batch);
-  if (batch == nullptr || held.hold.kind() == pb::Hold::RETURNED) return Need::kNeeded;
+  if (batch == nullptr) return Need::kNeeded;
   const BatchFold& fold = batch->fold;
   if (held.hold.kind() == pb::Hold::OF_TASK) {
     if (fold.ok().Test(held.hold.task())) return Need::kCache;
@@ -125,6 +138,7 @@ HeldPieces::Need HeldPieces::NeedOf(const Held& held) const {
 void HeldPieces::DropHold(uint64_t row) {
   const auto [batch, hold] = std::move(holds_.extract(row).mapped());
   keys_.erase({batch, HashOfHold(hold), row});
+  input_rows_.erase(row);
   index_bytes_ -= kHoldIndexBytes + hold.names().size();
   dropped_holds_.push_back(row);
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
@@ -136,8 +150,9 @@ void HeldPieces::DropHold(uint64_t row) {
     } else if (entry.returned_by == batch) {
       entry.returned_by = 0;
     }
+    --entry.holds;
     Count(entry, 1);
-    if (--entry.holds > 0) continue;
+    if (entry.holds > 0) continue;
     DropBytes(entry);
     pieces_.erase(piece);
   }
@@ -154,6 +169,7 @@ void HeldPieces::Count(const Entry& entry, int sign) {
   const auto change = static_cast<uint64_t>(sign * int64_t{entry.bytes});
   bytes_ += change;
   if (entry.input_holds > 0) input_bytes_ += change;
+  if (entry.holds > entry.input_holds && entry.returned_by == 0) unowned_bytes_ += change;
   if (Batch* const batch = batches_.Find(entry.returned_by)) batch->file_bytes += change;
 }
 

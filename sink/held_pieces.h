@@ -62,6 +62,7 @@ class HeldPieces {
 
   static Name NameOf(std::string_view name);
   Need NeedOf(const Held& held) const;
+  void FindOwners();
   void DropHold(uint64_t row);
   void DropBytes(Entry& entry);
   void Count(const Entry& entry, int sign);
@@ -71,8 +72,10 @@ class HeldPieces {
   absl::btree_map<Name, Entry> pieces_;
   absl::btree_map<uint64_t, Held> holds_;  // by row
   absl::btree_set<Key> keys_;
+  absl::btree_set<uint64_t> input_rows_;  // of the holds that Evict may take
   uint64_t bytes_ = 0;
   uint64_t input_bytes_ = 0;
+  uint64_t unowned_bytes_ = 0;  // of returned pieces that count for no batch
   uint64_t index_bytes_ = 0;
   std::vector<uint64_t> dropped_holds_;  // rows that Forget deletes
   std::vector<uint64_t> dropped_pieces_;

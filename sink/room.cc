@@ -287,11 +287,13 @@ void Ledger::Forget(uint32_t number, Instant now, Outbox& outbox) {
   batch.fold.Shed();
   batch.end_rows = {};
   batch.arriving.clear();
-  CountFreed(batch.bytes + store_.DropBatch(number, outbox));
   pb::LedgerRecord record;
   *record.mutable_forgotten() = SavedEnd(batch, now);
-  dropped_row_ = commit_.WriteRecord(0, std::move(record), now, outbox);
+  commit_.WriteRecord(0, std::move(record), now, outbox);
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{number, {}, batch.bytes});
+  // The files go last, so that a crash leaves no result without them.
+  CountFreed(batch.bytes + store_.DropBatch(number, outbox));
+  dropped_row_ = batch.forgotten_row;
   ForgetReleased(std::exchange(batch.released_row, 0), outbox);
   member_.News(now);  // `fanmill list` shows it
 }

@@ -59,6 +59,8 @@ void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
 
 Store::Wanted Store::WantedBy(const pb::StoreRequest& request) const {
   Wanted wanted;
+  const Batch* const batch = batches_.Find(request.batch());
+  if (batch != nullptr && batch->fold.closed()) return wanted;
   for (const pb::Piece& piece : request.put()) {
     const HeldPieces::Entry* const entry = held_.Find(piece.name());
     if (!IsWanted(entry)) continue;

@@ -153,6 +153,7 @@ TEST(ChosenTasks, CostNoScanOfOtherRowsEvenAfterARestart) {
   for (const uint64_t task : {0, 5, 9}) EXPECT_EQ(JournalReadsFor(rig, task), 2);
   ASSERT_FALSE(rig.checkpoint.empty());
   rig.Restart();
+  rig.AnswerHeldRead();  // The store reads its index.
   for (const uint64_t task : {0, 5, 9}) EXPECT_EQ(JournalReadsFor(rig, task), 2);
 }
 

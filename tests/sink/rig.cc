@@ -142,6 +142,10 @@ void Rig::Take(Outbox& outbox) {
                       connect->endpoint);
     } else {
       const pb::Envelope& envelope = *std::get<Wire>(outgoing.message).envelope;
+      if (envelope.has_store_reply()) {
+        store_replies.push_back(envelope.store_reply());
+        continue;
+      }
       const std::string to = outgoing.to.id == 0 ? "" : "/" + std::to_string(outgoing.to.id);
       sent_.push_back(std::string(ChannelName(outgoing.to.channel)) + to + " " + Text(envelope));
       if (envelope.has_heartbeat()) heartbeat_ = envelope.heartbeat().sequence();

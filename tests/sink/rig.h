@@ -68,6 +68,7 @@ class Rig {
 
   // The newest checkpoint that it made, whole; a restart hands it out while there is one.
   std::vector<JournalCheckpoint> checkpoint;
+  std::vector<pb::StoreReply> store_replies;
 
   Ledger& ledger() { return *ledger_; }
   std::vector<JournalRow>& rows() { return rows_; }

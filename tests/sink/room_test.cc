@@ -99,7 +99,8 @@ TEST(Room, IsToldToBeWantingInAsManyWordsAsAStatusShows) {  // R65, at the limit
     rig.Join();
     GiveRoom(rig, (uint64_t{1} << 40) - 1);
     for (uint32_t i = 0; i < 4; ++i) {
-      ended ? RunBatch(rig, UINT32_MAX - i, 1'000'000) : SayOks(rig, UINT32_MAX - i, 2, 1'000'000);
+      const uint32_t batch = kPieceRows - 1 - i;
+      ended ? RunBatch(rig, batch, 1'000'000) : SayOks(rig, batch, 2, 1'000'000);
     }
     rig.Sync();
     GiveRoom(rig, 1023);

@@ -1,0 +1,280 @@
+// The store by its messages: what it keeps, when it replies, and what it deletes for space.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "lib/files/content.h"
+#include "tests/sink/ended_batches.h"
+
+namespace fanmill {
+namespace {
+
+// A letter stands for a piece: its name and its bytes repeat that letter.
+class StoreTest : public testing::Test {
+ protected:
+  static constexpr size_t kBytes = 10'000;
+
+  explicit StoreTest(LedgerOptions options = {}) : rig_(std::move(options)) {
+    rig_.Join();
+    GiveRoom(rig_, kAll);
+  }
+
+  static std::string Names(std::string_view letters) {
+    std::string names;
+    for (const char letter : letters) names.append(kPieceNameBytes, letter);
+    return names;
+  }
+
+  // Returns the reply, if it comes at once.
+  std::optional<pb::StoreReply> Ask(uint32_t batch, pb::StoreRequest request) {
+    pb::Envelope envelope = FromClient();
+    request.set_batch(batch);
+    *envelope.mutable_store_request() = std::move(request);
+    rig_.store_replies.clear();
+    rig_.Say(Channel::kFacts, envelope, 9);
+    if (rig_.store_replies.empty()) return std::nullopt;
+    return rig_.store_replies.back();
+  }
+
+  std::optional<pb::StoreReply> Hold(uint32_t batch, pb::Hold::Kind kind, std::string_view letters,
+                                     uint64_t task = 0) {
+    pb::StoreRequest request;
+    pb::Hold& hold = *request.add_holds();
+    hold.set_kind(kind);
+    hold.set_task(task);
+    hold.set_names(Names(letters));
+    return Ask(batch, request);
+  }
+
+  pb::StoreReply Put(uint32_t batch, std::string_view letters) {
+    pb::StoreRequest request;
+    for (const char letter : letters) {
+      pb::Piece& piece = *request.add_put();
+      piece.set_name(std::string(kPieceNameBytes, letter));
+      piece.set_bytes(std::string(kBytes, letter));
+    }
+    return Ask(batch, request).value();
+  }
+
+  void Keep(uint32_t batch, pb::Hold::Kind kind, std::string_view letters, uint64_t task = 0) {
+    Hold(batch, kind, letters, task);
+    EXPECT_EQ(Put(batch, letters).no_room(), "");
+    rig_.Sync();
+  }
+
+  // Returns the letters of the pieces that the store returns whole.
+  std::string Stored() {
+    pb::StoreRequest request;
+    request.set_get(Names("abcdefgh"));
+    const pb::StoreReply reply = Ask(99, request).value();
+    std::string letters;
+    for (const pb::Piece& piece : reply.pieces()) {
+      if (piece.bytes() == std::string(kBytes, piece.name()[0])) letters += piece.name()[0];
+    }
+    return letters;
+  }
+
+  std::vector<uint64_t> RowsOf(uint32_t batch) {
+    std::vector<uint64_t> rows;
+    for (const JournalRow& row : rig_.rows()) {
+      if (row.batch == batch) rows.push_back(row.sequence);
+    }
+    return rows;
+  }
+
+  uint64_t Prune(uint32_t batch) {
+    pb::Envelope envelope = FromClient();
+    envelope.mutable_prune_request()->set_batch(batch);
+    rig_.Sent();
+    rig_.Say(Channel::kFacts, envelope, 9);
+    rig_.Sync();
+    return rig_.Count("forgotten_batches");
+  }
+
+  // Task 0 succeeds, and task 1 fails for good.
+  void RunWithFailure(uint32_t batch) {
+    SayOks(rig_, batch, 1);
+    pb::BatchFacts facts = Sealed(2, batch);
+    *facts.mutable_finalise() = Finalise(1).finalise();
+    facts.mutable_finalise(0)->set_batch(batch);
+    rig_.Say(Channel::kFacts, Facts(facts), 1);
+    rig_.Sync();
+    rig_.Sync();
+  }
+
+  // A result of another batch finds the journal full.
+  void NeedRoom() {
+    rig_.Sync();
+    rig_.Tick(Seconds(60));
+    GiveRoom(rig_, 100);
+    SayOks(rig_, 50, 1);
+    rig_.Sync();
+  }
+
+  void Deliver(uint32_t batch) {
+    pb::StoreRequest request;
+    request.set_is_delivered(true);
+    EXPECT_TRUE(Ask(batch, request).has_value());
+  }
+
+  Rig rig_;
+};
+
+class LimitedStoreTest : public StoreTest {
+ protected:
+  LimitedStoreTest() : StoreTest(Options()) {}
+
+  static LedgerOptions Options() {
+    LedgerOptions options;
+    options.disk_bytes = kAll;
+    options.checkpoints.rows = 1;
+    return options;
+  }
+};
+
+TEST_F(StoreTest, ReportsNothingMissingOnlyWhenAllIsDurable) {  // R178
+  EXPECT_EQ(Hold(1, pb::Hold::COMMON, "ab").value().missing(), Names("ab"));
+  Put(1, "a");
+  EXPECT_EQ(Hold(1, pb::Hold::COMMON, "ab").value().missing(), Names("b"));
+  Put(1, "b");
+  EXPECT_FALSE(Hold(1, pb::Hold::COMMON, "ab").has_value());
+  rig_.Sync();
+  ASSERT_EQ(rig_.store_replies.size(), 1u);
+  EXPECT_EQ(rig_.store_replies[0].missing(), "");
+  EXPECT_FALSE(Hold(2, pb::Hold::COMMON, "a").has_value()) << "the new hold is not durable";
+}
+
+TEST_F(StoreTest, WritesNothingForARepeatedRequestOrAPieceWithoutAHold) {  // R178, R179
+  Keep(1, pb::Hold::OF_TASK, "ab");
+  const size_t rows = rig_.rows().size();
+  Keep(1, pb::Hold::OF_TASK, "ab");
+  Put(1, "c");
+  EXPECT_EQ(rig_.rows().size(), rows);
+  EXPECT_EQ(Stored(), "ab");
+}
+
+TEST_F(StoreTest, KeepsItsHoldsAndDurablePiecesThroughARestart) {  // R178
+  Keep(1, pb::Hold::COMMON, "a");
+  Hold(1, pb::Hold::OF_TASK, "b");
+  rig_.Sync();
+  Put(1, "b");
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "a");
+  Put(1, "b");
+  rig_.Sync();
+  EXPECT_EQ(Stored(), "ab");
+}
+
+TEST_F(LimitedStoreTest, FindsPiecesThatACheckpointCovers) {  // R106, R178
+  Keep(1, pb::Hold::RETURNED, "ab");
+  RunBatch(rig_, 1);
+  ASSERT_FALSE(rig_.checkpoint.empty());
+  ASSERT_GT(rig_.checkpoint[0].through, RowsOf(kPieceRows).front());
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "ab");
+  EXPECT_EQ(Prune(1), 1u);
+  EXPECT_EQ(Stored(), "");
+}
+
+TEST_F(StoreTest, TakesNothingForAnEndedBatchAndDeletesNothingForIt) {  // R178
+  Keep(1, pb::Hold::COMMON, "a");
+  Hold(1, pb::Hold::RETURNED, "b");
+  RunBatch(rig_, 1);
+  GiveRoom(rig_, 100);
+  EXPECT_TRUE(Hold(1, pb::Hold::COMMON, "c").value().has_ended());
+  EXPECT_TRUE(Put(1, "b").has_ended());
+  EXPECT_EQ(Stored(), "a");
+}
+
+TEST_F(StoreTest, AsksForADamagedPieceAgain) {  // R179
+  Keep(1, pb::Hold::COMMON, "ab");
+  rig_.Damage(RowsOf(kPieceRows).front());
+  EXPECT_EQ(Stored(), "b");
+  EXPECT_THAT(rig_.ledger().TakeNotices(), testing::Contains(testing::HasSubstr("lost a piece")));
+  EXPECT_EQ(Hold(1, pb::Hold::COMMON, "ab").value().missing(), Names("a"));
+  Keep(1, pb::Hold::COMMON, "ab");
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "ab");
+}
+
+TEST_F(StoreTest, DeletesPiecesWhoseHoldIsGoneAtTheNextStart) {  // R180
+  Keep(1, pb::Hold::COMMON, "a");
+  Keep(2, pb::Hold::COMMON, "b");
+  rig_.Damage(RowsOf(kStoreRecordRows).front());
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "b");
+  EXPECT_EQ(RowsOf(kPieceRows).size(), 1u);
+  EXPECT_EQ(RowsOf(kStoreRecordRows).size(), 2u);
+}
+
+TEST_F(LimitedStoreTest, DeletesTheCacheThenTheFilesForARetryThenResults) {  // R180
+  Keep(2, pb::Hold::COMMON, "a");
+  Keep(1, pb::Hold::RETURNED, "b");
+  Keep(1, pb::Hold::OF_TASK, "c", 1);
+  Keep(1, pb::Hold::OF_TASK, "d", 0);
+  RunWithFailure(1);
+  for (const char* left : {"abc", "ab", "a", "a"}) {
+    EXPECT_EQ(rig_.Count("R68"), Stored() == "a" ? 1u : 0u);
+    NeedRoom();
+    EXPECT_EQ(Stored(), left);
+  }
+}
+
+TEST_F(StoreTest, GivesInputsHalfOfTheSpaceUntilTheirTasksSucceed) {  // R180
+  uint64_t room = kAll;
+  for (const char* letter : {"a", "b", "c", "d"}) {
+    Keep(1, pb::Hold::OF_TASK, letter, *letter - 'a');
+    GiveRoom(rig_, room -= kBytes);
+  }
+  EXPECT_NEAR(Hold(1, pb::Hold::OF_TASK, "e", 4).value().input_bytes_max(), kAll / 2.0, 200);
+  EXPECT_THAT(Put(1, "e").no_room(), testing::HasSubstr("half of the sink's space"));
+  Keep(1, pb::Hold::RETURNED, "f");
+  GiveRoom(rig_, room - kBytes);
+  SayOks(rig_, 1, 1);
+  rig_.Sync();
+  rig_.Tick(Seconds(1));
+  Keep(1, pb::Hold::OF_TASK, "e", 4);
+  EXPECT_EQ(Stored(), "bcdef");
+}
+
+TEST_F(StoreTest, KeepsReturnedFilesUntilAReaderHasWrittenThem) {  // R180
+  Keep(1, pb::Hold::RETURNED, "a");
+  Deliver(1);  // This is too early.
+  RunBatch(rig_, 1);
+  ASSERT_TRUE(ReadBatch(rig_, 1).back().has_closed());
+  NeedRoom();
+  EXPECT_EQ(Stored(), "a");
+  Deliver(1);
+  rig_.Say(Channel::kResults, Opens(50));
+  pb::BatchFacts waiting = About(50);
+  waiting.set_started(true);
+  rig_.Say(Channel::kFacts, Facts(waiting), 1);
+  EXPECT_EQ(Stored(), "");
+}
+
+TEST_F(StoreTest, PrunesThePiecesThatNoOtherBatchHolds) {  // R109, R180
+  Keep(1, pb::Hold::RETURNED, "ab");
+  Keep(1, pb::Hold::COMMON, "c");
+  Keep(2, pb::Hold::COMMON, "b");
+  RunBatch(rig_, 1);
+  EXPECT_EQ(Prune(1), 1u);
+  // A crash between two deletions must not leave results without their files.
+  EXPECT_EQ(rig_.Sent().front(), "forget 1");
+  EXPECT_EQ(Stored(), "b");
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "b");
+  EXPECT_EQ(RowsOf(kPieceRows).size(), 1u);
+}
+
+TEST_F(LimitedStoreTest, CountsSharedFilesForTheBatchThatIsLeft) {  // R180
+  for (const uint32_t batch : {1u, 2u}) {
+    Keep(batch, pb::Hold::RETURNED, "ab");
+    RunBatch(rig_, batch);
+  }
+  EXPECT_EQ(Prune(2), 1u);
+  NeedRoom();
+  EXPECT_EQ(Stored(), "");
+  EXPECT_EQ(rig_.Count("R65"), 0u);
+}
+
+}  // namespace
+}  // namespace fanmill
