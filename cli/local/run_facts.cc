@@ -98,8 +98,7 @@ uint64_t HexFromJson(const Json& json) {
 std::optional<FileFacts> FileFacts::Of(const std::string& path) {
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return std::nullopt;
-  return FileFacts{static_cast<uint64_t>(status.st_size),
-                   status.st_mtim.tv_sec * int64_t{1'000'000'000} + status.st_mtim.tv_nsec};
+  return FileFacts{static_cast<uint64_t>(status.st_size), ModifiedNs(status)};
 }
 
 absl::Status RunFacts::Write(const std::string& to) const {

@@ -109,10 +109,12 @@ void FileStage::Drive(const std::shared_ptr<StagedRun>& run) {
       });
     }
     absl::StatusOr<RunTasks> work = run->Prepare();
-    if (work.ok()) {
-      Post([this, run, work = *std::move(work)](auto&) mutable { Forward(*run, std::move(work)); });
+    if (!work.ok()) {
+      end = {run->Refusal(work.status())};
+      break;
     }
-    end = work.ok() ? run->Conclude() : StagedRun::End{run->Refusal(work.status())};
+    Post([this, run, work = *std::move(work)](auto&) mutable { Forward(*run, std::move(work)); });
+    end = run->Conclude();
   } while (end.runs_again);
   Post([this, end = std::move(end)](auto& messages) mutable { Finish(std::move(end), messages); });
 }
@@ -209,7 +211,7 @@ void FileStage::FetchAheadIfIdle() {
 }
 
 bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
-                              std::function<Step(const Errand&)> work) {
+                              const std::function<Step(const Errand&)>& work) {
   const Batch& batch = batches_.at(transfer.batch);
   const uint32_t uploads = transfer.is_ahead ? 0 : 1;
   const bool has_started = jobs_.Start([=, this, spec = batch.spec, files = batch.files] {

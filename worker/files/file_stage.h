@@ -67,7 +67,8 @@ class FileStage final : public LocalPeer {
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
   void FetchAheadIfIdle();
   // Runs `work` as a job, and then its step on the loop's thread. Returns false without a thread.
-  bool StartTransfer(uint64_t handle, Transfer transfer, std::function<Step(const Errand&)> work);
+  bool StartTransfer(uint64_t handle, Transfer transfer,
+                     const std::function<Step(const Errand&)>& work);
   void ReportStopped(std::vector<Message>& messages);
   Batch& BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec);
 

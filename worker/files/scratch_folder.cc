@@ -53,8 +53,8 @@ bool ForbidsPrograms(const std::string& path) {
 
 }  // namespace
 
-absl::Status ScratchFolder::Furnish(std::shared_ptr<const Furnishing> common, const Furnishing* own,
-                                    std::span<const PathPattern> patterns,
+absl::Status ScratchFolder::Furnish(const std::shared_ptr<const Furnishing>& common,
+                                    const Furnishing* own, std::span<const PathPattern> patterns,
                                     const TransferWatch& watch) {
   if (!folder_.path().empty() && access(path().c_str(), F_OK) != 0) Reset();
   if (absl::Status made = folder_.Make(); !made.ok()) return made;

@@ -23,7 +23,7 @@ class ScratchFolder {
 
   // Puts the missing files in place, and creates the folders that the patterns need. `own` may be
   // null. kAborted: a source has changed since it was found.
-  absl::Status Furnish(std::shared_ptr<const Furnishing> common, const Furnishing* own,
+  absl::Status Furnish(const std::shared_ptr<const Furnishing>& common, const Furnishing* own,
                        std::span<const PathPattern> patterns, const TransferWatch& watch);
   std::string path() const { return folder_.path() + "/work"; }
   std::string temporary() const { return folder_.path() + "/tmp"; }

@@ -83,7 +83,7 @@ absl::Status WorkRoot::Open() {
     path_ = path;
     return absl::OkStatus();
   }
-  const absl::Status failed = Error(errno);
+  absl::Status failed = Error(errno);
   unlink(lock_path.c_str());
   return failed;
 }
@@ -122,7 +122,7 @@ absl::Status WorkRoot::Error(int error) const {
 absl::Status WorkFolder::Make() {
   if (!path_.empty()) return absl::OkStatus();
   absl::StatusOr<std::string> made = root_.NewFolder();
-  if (made.ok()) path_ = *std::move(made);
+  if (made.ok()) path_ = *made;
   return made.status();
 }
 
