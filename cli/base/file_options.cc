@@ -16,6 +16,7 @@
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/files/paths.h"
+#include "lib/flags/checks.h"
 #include "lib/flags/option_text.h"
 
 namespace fanmill::cli {

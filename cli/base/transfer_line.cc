@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/progress.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
 #include "lib/os/clock.h"
 

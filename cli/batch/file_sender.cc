@@ -238,8 +238,9 @@ absl::Status FileSender::NameList(const pb::Content& content, Parcel& parcel) {
 
 absl::Status FileSender::Name(const pb::Content& content, Parcel& parcel) {
   absl::StatusOr<std::string> names = store_.downloader().Names(content, "");
-  if (names.ok()) parcel.AddNames(*std::move(names));
-  return absl::IsDataLoss(names.status()) ? FilesAreGone() : names.status();
+  if (!names.ok()) return absl::IsDataLoss(names.status()) ? FilesAreGone() : names.status();
+  parcel.AddNames(*std::move(names));
+  return absl::OkStatus();
 }
 
 absl::Status FileSender::FilesAreGone() const {

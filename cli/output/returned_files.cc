@@ -75,7 +75,10 @@ absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t numbe
     absl::Status written;
     if (file.content().size() > kPieceBytesMax) {
       written = WriteOne(file, number);
-    } else if (small.push_back(&file); (bytes += file.content().size()) >= kSmallFilesBytes) {
+    } else {
+      small.push_back(&file);
+      bytes += file.content().size();
+      if (bytes < kSmallFilesBytes) continue;
       written = WriteSmall(std::exchange(small, {}), number);
       bytes = 0;
     }
