@@ -1,5 +1,7 @@
 #include "cli/base/file_options.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -162,6 +164,8 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
   const std::string program = words.empty() ? "" : ProgramToSend(words[0]);
   if (!program.empty() && !HasPlaceholder(program, recipe) &&
       (!spec.shell() || IsHere(spec, program))) {
+    if (absl::Status runs = CheckSentProgram(spec, program); !runs.ok() && !spec.shell())
+      return runs;
     common.push_back(program);
   }
   return common;
@@ -169,6 +173,16 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
 
 std::string ProgramToSend(const std::string& word) {
   return word.find('/') != std::string::npos && !word.starts_with('/') ? word : "";
+}
+
+absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program) {
+  struct stat status = {};
+  if (stat(JoinPath(spec.cwd(), program).c_str(), &status) != 0 ||
+      (status.st_mode & S_IXUSR) != 0) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("cannot run ", PathText(program), ": it is not executable; use chmod +x"));
 }
 
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default) {

@@ -37,6 +37,8 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec);
 
 // Returns the path if the first word of the command is a relative path, or else "".
 std::string ProgramToSend(const std::string& word);
+// Returns an error if the program exists, but no host could run its copy.
+absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program);
 
 // Adds --return-to.
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);

@@ -55,7 +55,10 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
     spec.mutable_files()->clear_sent();  // All of them are common, also those with braces.
     if (absl::Status fits = TakeCommonPaths(spec).status(); !fits.ok()) return fits;
     common = std::move(paths.sent);
-    if (!options.script && !ProgramToSend(words[0]).empty()) common.push_back(words[0]);
+    if (!options.script && !ProgramToSend(words[0]).empty()) {
+      if (absl::Status runs = CheckSentProgram(spec, words[0]); !runs.ok()) return runs;
+      common.push_back(words[0]);
+    }
   }
   ExecFiles files;
   pb::FileEntry script;

@@ -32,6 +32,9 @@ class BadPathTest(rig.FilesTest):
                 self.assert_refused(2, text, *verb, "--send", path, "true", ":::", 1)
         self.assert_refused(2, "--cwd", "submit", "--return", "../{}", "true", ":::", 1)
         self.assert_refused(2, "'none.sh'", "submit", "--scratch", "./none.sh", ":::", 1)
+        self.write("plain.sh")
+        self.assert_refused(2, "chmod +x", "submit", "--scratch", "./plain.sh", ":::", 1)
+        self.assert_refused(125, "chmod +x", "exec", "--scratch", "./plain.sh")
         self.assertEqual(self.objects("list", "--json"), [])
 
     def test_a_bad_path_of_a_task_ends_only_that_task(self):
@@ -94,9 +97,10 @@ class ReturnTest(rig.FilesTest):
         for verb in (("submit", "--wait"), ("run", "-j1")):
             done = self.fanmill(*verb, "-k", "--return", "out", "--return-to", verb[0], "--shell",
                                 "echo {} > out", ":::", "a", "b", "a", code=1)
-            files = self.tree(verb[0])
-            if files["out"] == b"a\n":  # The uploads of `run` may overtake each other.
-                self.assertEqual(files, {"out": b"a\n", "out.task-2": b"b\n"})
+            # The uploads of `run` may overtake each other.
+            self.assertIn(self.tree(verb[0]), (
+                {"out": b"a\n", "out.task-2": b"b\n"},
+                {"out": b"b\n", "out.task-1": b"a\n", "out.task-3": b"a\n"}))
             self.assertRegex(done.stderr, r"tasks \d and \d have both returned 'out'")
 
     def test_a_link_in_the_target_is_not_followed_and_the_files_stay_in_the_store(self):

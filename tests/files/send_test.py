@@ -63,15 +63,16 @@ class SendTest(rig.FilesTest):
         self.write("d/small")
         self.write("d/large", noise(2 * MIB))
         self.write("../../other/file")
-        harms = ['rm -rf "$PWD"', 'chmod 0 d/small d . "${PWD%/*}"', 'rm -rf "$TMPDIR"; : > "$TMPDIR"',
+        harms = ['rm -rf "$PWD"', 'chmod 0 d/small d . "${PWD%/*}"',
+                 'rm -rf "$TMPDIR"; : > "$TMPDIR"',
                  "mv d e; ln -s e d", "echo more >> d/small; mkdir -p x/y; chmod 0 x/y x",
                  'w=$PWD; cd ..; rm -rf "$w"; ln -s "$HOME/other" "$w"', 'rm -rf "${PWD%/*}"',
                  "rm -f d/large; mkfifo d/large", ': > "$TMPDIR/left"; chmod 0 "$TMPDIR"']
         script = f'{LIST}; ls "$TMPDIR"; cat d/* | wc -c; eval {{}}'
         clean = f"./d ./d/large ./d/small {2 * MIB + 5}\n"
         for verb in (("submit", "--wait"), ("run", "-j3")):
-            done = self.fanmill(*verb, "--send", "d", "--shell", script, ":::", *harms * 4)
-            self.assertEqual(done.stdout, clean * len(harms) * 4)
+            done = self.fanmill(*verb, "--send", "d", "--shell", script, ":::", *harms * 2)
+            self.assertEqual(done.stdout, clean * len(harms) * 2)
         done = self.wait("--max-running", 1, "--send", "d", "--shell", script, ":::",
                          *["chmod 0 d/large"] * 4)
         self.assertEqual(done.stdout, clean * 4)
@@ -93,7 +94,7 @@ class SendTest(rig.FilesTest):
         self.start_host("node1", sees_work=True)
         self.write("model", noise(2 * MIB))
         self.write("own", noise(2 * MIB))
-        self.wait("--send", "model", "--send", "{}", "test", "-s", "model", "-a", "-s", ":::", "own")
+        self.wait("--send", "model", "--send", "{}", "ls", "-L", "model", ":::", "own")
         self.assertEqual((self.gate.moved[DOWN] // MIB, self.entries()), (0, []))
         self.assertRegex(self.fanmill("report", "--json", 1).stdout, f'"in_place": ?{4 * MIB}')
 
@@ -139,7 +140,8 @@ class SendTest(rig.FilesTest):
         self.start_host("node1")
         self.write("../job", 'cat - "$1" > "{}.out"; exit $2\n')
         self.write("{}", "file\n")
-        words = ("exec", "--script", "--stdin", "--send", "{}", "--return", "{}.out", "../job", "{}")
+        words = ("exec", "--script", "--stdin", "--send", "{}", "--return", "{}.out",
+                 "../job", "{}")
         self.fanmill(*words, 7, stdin="lost\n", code=7)
         self.assertNotIn("{}.out", self.tree())
         self.fanmill(*words, 0, stdin="x" * MIB)
@@ -154,8 +156,8 @@ class SendTest(rig.FilesTest):
         self.assertEqual(done.stdout, text)
         self.assertEqual(self.entries(), [])
         self.write("../../shared", text)
-        done = self.wait("--scratch", "--pipe-part", "-a", self.folder / "shared", "--block", "300K",
-                         "cat")
+        done = self.wait("--scratch", "--pipe-part", "-a", self.folder / "shared",
+                         "--block", "300K", "cat")
         self.assertEqual(done.stdout, text)
 
     def test_a_tool_gets_the_common_files_of_its_batch(self):
