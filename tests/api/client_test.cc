@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <ranges>
@@ -43,6 +44,7 @@ std::map<uint64_t, Result> ByTask(Batch batch) {
 class Client : public testing::Test {
  protected:
   ClusterOptions Start() {
+    setenv("FANMILL_CACHE", (servers.folder() + "/cache").c_str(), 1);
     servers.StartAll();
     return {.controller = servers.address(),
             .patience = kPatience,

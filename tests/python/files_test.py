@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Files, references, and values above 1 MiB (R175 to R180)."""
+"""Files, references, and values above 1 MiB (R175, R176, R177, R178, R179)."""
 import os
 import random
+import tempfile
 import unittest
 
 import fanmill
@@ -10,6 +11,10 @@ from functions import read_files, same
 
 NOISE = random.Random(1).randbytes((3 << 20) + 1)  # it travels plain
 TEXT = b"a worker compresses this\n" * 100_000
+
+
+def setUpModule():
+    os.environ["FANMILL_CACHE"] = unittest.enterModuleContext(tempfile.TemporaryDirectory())
 
 
 class Files(rig.LocalTest):
