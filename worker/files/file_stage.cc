@@ -156,15 +156,9 @@ void FileStage::Collect(std::vector<Message>& messages) {
 
 void FileStage::OnRan(TasksRan ran, std::vector<Message>& messages) {
   const Slot& slot = slots_[ran.slot];
-  for (TaskOutcome& outcome : ran.outcomes) {
-    if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
-    auto returned = std::make_shared<Returned>(tools_.root);
-    returned->value = std::exchange(outcome.value, {});
-    StartUpload(slot.batch, std::move(returned), outcome);
-  }
   if (slot.run != nullptr && ran.idle) return slot.run->OnEnded(std::move(ran));
   if (slot.run != nullptr) slot.run->AddWait(ran);
-  messages.emplace_back(std::move(ran));
+  PassOn(std::move(ran), messages);
 }
 
 void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
@@ -172,7 +166,18 @@ void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
   if (end.returned != nullptr)
     StartUpload(slot.batch, std::move(end.returned), end.ran.outcomes.front());
   std::exchange(slot.run, nullptr)->AddWait(end.ran);
-  messages.emplace_back(std::move(end.ran));
+  PassOn(std::move(end.ran), messages);
+}
+
+// The uploads start only here, because the session drops an Uploaded that precedes its outcome.
+void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
+  for (TaskOutcome& outcome : ran.outcomes) {
+    if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
+    auto returned = std::make_shared<Returned>(tools_.root);
+    returned->value = std::exchange(outcome.value, {});
+    StartUpload(slots_[ran.slot].batch, std::move(returned), outcome);
+  }
+  messages.emplace_back(std::move(ran));
 }
 
 void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,

@@ -64,6 +64,7 @@ class FileStage final : public LocalPeer {
   void Forward(StagedRun& run, RunTasks work);
   void OnRan(TasksRan ran, std::vector<Message>& messages);
   void Finish(StagedRun::End end, std::vector<Message>& messages);
+  void PassOn(TasksRan ran, std::vector<Message>& messages);
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
   void FetchAheadIfIdle();
   // Runs `work` as a job, and then its step on the loop's thread. Returns false without a thread.
