@@ -11,6 +11,8 @@ VERBS = (("submit", "--wait"), ("run",))
 
 
 class BadPathTest(rig.FilesTest):
+    needs_hiding = False
+
     def make_bad_paths(self):
         """Returns a part of the message for each path."""
         self.write("secret", mode=0)
@@ -66,6 +68,8 @@ class BadPathTest(rig.FilesTest):
 
 
 class ReturnTest(rig.FilesTest):
+    needs_hiding = False
+
     def setUp(self):
         super().setUp()
         self.start_host("node1")

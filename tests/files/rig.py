@@ -112,6 +112,7 @@ class FilesTest(operate.ClusterTest):
     """Commands run in `self.work`. A test starts its own workers, which share `self.cache`."""
     slots = 0
     gate = None
+    needs_hiding = True  # False: the tests also hold if a worker sees the submitter's folder.
 
     def setUp(self):
         super().setUp()
@@ -142,11 +143,12 @@ class FilesTest(operate.ClusterTest):
 
     def start_host(self, name, *options, slots=1, script=":", sees_work=False, host=None):
         """Starts a worker, by default on a host of its name, and waits until it is ready."""
-        script += f" && hostname {host or name}" + " && mount -t tmpfs none home" * (not sees_work)
-        words = self.after(script)
-        words.insert(1, "--uts")
-        self.start(name, *words, *AS_OWNER, "fanmill-worker", "--name", name,
-                   "--slots", str(slots), *options)
+        words = []
+        if unshare() or (self.needs_hiding and not sees_work):
+            script += "" if sees_work else " && mount -t tmpfs none home"
+            words = [*self.after(f"{script} && hostname {host or name}"), *AS_OWNER]
+            words.insert(1, "--uts")
+        self.start(name, *words, "fanmill-worker", "--name", name, "--slots", str(slots), *options)
         self.until(lambda: re.search(f"ready .*{name}", self.fanmill("status", code=None).stdout))
 
     def fanmill(self, *words, code=0, stdin="", before=()):
@@ -174,9 +176,10 @@ class FilesTest(operate.ClusterTest):
         """Creates a file in the submitter's folder, and returns its bytes."""
         path = self.work / path
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(data.encode() if isinstance(data, str) else data)
+        data = data.encode() if isinstance(data, str) else data
+        path.write_bytes(data)
         path.chmod(mode)
-        return path.read_bytes()
+        return data
 
     def tree(self, folder="."):
         """Returns the bytes of each file below the folder, by its path."""
