@@ -4,7 +4,7 @@ restarts, workers that come and go, cancelled batches, connections cut in mid-fr
 doubled. Then the faults stop, every batch has to end,
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
 batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
-tasks have to obey.
+tasks have to obey. Other batches send and return files, which have to arrive byte by byte.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -22,6 +22,7 @@ import tempfile
 import time
 
 import faults
+import file_work
 import net_faults
 import parts
 import sharing
@@ -50,6 +51,7 @@ class Run:
         self.args, self.folder = args, folder
         self.cluster = self.proxy = None
         self.batches = []
+        self.file_batches = []
         self.doing = set()
         self.by_kind = collections.Counter()
         self.wrong = []
@@ -105,6 +107,19 @@ class Run:
                            for name in self.cluster.copies_of(batch.id)]
         if batch.was_cancelled and not batch.may_be_cancelled and batch.order != "--after":
             self.wrong.append(f"{batch.name} was cancelled, and not by this: {said.strip()}")
+
+    async def see_files_through(self):
+        batch = file_work.Batch(self.args.seed, len(self.file_batches) + 1, self.folder)
+        self.file_batches.append(batch)
+        if error := await batch.submit(self.cluster):
+            self.note(f"submit of {batch.name}: {error}")
+            batch.ended = True
+        else:
+            self.start(batch.start(self.cluster))
+            wrong = await batch.read(self.cluster)
+            self.wrong += wrong
+            self.figures["file_batches"] += 1
+            self.figures["readers_killed"] += batch.readers_killed
 
     async def cancel_one(self, rng):
         live = [b for b in self.batches if b.id is not None and not b.ended]
@@ -167,6 +182,8 @@ class Run:
             live = sum(not b.ended for b in self.batches) - self.figures["submits_failed"]
             if live < LIVE_BATCHES_MAX and self.tasks_left():
                 self.start(self.see_through(self.make_batch()))
+            if self.tasks_left() and (not self.file_batches or self.file_batches[-1].ended):
+                self.start(self.see_files_through())
             await asyncio.sleep(0.02)
 
     async def settle(self):
@@ -184,7 +201,7 @@ class Run:
             await asyncio.sleep(0.05)
         self.figures["settled_s"] = round(time.monotonic() - begun, 1)
         await self.cancel_unsealed()
-        for batch in self.batches:
+        for batch in self.batches + self.file_batches:
             if batch.id is not None and not batch.ended:
                 self.figures["hung"] += 1
                 self.wrong.append(f"{batch.name} (batch {batch.id}) did not end within "
@@ -205,7 +222,7 @@ class Run:
 
     async def cancel_unsealed(self):
         """A batch whose submit failed may be there, cancelled or never sealed; but once."""
-        left = {b.name: b for b in self.batches if b.id is None}
+        left = {b.name: b for b in self.batches + self.file_batches if b.id is None}
         _, out, _ = await self.cluster.fanmill("list")
         for words in (line.split() for line in out.splitlines()):
             batch = left.get(words[-1]) if words and words[0].isdigit() else None
@@ -237,6 +254,9 @@ class Run:
             verdict.judge(batch, work.rows_of(out), json.loads(told) if code == 0 else None, starts)
             self.wrong += sharing.wrong_order(batch, starts)
             self.wrong += await work.verify_otherwise(self.cluster, batch)
+        read = [batch for batch in self.file_batches if batch.is_read]
+        self.wrong += await work.verify_otherwise(self.cluster, *read) if read else [
+            "no batch with files has ended: this run has not tested the store"]
         self.wrong += sharing.wrong_grants(self.batches, self.folder)
         if verdict.figures["ok"] == 0:
             self.wrong.append("no task was ok: this run has shown nothing")
@@ -306,7 +326,8 @@ def summary(run, args):
                "faults": dict(sorted(run.by_kind.items())), "fault_count": run.by_kind.total()}
     for name in ("tasks", "ok", "failed", "attempts", "begun_again", "ended_again", "lost",
                  "doubled", "wrong_values", "given_up", "outputs_lost", "orphans",
-                 "receipts_missing", "hung", "submits_failed", "settled_s"):
+                 "receipts_missing", "hung", "submits_failed", "file_batches", "readers_killed",
+                 "settled_s"):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)

@@ -230,7 +230,8 @@ class Cluster:
             self.environs[name] = itertools.repeat({"CHAOS_WORKER": str(self.next_worker)})
         self.next_worker += 1
         os.mkdir(f"{self.folder}/spill-{name}")
-        return self._add(name, words + ["--spill-dir", f"{self.folder}/spill-{name}"])
+        return self._add(name, words + ["--spill-dir", f"{self.folder}/spill-{name}",
+                                        "--cache", f"{self.folder}/cache-{name}"])
 
     def add_missing_sides(self):
         """Adds workers until each tag of sharing.py has one."""
@@ -256,18 +257,19 @@ class Cluster:
     def note_end(self, part, pid, code):
         self.ends.append((part.name, pid, code, frozenset(part.why)))
 
-    async def fanmill(self, *words, given=None, timeout=60, err=asyncio.subprocess.PIPE):
+    async def fanmill(self, *words, given=None, timeout=60, err=asyncio.subprocess.PIPE, cwd=None):
         """`fanmill WORDS`: exit code (None: it did not end in time), stdout, stderr, where that does
         not go into the file `err`."""
         process = await asyncio.create_subprocess_exec(
             f"{self.bin_dir}/fanmill", *words,
             stdin=asyncio.subprocess.PIPE if given is not None else asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE, stderr=err,
+            stdout=asyncio.subprocess.PIPE, stderr=err, cwd=cwd,
             env={**self.environ, "FANMILL_CONTROLLER": self.address})
         try:
             out, said = await asyncio.wait_for(process.communicate(given), timeout)
         except asyncio.TimeoutError:
-            process.kill()
+            with contextlib.suppress(ProcessLookupError):
+                process.kill()
             await process.wait()
             return None, "", "did not end"
         return process.returncode, out.decode(errors="replace"), (said or b"").decode(errors="replace")

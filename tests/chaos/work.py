@@ -196,10 +196,10 @@ class Verdict:
             self.wrong.append(f"{batch.name}: its report says {told}, its results {expected}")
 
 
-async def verify_otherwise(cluster, batch):
+async def verify_otherwise(cluster, *batches):
     """What `fanmill verify` finds wrong in the files of the cluster, while it runs."""
     code, out, said = await cluster.fanmill("verify", "--state", cluster.folder + "/state",
-                                            str(batch.id))
+                                            *(str(batch.id) for batch in batches))
     if code == 0:
         return []
-    return [f"{batch.name}: fanmill verify says {code}: {(out + said).strip()}"]
+    return [f"{batches[0].name}: fanmill verify says {code}: {(out + said).strip()}"]
