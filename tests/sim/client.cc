@@ -96,6 +96,7 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_handler(plan_.handler());
   if (!plan_.plain) spec.add_argv("work");
   spec.set_name(plan_.name());
+  if (plan_.has_files) spec.mutable_files()->set_scratch(true);
   spec.set_retries(plan_.retries);
   spec.set_no_rerun(plan_.no_rerun);
   spec.set_retry_delay_us(static_cast<uint64_t>(plan_.retry_delay.count()));
@@ -163,6 +164,7 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
       const std::string payload = plan_.Payload(task);
       append.add_payload_size(static_cast<uint32_t>(payload.size()));
       append.mutable_payloads()->append(payload);
+      if (plan_.has_files) append.add_attachment(plan_.Attachment(task));
     }
     if (plan_.costs) append.add_cost_us(static_cast<uint64_t>(plan_.Run(task).count()));
   }

@@ -33,13 +33,14 @@ class Cluster {
         checker_(run_.plan, coverage_),
         copies_(scheduler_, checker_, coverage_),
         grants_(scheduler_, run_.plan, checker_, coverage_),
+        files_(checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
         world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_,
-               copies_,    grants_, network_,    bodies_,   transcript} {
+               copies_,    grants_, files_,      network_,  bodies_,   transcript} {
     roles_ = {Add(ControllerSetup(run_.plan, run_.faults)),
               Add(VentilatorSetup(run_.plan, run_.faults)), Add(SinkSetup(run_.plan, run_.faults))};
     for (Process* role : roles_) StartAfter(DrawDelay(2'000'000), role);
@@ -48,6 +49,7 @@ class Cluster {
       clients_.push_back(Add(ClientSetup(plan, checker_)));
       StartAfter(plan.opens, clients_.back());
       if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
+      if (plan.has_files) StartAfter(plan.opens, Add(FileClientSetup(plan, checker_, files_)));
     }
     if (run_.plan.page_batches_max > 0) StartAfter(Seconds(1), Add(ListerSetup(checker_)));
     if (run_.plan.impostors) AddImpostors();
@@ -220,6 +222,7 @@ class Cluster {
   Checker checker_;
   CopyChecker copies_;
   GrantChecker grants_;
+  FileChecker files_;
   Network network_;
   std::array<uint64_t, 128> bodies_{};
   World world_;

@@ -30,13 +30,15 @@ TaskOutcome OutcomeFor(const TaskToRun& task) {
 }  // namespace
 
 Executor::Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-                   CopyChecker& copies, GrantChecker& grants, uint64_t incarnation, Seams seams)
+                   CopyChecker& copies, GrantChecker& grants, FileChecker& files,
+                   uint64_t incarnation, Seams seams)
     : scheduler_(scheduler),
       random_(random),
       plan_(plan),
       checker_(checker),
       copies_(copies),
       grants_(grants),
+      files_(files),
       incarnation_(incarnation),
       seams_(std::move(seams)) {}
 
@@ -59,10 +61,14 @@ void Executor::Deliver(const Message& message) {
                  [&](const PeekOutput& peek) { Peek(peek); },
                  [&](const ReadOutput& read) { Read(read); },
                  [&](const OutputDone& done) {
-                   if (spills_.erase(done.handle) == 0) {
+                   if (uploads_.contains(done.handle)) {
+                     uploads_[done.handle] = true;
+                     files_.OnUploadStopped();
+                   } else if (spills_.erase(done.handle) == 0) {
                      checker_.Fail("a spilled output was released twice");
                    }
                  },
+                 [](const FetchAhead&) {},
                  [](const auto&) { FANMILL_CHECK(false, "not a message for an executor"); },
              },
              message);
@@ -95,6 +101,7 @@ void Executor::Begin(uint32_t slot_number) {
     if (task.payload != plan.Payload(task.task)) {
       checker_.Fail("a task was given the payload of another: " + std::string(task.payload));
     }
+    if (task.attachment != plan.Attachment(task.task)) checker_.Fail("a task has wrong files");
     if (task.number != plan.NumberOf(task.task)) checker_.Fail("a task has a wrong number");
     if (plan.CanStartOn(seams_.machine)) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
@@ -103,6 +110,7 @@ void Executor::Begin(uint32_t slot_number) {
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
+      copies_.OnNotStarted({incarnation_, slot_number}, slot.work.batch, task.task);
     }
   }
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));
@@ -195,11 +203,40 @@ void Executor::End(uint32_t slot_number) {
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.outcomes.push_back(OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;
+  if (plan.has_files && ran.outcomes.back().status == v1::OK)
+    StartUpload(slot, ran.outcomes.back());
   checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
   ran.idle = ++slot.next == slot.work.tasks.size();
   slot.busy = !ran.idle;
   if (!ran.idle) Begin(slot_number);
   seams_.reply(std::move(ran));
+}
+
+// A few uploads fail, and a few outlast a lease. R183
+void Executor::StartUpload(const Slot& slot, TaskOutcome& outcome) {
+  const uint64_t task = slot.work.tasks[slot.next].task;
+  const FileChecker::Upload upload{incarnation_, outcome.chunk, task};
+  outcome.upload = next_handle_++;
+  uploads_[outcome.upload] = false;
+  files_.OnUploadBegins(upload, slot.work.batch);
+  const bool fails = OneIn(random_, 200);
+  if (fails) checker_.OnOutputLost(PlanOf(*slot.work.spec).index, task);
+  const uint64_t most_us = OneIn(random_, 200) ? 8'000'000 : 100'000;
+  scheduler_.In(Micros(1 + static_cast<int64_t>(random_.Uniform(most_us))),
+                [this, alive = alive_, upload, fails, handle = outcome.upload] {
+                  if (!*alive) return;
+                  Uploaded uploaded{handle, std::get<1>(upload)};
+                  if (fails || uploads_[handle]) {
+                    uploaded.error = "the upload: failed";
+                  } else {
+                    v1::Attachment attachment;
+                    attachment.mutable_value()->set_name(std::to_string(handle));
+                    attachment.mutable_value()->set_size(attachment.value().name().size());
+                    uploaded.attachment = attachment.SerializeAsString();
+                  }
+                  files_.OnUploaded(upload, uploaded);
+                  seams_.reply(std::move(uploaded));
+                });
 }
 
 // What runs takes a moment to die; the slot is busy as long. What ended tasks left behind takes one

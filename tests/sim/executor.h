@@ -12,6 +12,7 @@
 #include "lib/core/random.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/copy_checker.h"
+#include "tests/sim/files.h"
 #include "tests/sim/grant_checker.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/scheduler.h"
@@ -27,7 +28,8 @@ class Executor {
     std::function<void()> poison;        // the worker dies of what runs
   };
   Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-           CopyChecker& copies, GrantChecker& grants, uint64_t incarnation, Seams seams);
+           CopyChecker& copies, GrantChecker& grants, FileChecker& files, uint64_t incarnation,
+           Seams seams);
   ~Executor() {
     *alive_ = false;
     grants_.OnGone(incarnation_);
@@ -56,6 +58,7 @@ class Executor {
   void End(uint32_t slot);
   void EndPlainSpan(uint32_t slot);
   TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task, const Grant* grant);
+  void StartUpload(const Slot& slot, TaskOutcome& outcome);
   void StopCopy(const StopAttempt& stop);
   void StopSlot(uint32_t slot, bool now);
   void Stopped(uint32_t slot);
@@ -71,10 +74,12 @@ class Executor {
   Checker& checker_;
   CopyChecker& copies_;
   GrantChecker& grants_;
+  FileChecker& files_;
   uint64_t incarnation_;
   Seams seams_;
   std::map<uint32_t, Slot> slots_;
   std::map<uint64_t, uint64_t> spills_;  // handle -> size
+  std::map<uint64_t, bool> uploads_;     // handle -> whether the session has stopped it
   uint64_t next_handle_ = 1;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // events outlive a crash
 };

@@ -99,6 +99,14 @@ std::string BatchPlan::Payload(uint64_t task) const {
   return "p" + std::to_string(index) + "-" + std::to_string(task);
 }
 
+std::string BatchPlan::Attachment(uint64_t task) const {
+  if (!has_files || range) return "";
+  v1::Attachment attachment;
+  attachment.mutable_block()->set_name(Payload(task));
+  attachment.mutable_block()->set_size(Payload(task).size());
+  return attachment.SerializeAsString();
+}
+
 Duration BatchPlan::Run(uint64_t task) const {
   const uint64_t span = static_cast<uint64_t>((run_max - run_min).count());
   return run_min + Micros(static_cast<int64_t>(TaskHash(seed, task, 1) % (span + 1)));
@@ -156,6 +164,7 @@ BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
     DrawRetries(plan);
     DrawLacking(plan);
     DrawLongOrOnce(plan);
+    plan.has_files = TaskHash(plan.seed, 0, 8) % 3 == 0;
   }
   plan.min_workers = 1 + static_cast<uint32_t>(random.Uniform(2));
   plan.hold = OneIn(random, 4);

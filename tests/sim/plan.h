@@ -51,6 +51,7 @@ struct BatchPlan {
   uint64_t lacking = 0;  // a bit for each machine that cannot start its tasks
   uint64_t full = 0;     // a bit for each machine that cannot store some of its outputs
   bool no_rerun = false;
+  bool has_files = false;    // Its tasks have attachments, and upload files when they succeed.
   bool may_be_lost = false;  // journals are forgetful: it may end without all its results
   bool clumsy = false;       // its client repeats itself, at wrong offsets too
   Duration opens{0};         // when it is submitted
@@ -71,6 +72,7 @@ struct BatchPlan {
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : "exec"; }
   std::string Payload(uint64_t task) const;
+  std::string Attachment(uint64_t task) const;  // empty: it has none
   Duration Run(uint64_t task) const;
   Fate FateOf(uint64_t task) const;
   static constexpr int kFailsCode = 3;

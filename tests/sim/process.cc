@@ -127,7 +127,7 @@ void Process::Start() {
     world_.grants.OnWorker(epoch_, setup_.worker);
     executor_ = std::make_unique<Executor>(
         world_.scheduler, world_.random, world_.plan, world_.checker, world_.copies, world_.grants,
-        epoch_,
+        world_.files, epoch_,
         Executor::Seams{
             world_.plan.workers[setup_.worker].machine,
             [this, executor](Message reply) { Local(Micros(5), executor, std::move(reply)); },
@@ -315,6 +315,7 @@ void Process::Flush(Outbox& outbox) {
     if (MayCrash(world_.faults.crash_per_send)) return Crash("between two messages");
     WatchReceipts(outgoing);
     WatchReads(outgoing);
+    world_.files.OnWorkerSends(epoch_, outgoing.message);
     Route(outgoing);
     if (node_ == nullptr) return;
   }
@@ -433,10 +434,11 @@ void Process::GrowDisk() {
 }
 
 void Process::WatchClose(const JournalWrite& write) {
+  if (setup_.role != pb::SINK || write.batch >= kPieceRows) return;
   pb::LedgerRecord record;
-  if (setup_.role != pb::SINK || world_.plan.forgetful || !record.ParseFromString(write.record)) {
-    return;
-  }
+  if (!record.ParseFromString(write.record)) return;
+  world_.files.OnSinkWrites(write.batch, record);
+  if (world_.plan.forgetful) return;
   if (!record.has_closed()) return;
   world_.copies.OnClosed(write.batch, record.closed().cancelled());
   world_.checker.OnSinkCloses(write.batch, record.closed());

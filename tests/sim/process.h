@@ -36,6 +36,7 @@ struct World {
   Checker& checker;
   CopyChecker& copies;
   GrantChecker& grants;
+  FileChecker& files;
   Network& network;
   std::array<uint64_t, 128>& bodies;     // messages that arrived, by the envelope's body
   std::vector<std::string>* transcript;  // null: none wanted

@@ -167,6 +167,16 @@ Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker) {
   return setup;
 }
 
+Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const FileChecker& files) {
+  Process::Setup setup{kFirstFileClientHost + plan.index, "files-" + std::to_string(plan.index),
+                       pb::CLIENT};
+  setup.make = [&plan, &checker, &files](uint64_t epoch, uint64_t, Instant) {
+    return std::make_unique<FileClient>(plan, checker, files, epoch,
+                                        Process::Endpoint(kSinkHost, Channel::kFacts));
+  };
+  return setup;
+}
+
 Process::Setup ListerSetup(Checker& checker) {
   Process::Setup setup{kListerHost, "lister", pb::CLIENT};
   setup.make = [&checker](uint64_t epoch, uint64_t, Instant) {

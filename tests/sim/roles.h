@@ -14,6 +14,7 @@ inline constexpr HostId kImpostorSinkHost = 4;
 inline constexpr HostId kFirstWorkerHost = 10;
 inline constexpr HostId kFirstClientHost = 1000;
 inline constexpr HostId kFirstSteererHost = 1500;
+inline constexpr HostId kFirstFileClientHost = 1750;
 inline constexpr HostId kOperatorHost = 2000;
 inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kListerHost = 2002;
@@ -25,6 +26,7 @@ Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults& faults);
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker);
+Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const FileChecker& files);
 Process::Setup ListerSetup(Checker& checker);
 Process::Setup OperatorSetup(bool kill);
 // `times`: 1, or 2 for a person who does not wait for the running tasks any more.
