@@ -125,8 +125,10 @@ absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>&
   waiting_.splice(waiting_.begin(), in_flight_);
   auto connected = sockets.ConnectDealer(Channel::kFacts, endpoint_);
   needs_socket_ = !connected.ok();
-  dealer = connected.ok() ? *std::move(connected) : nullptr;
-  return connected.status();
+  dealer = nullptr;
+  if (!connected.ok()) return connected.status();
+  dealer = *std::move(connected);
+  return absl::OkStatus();
 }
 
 void StoreLink::RepeatLate() {

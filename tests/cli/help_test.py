@@ -9,6 +9,7 @@ import sys
 import unittest
 
 BUILD = os.path.abspath(sys.argv[1])
+FOLDER = os.path.dirname(os.path.abspath(__file__))
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
            "fanmill-relay"]
 COLUMNS = 80
@@ -46,7 +47,7 @@ NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
 def run(*words):
     path = os.path.join(BUILD, "bin", words[0])
     return subprocess.run([path, *words[1:]], input="1\n2\n", capture_output=True, text=True,
-                          env=ENVIRONMENT, cwd=os.path.dirname(os.path.abspath(__file__)), timeout=60)
+                          env=ENVIRONMENT, cwd=FOLDER, timeout=60)
 
 
 @functools.lru_cache(maxsize=None)
