@@ -25,7 +25,7 @@ import ring
 import rows
 
 BUSY_CORES_MAX = 0.2
-HARDWARE = ("processor", "memory", "system")  # all tables must have the same
+HARDWARE = ("processor", "memory", "system")  # A table that differs in these names its own.
 STOP_GRACE_S = 60  # a script may have to stop a thousand workers
 
 Record = dict[str, Any]
@@ -88,13 +88,13 @@ def measure(args: argparse.Namespace) -> Record:
     results: Record = {"machine": here, "tables": {}}
     if args.only and args.results.exists():
         results = json.loads(args.results.read_text())
-        if any(results["machine"][key] != here[key] for key in HARDWARE):
-            sys.exit(f"tables.py: {args.results} comes from another machine; measure all tables, "
-                     "or name another file with --results")
+    other = "; ".join(here[key] for key in HARDWARE if here[key] != results["machine"][key])
     for name in args.only or layout.TABLES:
         if not args.quick:
             os.sync()  # the writes of the last benchmark must not slow down this one
         table = {"program": here["program"], "quick": args.quick, "idle": args.quick or is_idle()}
+        if other:
+            table["other_machine"] = other
         if not table["idle"]:
             log(f"the machine is not idle before the table {name}")
         table["runs"] = [run(command, args.quick, args.bin) for command in layout.TABLES[name]]
@@ -125,6 +125,8 @@ def render_table(name: str, results: Record) -> str:
         notes.append("**The machine was not idle.**")
     if table["program"] != results["machine"]["program"]:
         notes.append(f"This table comes from {table['program']}.")
+    if "other_machine" in table:
+        notes.append(f"This table was measured on another machine: {table['other_machine']}.")
     commands = "; ".join(f"`{record['command']}`" for record in table["runs"])
     return "\n\n".join([*map(rows.text, grids), f"Method: {commands}", *notes])
 

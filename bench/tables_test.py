@@ -12,9 +12,9 @@ import tables
 ROOT = pathlib.Path(ring.ROOT)
 
 
-def rendered(name: str, output: str, problem: str = "") -> str:
+def rendered(name: str, output: str, problem: str = "", **facts: str) -> str:
     run = {"command": "bench", "problem": problem, "output": output.splitlines()}
-    table = {"program": "1", "quick": False, "idle": True, "runs": [run]}
+    table = {"program": "1", "quick": False, "idle": True, "runs": [run], **facts}
     return tables.render_table(name, {"machine": {"program": "1"}, "tables": {name: table}})
 
 
@@ -42,6 +42,10 @@ class Tables(unittest.TestCase):
         self.assertEqual(rendered("relay", "\n".join(record["output"]), record["problem"]),
                          "| a | b |\n|---|---|\n| x | 1 |\n\nMethod: `bench`\n\n"
                          "**`bench` failed with exit code 3.**")
+
+    def test_a_table_from_another_machine_names_it(self) -> None:
+        text = rendered("relay", "| a | b |\n|---|---|\n| x | 1 |", other_machine="8 GiB")
+        self.assertIn("measured on another machine: 8 GiB.", text)
 
     def test_a_benchmark_is_stopped_after_the_rows_that_the_page_needs(self) -> None:
         record = run_script("seq 3; exec sleep 1000", rows_max=1)
