@@ -12,7 +12,7 @@ namespace {
 
 constexpr const char* kNettle = NETTLE_VERSION_MAJOR < 4 ? "libnettle.so.8" : "libnettle.so.9";
 
-// The library hashes on the thread of its caller, so the exception reaches that caller.
+// The library's caller hashes or waits for a future, so the exception reaches that caller.
 template <class Function>
 Function* FindInNettle(const char* name) {
   void* const library = dlopen(kNettle, RTLD_LAZY);

@@ -3,7 +3,11 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <deque>
+#include <future>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +18,29 @@
 
 namespace fanmill {
 namespace {
+
+constexpr uint64_t kPiecesPerStripe = 16;
+constexpr size_t kStripesAtOnceMax = 4;
+
+// A part of a file that one thread has hashed.
+struct Stripe {
+  std::string names;
+  std::string last_piece;
+  uint64_t bytes = 0;
+  std::optional<int> error;  // 0: the file has become shorter
+};
+
+Stripe HashStripe(int fd, uint64_t file_size, uint64_t first) {
+  Stripe stripe;
+  const uint64_t end = std::min(first + kPiecesPerStripe, PieceCount(file_size));
+  for (uint64_t piece = first; piece < end && !stripe.error.has_value(); ++piece) {
+    stripe.last_piece.resize(PieceSize(file_size, piece));
+    if (!ReadAllAt(fd, stripe.last_piece, piece * kPieceBytesMax)) stripe.error = errno;
+    stripe.names += Sha256(stripe.last_piece);
+    stripe.bytes += stripe.last_piece.size();
+  }
+  return stripe;
+}
 
 absl::Status CannotRead(const std::string& path, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("cannot read ", PathText(path), ": ", why));
@@ -33,17 +60,22 @@ absl::StatusOr<bool> HashFile(const TransferWatch& watch, Parcel::Item& item, st
   item.size = static_cast<uint64_t>(status.st_size);
   if (item.size > kFileBytesMax)
     return CannotRead(item.path, "it is larger than the limit of 1 TiB");
-  std::string bytes;
-  for (uint64_t piece = 0; piece < PieceCount(item.size); ++piece) {
-    bytes.resize(PieceSize(item.size, piece));
-    if (!ReadAllAt(file.get(), bytes, piece * kPieceBytesMax)) {
-      if (errno == 0) return false;
-      return CannotRead(item.path, ErrorText(errno));
+  const uint64_t pieces = PieceCount(item.size);
+  // With both policies, the caller's thread hashes a stripe if no other thread can start.
+  const std::launch policy = pieces > kPiecesPerStripe ? std::launch::async | std::launch::deferred
+                                                       : std::launch::deferred;
+  std::deque<std::future<Stripe>> stripes;
+  for (uint64_t next = 0; next < pieces || !stripes.empty(); stripes.pop_front()) {
+    for (; next < pieces && stripes.size() < kStripesAtOnceMax; next += kPiecesPerStripe) {
+      stripes.push_back(std::async(policy, HashStripe, file.get(), item.size, next));
     }
-    item.names += Sha256(bytes);
-    if (absl::Status goes_on = watch({.hashed = bytes.size()}); !goes_on.ok()) return goes_on;
+    Stripe stripe = stripes.front().get();
+    if (stripe.error == 0) return false;
+    if (stripe.error.has_value()) return CannotRead(item.path, ErrorText(*stripe.error));
+    item.names += stripe.names;
+    if (item.size <= kInlineContentBytesMax) item.text = std::move(stripe.last_piece);
+    if (absl::Status goes_on = watch({.hashed = stripe.bytes}); !goes_on.ok()) return goes_on;
   }
-  if (item.size <= kInlineContentBytesMax) item.text = std::move(bytes);
   struct stat after = {};
   char beyond = 0;
   return fstat(file.get(), &after) == 0 && ModifiedNs(after) == ModifiedNs(status) &&
