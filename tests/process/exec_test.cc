@@ -123,7 +123,7 @@ TEST(Exec, AMissingDirectoryIsSaid) {
   EXPECT_EQ(outcome.code, WithHostError(0, ENOTDIR));  // R114
   EXPECT_EQ(outcome.err,
             "h3: the working directory /no/such/place does not exist or is not a directory; create "
-            "it or choose another with --cwd");
+            "it or choose another with --cwd, or use --send");
 }
 
 TEST(Exec, AProgramThatIsMissingOrMayNotRunIsNamed) {
