@@ -18,8 +18,8 @@ const char* const Forgetting::kSql[] = {
     "SELECT batch, through, bytes FROM forgetting",
     "INSERT OR REPLACE INTO forgetting(batch, through, bytes) VALUES(?1, ?2, ?3)",
     "DELETE FROM forgetting WHERE batch = ?1",
-    "SELECT sequence, length(bytes) FROM rows "
-    "WHERE batch = ?1 AND sequence <= ?2 ORDER BY sequence LIMIT ?3",
+    ("SELECT sequence, length(bytes) FROM rows "
+     "WHERE batch = ?1 AND sequence <= ?2 ORDER BY sequence LIMIT ?3"),
     "DELETE FROM rows WHERE batch = ?1 AND sequence <= ?2",
 };
 
