@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which --all passes.
-passed=cff39ac
+passed=fadef6ed
 build="build-lint"
 
 case $* in
