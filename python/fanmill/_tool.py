@@ -45,10 +45,11 @@ def take_pipes() -> tuple[int, int]:
     return pipes
 
 
-def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int) -> None:
+def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int,
+                 ready: bytes = b"ready 1") -> None:
     encode, decode = codec_named(codec)
     write = os.write
-    write(target, b"\nready 1\n")  # the program may have begun a line
+    write(target, b"\n%b\n" % ready)  # the program may have begun a line
     with open(source, "rb", _READ_BYTES) as tasks:
         for line in tasks:
             words = line.split()
