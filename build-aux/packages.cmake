@@ -83,7 +83,8 @@ cluster, and for tools that run such tasks.")
 fanmill_package(python3-fanmill)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_SECTION python)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_ARCHITECTURE all)
-set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_DEPENDS "python3 (>= 3.10), python3-protobuf, python3-zmq")
+set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_DEPENDS
+    "python3 (>= 3.10), python3-cloudpickle, python3-protobuf, python3-zmq")
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_RECOMMENDS "fanmill, libzstd1")
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/postinst
     ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/prerm)

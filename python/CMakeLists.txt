@@ -9,9 +9,8 @@ add_custom_command(OUTPUT ${files}
   COMMAND protobuf::protoc --python_out=${package} --pyi_out=${package} -I${schema} fanmill.proto
   DEPENDS ${schema}/fanmill.proto)
 
-foreach(name py.typed __init__.py __main__.py _batch.py _chunks.py _cluster.py _codec.py
-        _connection.py _discovery.py _errors.py _function.py _inputs.py _keeper.py _local.py
-        _reader.py _result.py _spec.py _store.py _terms.py _tool.py _watch.py _writer.py)
+file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/fanmill fanmill/[_a-z]*.py)
+foreach(name py.typed ${modules})
   add_custom_command(OUTPUT ${package}/${name}
     COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name} ${package}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fanmill/${name})
