@@ -1,7 +1,7 @@
 """The tool that runs a function for map(), stream() and submit()."""
 import sys
 
-from ._codec import CHUNKS
+from ._codec import CHUNKS, IMMUTABLE, snapshot
 from ._function import load
 from ._tool import answer_tasks, take_pipes
 
@@ -16,7 +16,8 @@ def main() -> None:
     pipes = take_pipes()
     function = load(source, name)
     if codec == CHUNKS:
-        answer_tasks(lambda items: [function(item) for item in items], codec, *pipes)
+        answer_tasks(lambda items: [value if type(value) in IMMUTABLE else snapshot(value)
+                                    for item in items for value in [function(item)]], codec, *pipes)
     else:
         answer_tasks(function, codec, *pipes)
 

@@ -6,6 +6,7 @@ import contextlib
 import itertools
 from typing import Any, Generator, Iterable, Iterator
 
+from ._codec import IMMUTABLE, snapshot
 from ._errors import TaskFailed
 from ._writer import iterate
 
@@ -15,6 +16,8 @@ class Chunks:
 
     def __init__(self, items: Iterable[Any], size: int) -> None:
         self._items = iterate(items)
+        if type(items) not in (range, list, tuple):  # other iterables may change an earlier item
+            self._items = (x if type(x) in IMMUTABLE else snapshot(x) for x in self._items)
         self._size = size
         self._lengths: collections.deque[int] = collections.deque()
 

@@ -7,6 +7,7 @@ import operator
 import os
 import sys
 import time
+import warnings
 import weakref
 from typing import Any, Callable, Generator, Iterable, Iterator, Union, cast
 
@@ -72,11 +73,11 @@ class Cluster:
             if options.get("after_each") is not None:
                 raise ValueError("after_each matches single items, so chunksize must be 1")
             chunks = Chunks(cast(Iterable[Any], items), chunksize)
-            lists = self.map(work, chunks, ahead=-(-ahead // chunksize), codec=CHUNKS,
-                             timeout=timeout, return_exceptions=True, **options)
-            return chunks.flatten(lists, return_exceptions)
+            submission = self._prepare(work, chunks, -(-ahead // chunksize), CHUNKS, options)
+            lists = self._values(submission, timeout, return_exceptions=True)
+            return _warn_if_unread("map", chunks.flatten(lists, return_exceptions))
         submission = self._prepare(work, items, ahead, codec, options)
-        return self._values(submission, timeout, return_exceptions)
+        return _warn_if_unread("map", self._values(submission, timeout, return_exceptions))
 
     def stream(self, work: Work, items: Items, *, ahead: int = _AHEAD,
                codec: str | None = None, timeout: float | None = None, inputs: bool = False,
@@ -99,7 +100,7 @@ class Cluster:
                             result.input = decode(kept.pop(result.task))
                         yield result
                         writer.consumed += 1
-        return results()
+        return _warn_if_unread("stream", results())
 
     @contextlib.contextmanager
     def caller(self, work: Work, **options: Any) -> Iterator[Callable[[Any], Any]]:
@@ -275,6 +276,23 @@ class _Submission:
         except Error as error:
             if self.batch:
                 log.warning("fanmill: while cancelling batch %d: %s", self.batch, error)
+
+
+def _warn_if_unread(call: str, values: Generator[Any, None, None]) -> Generator[Any, None, None]:
+    def watched() -> Generator[Any, None, None]:
+        try:
+            yield
+        finally:  # a generator that is dropped loses its weak references before it gets here
+            warning.detach()
+        yield from values
+
+    generator, caller = watched(), sys._getframe(2)
+    warning = weakref.finalize(
+        generator, warnings.warn_explicit, f"{call}() ran nothing, because the program never read "
+        "its results: iterate over them, for example with list()", RuntimeWarning,
+        caller.f_code.co_filename, caller.f_lineno, caller.f_globals.get("__name__", ""))
+    next(generator)
+    return generator
 
 
 def _count(option: str, value: int) -> int:

@@ -18,13 +18,16 @@ if TYPE_CHECKING:
 VALUE_BYTES_MAX = 1 << 20
 LARGE_VALUE_BYTES_MAX = 1 << 30
 CHUNKS = "json-chunks"  # the codec of a function that is called for each element of a list
+IMMUTABLE = frozenset((int, float, str, bool, type(None)))
 
 
 def codec_named(name: str) -> tuple[Encode, Decode]:
     if name == "bytes":
         return _to_bytes, bytes
-    if name in ("json", CHUNKS):
+    if name == "json":
         return _to_json, _from_json
+    if name == CHUNKS:
+        return _chunk_to_json, _from_json
     raise ValueError(f'unknown codec {name!r} (expected "bytes" or "json")')
 
 
@@ -63,6 +66,22 @@ def _to_json(value: Any) -> bytes:
     if type(value) is int:
         return b"%d" % value
     return "".join(_pieces(value, 0)).encode()
+
+
+class _Snapshot(bytes):
+    __slots__ = ()
+
+
+def snapshot(value: Any) -> _Snapshot:
+    """Encodes an element of a chunk at once, because the program may reuse a list or a dict."""
+    return _Snapshot(_to_json(value))
+
+
+def _chunk_to_json(chunk: list[Any]) -> bytes:
+    try:
+        return _to_json(chunk)
+    except TypeError:
+        return b"[%b]" % b",".join([x if type(x) is _Snapshot else _to_json(x) for x in chunk])
 
 
 def _from_json(data: bytes) -> Any:

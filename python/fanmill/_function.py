@@ -8,6 +8,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+FILE_VARIABLE = "FANMILL_FUNCTION_FILE"
+
 _loading = ""  # the source that load() is running
 
 
@@ -22,6 +24,8 @@ def locate(function: Any) -> tuple[str, str]:
     file = getattr(module, "__file__", None) or ""
     spec = module.__spec__
     is_source = os.path.isfile(file) and (spec is None or file.endswith(".py"))
+    if not is_source and type(module.__loader__).__name__ == "SourceFileLoader":
+        raise TypeError(f"cannot send {name!r} to the workers, because {file} no longer exists")
     if is_source and not module.__package__:
         return os.path.abspath(file), name
     if spec is not None:
@@ -34,17 +38,25 @@ def load(source: str, name: str) -> Any:
     """Returns the function that locate() has named, or exits with the reason."""
     global _loading
     _loading = source
+    expected = os.environ.pop(FILE_VARIABLE, "")  # it does not apply to the batches of a task
     if os.path.isabs(source):
-        module = _run_file(source)
+        module = _run_file(source, _read(source, expected))
     else:
         __import__(source)
         module = sys.modules[source]
+        if (path := expected.partition(":")[2]) == getattr(module, "__file__", None):
+            _read(path, expected)
     _loading = ""
     function = _find(module, name)
     if function is None:
         sys.exit(f"importing {source} does not define {name}: define the function outside of "
                  'if __name__ == "__main__":')
     return function
+
+
+def fingerprint(path: str, text: bytes) -> str:
+    import binascii  # hashlib would slow the start of each tool
+    return f"{binascii.crc32(text):08x}:{path}"
 
 
 def refuse_while_loading(call: str) -> None:
@@ -54,15 +66,22 @@ def refuse_while_loading(call: str) -> None:
                  'if __name__ == "__main__":')
 
 
-def _run_file(path: str) -> object:
-    name, suffix = os.path.splitext(os.path.basename(path))
-    if suffix != ".py" or name in sys.modules:
-        name = "__fanmill_main__"
+def _read(path: str, expected: str) -> bytes:
     try:
         with open(path, "rb") as file:
             text = file.read()
     except OSError as error:
         sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
+    if expected and fingerprint(path, text) != expected:
+        sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: restore "
+                 f"it, or run the new code with: fanmill retry --env {FILE_VARIABLE}= BATCH")
+    return text
+
+
+def _run_file(path: str, text: bytes) -> object:
+    name, suffix = os.path.splitext(os.path.basename(path))
+    if suffix != ".py" or name in sys.modules:
+        name = "__fanmill_main__"
     module = sys.modules[name] = type(sys)(name)
     module.__file__ = path
     exec(compile(text, path, "exec", dont_inherit=True), vars(module))

@@ -11,6 +11,7 @@ from typing import Any, Callable, Mapping, Union
 from . import fanmill_pb2 as pb
 from ._batch import require_files
 from ._connection import Connection
+from ._drift import pin_file
 from ._function import locate
 from ._store import Files, Parcel
 from ._terms import OWN_HANDLERS, add_terms
@@ -68,9 +69,9 @@ def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
         source, function = locate(work)
         # The top level of a script may read its arguments.
         arguments = sys.argv[1:] if work.__module__ == "__main__" else []
+        env = {"PYTHONPATH": _module_path(), **pin_file(work), **(env or {})}
         work = Tool(python, *_SAFE_PATH, "-m", "fanmill", source, function, codec, *arguments)
         spec.name = name or function[:60]
-        env = {"PYTHONPATH": _module_path(), **(env or {})}
     if not isinstance(work, _Program):
         raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
                         f"fanmill.Command, not {type(work).__name__}")

@@ -6,9 +6,16 @@ import time
 
 import fanmill
 
+ROW = []
+
 
 def same(value):
     return value
+
+
+def refill(value):
+    ROW[:] = [value]
+    return ROW
 
 
 def act(step):

@@ -1,0 +1,175 @@
+#!/usr/bin/python3
+"""Programs whose results could differ from those of a plain loop without a message."""
+import importlib
+import inspect
+import os
+import sys
+import unittest
+import warnings
+
+import fanmill
+import rig
+from functions import act, refill, same
+
+MODEL = """
+    import os
+    def version():
+        return "old"
+    def score(step):
+        if step == "edit":
+            with open(__file__, "a") as file:
+                file.write("def version(): return 'new'")
+        if step in ("edit", "crash"):
+            os._exit(1)
+        return version()
+"""
+
+
+class Function(rig.LocalTest):
+    def setUp(self):
+        super().setUp()
+        os.environ["FANMILL_CONTROLLER"] = self.cluster.address
+        sys.path.insert(0, str(self.folder))
+        self.addCleanup(sys.path.remove, str(self.folder))
+        self.warnings = self.enterContext(warnings.catch_warnings(record=True))
+        warnings.simplefilter("always", RuntimeWarning)
+
+    def module(self, text, name="model"):
+        path = name.replace(".", "/") + ".py"
+        (self.folder / path).parent.mkdir(exist_ok=True)
+        self.script(text, path)
+        importlib.invalidate_caches()
+        self.addCleanup(sys.modules.pop, name, None)
+        return importlib.import_module(name)
+
+    def test_no_task_runs_a_file_that_changes_during_the_batch(self):
+        for name in ("model", "package.model"):
+            model = self.module(MODEL, name)
+            with self.subTest(name), self.cluster.caller(model.score, max_running=1) as call:
+                self.assertEqual(call(""), "old")
+                self.assertRaises(fanmill.TaskFailed, call, "edit")
+                with self.assertRaisesRegex(fanmill.TaskFailed, f"{model.__file__} has changed"):
+                    for _ in range(3):  # the other slot may have a process from before the edit
+                        self.assertEqual(call(""), "old")
+                        self.assertRaises(fanmill.TaskFailed, call, "crash")
+
+    def test_a_submitted_batch_survives_a_touch_but_no_edit_or_deletion(self):
+        gate = self.folder / "gate"
+        first = self.cluster.submit(act, [("await", str(gate))])
+        batches = [self.cluster.submit(self.module(MODEL, name).score, [""], after=first)
+                   for name in ("touched", "edited", "deleted")]
+        (self.folder / "touched.py").touch()
+        self.script(MODEL.replace("old", "new"), "edited.py")
+        (self.folder / "deleted.py").unlink()
+        gate.touch()
+        (touched,), (edited,), (deleted,) = (batch.results() for batch in batches)
+        self.assertEqual(touched.value, "old")
+        self.assertIn("edited.py has changed", edited.error)
+        self.assertRegex(deleted.error, "could not read .*deleted.py")
+        self.assertEqual(self.command("retry", "--wait", "--env", "FANMILL_FUNCTION_FILE=",
+                                      str(batches[1].id)).stdout, '"new"\n')
+
+    def test_a_call_refuses_code_that_has_changed_since_its_import(self):
+        model = self.module(MODEL)
+        self.script("\n    # A comment moves the lines." + MODEL, "model.py")
+        self.assertEqual(list(self.cluster.map(model.score, [""])), ["old"])
+        self.script(MODEL.replace("old", "newer"), "model.py")
+        with self.assertRaisesRegex(fanmill.Error, "model.py has changed since .* imported"):
+            list(self.cluster.map(model.score, [""]))
+        importlib.reload(model)
+        self.assertEqual(list(self.cluster.map(model.score, [""])), ["newer"])
+        os.unlink(model.__file__)
+        with self.assertRaisesRegex(TypeError, "model.py no longer exists"):
+            list(self.cluster.map(model.score, [""]))
+
+    def test_a_tool_needs_no_checksum_and_passes_none_on(self):
+        model = self.module("import os\ndef names(_): return list(os.environ)")
+        names, = self.cluster.map(model.names, [0])
+        self.assertNotIn("FANMILL_FUNCTION_FILE", names)
+        tool = fanmill.Tool(sys.executable, "-m", "fanmill", model.__file__, "names", "json")
+        self.assertEqual(len(list(self.cluster.map(tool, ["0"]))), 1)
+
+    def test_a_chunk_keeps_each_item_and_value_as_it_was(self):
+        def items():
+            row = {}
+            for row["n"] in range(3):
+                yield from (row, "text")
+        self.assertEqual(list(self.cluster.map(refill, range(4), chunksize=2)),
+                         [[0], [1], [2], [3]])
+        self.assertEqual(list(self.cluster.map(same, items(), chunksize=4)),
+                         [{"n": 0}, "text", {"n": 1}, "text", {"n": 2}, "text"])
+        with self.assertRaisesRegex(TypeError, "JSON cannot hold"):
+            list(self.cluster.map(same, [b"1"], chunksize=2))
+
+    def test_a_variable_that_only_the_client_has_set_gets_one_warning(self):
+        done = rig.run(*self.script("""
+            import fanmill
+            LIMIT = 1 / 2
+            MODE: str = None
+            def limit(): return LIMIT
+            def above(x): return [MODE or x > limit() for _ in "a"]
+            def main():
+                global MODE
+                MODE = "fast"
+                print(*fanmill.connect().map(above, [0.7] * 2))
+                fanmill.connect().submit(above, [0.7])
+            if __name__ == "__main__":
+                LIMIT = 0.9
+                main()
+        """))
+        self.assertEqual(done.stdout, "[True] [True]\n")
+        self.assertEqual(done.stderr.count("RuntimeWarning"), 2)
+        self.assertRegex(done.stderr, "script.py:3: .*LIMIT is 0.5 in the tasks, but 0.9 ")
+        self.assertRegex(done.stderr, "script.py:4: .*MODE is None in the tasks, but 'fast' ")
+
+    def test_a_right_program_gets_no_warning(self):
+        done = rig.run(*self.script("""
+            import os, time, fanmill
+            START, PID = time.time(), os.getpid()
+            STAMP = time.time()
+            LAST = CACHE = None
+            x = UNREAD = SAME = LEVEL = TWICE = sep = 0
+            NAN = 1e999 - 1e999
+            from os import sep
+            if PID:
+                TWICE = 1
+            def configure():
+                global LEVEL
+                LEVEL = 1
+            configure()
+            def load():
+                global CACHE
+                CACHE = CACHE or 7
+            def f(x):
+                global LAST
+                LAST = x
+                load()
+                return [START, PID, STAMP, CACHE, SAME, LEVEL, TWICE, NAN, sep, x]
+            if __name__ == "__main__":
+                x, UNREAD, SAME = 1, 1, 0
+                f(x)
+                list(fanmill.connect().map(f, [1]))
+        """))
+        self.assertEqual(done.stderr, "")
+
+    def test_an_iterator_that_is_dropped_unread_gets_a_warning(self):
+        for call, options in (("map", {}), ("map", {"chunksize": 2}), ("stream", {})):
+            with self.subTest(call, **options):
+                self.warnings.clear()
+                start = getattr(self.cluster, call)
+                self.assertTrue(inspect.isgenerator(closed := start(same, [1], **options)))
+                closed.close()
+                next(start(same, [1], **options))
+                self.assertEqual(self.warnings, [])
+                start(same, [1], **options)
+                warning, = self.warnings
+                self.assertEqual((warning.category, warning.filename), (RuntimeWarning, __file__))
+                self.assertIn(f"{call}() ran nothing", str(warning.message))
+
+    def test_an_iterator_that_is_unread_at_the_exit_gets_a_warning(self):
+        done = rig.run(*self.script("import fanmill; kept = fanmill.connect().map(abs, [1])"))
+        self.assertIn("script.py:1: RuntimeWarning: map() ran nothing", done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
