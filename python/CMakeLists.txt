@@ -21,3 +21,4 @@ add_custom_target(python_package ALL DEPENDS ${files})
 add_dependencies(fanmill python_package)  # ./run builds only the programs
 
 install(FILES ${files} DESTINATION lib/python3/dist-packages/fanmill COMPONENT python3-fanmill)
+install(FILES ${files} DESTINATION fanmill COMPONENT wheel EXCLUDE_FROM_ALL)

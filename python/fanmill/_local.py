@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import select
 import shutil
 import socket
@@ -57,9 +58,9 @@ def start(slots: int | None) -> Cluster:
 
 def _find_programs() -> str:
     """Returns the folder of the programs: of the same build or installation, or from PATH."""
-    folders = [_PACKAGE.removesuffix(place) + "/bin"
-               for place in ("/python/fanmill", "/lib/python3/dist-packages/fanmill")
-               if _PACKAGE.endswith(place)]
+    parent = os.path.dirname(_PACKAGE)
+    # A build has python/ beside bin/, and `pip install --target` has the package itself there.
+    folders = [re.sub(r"/python$|/lib(64)?/python[^/]*/(site|dist)-packages$", "", parent) + "/bin"]
     worker = shutil.which("fanmill-worker", path=":".join(folders + os.get_exec_path()))
     if worker is None:
         raise Unavailable("fanmill.local() needs the program fanmill-worker: install the package "

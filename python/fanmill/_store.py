@@ -224,8 +224,10 @@ def _split(names: bytes) -> list[bytes]:
 @functools.cache
 def _decompressor() -> Callable[[bytes, int], bytes]:
     """The function takes a frame and its largest size. It returns b"" for a damaged frame."""
+    of_wheel = os.path.join(os.path.dirname(__file__), "libzstd.so")
     try:
-        decompress = ctypes.CDLL("libzstd.so.1").ZSTD_decompress
+        library = ctypes.CDLL(of_wheel if os.path.exists(of_wheel) else "libzstd.so.1")
+        decompress = library.ZSTD_decompress
     except OSError:
         for name in "compression.zstd", "zstandard":
             with contextlib.suppress(ImportError):

@@ -85,3 +85,25 @@ install_in() (
   quietly enter "$folder" sh -ec 'apt-get update
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"' sh "$@"
 )
+
+find_busybox() {
+  busybox=$(command -v busybox) || skip "there is no busybox (busybox-static)"
+  ! ldd "$busybox" >/dev/null 2>&1 || skip "busybox needs libraries; install busybox-static"
+}
+
+# make_busybox FOLDER: creates a system that has only busybox. REQUIRES: find_busybox has run.
+make_busybox() {
+  mkdir "$1"
+  (cd "$1" && mkdir bin dev etc home mnt proc sys var && mkdir -m 1777 tmp var/tmp)
+  cp "$busybox" "$1/bin/busybox"
+  for program in $("$busybox" --list); do [ "$program" = busybox ] || ln -s busybox "$1/bin/$program"; done
+  echo 'root:x:0:0::/:/bin/sh' >"$1/etc/passwd"
+}
+
+# add_alice FOLDER: adds an ordinary user to that system.
+add_alice() {
+  echo 'alice:x:1000:1000::/home/alice:/bin/sh' >>"$1/etc/passwd"
+  echo 'alice:x:1000:' >>"$1/etc/group"
+  [ ! -f "$1/etc/shadow" ] || echo 'alice:*:::::::' >>"$1/etc/shadow"
+  install -d -o 1000 -g 1000 "$1/home/alice"
+}

@@ -3,21 +3,8 @@
 # shellcheck disable=SC2016  # other shells expand the quoted commands
 set -eu
 
-# check WHAT TEXT COMMAND...: the command has to succeed and to print the text.
-check() {
-  what=$1 text=$2
-  shift 2
-  if "$@" >output 2>&1 && { [ -z "$text" ] || grep -qF -- "$text" output; }; then echo "ok: $what"; else fail "$what"; fi
-}
-fail() {
-  cat output
-  echo "FAILED: $1"
-  exit 1
-}
-fails() { ! "$@"; }
-# loads_only PID FOLDER: the process has no library from another folder.
-loads_only() { grep '\.so' "/proc/$1/maps" >libraries && ! grep -vF "$2/" libraries && cat libraries; }
-worker_of() { cut -d ' ' -f 1 "hosts/$1"/.cache/fanmill/*/*/worker; }
+# shellcheck source=tests/deploy/user_checks.sh
+. /user_checks.sh
 
 began=$(date +%s)
 tar -xzf /fanmill.tar.gz
@@ -45,15 +32,7 @@ for name in libc libm libdl libpthread librt libutil libresolv libgcc_s; do rm "
 export LD_LIBRARY_PATH="$HOME/module"
 check "tasks keep the user's setting" "[$HOME/module]" fanmill run --shell 'echo "[$LD_LIBRARY_PATH]" #' ::: 1
 
-# This ssh gives each host its own home. If user namespaces are allowed, it also hides Fanmill's folder.
-cat >bin/ssh-mock <<'END'
-#!/bin/sh
-export HOME="$HOME/hosts/$1" SSH_CLIENT='127.0.0.1 40000 22'
-mkdir -p "$HOME" && cd || exit 255
-unshare -rm true 2>/dev/null || exec sh -c "$2"
-exec unshare -rm sh -ec 'mount -t tmpfs none "$HIDDEN"; exec sh -c "$0"' "$2"
-END
-chmod +x bin/ssh-mock
+make_ssh_mock
 export HIDDEN="$folder"
 
 check "a cluster starts" "" fanmill up --workers 1 --slots 1 --address 127.0.0.1
@@ -68,11 +47,8 @@ check "its worker needs only its own copy" libzmq loads_only "$(worker_of node1)
 check "its worker runs tasks" hosts/node1 \
   fanmill submit --wait --shell 'sleep 0.2; echo "$HOME" #' ::: 1 2 3 4
 
-fanmill dashboard --port 0 --page-key key >address 2>dashboard.log &
-tenths=0
-until [ -s address ] || [ $((tenths += 1)) -gt 100 ]; do sleep 0.1; done
-check "the dashboard replies" "fanmill_up" \
-  wget -qO- --header "Authorization: Bearer $(cat key)" "$(cut -d '#' -f 1 address)metrics"
+start_dashboard
+check "the dashboard replies" "fanmill_up" read_metrics
 check "it loads only libraries of the tarball" libmicrohttpd loads_only $! "$folder/lib"
 kill $!
 check "the cluster stops" "" fanmill down
