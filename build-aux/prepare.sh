@@ -8,7 +8,7 @@ build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-d
   libmicrohttpd-dev nettle-dev libzstd-dev python3-zmq python3-protobuf python3-cloudpickle"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
   busybox-static nodejs git libfaketime nftables procps mold curl make"
-package_packages="dpkg-dev file patchelf"
+package_packages="dpkg-dev file patchelf python3"
 
 # This suffix selects the version of clang. The default of Debian 12 is too old for this code.
 case $(cat /etc/debian_version 2>/dev/null) in 12.*) clang_suffix=-16 ;; *) clang_suffix= ;; esac

@@ -32,12 +32,13 @@ mkdir bin
 PATH=$venv/bin:$HOME/bin:$PATH
 check "the command is the program itself" ELF head -c 4 "$venv/bin/fanmill"
 check "it runs tasks" "task 7" fanmill run echo task ::: 7
-check "it catches a C++ exception" "--jobz" fails fanmill run --jobz 1 true ::: 1
+check "it catches a C++ exception" "see fanmill run --help" fails fanmill run -j
 check "the demo runs" "How the slots spent their time" fanmill demo
 
 make_ssh_mock
 export HIDDEN="$venv"
-check "a cluster starts with a host" "node1: ready" fanmill up --address 127.0.0.1 --ssh ssh-mock --hosts node1
+echo node1 >hosts.txt
+check "a cluster starts with a host" "node1: ready" fanmill up --address 127.0.0.1 --ssh ssh-mock --hosts hosts.txt
 check "its worker needs only its own copy" libzmq loads_only "$(worker_of node1)" "$HOME/hosts/node1"
 check "its worker runs tasks" hosts/node1 fanmill submit --wait --shell 'echo "$HOME" #' ::: 1
 check "fanmill-cancel stops a command" "is cancelled" fanmill-cancel "$(fanmill exec --detach sleep 600)"
@@ -49,8 +50,8 @@ check "the cluster stops" "" fanmill down
 licences=$(echo "$venv"/lib/python*/site-packages/fanmill-*.dist-info/licenses/libraries)
 for library in "$venv"/lib/fanmill/*; do
   # LD_BIND_NOW makes the loader look for every symbol, also for those that no check above has used.
-  LD_BIND_NOW=1 LD_PRELOAD=${library##*/} fanmill --version >output 2>&1 &&
-    [ "$(wc -l <output)" = 1 ] || fail "$library does not load"
+  LD_BIND_NOW=1 LD_PRELOAD=${library##*/} fanmill --version >output 2>&1 || fail "$library lacks a symbol"
+  [ "$(wc -l <output)" = 1 ] || fail "$library does not load"
   package=$(awk -v file="lib/fanmill/${library##*/}" '$1 == file {print $2}' "$licences/README")
   [ -f "$licences/$package" ] || [ "${library##*/}" = libfanmill-glibc.so ] || fail "$library has no licence"
 done
