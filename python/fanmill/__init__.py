@@ -2,12 +2,8 @@
 
     import fanmill
 
-    def square(x):
-        return x * x
-
-    if __name__ == "__main__":
-        with fanmill.local() as cluster:
-            print(list(cluster.map(square, range(10))))
+    with fanmill.Executor() as pool:
+        print(list(pool.map(lambda x: x * x, range(10))))
 """
 # Every start of a tool imports this file, so the client and even `typing` load only on demand.
 # The annotations are strings, so that even Python 3.6 gets as far as the check of the version.
@@ -18,13 +14,14 @@ _TOO_OLD = (f"fanmill needs Python 3.10 or newer, and {sys.executable} is Python
 if sys.version_info < (3, 8):  # a tool, which only calls serve(), works from this version on
     raise ImportError(_TOO_OLD)
 
-from ._errors import Cancelled, Error, Failed, TaskFailed, Timeout, Unavailable  # noqa: E402
+from ._errors import (Cancelled, Error, Failed, RemoteTraceback, TaskFailed, Timeout,  # noqa: E402
+                      Unavailable)
 from ._function import refuse_while_loading  # noqa: E402
 from ._tool import serve  # noqa: E402
 
-__all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Item", "Reference",
-           "Report", "Result", "Tool", "Cancelled", "Error", "Failed", "TaskFailed", "Timeout",
-           "Unavailable"]
+__all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Executor", "Item",
+           "Reference", "Report", "Result", "Tool", "Cancelled", "Error", "Failed",
+           "RemoteTraceback", "TaskFailed", "Timeout", "Unavailable"]
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -32,6 +29,7 @@ if TYPE_CHECKING:
 
     from ._batch import Batch, Report
     from ._cluster import Cluster
+    from ._futures.executor import Executor
     from ._result import Result
     from ._spec import Command, Tool
     from ._store import Item, Reference
@@ -40,6 +38,10 @@ else:
         if name not in __all__:
             raise AttributeError(f"module 'fanmill' has no attribute {name!r}")
         _check_version()
+        if name == "Executor":
+            _require("fanmill.Executor", "zmq", "google.protobuf", "cloudpickle")
+            from ._futures.executor import Executor
+            return Executor
         from . import _batch, _cluster, _result, _spec, _store
         return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec) | vars(_store))[name]
 
@@ -76,11 +78,18 @@ def _check_version() -> None:
 def _check_client(call: str) -> None:
     refuse_while_loading(call)
     _check_version()
+    _require(f"fanmill.{call}()", "zmq", "google.protobuf")
+
+
+def _require(user: str, *modules: str) -> None:
+    names = [module.split(".")[-1] for module in modules]
     try:
-        __import__("zmq")
-        __import__("google.protobuf")
+        for module in modules:
+            __import__(module)
     except ModuleNotFoundError as missing:
+        packages = [name.replace("zmq", "pyzmq") for name in names]
         raise ModuleNotFoundError(
-            f"fanmill.{call}() needs pyzmq and protobuf, and {sys.executable} lacks "
-            f"{missing.name}. Use /usr/bin/python3 with Debian's python3-zmq and python3-protobuf, "
-            f"or run: {sys.executable} -m pip install pyzmq protobuf", name=missing.name) from None
+            f"{user} needs {' and '.join(packages)}, and {sys.executable} lacks {missing.name}. Use "
+            f"/usr/bin/python3 with Debian's {' and '.join('python3-' + name for name in names)}, "
+            f"or run: {sys.executable} -m pip install {' '.join(packages)}",
+            name=missing.name) from None

@@ -31,9 +31,15 @@ class TaskFailed(Error):
         self.items = range(result.task, result.task + 1)
 
     def __str__(self) -> str:
+        if not self.items:  # a call of Executor.submit()
+            return self.result.error
         first, last = self.items[0], self.items[-1]
         which = f"item {first}" if first == last else f"items {first} to {last}"
         return f"{which}: {self.result.error}"
+
+
+class RemoteTraceback(Exception):
+    """The __cause__ of an exception from an Executor: the host, and the traceback there."""
 
 
 class Failed(Exception):

@@ -20,10 +20,11 @@ _SLOTS_MAX = 4096
 _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy machine
 
 
-def start(slots: int | None) -> Cluster:
+def start(slots: int | None, *worker_options: str) -> Cluster:
     if slots is not None and slots not in range(1, _SLOTS_MAX + 1):
         raise ValueError(f"slots must be from 1 to {_SLOTS_MAX}, not {slots!r}")
-    command = [sys.executable, "-I", "-S", f"{_PACKAGE}/_keeper.py", _find_programs()]
+    command = [sys.executable, "-I", "-S", f"{_PACKAGE}/_keeper.py", _find_programs(),
+               *worker_options]
     if slots is not None:
         command += ["--slots", str(slots)]
     ours, theirs = socket.socketpair()

@@ -20,17 +20,11 @@ def read_pages(connection: Connection, watch: Watch,
     """Yields replies until the batch ends, and runs the writer of the batch meanwhile."""
     connection.claim()
     pid = os.getpid()
-    batch = watch.batch
     with connection.link("sink") as link:
-        cursor = _Cursor(link, batch, connection.requests)
+        cursor = Cursor(link, watch.batch, connection.requests)
         links = [link, writer.link] if writer else [link]
         while True:
-            page = cursor.step()
-            if page is None:
-                pass
-            elif page.error:
-                _on_error(page, watch)
-            elif page.rows or page.HasField("closed"):
+            if page := cursor.next_page(watch):
                 yield page
                 if os.getpid() != pid:
                     raise Error("a forked process cannot continue an iterator of its parent")
@@ -56,18 +50,27 @@ def _on_error(page: pb.ReadReply, watch: Watch) -> None:
     watch.look()
 
 
-class _Cursor:
+class Cursor:
     """Keeps one read request on its way, so that the sink works while the caller does."""
 
-    def __init__(self, link: Link, batch: int, requests: Iterator[int]) -> None:
+    def __init__(self, link: Link, batch: int, requests: Iterator[int],
+                 release: bool = False) -> None:
+        """With `release`, the sink deletes the results that have arrived here (R105)."""
         self._link = link
         self._requests = requests
         self._message = pb.Envelope(read_request=pb.ReadRequest(
-            batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests)))
+            batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests),
+            release=release))
         self._send()
 
-    def step(self) -> pb.ReadReply | None:
-        """Returns the next reply if it has arrived."""
+    def next_page(self, watch: Watch) -> pb.ReadReply | None:
+        """Returns the next reply with rows or with the end of the batch, if it has arrived."""
+        page = self._step()
+        if page and page.error:
+            _on_error(page, watch)
+        return page if page and (page.rows or page.HasField("closed")) else None
+
+    def _step(self) -> pb.ReadReply | None:
         request = self._message.read_request
         for message in self._link.receive():
             page = message.read_reply

@@ -38,6 +38,8 @@ class Reference:
 
     size: int
     name: bytes
+    # The pieces that travel with each task that uses the reference. None: the store has them.
+    unsent: Parcel | None = dataclasses.field(default=None, compare=False, repr=False)
 
 
 Data = Union[bytes, bytearray, memoryview, str, "os.PathLike[str]"]  # a str is a path
@@ -85,6 +87,9 @@ class Parcel:
             if {b"", b".", b".."} & set(path.split(b"/")) or b"\0" in path:
                 raise ValueError(f"invalid file name {name!r} (expected a relative path without "
                                  "'.' and '..')")
+            if isinstance(data, Reference) and data.unsent:
+                self.pieces.update(data.unsent.pieces)
+                self.size += data.unsent.size
             listed.files.add(path=path, content=pb.Content(size=data.size, name=data.name)
                              if isinstance(data, Reference) else self.add(data))
         return self.add(listed.SerializeToString())

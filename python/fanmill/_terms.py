@@ -45,9 +45,7 @@ def add_terms(spec: pb.Spec, *, cpus: int | None = None, memory: str | None = No
         spec.needs.cpus = _number("cpus", cpus, 1, _CPUS_MAX)
     if memory is not None:
         _add_memory(spec.needs, memory)
-    if isinstance(need, Mapping):
-        need = [f"{name}={count}" for name, count in need.items()]
-    for text in _texts("need", need):
+    for text in need_texts(need):
         for item in text.split(","):
             _add_item(spec.needs, item)
     _add_tags(spec.needs, _texts("on", on), _texts("not_on", not_on))
@@ -66,6 +64,12 @@ def add_terms(spec: pb.Spec, *, cpus: int | None = None, memory: str | None = No
     if count or after_each is not None:
         each = 0 if after_each is None else _batch_number("after_each", after_each)
         spec.order.CopyFrom(pb.Order(after=succeeded, after_any=ended, after_each=each))
+
+
+def need_texts(need: Texts | Mapping[str, int] | None) -> list[str]:
+    if isinstance(need, Mapping):
+        return [f"{name}={count}" for name, count in need.items()]
+    return _texts("need", need)
 
 
 def require_terms(connection: Connection, spec: pb.Spec) -> None:

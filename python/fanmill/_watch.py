@@ -36,6 +36,10 @@ class Watch:
         self._look_at = time.monotonic() + _STILL_S
         self._logged = ""
 
+    def expire(self) -> None:
+        """Makes the next check() raise Timeout. Any thread may call this."""
+        self._timeout, self._deadline = 0, -math.inf
+
     def check(self) -> None:
         now = time.monotonic()
         if now < min(self._look_at, self._deadline):

@@ -1,0 +1,89 @@
+"""Keeps large buffers in files, outside of the pickles that refer to them."""
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import mmap
+import os
+import threading
+import weakref
+from typing import Any, Union
+
+Buffer = Union[bytes, bytearray, memoryview]
+
+_MAPPED_BYTES_MIN = 8 << 20  # each mapping keeps a file descriptor
+
+
+class Blob:
+    """A file of the client, which is deleted with this object. It is pickled as its name."""
+
+    def __init__(self, folder: BlobFolder, data: Buffer) -> None:
+        self.folder = folder
+        self.name = write(folder.path, data)
+        self.path = f"{folder.path}/{self.name}"
+        self.size = len(data)
+        self.is_shared = False  # many calls use it, so the cluster keeps it
+        weakref.finalize(self, _delete_in_process, self.path, os.getpid()).atexit = False
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return str, (self.name,)
+
+
+class BlobFolder:
+    """Gives equal bytes the same blob. Any thread may use it."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._blobs: weakref.WeakValueDictionary[bytes, Blob] = weakref.WeakValueDictionary()
+        self._lock = threading.Lock()
+
+    def add(self, data: Buffer) -> Blob:
+        digest = hashlib.sha256(data).digest()
+        with self._lock:
+            blob = self._blobs.get(digest)
+            if blob is None:
+                blob = self._blobs[digest] = Blob(self, data)
+        return blob
+
+
+def write(folder: str, data: Buffer) -> str:
+    """Returns the name of a new file with the data."""
+    name = os.urandom(8).hex()
+    try:
+        with open(f"{folder}/{name}", "wb") as file:
+            file.write(data)
+    except OSError as error:
+        delete(f"{folder}/{name}")
+        raise OSError(error.errno, f"could not keep a value of {len(data)} bytes in {folder}: "
+                      f"{error.strerror}. Set TMPDIR to a folder with more space") from None
+    return name
+
+
+def read(folder: str, name: str) -> bytearray | mmap.mmap:
+    """Returns a buffer that the caller may change. The file stays as it is."""
+    with open(f"{folder}/{name}", "rb") as file:
+        size = os.fstat(file.fileno()).st_size
+        if size >= _MAPPED_BYTES_MIN:
+            return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
+        data = bytearray(size)
+        file.readinto(data)
+    return data
+
+
+def take(folder: str, name: str) -> bytearray:
+    """Returns the content of a file, and deletes the file."""
+    with open(f"{folder}/{name}", "rb") as file:
+        os.unlink(file.name)
+        data = bytearray(os.fstat(file.fileno()).st_size)
+        file.readinto(data)
+    return data
+
+
+def delete(path: str) -> None:
+    with contextlib.suppress(OSError):
+        os.unlink(path)
+
+
+def _delete_in_process(path: str, pid: int) -> None:
+    if pid == os.getpid():  # a forked process has a copy of the Blob
+        delete(path)

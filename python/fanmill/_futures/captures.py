@@ -1,0 +1,110 @@
+"""Finds the values that a function takes along: its defaults, its closure and its globals.
+
+A snapshot of a function takes much longer than a quick call. If none of these values can change,
+and the function assigns to none of them, then all its calls can use one snapshot.
+"""
+from __future__ import annotations
+
+import dis
+import functools
+import sys
+import types
+import warnings
+from typing import Any, Iterator
+
+import cloudpickle
+
+from .snapshots import ATOMS
+
+_ASSIGNMENTS = {"STORE_GLOBAL", "DELETE_GLOBAL", "STORE_DEREF", "DELETE_DEREF", "STORE_ATTR"}
+_HIDDEN_ASSIGNMENTS = {"globals", "setattr", "vars", "exec", "eval", "__dict__", "__globals__"}
+_GENERATORS = {"Random", "RandomState", "Generator"}
+_MISSING = object()
+
+
+def constants_of(function: Any) -> list[Any] | None:
+    """Returns the objects that decide the snapshot of a function, or None if it has a state."""
+    found: list[Any] = []
+    if not _add(function, found, set()) or cloudpickle.list_registry_pickle_by_value():
+        return None
+    return found
+
+
+def kind_of(function: Any) -> Any:
+    """Returns a key for functions whose calls probably take the same time."""
+    function = getattr(function, "__func__", function)
+    if type(function) is types.FunctionType:
+        return function.__code__
+    if isinstance(function, functools.partial):
+        return kind_of(function.func)
+    return function.__name__ if isinstance(function, types.BuiltinFunctionType) else type(function)
+
+
+def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
+    """Returns False if the value can change. It looks at all values, for the sake of the warning."""
+    kind = type(value)
+    if kind in ATOMS or kind is types.ModuleType or value is _MISSING or _is_importable(value):
+        found.append(value)
+        return True
+    if kind is not types.FunctionType:
+        _warn_of_generator(getattr(value, "__self__", None) if callable(value) else value)
+        return False
+    found.append(value.__code__)
+    if id(value) in seen:
+        return True
+    seen.add(id(value))
+    names, is_constant = _read_code(value.__code__)
+    is_constant &= not value.__dict__
+    for each in _captured(value, names):
+        is_constant &= _add(each, found, seen)
+    return is_constant
+
+
+def _captured(function: types.FunctionType, names: tuple[str, ...]) -> Iterator[Any]:
+    for name in names:
+        yield function.__globals__.get(name, _MISSING)
+    yield from function.__defaults__ or ()
+    yield from (function.__kwdefaults__ or {}).values()
+    for cell in function.__closure__ or ():
+        try:
+            yield cell.cell_contents
+        except ValueError:  # the variable has no value yet
+            yield _MISSING
+
+
+def _is_importable(value: Any) -> bool:
+    if not isinstance(value, (types.FunctionType, types.BuiltinFunctionType, type)):
+        return False
+    module = value.__module__
+    return (module != "__main__"
+            and getattr(sys.modules.get(module), value.__qualname__, None) is value)
+
+
+@functools.lru_cache(maxsize=1024)
+def _read_code(code: types.CodeType) -> tuple[tuple[str, ...], bool]:
+    """Returns the globals that the code reads, and whether it leaves its surroundings alone."""
+    steps = list(dis.get_instructions(code))
+    names = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
+    is_constant = (_ASSIGNMENTS.isdisjoint(step.opname for step in steps)
+                   and _HIDDEN_ASSIGNMENTS.isdisjoint(code.co_names))
+    for inner in code.co_consts:
+        if isinstance(inner, types.CodeType):
+            inner_names, is_inner_constant = _read_code(inner)
+            names.update(inner_names)
+            is_constant &= is_inner_constant
+    return tuple(sorted(names)), is_constant
+
+
+def _warn_of_generator(value: Any) -> None:
+    kind = type(value)
+    if kind.__name__ in _GENERATORS and kind.__module__.startswith(("random", "numpy.random")):
+        warnings.warn("the function takes a copy of a random generator along, so its calls draw "
+                      "the same numbers. Pass a seed to each call, and make the generator there",
+                      RuntimeWarning, _depth_of_caller())
+
+
+def _depth_of_caller() -> int:
+    frame, depth = sys._getframe(1), 1
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame, depth = frame.f_back, depth + 1
+    return depth

@@ -1,0 +1,47 @@
+"""Cancels the batch of an Executor and deletes its folder, if the client dies.
+
+The client runs this file, and kills the process after a normal end. A private cluster needs no
+guard, because it ends with its client.
+"""
+from __future__ import annotations
+
+import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Callable
+
+    from .._discovery import Access
+
+
+def start(access: Access, batch: int, folder: str) -> Callable[[], None]:
+    """Returns the function that ends the guard."""
+    import pickle
+    import subprocess
+    process = subprocess.Popen([sys.executable, "-I", "-S", __file__, *sys.path], bufsize=0,
+                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                               stderr=subprocess.DEVNULL, start_new_session=True)
+    assert process.stdin
+    process.stdin.write(pickle.dumps((access, batch, folder)))
+
+    def stop() -> None:
+        process.kill()
+        process.communicate()
+    return stop
+
+
+def _main() -> None:
+    facts = sys.stdin.buffer.read()  # ends with the client
+    sys.path += sys.argv[1:]
+    import pickle
+    import shutil
+
+    from fanmill._batch import cancel
+    from fanmill._connection import Connection
+    access, batch, folder = pickle.loads(facts)
+    shutil.rmtree(folder, ignore_errors=True)
+    cancel(Connection(access, patience=60), batch, timeout=60)
+
+
+if __name__ == "__main__":
+    _main()

@@ -1,0 +1,64 @@
+"""Counts the places of a cluster: the calls with given needs that its workers can run at once."""
+from __future__ import annotations
+
+import os
+from typing import Any
+
+from .. import _local
+from .. import fanmill_pb2 as pb
+from .._cluster import Cluster
+from .._connection import Connection, pauses
+from .._errors import Error
+from .._spec import _owner
+from .._terms import add_terms
+
+_NEEDS = ("cpus", "memory", "need", "on", "not_on")
+
+
+def needs_of(options: dict[str, Any]) -> pb.Needs:
+    spec = pb.Spec(handler="tool")
+    add_terms(spec, **{name: options[name] for name in _NEEDS if name in options})
+    return spec.needs
+
+
+def start_private(places: int | None, needs: pb.Needs) -> Cluster:
+    """Its worker offers the GPUs that this process may use, if the calls need any."""
+    has_list = {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"} & os.environ.keys()
+    must_search = not has_list and any(item.name == "gpu" for item in needs.items)
+    return _local.start(places and places * (needs.cpus or 1),
+                        *(["--offer", "gpu=auto"] if must_search else []))
+
+
+def count_places(connection: Connection, needs: pb.Needs) -> int:
+    return sum(min(_places_by_need(worker, needs).values()) for worker in _workers(connection))
+
+
+def count_private_places(connection: Connection, needs: pb.Needs) -> int:
+    """Waits for the only worker. Raises Error if it can run no call, since no other will come."""
+    for _ in pauses():
+        if workers := _workers(connection):
+            break
+    places = _places_by_need(workers[0], needs)
+    for need in (need for need, count in places.items() if not count):
+        raise Error(f"this machine cannot meet the calls' need of {need}; ask for less, or pass "
+                    "cluster=fanmill.connect() for a cluster that can")
+    return min(places.values())
+
+
+def _workers(connection: Connection) -> list[pb.Member]:
+    status = connection.command(pb.Command.STATUS, patience=1, last_of=_owner())
+    return [each for each in status.members
+            if each.role == pb.WORKER and not each.gone and not each.draining]
+
+
+def _places_by_need(worker: pb.Member, needs: pb.Needs) -> dict[str, int]:  # R164
+    places = {f"cpus={needs.cpus}": worker.slots // (needs.cpus or 1)}
+    if needs.memory_bytes:
+        places["memory"] = worker.offer.memory_bytes // needs.memory_bytes
+    offered = {item.name: item.count for item in worker.offer.items}
+    for item in needs.items:
+        places[f"{item.name}={item.count}"] = offered.get(item.name, 0) // item.count
+    tags = {worker.host, worker.name, *worker.offer.tags}
+    if any(tags.isdisjoint(group.any) for group in needs.on) or tags.intersection(needs.not_on):
+        places["tags"] = 0
+    return places

@@ -1,0 +1,81 @@
+"""Passes the ends of calls to the caller: through futures, or through the iterator of a map."""
+from __future__ import annotations
+
+import concurrent.futures
+import itertools
+import threading
+import time
+from typing import Any, Callable, Iterator
+
+from .schedule import Calls
+
+Future = concurrent.futures.Future[Any]
+
+
+class Futures:
+    """The receiver of all calls of submit()."""
+
+    is_cancelled = False
+
+    def claim(self, calls: Calls) -> None:
+        is_live = [future.set_running_or_notify_cancel() for future in calls.targets]
+        if not all(is_live):
+            calls.items = list(itertools.compress(calls.items, is_live))
+            calls.targets = list(itertools.compress(calls.targets, is_live))
+
+    def deliver(self, targets: list[Future], values: list[Any],
+                errors: dict[int, BaseException]) -> None:
+        for at, future in enumerate(targets):
+            if at in errors:
+                future.set_exception(errors[at])
+            else:
+                future.set_result(values[at])
+
+    def cancel(self, targets: list[Future]) -> None:
+        for future in targets:
+            future.cancel()
+            future.set_running_or_notify_cancel()  # wait() sees a cancel only after this
+
+
+class MapResults:
+    """The receiver of one map. It keeps the values until the caller has read them."""
+
+    def __init__(self) -> None:
+        self.is_cancelled = False
+        self._changed = threading.Condition()
+        self._parts: dict[int, tuple[list[Any], dict[int, BaseException]]] = {}  # by position
+
+    def claim(self, calls: Calls) -> None:
+        """Does nothing, because a map is only cancelled as a whole."""
+
+    def deliver(self, targets: range, values: list[Any], errors: dict[int, BaseException]) -> None:
+        with self._changed:
+            if not self.is_cancelled:
+                self._parts[targets.start] = values, errors
+                self._changed.notify()
+
+    def cancel(self, targets: range) -> None:
+        self.deliver(targets, [None], {0: concurrent.futures.CancelledError()})
+
+    def read(self, count_calls: Callable[[int], int], deadline: float | None,
+             on_end: Callable[[], None]) -> Iterator[Any]:
+        """Yields the values in order. `count_calls(used)` returns how many calls exist."""
+        used = 0
+        try:
+            while used < count_calls(used):
+                with self._changed:
+                    left = None if deadline is None else deadline - time.monotonic()
+                    if not self._changed.wait_for(lambda: used in self._parts, left):
+                        raise concurrent.futures.TimeoutError()
+                    values, errors = self._parts.pop(used)
+                used += len(values)
+                del values[min(errors, default=len(values)):]
+                values.reverse()
+                while values:
+                    yield values.pop()  # the caller may want to free each value
+                if errors:
+                    raise errors.pop(min(errors))
+        finally:
+            self.is_cancelled = True
+            self._parts.clear()
+            on_end()

@@ -1,0 +1,26 @@
+"""Starts the tool of an Executor: start.py PYTHON_VERSION [FOLDER]
+
+Without FOLDER, the package and the values arrive as files of the batch. Any Python 3 can run this
+file, so that another version can report itself.
+"""
+import os
+import sys
+
+
+def main(version: str, folder: str = "") -> None:
+    own = "%d.%d" % sys.version_info[:2]
+    if own != version:
+        sys.exit("%s on %s is Python %s, and cannot load the functions of Python %s. Install that "
+                 "version there, and name it with Executor(python=...)"
+                 % (sys.executable, os.uname().nodename, own, version))
+    home = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+    if not getattr(sys.flags, "safe_path", False):
+        del sys.path[0]
+    sys.path.insert(0, home)
+    from fanmill._futures import runner
+    sys.path.remove(home)
+    runner.main(folder or home, is_private=bool(folder))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
