@@ -18,6 +18,7 @@ constexpr uint64_t kSharesPerSlot = 2;  // in which a slot takes what waits, if 
 // two of them a slot would stand still for as long as a message takes to and fro.
 constexpr double kFew = 4;
 constexpr double kForgetting = 0.875;  // what is left of an earlier peak after each bite
+constexpr Duration kStallEveryMax = Seconds(1);
 
 // Keeps resources of `room` for a task that lacks `scarce`. The task collects its items first, then
 // its memory, then its CPUs. So it leaves the CPUs to other tasks while it waits for an item.
@@ -101,7 +102,7 @@ std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartabl
 
 uint32_t SlotSchedule::BiteSize(uint32_t batch, uint64_t waiting) {
   const Learned& learned = learned_[batch];
-  if (!learned.known) return 1;
+  if (!learned.known || learned.takes_one) return 1;
   const double fits = static_cast<double>(bite_.count()) / std::max(learned.cost_us, 0.001);
   const double wanted = std::min(kFew * fits, std::max(kFew, fits));
   const auto size = static_cast<uint32_t>(std::clamp<double>(wanted, 1, learned.bite_max));
@@ -144,6 +145,20 @@ void SlotSchedule::Free(uint32_t slot) {
   bites_[slot].reset();
   pool_.Release(slot);
   --running_;
+}
+
+bool SlotSchedule::TakeStall(Instant now, uint32_t batch) {
+  std::optional<Instant> since;
+  for (const std::optional<Bite>& bite : bites_) {
+    if (bite.has_value() && bite->batch == batch) since = std::max(since, {bite->since});
+  }
+  if (!since.has_value()) return false;
+  Learned& learned = learned_[batch];
+  const Duration patience = Micros(static_cast<int64_t>(kFew * learned.cost_us));
+  const Duration pause = std::min(learned.stalled - *since, kStallEveryMax);
+  if (now - *since < std::max(patience, kLateAfter) || now < learned.stalled + pause) return false;
+  learned.stalled = now;
+  return true;
 }
 
 Instant SlotSchedule::OldestStart() const {

@@ -26,6 +26,9 @@
 
 namespace fanmill::worker {
 
+// A task or a bite is not late before this time.
+inline constexpr Duration kLateAfter = Millis(100);
+
 // What a slot was handed and has not told the end of: indexes [next, end) of the chunk.
 struct Bite {
   uint64_t chunk = 0;
@@ -66,6 +69,12 @@ class SlotSchedule {
   // The first tasks of the slot's bite were stopped, and the last ones will not begin.
   void Returned(Instant now, uint32_t slot, uint32_t stopped, uint32_t unbegun);
   void Free(uint32_t slot);
+  // Each further bite of the batch is one task.
+  void LimitToOne(uint32_t batch) { learned_[batch].takes_one = true; }
+
+  // Returns true if the batch's tasks in the slots all run far longer than expected, so that its
+  // waiting tasks should go back. It returns true ever more rarely while that lasts. R45
+  bool TakeStall(Instant now, uint32_t batch);
 
   // Next skips the chunks of these batches. R155
   const RangeSet& paused() const { return paused_; }
@@ -85,6 +94,8 @@ class SlotSchedule {
     bool known = false;
     double cost_us = 0;     // of a task: the dearest lately
     uint32_t bite_max = 1;  // grows as bites turn out cheap
+    bool takes_one = false;
+    Instant stalled{};  // when TakeStall last returned true
   };
   struct Demand {
     Amounts amounts;

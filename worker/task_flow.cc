@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "lib/core/check.h"
+#include "lib/core/handlers.h"
 #include "lib/core/notes.h"
 #include "lib/core/outcome_code.h"
+#include "worker/tool/slot_codes.h"
 
 namespace fanmill::worker {
 namespace {
@@ -131,6 +133,35 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   Changed(now, chunk);
 }
 
+bool TaskFlow::TakeBackIfDue(Instant now) {
+  bool gave_back = false;
+  if (take_back_due_ <= now) {
+    take_back_due_ = kNever;
+    gave_back = GiveBackStalled(now);
+  }
+  if (!held_.waiting().empty()) take_back_due_ = std::min(take_back_due_, now + kLateAfter);
+  return gave_back;
+}
+
+// The ventilator does not recall a few tasks that it believes to be quick. R45
+bool TaskFlow::GiveBackStalled(Instant now) {
+  bool gave_back = false;
+  for (const auto& [batch, tasks] : std::map(held_.waiting())) {  // The loop changes the original.
+    const pb::Spec* spec = batches_.SpecOf(batch);
+    if (spec == nullptr || !IsTool(spec->handler()) || !schedule_.TakeStall(now, batch)) continue;
+    for (const uint64_t id : held_.OfBatch(batch)) {
+      HeldChunk& chunk = *held_.Find(id);
+      // The files of these tasks are on their way here.
+      if (!chunk.source->chunk().attachment().empty() || chunk.GiveBack(chunk.waiting()) == 0)
+        continue;
+      context_.Count("R45");
+      Changed(now, chunk);
+      gave_back = true;
+    }
+  }
+  return gave_back;
+}
+
 bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   const Bite* const bite = schedule_.InSlot(ran.slot);
   FANMILL_CHECK(bite != nullptr, "an empty slot reported tasks");
@@ -197,6 +228,7 @@ bool TaskFlow::TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& o
   if (outcome.status == pb::CANCELLED) {  // R66
     context_.Count("R66");
     chunk.Stopped(outcome.index, outcome.begun);
+    if (!outcome.begun && outcome.code == kTakesOneCode) schedule_.LimitToOne(chunk.batch());
     for (const uint64_t handle : SpillsOf(outcome)) {
       outbox.Send(PeerId{Channel::kExecutor}, OutputDone{handle});
     }

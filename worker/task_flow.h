@@ -3,6 +3,7 @@
 #ifndef FANMILL_WORKER_TASK_FLOW_H_
 #define FANMILL_WORKER_TASK_FLOW_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -27,6 +28,8 @@ class TaskFlow {
                  bool draining, Outbox& outbox);
   bool OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
   void Feed(Instant now, bool may_start, Outbox& outbox);
+  // Takes back the tasks that wait behind slow ones. Returns true if it gave tasks back.
+  bool TakeBackIfDue(Instant now);
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
@@ -43,13 +46,14 @@ class TaskFlow {
   // Forgets the batches that are neither in the state nor in a held chunk.
   void ForgetBatches();
 
-  Instant NextDeadline() const { return start_due_; }
+  Instant NextDeadline() const { return std::min(start_due_, take_back_due_); }
   const SlotSchedule& schedule() const { return schedule_; }
 
  private:
   // Returns false if the tasks can never fit this worker, and gives them back.
   bool Enqueue(Instant now, HeldChunk& chunk, Outbox& outbox);
   void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);
+  bool GiveBackStalled(Instant now);
   void TakePlain(HeldChunk& chunk, const TasksRan& ran);
   // Whether it was stopped before it ended.
   bool TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& outcome, Outbox& outbox);
@@ -64,6 +68,7 @@ class TaskFlow {
   SlotSchedule schedule_{context_.options.slots, context_.options.resources, context_.options.bite,
                          context_.options.start_gap};
   Instant start_due_ = kNever;
+  Instant take_back_due_ = kNever;
   std::string lacking_;  // as the accounts know it
 };
 

@@ -116,6 +116,18 @@ TEST(ClusterTool, TheToolOfABatchEndsWithItsBatch) {
   }
 }
 
+TEST(ClusterTool, SingleTasksThatWaitForEachOtherAllStartAfterManyQuickOnes) {
+  LocalCluster cluster({.workers = 3, .slots = 2});
+  cluster.StartAll();
+  Arguments submit = WithPuppet({"submit", "--wait", "--cwd", cluster.folder()});
+  submit.emplace_back("$wishes = ' single stay'");
+  std::string tasks;
+  for (int i = 0; i < 2000; ++i) tasks += "1\n";
+  for (int i = 0; i < 6; ++i) tasks += "touch 'in'; touch 'all' if (-s 'in') == 6; await 'all'\n";
+  EXPECT_EQ(cluster.Fanmill(submit, tasks).exit_code, 0);
+  EXPECT_EQ(ReadFile(cluster.folder() + "/in"), "xxxxxx");
+}
+
 TEST(ClusterTool, AToolThatStartsNowhereFailsAllTasksWithItsLastLines) {
 #ifdef __SANITIZE_THREAD__
   const std::string tasks = "2000";  // with more, the sink is slower than its lease

@@ -233,6 +233,15 @@ TEST_F(ToolContract, AnIdleToolSeesTheEndOfStdin) {
   EXPECT_THAT(Of({"++$n"}), ElementsAre("1"));
 }
 
+TEST_F(ToolContract, AToolThatAsksToStayOutlastsTheIdleTime) {
+  times_.idle = Millis(50);
+  Begin("$wishes = ' unknown stay' if $ENV{FANMILL_SLOT} == 1");
+  EXPECT_THAT(Of({"++$n"}), ElementsAre("1"));
+  Of({"$at_end = q(touch 'end')"}, 1);
+  EXPECT_TRUE(Appears("end"));
+  EXPECT_THAT(Of({"++$n"}), ElementsAre("2"));
+}
+
 TEST_F(ToolContract, AWorkerThatLeavesClosesStdinThenSendsTermThenKill) {
   times_.end = Millis(200);
   spec_.set_grace_us(1'000'000);

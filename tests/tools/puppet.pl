@@ -1,6 +1,6 @@
 # A tool for tests. Each task is Perl code, whose value is the result; so are the arguments, which run first.
 $| = 1;
-sub ready { print "ready 1\n" }
+sub ready { print "ready 1$wishes\n" }
 sub touch { open my $file, ">>", $_[0] or die; print $file "x" }
 sub hang { touch $_[0] if @_; sleep 1 while 1 }
 sub await { select undef, undef, undef, 0.002 until -e $_[0] }

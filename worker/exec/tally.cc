@@ -43,13 +43,16 @@ void Tally::Add(TaskOutcome outcome, Instant ended) {
   ran_.ended = ended;
 }
 
-void Tally::AddCancelled(const RunTasks& work, size_t next, Instant ended) {
-  for (size_t i = next; i < work.tasks.size(); ++i) Add(NeverBegun(work.tasks[i]), ended);
+void Tally::AddCancelled(const RunTasks& work, size_t next, Instant ended, int code) {
+  for (size_t i = next; i < work.tasks.size(); ++i) {
+    Add(NeverBegun(work.tasks[i]), ended);
+    ran_.outcomes.back().code = code;
+  }
 }
 
-void Tally::GiveBackAfter(size_t running, RunTasks& work, Instant began) {
+void Tally::GiveBackAfter(size_t running, RunTasks& work, Instant began, int code) {
   if (running + 1 == work.tasks.size()) return;
-  AddCancelled(work, running + 1, began);
+  AddCancelled(work, running + 1, began, code);
   work.tasks.resize(running + 1);
   Tell(false);
 }

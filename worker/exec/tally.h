@@ -23,10 +23,10 @@ class Tally {
   void AddOk(const TaskToRun& task, const TaskOutcome& outcome, Instant ended);
   void Add(TaskOutcome outcome, Instant ended);
   // The tasks from index `next` of the work on were stopped before they began.
-  void AddCancelled(const RunTasks& work, size_t next, Instant ended);
+  void AddCancelled(const RunTasks& work, size_t next, Instant ended, int code = 0);
   // Takes those out of the work that come after the one that runs, since `began`, and tells it at
   // once.
-  void GiveBackAfter(size_t running, RunTasks& work, Instant began);
+  void GiveBackAfter(size_t running, RunTasks& work, Instant began, int code = 0);
   bool empty() const { return ran_.ok_count == 0 && ran_.outcomes.empty(); }
   // What was gathered, for later.
   TasksRan Take(bool idle);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
 #include "worker/exec/grant.h"
+#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 namespace {
@@ -24,6 +25,7 @@ ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work,
 
 void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   process.set_answer_bytes_max(AnswerBytesMax());
+  if (process.wishes().single) tally_.GiveBackAfter(next_, work_, now, kTakesOneCode);
   const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];

@@ -75,6 +75,11 @@ AnswerReader::Got AnswerReader::NextBeforeReady() {
   if (TakeWord(words) != "ready") return Got::kLog;
   const bool is_version = !words.empty() && words.find_first_not_of("0123456789\r") == words.npos;
   is_ready_ = TakeWord(words) == "1";
+  while (is_ready_ && !words.empty()) {
+    const std::string_view word = TakeWord(words);
+    wishes_.single |= word == "single";
+    wishes_.stay |= word == "stay";
+  }
   if (is_ready_) return Got::kReady;
   return is_version ? Wrong(line, " (expected 'ready 1')") : Got::kLog;
 }

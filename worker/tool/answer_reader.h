@@ -22,6 +22,12 @@ struct ToolAnswer {
   std::string bytes;  // empty if `size` is above the reader's limit
 };
 
+// The words behind `ready 1`.
+struct ToolWishes {
+  bool single = false;  // It takes one task at a time.
+  bool stay = false;    // The worker keeps the process, even if it is idle.
+};
+
 class AnswerReader {
  public:
   enum class Got { kNothing, kLog, kReady, kAnswer, kWrong };
@@ -34,6 +40,7 @@ class AnswerReader {
   // After kLog: the text. After kWrong: what the tool did, such as "wrote 'x' to stdout".
   const std::string& text() const { return text_; }
   ToolAnswer& answer() { return answer_; }  // after kAnswer
+  ToolWishes wishes() const { return wishes_; }
   // The bytes that belong to no complete line or answer yet.
   std::string_view rest() const { return std::string_view(buffer_).substr(begin_); }
   // Returns true if an answer has begun and is not complete.
@@ -48,6 +55,7 @@ class AnswerReader {
   size_t begin_ = 0;
   uint64_t bytes_max_ = kTaskPayloadBytesMax;
   bool is_ready_ = false;
+  ToolWishes wishes_;
   std::optional<uint64_t> missing_;  // bytes of the answer whose line was read
   ToolAnswer answer_;
   std::string text_;

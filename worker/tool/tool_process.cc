@@ -105,6 +105,7 @@ Instant ToolProcess::Deadline() const {
       return std::min({SilenceDeadline(), After(since_, times_.start),
                        is_late_ ? kNever : After(since_, kLateStart)});
     case Phase::kReady:
+      if (unanswered_.empty() && wishes().stay) return SilenceDeadline();
       return std::min(SilenceDeadline(),
                       After(since_, unanswered_.empty() ? times_.idle : limits_.timeout));
     case Phase::kClosing:

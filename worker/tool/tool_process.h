@@ -65,6 +65,7 @@ class ToolProcess {
 
   Phase phase() const { return phase_; }
   bool IsUsable() const { return phase_ == Phase::kStarting || phase_ == Phase::kReady; }
+  ToolWishes wishes() const { return reader_.wishes(); }
   pid_t pid() const { return child_.pid; }
   const Child& child() const { return child_; }
   const ToolEnd& end() const { return end_; }  // REQUIRES: kGone
