@@ -17,6 +17,7 @@ from pathlib import Path
 import old_glibc
 
 ROOT = Path(__file__).resolve().parents[2]
+LIBRARIES = "libexec/fanmill"  # `pip install --target` would drop a folder named lib
 
 
 def main(build: Path, tarball: Path, out: Path) -> None:
@@ -25,7 +26,7 @@ def main(build: Path, tarball: Path, out: Path) -> None:
     with tempfile.TemporaryDirectory() as work:
         tree = Path(work, "wheel")
         data, info = tree / f"{name}.data/data", tree / f"{name}.dist-info"
-        libraries = data / "lib/fanmill"
+        libraries = data / LIBRARIES
         run("cmake", "--install", build, "--component", "wheel", "--strip", "--prefix", tree)
         data.parent.mkdir()
         (tree / "data").rename(data)
@@ -34,7 +35,7 @@ def main(build: Path, tarball: Path, out: Path) -> None:
         copy_libraries(Path(work), libraries, info / "licenses")
 
         programs = [path for path in (data / "bin").iterdir() if path.name != "fanmill-cancel"]
-        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/fanmill", *programs)
+        run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", *programs)
         tag = f"py3-none-manylinux_2_{old_glibc.adapt(programs, libraries)}_{platform.machine()}"
         (libraries / "libzstd.so").rename(tree / "fanmill/libzstd.so")  # only Python loads it
 
@@ -58,10 +59,12 @@ def copy_libraries(tarball: Path, libraries: Path, licences: Path) -> None:
     for line in lines:
         if line.startswith("lib/"):
             shutil.copyfile(tarball / line.split()[0], libraries / Path(line.split()[0]).name)
-    readme.write_text("\n".join(lines).replace("tarball", "wheel").replace("lib/", "lib/fanmill/")
-                      + "\n\nThe package's libzstd.so has the notice of libzstd-dev. The libraries "
-                      "may name older symbol versions of glibc\nthan Debian's files do; "
-                      "build-aux/wheel/old_glibc.py in Fanmill's source makes that change.\n")
+    text = "\n".join(lines).replace("tarball", "wheel").replace("lib/", f"{LIBRARIES}/")
+    readme.write_text(f"""{text}
+
+The Python package has libzstd.so, with the notice of libzstd-dev. The libraries may name older
+symbol versions of glibc than Debian's files do; see build-aux/wheel/ in the source of Fanmill.
+""")
     # Under its usual name, it would also serve the other modules of a Python process.
     run("patchelf", "--set-soname", "libfanmill-zstd.so", "--output", libraries / "libzstd.so",
         run("gcc", "-print-file-name=libzstd.so.1").strip())

@@ -32,9 +32,9 @@ fi
 packages=$(sed -n '/micromamba create/,/zstd$/p' failure | sed 's/.*-c conda-forge//; s/\\$//' | xargs)
 [ -n "$packages" ] || { cat failure; echo "FAILED: the message names no cure"; exit 1; }
 
-# With the usual compiler name and depth of the build folder, ccache finds what ./run has compiled.
+# With the usual compiler name and build folder, ccache finds what ./run has compiled.
 # shellcheck disable=SC2086  # the words are a command
-CXX=c++ venv/bin/python -m $install -C build-dir=build-pip "git+file://$root"
+CXX=c++ venv/bin/python -m $install -C build-dir=build "git+file://$root"
 check "$work/venv"
 
 # shellcheck disable=SC2086  # the words are packages

@@ -48,11 +48,11 @@ kill $!
 check "the cluster stops" "" fanmill down
 
 licences=$(echo "$venv"/lib/python*/site-packages/fanmill-*.dist-info/licenses/libraries)
-for library in "$venv"/lib/fanmill/*; do
+for library in "$venv"/libexec/fanmill/*; do
   # LD_BIND_NOW makes the loader look for every symbol, also for those that no check above has used.
   LD_BIND_NOW=1 LD_PRELOAD=${library##*/} fanmill --version >output 2>&1 || fail "$library lacks a symbol"
   [ "$(wc -l <output)" = 1 ] || fail "$library does not load"
-  package=$(awk -v file="lib/fanmill/${library##*/}" '$1 == file {print $2}' "$licences/README")
+  package=$(awk -v file="libexec/fanmill/${library##*/}" '$1 == file {print $2}' "$licences/README")
   [ -f "$licences/$package" ] || [ "${library##*/}" = libfanmill-glibc.so ] || fail "$library has no licence"
 done
 for program in controller ventilator sink worker relay; do
