@@ -5,6 +5,17 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
 endif()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 30)
 
+# Two absolute paths would keep clones in different folders from sharing clang's units in ccache:
+# - The precompiled header contains its paths, so ccache gets a constant .sum file to hash in its place.
+# - ccache does not rewrite the path in CMake's `-Xclang -include`, so a plain -include replaces it.
+#   Only this option lets ccache see a change in the precompiled headers. It names a second file,
+#   because clang would replace the first one with the precompiled header.
+if(PROJECT_IS_TOP_LEVEL AND CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(fanmill_share_clang_units ON)
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_PCH_EXTSUM=1)
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE> -include <PCH_HEADER>.h)
+endif()
+
 # FANMILL_HEAT is a property of a target, or of a folder for all targets in and below it:
 #   hot    runs for each task or message (the default)
 #   cold   runs once for a command, or waits for a person
@@ -53,6 +64,11 @@ function(fanmill_precompile target heat flags)
     target_link_libraries(${owner} PRIVATE fanmill_proto absl::statusor ${gmock})
     target_compile_options(${owner} PRIVATE ${flags})
     target_precompile_headers(${owner} PRIVATE ${headers})
+    if(fanmill_share_clang_units)
+      set(header CMakeFiles/${owner}.dir/cmake_pch.hxx)
+      file(CONFIGURE OUTPUT ${header}.pch.sum CONTENT "${owner}")
+      file(CONFIGURE OUTPUT ${header}.h CONTENT "#include \"cmake_pch.hxx\"")
+    endif()
   endif()
   target_precompile_headers(${target} REUSE_FROM ${owner})
 endfunction()
