@@ -8,6 +8,9 @@ include(CheckLinkerFlag)
 check_linker_flag(CXX -fuse-ld=mold fanmill_has_mold)
 if(fanmill_has_mold)
   add_link_options(-fuse-ld=mold)
+  # The linker keeps the first copy of a template or inline function. With the libraries before the objects,
+  # that is their optimised copy, not the test's own. The default linker does not accept this order.
+  string(REGEX REPLACE "(<OBJECTS>) (.*)" "\\2 \\1" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 
 # Tests with real clusters mostly wait, so each is a test of its own, and they run side by side.
@@ -67,6 +70,12 @@ add_subdirectory(page)
 add_subdirectory(tools)
 add_subdirectory(verify)
 
-add_test(NAME layering_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/layering_test.py)
+if(FANMILL_SANITIZE)
+  # Only the tests of tests/api use this library.
+  set_target_properties(fanmill_api PROPERTIES EXCLUDE_FROM_ALL ON)
+  return()
+endif()
 
+# These tests only read the sources.
+add_test(NAME layering_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/layering_test.py)
 add_test(NAME faults_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults_test.py ${PROJECT_SOURCE_DIR})

@@ -8,4 +8,7 @@ target_compile_definitions(fleet_test PRIVATE FANMILL_BIN_DIR="${CMAKE_RUNTIME_O
 target_sources(fleet_test PRIVATE cluster_settings_test.cc job_shapes_test.cc restarts_test.cc)
 add_test(NAME fleet_test COMMAND fleet_test)
 
-add_test(NAME host_script_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/host_script_test.sh ${PROJECT_SOURCE_DIR})
+# This test runs no compiled code.
+if(NOT FANMILL_SANITIZE)
+  add_test(NAME host_script_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/host_script_test.sh ${PROJECT_SOURCE_DIR})
+endif()
