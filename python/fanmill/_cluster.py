@@ -17,6 +17,7 @@ from ._chunks import Chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import REPEAT_S, Connection, await_message
 from ._errors import Cancelled, Error, TaskFailed, printable
+from ._nested import before_termination, own_worker
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._spec import Work, add_files, batch_spec, codec_for
@@ -27,6 +28,7 @@ from ._writer import Source, Writer, iterate, pack
 
 _AHEAD = 100_000
 _REOPEN_S = 4 * REPEAT_S  # the ventilator ignores a repeat while it stores the first request
+_writers: dict[_Submission, Connection] = {}  # the unfinished batches of all threads
 
 Items = Union[Iterable[Any], Callable[[Batch], Iterable[Any]]]
 
@@ -48,6 +50,8 @@ class Cluster:
         self._connection = connection
         self._unfinished: set[_Submission] = set()
         self._close = weakref.finalize(self, _close, connection, self._unfinished, on_close)
+        if own_worker(connection):
+            before_termination(_abandon_all)
 
     def __enter__(self) -> Cluster:
         return self
@@ -140,6 +144,7 @@ class Cluster:
         """Returns when all items are durable. The batch then runs without this program."""
         submission = self._prepare(work, items, sys.maxsize, codec, options)
         with self._writing(submission, timeout) as (writer, watch):
+            watch.nested = None  # this call does not wait for tasks
             durable = 0
             while (is_busy := writer.step()) or not (writer.is_sealed or writer.refusal):
                 if writer.durable > durable:
@@ -217,6 +222,7 @@ class Cluster:
         require_terms(connection, submission.request.spec)
         try:
             self._unfinished.add(submission)
+            _writers[submission] = connection
             opened = submission.open(connection, connection.patience)
             watch = Watch(connection, opened.batch, timeout)
             store = Store(connection, watch)
@@ -230,6 +236,7 @@ class Cluster:
             raise
         finally:
             self._unfinished.discard(submission)
+            _writers.pop(submission, None)
 
 
 @dataclasses.dataclass(eq=False)
@@ -302,6 +309,13 @@ def _count(option: str, value: int) -> int:
     except TypeError:
         raise TypeError(f"{option} must be an int, not {value!r}") from None
     raise ValueError(f"{option} must be at least 1, not {value}")
+
+
+def _abandon_all() -> None:
+    for submission, connection in list(_writers.items()):
+        if submission.pid == os.getpid():
+            with contextlib.suppress(Error):
+                submission.abandon(connection.clone())  # the original may be in use
 
 
 def _close(connection: Connection, unfinished: set[_Submission],

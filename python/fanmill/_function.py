@@ -73,8 +73,9 @@ def _read(path: str, expected: str) -> bytes:
     except OSError as error:
         sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
     if expected and fingerprint(path, text) != expected:
-        sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: restore "
-                 f"it, or run the new code with: fanmill retry --env {FILE_VARIABLE}= BATCH")
+        sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: "
+                 "restore it, or run the new code with: "
+                 f"fanmill retry --env {FILE_VARIABLE}= BATCH")
     return text
 
 

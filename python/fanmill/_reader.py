@@ -25,6 +25,7 @@ def read_pages(connection: Connection, watch: Watch,
         links = [link, writer.link] if writer else [link]
         while True:
             if page := cursor.next_page(watch):
+                watch.on_progress()  # the caller stops waiting here
                 yield page
                 if os.getpid() != pid:
                     raise Error("a forked process cannot continue an iterator of its parent")

@@ -10,6 +10,7 @@ import time
 from . import fanmill_pb2 as pb
 from ._connection import Connection
 from ._errors import Cancelled, Error, Timeout, Unavailable, printable
+from ._nested import NestedWait, own_worker
 
 log = logging.getLogger("fanmill")
 
@@ -30,11 +31,14 @@ class Watch:
         self._warned: set[int] = set()
         self._timeout = timeout
         self._deadline = math.inf if timeout is None else time.monotonic() + timeout
+        self.nested = NestedWait(connection, batch) if own_worker(connection) else None
         self.on_progress()
 
     def on_progress(self) -> None:
         self._look_at = time.monotonic() + _STILL_S
         self._logged = ""
+        if self.nested:
+            self.nested.end()
 
     def expire(self) -> None:
         """Makes the next check() raise Timeout. Any thread may call this."""
@@ -46,6 +50,8 @@ class Watch:
             return
         level, reason = self.look()
         if now >= self._look_at:
+            if self.nested:
+                self.nested.check()
             self._look_at = time.monotonic() + _STILL_S
             gist = re.sub(r"\d", "", reason)  # a reason may contain its own age
             if gist != self._logged:
@@ -53,6 +59,8 @@ class Watch:
                 log.log(level, "fanmill: batch %d is waiting: %s", self.batch, reason)
                 self._warned |= {self._wait_kind} & _WARNED_ONCE
         if now >= self._deadline:
+            if self.nested:
+                self.nested.end()
             raise Timeout(f"batch {self.batch} did not finish within {self._timeout:g} s: {reason}")
 
     def cancellation(self) -> Cancelled:

@@ -1,4 +1,5 @@
 """The functions that the tests send to workers."""
+import itertools
 import os
 import pathlib
 import signal
@@ -37,6 +38,35 @@ def act(step):
         os.mkdir(argument)
         raise fanmill.Failed("first attempt")
     return argument
+
+
+def nest(step):
+    """Runs a call of the given kind, when the other outer tasks have started."""
+    import concurrent.futures
+
+    from fanmill import _nested, _watch
+    address, kind, folder, peers, options = step
+    _watch._STILL_S = 0.2
+    open(f"{folder}/began{os.getpid()}", "w").close()
+    while len(os.listdir(folder)) < peers:
+        time.sleep(0.01)
+    cluster = fanmill.connect(address, patience=90)
+    if kind == "patient":  # the other task ends after this one has looked eight times
+        check, looks = _nested.NestedWait.check, itertools.count()
+        _nested.NestedWait.check = lambda wait: (check(wait), os.mkdir(f"{folder}/{next(looks)}"))
+        return list(cluster.map(same, [1]))
+    if kind == "map":
+        return list(cluster.map(same, [1], **options))
+    if kind == "results":
+        return [result.value for result in cluster.submit(same, [1]).results()]
+    if kind == "thread":
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            items = [("hang", f"{folder}/pid")]
+            return threads.submit(lambda: list(cluster.clone().map(act, items))).result()
+    if kind == "deeper":
+        return list(cluster.map(nest, [[address, "map", folder, 0, {}]]))
+    cluster.submit(same, [1])
+    return act(("await", f"{folder}/7"))
 
 
 def read_files(names):
