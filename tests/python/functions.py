@@ -57,6 +57,9 @@ def nest(step):
         return list(cluster.map(same, [1]))
     if kind == "map":
         return list(cluster.map(same, [1], **options))
+    if kind == "executor":
+        with fanmill.Executor(cluster=cluster) as pool:
+            return [pool.submit(abs, 1).result()]
     if kind == "results":
         return [result.value for result in cluster.submit(same, [1]).results()]
     if kind == "thread":

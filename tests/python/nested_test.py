@@ -29,6 +29,14 @@ class Nested(rig.LocalTest):
     def test_a_wait_for_results_counts_too(self):
         self.assert_deadlock(*[self.step("results", 2)] * 2)
 
+    def test_an_executor_fails_in_the_calls_of_an_executor(self):
+        with fanmill.Executor(cluster=self.cluster) as pool:
+            futures = [pool.submit(nest, self.step("executor", 2)) for _ in range(2)]
+        errors = [future.exception() for future in futures if future.exception()]
+        self.assertTrue(errors)
+        for error in errors:
+            self.assertRegex(str(error), r"batch \d+ can never run")
+
     def test_a_call_fails_at_the_third_level(self):
         self.assert_deadlock(self.step("deeper"))
 
