@@ -1,5 +1,6 @@
 # The Python package against real clusters. Debian's interpreter has zmq and protobuf.
-foreach(name batch connect documents fault files function keeper map nested process serve terms)
+foreach(name batch connect documents executor executor_cluster fault files function keeper map nested
+        process schedule serve terms)
   add_test(NAME python_${name}_test
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(python_${name}_test PROPERTIES TIMEOUT 240 LABELS cluster

@@ -85,7 +85,7 @@ class Parts:
             process.terminate()
             process.wait()
 
-    def start(self, role, *options):
+    def start(self, role, *options, prefix=()):
         options += ("--listen" if role == "controller" else "--controller", self.address)
         if role == "worker":
             options += ("--slots", "2", "--drain-timeout", "0")
@@ -94,7 +94,7 @@ class Parts:
         if role in ("ventilator", "sink"):
             options += ("--listen", "127.0.0.1:0")
         self.running[role] = subprocess.Popen(
-            [f"fanmill-{role}", "--key", self.key, "--log-level", "error", *options])
+            [*prefix, f"fanmill-{role}", "--key", self.key, "--log-level", "error", *options])
 
     def kill(self, role):
         self.running[role].kill()

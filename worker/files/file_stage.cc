@@ -79,7 +79,8 @@ bool FileStage::OnRun(RunTasks work) {
   const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
   if (hint != hints_.end()) hints_.erase(hint);
   std::shared_ptr<ScratchFolder>& folder = batch.folders[work.slot];
-  if (folder == nullptr) folder = std::make_shared<ScratchFolder>(tools_.root);
+  if (folder == nullptr)
+    folder = std::make_shared<ScratchFolder>(tools_.root, IsTool(work.spec->handler()));
   const auto run = std::make_shared<StagedRun>(tools_, std::move(work), batch.files, folder);
   slot.run = run;
   if (!jobs_.Start([this, run] { Drive(run); })) {

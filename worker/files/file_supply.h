@@ -18,7 +18,7 @@
 
 namespace fanmill {
 
-// A task gets a link to a common file above this size, and a copy of any other file.
+// A task gets a copy of a file up to this size, and may get a link to a larger one.
 inline constexpr uint64_t kLinkedBytesMin = 1 << 20;
 
 // A file for a task, and the place on this host that has its bytes.

@@ -86,7 +86,8 @@ absl::Status ScratchFolder::Furnish(const std::shared_ptr<const Furnishing>& com
   return absl::OkStatus();
 }
 
-// Programs such as gzip refuse both kinds of link, so only large common files are links.
+// Programs such as gzip refuse both kinds of link, so a command gets links only to large common
+// files.
 absl::Status ScratchFolder::Place(const Source& source, bool is_own, const TransferWatch& watch) {
   if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
   const pb::FileEntry& entry = source.entry;
@@ -99,7 +100,8 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own, const Trans
                                                "directory with --cache DIR or $FANMILL_CACHE"));
   }
   const std::string to = JoinPath(path(), entry.path());
-  const bool is_link = !is_own && GetsLink(source);
+  const bool is_link =
+      GetsLink(source) && (!is_own || (is_of_tool_ && source.kind == Source::Kind::kCached));
   if (!is_link) {
     absl::Status copied = Copy(source, to, watch);
     if (!copied.ok()) unlink(to.c_str());

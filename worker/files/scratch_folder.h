@@ -19,7 +19,8 @@ namespace fanmill {
 
 class ScratchFolder {
  public:
-  explicit ScratchFolder(WorkRoot& root) : folder_(root) {}
+  // A tool must not change its files, so it gets links also to the large files of single tasks.
+  ScratchFolder(WorkRoot& root, bool is_of_tool) : folder_(root), is_of_tool_(is_of_tool) {}
 
   // Puts the missing files in place, and creates the folders that the patterns need. `own` may be
   // null. kAborted: a source has changed since it was found.
@@ -58,6 +59,7 @@ class ScratchFolder {
   absl::Status Error() const;
 
   WorkFolder folder_;
+  bool is_of_tool_;
   std::shared_ptr<const Furnishing> common_;
   std::unordered_map<std::string, Placed> placed_;
   std::vector<std::string> own_paths_;

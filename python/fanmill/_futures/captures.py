@@ -19,15 +19,17 @@ from .snapshots import ATOMS
 _ASSIGNMENTS = {"STORE_GLOBAL", "DELETE_GLOBAL", "STORE_DEREF", "DELETE_DEREF", "STORE_ATTR"}
 _HIDDEN_ASSIGNMENTS = {"globals", "setattr", "vars", "exec", "eval", "__dict__", "__globals__"}
 _GENERATORS = {"Random", "RandomState", "Generator"}
+_NAMED = (types.FunctionType, types.BuiltinFunctionType, type)
 _MISSING = object()
 
 
-def constants_of(function: Any) -> list[Any] | None:
-    """Returns the objects that decide the snapshot of a function, or None if it has a state."""
+def captures_of(function: Any) -> tuple[list[Any], bool]:
+    """Returns the objects that decide the snapshot of a function, and whether it has no state.
+
+    A module appears as its spec, which a reload replaces.
+    """
     found: list[Any] = []
-    if not _add(function, found, set()) or cloudpickle.list_registry_pickle_by_value():
-        return None
-    return found
+    return found, _add(function, found, set()) and not cloudpickle.list_registry_pickle_by_value()
 
 
 def kind_of(function: Any) -> Any:
@@ -41,13 +43,25 @@ def kind_of(function: Any) -> Any:
 
 
 def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
-    """Returns False if the value can change. It looks at all values, for the sake of the warning."""
+    """Returns False if the value can change."""
     kind = type(value)
-    if kind in ATOMS or kind is types.ModuleType or value is _MISSING or _is_importable(value):
+    if kind in ATOMS or value is _MISSING:
         found.append(value)
         return True
+    if kind is types.ModuleType:
+        found.append(value.__spec__ or value)
+        return True
+    if module := _home_of(value):
+        found += value, module.__spec__
+        return True
     if kind is not types.FunctionType:
-        _warn_of_generator(getattr(value, "__self__", None) if callable(value) else value)
+        if kind is functools.partial:
+            _add(value.func, found, seen)
+        elif kind is types.MethodType or kind is types.BuiltinMethodType:
+            _add(value.__self__, found, seen)
+        elif module := _home_of(kind):
+            found.append(module.__spec__)
+            _warn_of_generator(kind)
         return False
     found.append(value.__code__)
     if id(value) in seen:
@@ -72,12 +86,13 @@ def _captured(function: types.FunctionType, names: tuple[str, ...]) -> Iterator[
             yield _MISSING
 
 
-def _is_importable(value: Any) -> bool:
-    if not isinstance(value, (types.FunctionType, types.BuiltinFunctionType, type)):
-        return False
-    module = value.__module__
-    return (module != "__main__"
-            and getattr(sys.modules.get(module), value.__qualname__, None) is value)
+def _home_of(value: Any) -> types.ModuleType | None:
+    """Returns the module from which a tool imports a function or a class, or None."""
+    if issubclass(type(value), _NAMED) and value.__module__ != "__main__":
+        module = sys.modules.get(value.__module__)
+        if getattr(module, value.__qualname__, None) is value:
+            return module
+    return None
 
 
 @functools.lru_cache(maxsize=1024)
@@ -95,8 +110,7 @@ def _read_code(code: types.CodeType) -> tuple[tuple[str, ...], bool]:
     return tuple(sorted(names)), is_constant
 
 
-def _warn_of_generator(value: Any) -> None:
-    kind = type(value)
+def _warn_of_generator(kind: type) -> None:
     if kind.__name__ in _GENERATORS and kind.__module__.startswith(("random", "numpy.random")):
         warnings.warn("the function takes a copy of a random generator along, so its calls draw "
                       "the same numbers. Pass a seed to each call, and make the generator there",

@@ -5,7 +5,6 @@ import atexit
 import concurrent.futures
 import contextvars
 import math
-import operator
 import os
 import sys
 import threading
@@ -20,21 +19,20 @@ from .._progress import Progress
 from .._terms import need_texts
 from . import launch
 from .blobs import Blob, BlobFolder
-from .captures import constants_of, kind_of
 from .items import ItemReader, size_of
+from .jobs import Jobs
 from .messages import Style
 from .places import needs_of
 from .pump import Pump
-from .receivers import Futures, MapResults
+from .receivers import MapResults
 from .report import CallReport
-from .schedule import Calls, Job
+from .schedule import Calls
 from .snapshots import Freezer, Shared, Snapshot, explain
 
 T = TypeVar("T")
 
 _OPTIONS = ("cwd", "env", "python", "task_timeout", "grace", "min_workers", "cpus", "memory",
             "need", "on", "not_on", "priority")
-_KINDS_MAX = 256
 
 
 class Executor(concurrent.futures.Executor):
@@ -85,7 +83,7 @@ class Executor(concurrent.futures.Executor):
             pump.kill()
             raise
         self._freezer = made[0]
-        self._jobs = _SubmitJobs(self._freezer, self._progress)
+        self._jobs = Jobs(self._freezer, self._progress)
         weakref.finalize(self, _release, pump, self._pid).atexit = False
         atexit.unregister(_finish_all)  # it has to run before the finalizer of the cluster
         atexit.register(_finish_all)
@@ -108,7 +106,7 @@ class Executor(concurrent.futures.Executor):
         self._check_open()
         future: concurrent.futures.Future[T] = concurrent.futures.Future()
         try:
-            job = self._jobs.job_of(fn)
+            job = self._jobs.for_submit(fn)
             item = self._freezer.freeze((args, kwargs) if job.function else (fn, args, kwargs))
         except Exception as error:
             future.set_exception(explain(error, "The function or an argument could not be pickled."))
@@ -134,12 +132,10 @@ class Executor(concurrent.futures.Executor):
             raise ValueError("buffersize must be None or > 0")
         self._check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
-        constants_of(fn)  # warns of a random generator
         results = MapResults()
         bar = self._progress or (Progress(self._name) if progress else None)
         is_one = len(iterables) == 1
-        job = Job(self._freezer.freeze(fn), Style.ONE if is_one else Style.MANY, kind_of(fn),
-                  results, bar)
+        job = self._jobs.for_map(fn, Style.ONE if is_one else Style.MANY, results, bar)
         reader = ItemReader(iter(iterables[0]) if is_one else zip(*iterables), job, self._freezer,
                             self._add)
         try:
@@ -190,37 +186,6 @@ class Executor(concurrent.futures.Executor):
         if os.getpid() != self._pid:
             raise Error("this executor belongs to the process that made it, and cannot be used "
                         "after a fork; make a new fanmill.Executor in this process")
-
-
-class _SubmitJobs:
-    """Finds the job for a call of submit(), so that the calls of one function share packs."""
-
-    def __init__(self, freezer: Freezer, progress: Progress | None) -> None:
-        self._freezer = freezer
-        self._progress = progress
-        # For each kind: the constants of its last function, that function's job, and the job of
-        # the functions that travel with their arguments.
-        self._last: dict[Any, tuple[list[Any] | None, Job | None, Job]] = {}
-
-    def job_of(self, function: Any) -> Job:
-        """A function gets a job of its own when it comes twice in a row, and has no state."""
-        kind, constants = kind_of(function), constants_of(function)
-        known, own, common = self._last.get(kind) or (None, None, self._job(None, kind))
-        if not (known and constants and len(known) == len(constants)
-                and all(map(operator.is_, known, constants))):
-            own = None
-        elif own:
-            return own
-        else:
-            own = self._job(self._freezer.freeze(function), kind)
-        if len(self._last) >= _KINDS_MAX:
-            self._last.clear()
-        self._last[kind] = constants, own, common
-        return own or common
-
-    def _job(self, function: Snapshot | None, kind: Any) -> Job:
-        style = Style.KEYWORDS if function else Style.WHOLE
-        return Job(function, style, kind, Futures(), self._progress)
 
 
 def _check(max_workers: int | None, cluster: Cluster | None, initializer: object,

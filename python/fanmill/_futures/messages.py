@@ -5,6 +5,7 @@ import enum
 from typing import Any, NamedTuple
 
 from .snapshots import Snapshot
+from .versions import Versions
 
 SETUP_FILE = "setup"
 # A private cluster passes larger messages as files. Its ventilator would keep them until the end.
@@ -35,6 +36,7 @@ class Pack(NamedTuple):
 
     job: int
     function: Snapshot | None
+    versions: Versions
     style: int
     items: list[Any]
 

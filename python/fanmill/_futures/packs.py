@@ -36,7 +36,8 @@ class PackSource:
             self.is_over = self._backlog.is_closing and not self._backlog.is_busy()
             return []
         job = calls.job
-        value = pickle.dumps(tuple(Pack(job.number, job.function, int(job.style), calls.items)), 5)
+        pack = Pack(job.number, job.function, job.versions, int(job.style), calls.items)
+        value = pickle.dumps(tuple(pack), 5)
         if self._private_folder is None:
             if files := {f"{HOME}/{blob.name}": self._send(blob) for blob in _blobs_of(calls)}:
                 self.last = Item(value, files)

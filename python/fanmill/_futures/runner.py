@@ -17,6 +17,7 @@ from .._tool import answer_tasks, take_pipes
 from . import blobs
 from .messages import INLINE_BYTES_MAX, SETUP_FILE, Answer, Pack, Setup, Style
 from .snapshots import ATOMS, Freezer, Recipe, Snapshot, begin_job, collect_globals, explain, thaw
+from .versions import check_versions
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
@@ -124,6 +125,7 @@ class _Runner:
         for item in pack.items:
             try:
                 if call is None:
+                    check_versions(pack.versions)
                     call = self._call = _caller(pack.function and load(pack.function), pack.style)
                     stop = now() + _PACK_STOP_S  # imports do not make the function slow
                 value = call(load(item) if type(item) is tuple else item)

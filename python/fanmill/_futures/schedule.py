@@ -10,6 +10,7 @@ from typing import Any, Iterator, Protocol
 from .._progress import Progress
 from .messages import Style
 from .snapshots import Snapshot
+from .versions import Versions
 
 _PACK_AIM_S = 0.01
 _PACK_BYTES_AIM = 512 << 10
@@ -41,6 +42,7 @@ class Job:
     """Calls that share one loaded function in each tool."""
 
     function: Snapshot | None
+    versions: Versions
     style: Style
     kind: Any  # jobs of one kind share their pace
     receiver: Receiver

@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""fanmill.Executor on a shared cluster: workers without the client's files, and deaths."""
+import concurrent.futures
+import importlib
+import os
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+import unittest.mock
+
+import fanmill
+import numpy
+import rig
+
+
+class SharedTest(rig.Test):
+    def setUp(self):
+        super().setUp()
+        os.environ["FANMILL_CACHE"] = str(self.folder / "cache")
+        self.parts = self.enterContext(rig.Parts(self.folder))
+        self.cluster = self.enterContext(self.parts.connect())
+
+    def executor(self, *arguments, **options):
+        pool = fanmill.Executor(*arguments, cluster=self.cluster, **options)
+        self.addCleanup(pool.shutdown, kill=True)
+        return pool
+
+
+class Workers(SharedTest):
+    def write_package(self):
+        home = self.folder / "home"
+        (home / "own").mkdir(parents=True)
+        (home / "own" / "weight").write_text("3")
+        (home / "own" / "__init__.py").write_text(
+            "def weigh(x): return x * int(open(__path__[0] + '/weight').read())")
+        self.enterContext(unittest.mock.patch("sys.path", [str(home), *sys.path]))
+        self.addCleanup(sys.modules.pop, "own")
+        return home, importlib.import_module("own")
+
+    def test_needs_none_of_the_files_of_the_client(self):
+        home, own = self.write_package()
+        hidden = [home, self.folder / "tmp", rig.BUILD / "python", rig.ROOT / "python",
+                  *importlib.import_module("cloudpickle").__path__]
+        hide = "".join(f"mount -t tmpfs none '{folder}'; " for folder in hidden) + 'exec "$@"'
+        hidden[1].mkdir()
+        blind = ["unshare", "--map-root-user", "--mount", "sh", "-ec", hide, "-"]
+        if subprocess.run([*blind, "true"]).returncode:
+            self.skipTest("this user may not make a mount namespace")
+        self.parts.kill("worker")
+        self.parts.start("worker", prefix=blind)
+        self.addCleanup(os.chdir, os.getcwd())
+        (home / "work").mkdir()
+        os.chdir(home / "work")
+        with unittest.mock.patch("tempfile.tempdir", str(hidden[1])):
+            pool = self.executor(send=[own], initializer=len, initargs=[bytes(1 << 20)])
+        array = numpy.arange(1_200_000)
+        handle = pool.share(array)
+        self.assertEqual(pool.submit(os.listdir, home).result(), [])
+        self.assertEqual(list(pool.map(lambda n: own.weigh(n), range(3))), [0, 3, 6])
+        for value in pool.map(own.weigh, [handle, handle, array, array]):
+            self.assertTrue(numpy.array_equal(value, 3 * array))
+        self.assertEqual(list(pool.map(lambda n: array[n], range(300))), list(range(300)))
+        links = pool.submit(lambda _: [os.stat(each).st_nlink for each in os.scandir(
+            os.environ["FANMILL_FILES"] + "/.fanmill") if each.stat().st_size > 9e6], handle)
+        self.assertGreater(links.result()[0], 1)  # the task has no copy of the shared file
+
+    def test_names_a_missing_module_and_goes_on(self):
+        home, own = self.write_package()
+        shutil.rmtree(home)
+        pool = self.executor()
+        with self.assertRaisesRegex(ModuleNotFoundError, r"lacks the module 'own'.*send="):
+            pool.submit(own.weigh, 1).result()
+        self.assertEqual(pool.submit(abs, -1).result(), 1)
+
+    def test_names_a_wrong_or_missing_interpreter(self):
+        other = self.folder / "other"
+        other.write_text(f"""#!{sys.executable}
+import runpy, sys
+sys.version_info, sys.argv = (3, 99), sys.argv[1:]
+runpy.run_path(sys.argv[0], run_name="__main__")""")
+        other.chmod(0o755)
+        for python, text in (other, "is Python 3.99, and cannot"), ("absent", "none of these"):
+            with self.subTest(text), self.assertRaisesRegex(fanmill.TaskFailed, text):
+                self.executor(python=str(python)).submit(abs, 1).result()
+
+    def test_runs_no_more_calls_than_max_workers(self):
+        def is_alone(_):
+            os.mkdir(lock)
+            time.sleep(0.002)
+            os.rmdir(lock)
+            return True
+        lock = self.folder / "lock"
+        self.assertTrue(all(self.executor(1).map(is_alone, range(50))))
+
+    def test_refuses_a_network_without_a_key(self):
+        with fanmill.connect(self.parts.address, self.parts.key, insecure_network=True) as cluster:
+            with self.assertRaisesRegex(fanmill.Error, "start the cluster with a key"):
+                fanmill.Executor(cluster=cluster)
+
+
+class Deaths(SharedTest):
+    def test_every_future_gets_its_result_once_through_kill_9_of_each_part(self):
+        def square(n):
+            while n % 2000 == 1999 and not (folder / str(n // 2000)).exists():
+                time.sleep(0.01)  # calls are under way at each kill
+            return n * n
+        folder, ended, pool = self.folder, [], self.executor()
+        futures = [pool.submit(square, n) for n in range(10_000)]
+        for n, future in enumerate(futures):
+            future.add_done_callback(lambda _, n=n: ended.append(n))
+        for step, role in enumerate(["sink", "ventilator", "controller", "worker", "sink"]):
+            rig.until(futures[2000 * step + 1999].running)
+            self.parts.kill(role)
+            (folder / str(step)).touch()
+            self.parts.start(role)
+        pool.shutdown()
+        self.assertTrue([each.result(0) for each in futures] == [n * n for n in range(10_000)])
+        self.assertTrue(sorted(ended) == list(range(10_000)))
+
+    def test_the_batch_ends_with_a_killed_client(self):
+        (self.folder / "tmp").mkdir()
+        script = self.script("""
+            import fanmill, os, time
+            pool = fanmill.Executor(cluster=fanmill.connect())
+            pool.submit(lambda: print(os.getpid(), file=open("pid", "w")) or time.sleep(600))""")
+        with subprocess.Popen(script, cwd=self.folder,
+                              env={**os.environ, "TMPDIR": str(self.folder / "tmp")}) as client:
+            pid = rig.text_of(self.folder / "pid")
+            client.kill()
+        rig.until(lambda: self.cluster.batch(1).report().phase == "cancelled")
+        self.assertFalse(rig.is_alive(pid))
+        self.assertEqual(os.listdir(self.folder / "tmp"), [])
+
+    def test_a_cancel_of_the_batch_breaks_the_executor(self):
+        pool = self.executor()
+        futures = [pool.submit(time.sleep, 600) for _ in range(10)]
+        rig.until(futures[0].running)
+        self.cluster.batch(pool.batch).cancel()
+        for future in futures:
+            self.assertIsInstance(future.exception(rig.LONG_S), concurrent.futures.BrokenExecutor)
+        self.assertIn("was cancelled", str(future.exception()))
+
+    def test_an_unused_executor_ends_without_a_worker(self):
+        self.parts.kill("worker")
+        pool = self.executor()
+        pool.shutdown()
+        rig.until(lambda: pool.report().phase in ("done", "cancelled"))
+
+
+if __name__ == "__main__":
+    unittest.main()
