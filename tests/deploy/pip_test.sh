@@ -19,7 +19,9 @@ check() {
   "$1/bin/fanmill" demo >/dev/null
   "$1/bin/python" -c 'import fanmill
 with fanmill.local(1) as cluster:
-    assert list(cluster.map(abs, [-1])) == [1]'
+    assert list(cluster.map(abs, [-1])) == [1]
+with fanmill.Executor(1) as pool:
+    assert pool.submit(lambda: 2).result() == 2'
   echo "ok: Fanmill works in $1"
 }
 

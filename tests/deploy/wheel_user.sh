@@ -22,10 +22,13 @@ if __name__ == "__main__":
     with fanmill.local(2) as cluster:
         assert list(cluster.map(abs, [-1, -2])) == [1, 2]
         assert list(cluster.map(large, ["a"])) == [large("a")]
+    with fanmill.Executor(2) as pool:
+        assert list(pool.map(lambda x: x + 1, [1, 2])) == [2, 3]
+        assert pool.submit(large, "b").result() == large("b")
     print("zstd:", *{line.split("/")[-2] for line in open("/proc/self/maps") if "/libzstd.so\n" in line})
     print(sys.version)
 END
-check "local() works in an inactive venv, with the wheel's zstd" "zstd: fanmill" "$venv/bin/python" client.py
+check "local() and Executor work in an inactive venv, with the wheel's zstd" "zstd: fanmill" "$venv/bin/python" client.py
 tail -n 1 output
 
 mkdir bin
