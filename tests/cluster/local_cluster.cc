@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
@@ -80,7 +81,15 @@ LocalCluster::~LocalCluster() {
   for (auto* role : {&controller_, &ventilator_, &sink_}) {
     if (role->has_value()) all.push_back(&**role);
   }
-  for (fleet::ChildProcess& worker : workers_) all.push_back(&worker);
+  // The workers go first: their guardians report the deaths, and wait for servers that are gone.
+  const size_t servers = std::ranges::count_if(all, [](auto* server) { return server->Running(); });
+  for (fleet::ChildProcess& worker : workers_) {
+    KillHard(worker);
+    all.push_back(&worker);
+  }
+  const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  WaitUntil(
+      [&] { return Processes().size() <= servers || std::chrono::steady_clock::now() > give_up; });
   for (fleet::ChildProcess* process : all) KillHard(*process);
   EXPECT_TRUE(WaitUntil([this] { return Processes().empty(); })) << "a process is left";
   if (::testing::Test::HasFailure()) {
