@@ -204,6 +204,16 @@ void DropCallerVariables(const pb::Needs& before, pb::Spec& spec) {
   all.erase(std::remove_if(all.begin(), all.end(), is_replaced), all.end());
 }
 
+// The Python package ties a batch to one version of its function's file. A retry often follows a
+// correction of that file.
+void DropFunctionChecksum(pb::Spec& spec) {
+  auto& all = *spec.mutable_env();
+  const auto is_checksum = [](const std::string& each) {
+    return each.starts_with("FANMILL_FUNCTION_FILE=");
+  };
+  all.erase(std::remove_if(all.begin(), all.end(), is_checksum), all.end());
+}
+
 // Replaces the settings whose options were typed.
 absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, pb::Spec& spec) {
   settings.handler = spec.handler();
@@ -218,6 +228,7 @@ absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, 
   const pb::Needs before = spec.needs();
   if (absl::Status fits = client::WriteTerms(settings.sharing.terms, spec); !fits.ok()) return fits;
   DropCallerVariables(before, spec);
+  DropFunctionChecksum(spec);
   spec.set_hold(given.hold());
   ReplaceVariables(given, spec);
   if (has("--cwd")) spec.set_cwd(given.cwd());

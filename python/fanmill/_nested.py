@@ -15,6 +15,7 @@ from typing import Callable
 from . import fanmill_pb2 as pb
 from ._connection import REPEAT_S, Connection
 from ._errors import Error
+from ._offers import places_by_need, workers_of
 
 _LOOKS_PER_S = 50  # of all tasks together, because each look lists the whole cluster
 _own_workers: dict[int, int] = {}  # by the id of the cluster
@@ -106,8 +107,7 @@ class _Slots:
                                 lambda reply: reply.activity_reply.request == request.request,
                                 2 * REPEAT_S).activity_reply
         status = connection.command(pb.Command.STATUS)
-        self._workers = [each for each in status.members
-                         if each.role == pb.WORKER and not each.gone and not each.draining]
+        self._workers = workers_of(status)
         self.batches = {each.batch: each for each in status.batches if not each.closed}
         self.tasks = [each for each in activity.tasks if each.batch in self.batches]
         self._cpus: dict[int, dict[str, int]] = {}  # by worker and task
@@ -148,11 +148,7 @@ class _Slots:
             return set()
         needs, holders = batch.needs, set[str]()
         for worker in self._workers:
-            tags = {*worker.offer.tags, worker.name, worker.host, worker.host.partition(".")[0]}
-            items = {each.name: each.count for each in worker.offer.items}
-            if (all(tags & set(each.any) for each in needs.on) and tags.isdisjoint(needs.not_on)
-                    and all(items.get(each.name, 0) >= each.count for each in needs.items)
-                    and worker.offer.memory_bytes >= needs.memory_bytes):
+            if all(places_by_need(worker, needs).values()):
                 tasks = self._cpus.get(worker.number, {})
                 free = worker.slots - sum(tasks.values())
                 if free >= (needs.cpus or 1) and not (tasks and batch.scarce):

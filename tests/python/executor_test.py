@@ -166,8 +166,10 @@ class Calls(rig.Test):
             list(self.pool.map(crash, range(3000)))
 
     def test_fails_only_the_call_whose_values_do_not_travel(self):
+        pool = self.pool
         for error, note, call in (
                 (TypeError, "an argument could not be pickled", (id, threading.Lock())),
+                (TypeError, "cannot take its executor along", (lambda: pool.submit(abs, 1),)),
                 (TypeError, "returned a lock", (threading.Lock,)),
                 (ValueError, "could not load the result", (Unloadable,)),
                 (ValueError, "no number", (id, Unloadable()))):

@@ -66,8 +66,7 @@ class Function(rig.LocalTest):
         self.assertEqual(touched.value, "old")
         self.assertIn("edited.py has changed", edited.error)
         self.assertRegex(deleted.error, "could not read .*deleted.py")
-        self.assertEqual(self.command("retry", "--wait", "--env", "FANMILL_FUNCTION_FILE=",
-                                      str(batches[1].id)).stdout, '"new"\n')
+        self.assertEqual(self.command("retry", "--wait", str(batches[1].id)).stdout, '"new"\n')
 
     def test_a_call_refuses_code_that_has_changed_since_its_import(self):
         model = self.module(MODEL)

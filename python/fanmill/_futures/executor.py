@@ -95,6 +95,10 @@ class Executor(concurrent.futures.Executor):
             self.shutdown(kill=True)
             raise
 
+    def __reduce__(self) -> str:
+        raise TypeError("a call cannot take its executor along. Submit the further calls from the "
+                        "program, or make a new fanmill.Executor in the call")
+
     @property
     def _max_workers(self) -> int:
         """Dask reads this name."""

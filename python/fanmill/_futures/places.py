@@ -9,6 +9,7 @@ from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
 from .._connection import Connection, pauses
 from .._errors import Error
+from .._offers import places_by_need, workers_of
 from .._spec import _owner
 from .._terms import add_terms
 
@@ -30,7 +31,7 @@ def start_private(places: int | None, needs: pb.Needs) -> Cluster:
 
 
 def count_places(connection: Connection, needs: pb.Needs) -> int:
-    return sum(min(_places_by_need(worker, needs).values()) for worker in _workers(connection))
+    return sum(min(places_by_need(worker, needs).values()) for worker in _workers(connection))
 
 
 def count_private_places(connection: Connection, needs: pb.Needs) -> int:
@@ -38,7 +39,7 @@ def count_private_places(connection: Connection, needs: pb.Needs) -> int:
     for _ in pauses():
         if workers := _workers(connection):
             break
-    places = _places_by_need(workers[0], needs)
+    places = places_by_need(workers[0], needs)
     for need in (need for need, count in places.items() if not count):
         raise Error(f"this machine cannot meet the calls' need of {need}; ask for less, or pass "
                     "cluster=fanmill.connect() for a cluster that can")
@@ -46,19 +47,4 @@ def count_private_places(connection: Connection, needs: pb.Needs) -> int:
 
 
 def _workers(connection: Connection) -> list[pb.Member]:
-    status = connection.command(pb.Command.STATUS, patience=1, last_of=_owner())
-    return [each for each in status.members
-            if each.role == pb.WORKER and not each.gone and not each.draining]
-
-
-def _places_by_need(worker: pb.Member, needs: pb.Needs) -> dict[str, int]:  # R164
-    places = {f"cpus={needs.cpus}": worker.slots // (needs.cpus or 1)}
-    if needs.memory_bytes:
-        places["memory"] = worker.offer.memory_bytes // needs.memory_bytes
-    offered = {item.name: item.count for item in worker.offer.items}
-    for item in needs.items:
-        places[f"{item.name}={item.count}"] = offered.get(item.name, 0) // item.count
-    tags = {worker.host, worker.name, *worker.offer.tags}
-    if any(tags.isdisjoint(group.any) for group in needs.on) or tags.intersection(needs.not_on):
-        places["tags"] = 0
-    return places
+    return workers_of(connection.command(pb.Command.STATUS, patience=1, last_of=_owner()))
