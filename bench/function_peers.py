@@ -42,13 +42,19 @@ def ipyparallel() -> Iterator[Map]:
 
 
 @contextlib.contextmanager
-def dask() -> Iterator[Map]:
+def dask_client() -> Iterator[Any]:
     library: Any = __import__("distributed")
     with library.LocalCluster(n_workers=SLOTS, threads_per_worker=1, host="127.0.0.1",
                               dashboard_address="127.0.0.1:0", silence_logs=logging.ERROR) as here:
         with library.Client(here) as client:
-            yield lambda items, size: joined(
-                client.gather(client.map(same_for_all, peer.split(items, size), pure=False)))
+            yield client
+
+
+@contextlib.contextmanager
+def dask() -> Iterator[Map]:
+    with dask_client() as client:
+        yield lambda items, size: joined(
+            client.gather(client.map(same_for_all, peer.split(items, size), pure=False)))
 
 
 def celery_task() -> Any:

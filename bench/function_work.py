@@ -4,6 +4,10 @@ import resource
 import sys
 import time
 
+TYPE_CHECKING = False  # importing `typing` would slow down the start of each tool
+if TYPE_CHECKING:
+    from typing import Any
+
 
 def same(item: int) -> int:
     return item
@@ -11,6 +15,10 @@ def same(item: int) -> int:
 
 def same_for_all(items: list[int]) -> list[int]:
     return [same(item) for item in items]
+
+
+def sum_of_part(array: "Any", part: int, parts: int) -> int:
+    return int(array[len(array) * part // parts:len(array) * (part + 1) // parts].sum())
 
 
 def nap(crashes: bool) -> None:

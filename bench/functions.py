@@ -5,9 +5,11 @@
 
 Fanmill runs as `fanmill up` starts it: over TCP, encrypted, each result synced to the disk. Its
 times include the start of the batch and of the tools. The peers are running when the clock starts,
-and keep everything in memory. To install all of them:
+and keep everything in memory. The part `executor` differs: it warms every pool, and also measures a
+private cluster. To install all peers:
 
-  apt-get install python3-ipyparallel python3-distributed python3-celery python3-redis redis-server
+  apt-get install python3-ipyparallel python3-distributed python3-celery python3-redis \\
+    redis-server python3-sklearn
 """
 import argparse
 import contextlib
@@ -25,6 +27,7 @@ import warnings
 from typing import Any, Callable, Iterable, Iterator
 
 import fanmill
+import function_executor
 import rows
 from function_peers import HERE, PEERS, SLOTS, Map
 from function_work import nap, same, spin
@@ -144,6 +147,7 @@ def cancel(cluster: fanmill.Cluster, scale: float) -> None:
 
 def main() -> None:
     parts = {part.__name__: part for part in (call, cancel, crash, noop, peers)}
+    parts["executor"] = function_executor.compare
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, action="append")

@@ -68,7 +68,7 @@ TABLES = {
                       170, side_by_side)],
     "functions": [Command("PYTHONPATH=build/python bench/functions.py",
                           "PYTHONPATH=build/python bench/functions.py --scale 0.01",
-                          75, lambda grids: grids[::-1])],
+                          150, lambda grids: grids[::-1])],
     "durability": [Command("bench/ring_bench.py --tasks 5000000",
                            "bench/ring_bench.py --tasks 1000 --runs 1", 15,
                            pick({"": "no-op tasks", "relative to `full`": "relative to `full`"},

@@ -8,6 +8,6 @@ foreach(name batch connect documents executor executor_cluster fault files funct
 endforeach()
 
 add_test(NAME functions_smoke COMMAND ${PROJECT_SOURCE_DIR}/bench/functions.py --scale 0.01
-         --only noop --only call --only cancel --only crash)
+         --only noop --only call --only cancel --only crash --only executor)
 set_tests_properties(functions_smoke PROPERTIES TIMEOUT 120 LABELS cluster
                      ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python)

@@ -1,0 +1,160 @@
+"""Measures fanmill.Executor beside other pools, for functions.py.
+
+A trial takes a scale, does its work once, checks the results, and returns the seconds that count.
+"""
+import concurrent.futures
+import contextlib
+import functools
+import gc
+import importlib
+import multiprocessing
+import statistics
+import time
+from typing import Any, Callable, Iterable
+
+import fanmill
+import rows
+from function_peers import SLOTS, dask_client
+from function_work import same, sum_of_part
+
+Trial = Callable[[float], float]
+
+HEADER = ["work", "`Executor`", "peer", "its figure", "relative speed"]
+PRIVATE, DURABLE = "private", "durable"
+POOL = "ProcessPoolExecutor"
+ARRAY_BYTES = 100_000_000
+ARRAY_CALLS = 20
+
+
+def compare(cluster: fanmill.Cluster, scale: float) -> None:
+    # The peers fork, so they start before the threads of the executors.
+    with (multiprocessing.Pool(SLOTS) as processes,
+          concurrent.futures.ProcessPoolExecutor(SLOTS) as pool):
+        pool.submit(same, 0).result()
+        with fanmill.Executor(SLOTS) as private, fanmill.Executor(cluster=cluster) as durable:
+            ours = {DURABLE: durable, PRIVATE: private}
+            race("`map`", "/s", scale,
+                 {name: per_item(functools.partial(each.map, same), 1_000_000)
+                  for name, each in ours.items()},
+                 {"`cluster.map`": per_item(
+                     functools.partial(cluster.map, "same", codec="json"), 200_000),
+                  "multiprocessing.Pool": per_item(
+                      functools.partial(processes.map, same), 1_000_000)})
+            many_submits(ours, pool, scale)
+            race("one call at a time", " ms", scale,
+                 {PRIVATE: single_calls(private)}, {POOL: single_calls(pool)})
+            shared_array(ours, pool, scale)
+            grid_search(private, scale)
+
+
+def many_submits(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
+                 scale: float) -> None:
+    def submits(executor: concurrent.futures.Executor) -> Trial:
+        return per_item(lambda items: [future.result() for future in
+                                       [executor.submit(same, item) for item in items]], 10_000)
+
+    with contextlib.ExitStack() as stack:
+        dask = None
+        if installed("distributed"):
+            client = stack.enter_context(dask_client())
+            dask = per_item(lambda items: list(client.gather(
+                [client.submit(same, item, pure=False) for item in items])), 1_000)
+        race("many `submit`s", "/s", scale, {name: submits(each) for name, each in ours.items()},
+             {POOL: submits(pool), "Dask": dask})
+
+
+def single_calls(executor: concurrent.futures.Executor) -> Trial:
+    return per_item(lambda items: [executor.submit(same, item).result() for item in items], 500)
+
+
+def shared_array(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
+                 scale: float) -> None:
+    work = f"{ARRAY_CALLS} calls with {ARRAY_BYTES * scale / 1e6:g} MB"
+    if not (numpy := installed("numpy")):
+        return rows.show(HEADER, work, "", "NumPy", rows.NOT_INSTALLED)
+
+    def trial(executor: concurrent.futures.Executor, share: Callable[[Any], Any],
+              scale: float) -> float:
+        # The array is new and random, so neither a cache nor compression helps.
+        array = numpy.random.default_rng().integers(1 << 63, size=int(ARRAY_BYTES * scale) // 8)
+
+        def calls() -> list[int]:
+            handle = share(array)
+            futures = [executor.submit(sum_of_part, handle, part, ARRAY_CALLS)
+                       for part in range(ARRAY_CALLS)]
+            return [future.result() for future in futures]
+        return timed(calls, [sum_of_part(array, part, ARRAY_CALLS) for part in range(ARRAY_CALLS)])
+
+    race(work, " ms", scale,
+         {name: functools.partial(trial, each, each.share) for name, each in ours.items()},
+         {POOL: functools.partial(trial, pool, same)})
+
+
+def grid_search(private: fanmill.Executor, scale: float) -> None:
+    work = "`GridSearchCV`"
+    if not installed("sklearn"):
+        return rows.show(HEADER, work, "", "scikit-learn", rows.NOT_INSTALLED)
+    joblib, _, datasets, selection, svm = map(importlib.import_module, (
+        "joblib", "fanmill.joblib", "sklearn.datasets", "sklearn.model_selection", "sklearn.svm"))
+    images, digits = datasets.load_digits(return_X_y=True)
+
+    def scores(scale: float, jobs: int) -> list[float]:
+        count = max(100, int(len(digits) * scale))
+        search = selection.GridSearchCV(svm.SVC(), {"C": [1, 10], "gamma": [1e-4, 1e-3, 1e-2]},
+                                        cv=5, refit=False, n_jobs=jobs, error_score="raise")
+        return list(search.fit(images[:count], digits[:count]).cv_results_["mean_test_score"])
+
+    serial_scores = functools.cache(lambda scale: scores(scale, 1))
+
+    def trial(backend: str, scale: float, **options: Any) -> float:
+        expected = serial_scores(scale)
+        with joblib.parallel_backend(backend, **options):
+            return timed(lambda: scores(scale, SLOTS), expected)
+
+    race(work, " ms", scale, {PRIVATE: functools.partial(trial, "fanmill", executor=private)},
+         {"loky": functools.partial(trial, "loky")})
+
+
+def race(work: str, unit: str, scale: float, ours: dict[str, Trial],
+         peers: dict[str, Trial | None]) -> None:
+    """Runs the trials in turn, and prints a row for each pair. A missing peer is None."""
+    trials = ours | {name: trial for name, trial in peers.items() if trial}
+    times: dict[str, list[float]] = {name: [] for name in trials}
+    for _ in range(3 if scale >= 0.1 else 1):
+        for name, trial in trials.items():
+            time.sleep(0.2 * scale)  # the last pool may still be deleting its results
+            gc.collect()
+            trial(scale / 10)  # warms the pool
+            times[name].append(trial(scale))
+    medians = {name: statistics.median(each) for name, each in times.items()}
+    shown = {name: rows.rounded(1 / median if unit == "/s" else median * 1e3) + unit
+             for name, median in medians.items()}
+    for name in ours:
+        for peer in peers:
+            rows.show(HEADER, f"{work}, {name}", shown[name], peer,
+                      shown.get(peer, rows.NOT_INSTALLED),
+                      medians[peer] / medians[name] if peer in medians else "")
+
+
+def per_item(run: Callable[[list[int]], Iterable[Any]], count: int) -> Trial:
+    """Returns a trial that gives the seconds for one item. `run` has to return its items."""
+    def trial(scale: float) -> float:
+        items = list(range(max(SLOTS, int(count * scale))))
+        return timed(lambda: list(run(items)), items) / len(items)
+    return trial
+
+
+def timed(call: Callable[[], object], expected: object) -> float:
+    began = time.perf_counter()
+    result = call()
+    seconds = time.perf_counter() - began
+    assert result == expected
+    return seconds
+
+
+def installed(module: str) -> Any:
+    """Returns the module, or None if it is missing."""
+    try:
+        return importlib.import_module(module)
+    except ModuleNotFoundError:
+        return None
