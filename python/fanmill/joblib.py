@@ -9,82 +9,42 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
+import functools
+import math
+import multiprocessing
 import os
 import threading
-from typing import Any, Callable
+import weakref
+from typing import Any, Callable, Iterable
 
 import joblib
-from joblib.parallel import ParallelBackendBase
-from joblib._parallel_backends import AutoBatchingMixin
+from joblib._parallel_backends import (AutoBatchingMixin, FallbackToBackend, ParallelBackendBase,
+                                       SequentialBackend)
 
-from . import Executor
+import fanmill  # a worker imports this module too, and may lack the packages that Executor needs
 
-_private: dict[tuple[int, int], Executor] = {}  # the last one, by process id and size
+_SHARED_BYTES_MIN = 1 << 20
+
+_private: dict[tuple[int, ...], tuple[fanmill.Executor, Any]] = {}  # the last one, and its setup
 _private_lock = threading.Lock()
 
 
-class _Future(concurrent.futures.Future[Any]):
-    def get(self, timeout: float | None = None) -> Any:
-        """joblib 1.2 calls this."""
-        return self.result(timeout)
-
-
-class _Gate:
-    """Keeps all but `width` calls back, because joblib submits more than `n_jobs` at a time."""
-
-    def __init__(self, executor: Executor, width: float) -> None:
-        self.executor = executor
-        self._free = width
-        self._lock = threading.Lock()
-        self._waiting: collections.deque[tuple[Any, _Future]] = collections.deque()
-        self._sent: set[concurrent.futures.Future[Any]] = set()
-
-    def submit(self, batch: Any, future: _Future) -> None:
-        with self._lock:
-            if not self._free:
-                self._waiting.append((batch, future))
-                return
-            self._free -= 1
-        self._send(batch, future)
-
-    def abort(self) -> None:
-        with self._lock:
-            self._waiting.clear()
-        for sent in list(self._sent):
-            sent.cancel()
-
-    def _send(self, batch: Any, future: _Future) -> None:
-        sent: concurrent.futures.Future[Any]
-        try:
-            sent = self.executor.submit(batch)
-        except RuntimeError as error:  # the executor is broken, or shut down
-            sent = concurrent.futures.Future()
-            sent.set_exception(error)
-        self._sent.add(sent)
-        sent.add_done_callback(lambda _: self._on_done(sent, future))
-
-    def _on_done(self, sent: concurrent.futures.Future[Any], future: _Future) -> None:
-        self._sent.discard(sent)
-        error = concurrent.futures.CancelledError() if sent.cancelled() else sent.exception()
-        with self._lock:
-            following = self._waiting.popleft() if self._waiting and not error else None
-            self._free += not following
-        if following:
-            self._send(*following)
-        if error:
-            future.set_exception(error)
-        else:
-            future.set_result(sent.result())
-
-
 class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
-    """`n_jobs=-1` means all places of the executor."""
+    """`n_jobs=-1` means all places of the executor. One job runs in this process, as with loky."""
 
-    supports_timeout = supports_retrieve_callback = True
+    supports_timeout = supports_retrieve_callback = supports_inner_max_num_threads = True
 
-    def __init__(self, executor: Executor | None = None, **options: Any) -> None:
-        super().__init__(**options)
+    def __init__(self, executor: fanmill.Executor | None = None, nesting_level: int | None = None,
+                 inner_max_num_threads: int | None = None,
+                 initializer: Callable[..., object] | None = None,
+                 initargs: Iterable[Any] = ()) -> None:
+        if executor is not None and not isinstance(executor, fanmill.Executor):
+            raise TypeError(f"executor must be a fanmill.Executor, not {executor!r}")
+        super().__init__(nesting_level=nesting_level, inner_max_num_threads=inner_max_num_threads)
+        self.default_n_jobs = -1 if executor else 1
         self._given = executor
+        self._own_setup = {"initializer": initializer, "initargs": initargs}
+        self._gate: _Gate | None = None
 
     def effective_n_jobs(self, n_jobs: int | None) -> int:
         if n_jobs == 0:
@@ -96,27 +56,42 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         # joblib would run a single job in this process, also if the cluster's workers come later.
         return max(2, self._given._max_workers + 1 + n_jobs)
 
-    def configure(self, n_jobs: int | None = 1, parallel: Any = None, **options: Any) -> int:
-        self.parallel = parallel
-        self._size = self.effective_n_jobs(n_jobs)
-        self._is_limited = self._given is not None and n_jobs != -1
-        self._gate: _Gate | None = None
-        return self._size
+    def configure(self, n_jobs: int = 1, parallel: Any = None, **options: Any) -> int:
+        size = self.effective_n_jobs(n_jobs)
+        if size == 1:
+            raise FallbackToBackend(SequentialBackend(nesting_level=self.nesting_level))
+        setup = {**self._own_setup, **options}
+        if self._given and (setup["initializer"] or self.inner_max_num_threads):
+            raise ValueError("the processes of a given executor are set up already; pass "
+                             "initializer= and threads= to fanmill.Executor instead of joblib")
+        self.parallel, self._size = parallel, size
+        self._limit = size if self._given and n_jobs != -1 else math.inf
+        self._setup = setup["initializer"], *setup["initargs"]
+        return size
 
     def submit(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
-        if self._gate is None:
-            self._gate = _Gate(self._given or _private_executor(self._size),
-                               self._size if self._is_limited else float("inf"))
+        gate = self._gate = self._gate or _Gate(
+            self._given or _private_executor(self._size, self.inner_max_num_threads, self._setup),
+            self._limit)
         future = _Future()
         if callback:
             future.add_done_callback(callback)
-        self._gate.submit(func, future)
+        gate.submit(func, future)
         return future
 
-    apply_async = submit  # its name before joblib 1.5
+    def apply_async(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
+        """joblib before 1.5 calls this. Before 1.3, its callback must follow only a success."""
+        def on_done(future: _Future) -> None:
+            if callback and (hasattr(callback, "get_result") or future.exception() is None):
+                callback(future)
+        return self.submit(func, on_done)
 
     def retrieve_result_callback(self, out: _Future) -> Any:
         return out.result()
+
+    def stop_call(self) -> None:
+        if self._gate:
+            self._gate.release_arrays()  # the caller may change them before the next call
 
     def terminate(self) -> None:
         self.reset_batch_stats()
@@ -124,22 +99,109 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
     def abort_everything(self, ensure_ready: bool = True) -> None:
         """Running calls end only with a private executor, because others may use a given one."""
-        if gate := self._gate:
-            gate.abort()
-            if self._given is None:
-                gate.executor.shutdown(wait=False, kill=True)
-            self._gate = None
+        gate, self._gate = self._gate, None
+        if gate and gate.abort() and self._given is None:
+            gate.executor.shutdown(wait=False, kill=True)
 
 
-def _private_executor(size: int) -> Executor:
-    key = os.getpid(), size
+class _Future(concurrent.futures.Future[Any]):
+    def get(self, timeout: float | None = None) -> Any:
+        """joblib 1.2 calls this."""
+        if not concurrent.futures.wait([self], timeout).done:
+            raise multiprocessing.TimeoutError()
+        return self.result()
+
+
+class _Gate:
+    """Passes at most `limit` of joblib's batches to the executor at a time."""
+
+    def __init__(self, executor: fanmill.Executor, limit: float) -> None:
+        self.executor = executor
+        self._limit = limit
+        self._lock = threading.Lock()
+        self._is_aborted = False
+        self._under_way = 0
+        self._waiting: collections.deque[tuple[Any, _Future]] = collections.deque()
+        self._sent: set[concurrent.futures.Future[Any]] = set()
+        self._handles: dict[int, tuple[weakref.ref[Any], Any]] = {}  # by the id of the array
+
+    def submit(self, batch: Any, future: _Future) -> None:
+        self._waiting.append((batch, future))
+        self._send_due()
+
+    def abort(self) -> bool:
+        """Returns True if a batch may still run."""
+        with self._lock:
+            self._is_aborted = True
+        self.release_arrays()
+        for sent in list(self._sent):
+            sent.cancel()
+        return self._under_way > 0
+
+    def release_arrays(self) -> None:
+        self._handles.clear()
+
+    def _send_due(self) -> None:
+        # With two batches for each place, the executor would pack them, and one could hold up another.
+        width = min(self._limit, max(2, 2 * self.executor._max_workers - 1))
+        while True:
+            with self._lock:
+                if self._is_aborted or not self._waiting or self._under_way >= width:
+                    return
+                self._under_way += 1
+                batch, future = self._waiting.popleft()
+            try:
+                batch.items = [(function, [*map(self._share, args)],
+                                {name: self._share(value) for name, value in kwargs.items()})
+                               for function, args, kwargs in batch.items]
+                sent = self.executor.submit(_run, batch)
+            except Exception as error:  # for example, the executor is shut down
+                sent = concurrent.futures.Future()
+                sent.set_exception(error)
+            self._sent.add(sent)
+            sent.add_done_callback(functools.partial(self._on_done, future))
+
+    def _on_done(self, future: _Future, sent: concurrent.futures.Future[Any]) -> None:
+        self._sent.discard(sent)
+        with self._lock:
+            self._under_way -= 1
+        error = concurrent.futures.CancelledError() if sent.cancelled() else sent.exception()
+        if error is None:
+            self._send_due()
+            future.set_result(sent.result())
+        else:
+            future.set_exception(error)
+
+    def _share(self, value: Any) -> Any:
+        """Takes one snapshot of a large array for all batches, as loky does."""
+        if (type(value).__module__, type(value).__name__) != ("numpy", "ndarray") or (
+                value.nbytes < _SHARED_BYTES_MIN):
+            return value
+        handles, key = self._handles, id(value)
+        if not (known := handles.get(key)):
+            known = handles[key] = (weakref.ref(value, lambda _: handles.pop(key, None)),
+                                    self.executor.share(value))
+        return known[1]
+
+
+def _run(batch: Callable[[], Any]) -> Any:
+    """A worker imports this module for this function, so that a nested call finds the backend."""
+    # joblib 1.2 expects the KeyboardInterrupt of a call as another exception.
+    wrap = getattr(joblib._parallel_backends, "SafeFunction", None)
+    return wrap(batch)() if wrap else batch()
+
+
+def _private_executor(size: int, threads: int | None, setup: tuple[Any, ...]) -> fanmill.Executor:
+    """`setup` has the initializer and its arguments."""
+    if not threads and "OMP_NUM_THREADS" not in os.environ:
+        threads = max(1, joblib.cpu_count() // size)
+    key = os.getpid(), size, threads or 0, *map(id, setup)
     with _private_lock:
-        if key not in _private or _private[key]._pump.backlog.is_closing:
+        if key not in _private or _private[key][0]._pump.backlog.is_closing:
             _private.clear()  # an executor ends when its last user has finished
-            _private[key] = Executor(size, name="joblib",
-                                     threads=None if "OMP_NUM_THREADS" in os.environ
-                                     else max(1, joblib.cpu_count() // size))
-        return _private[key]
+            _private[key] = fanmill.Executor(size, name="joblib", threads=threads,
+                                             initializer=setup[0], initargs=setup[1:]), setup
+        return _private[key][0]
 
 
 joblib.register_parallel_backend("fanmill", Backend)
