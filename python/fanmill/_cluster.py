@@ -18,6 +18,7 @@ from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import REPEAT_S, Connection, await_message
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._nested import before_termination, own_worker
+from ._progress import with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._spec import Work, add_files, batch_spec, codec_for
@@ -61,7 +62,8 @@ class Cluster:
 
     def map(self, work: Work, items: Items, *, ahead: int = _AHEAD,
             codec: str | None = None, timeout: float | None = None, chunksize: int = 1,
-            return_exceptions: bool = False, **options: Any) -> Generator[Any, None, None]:
+            return_exceptions: bool = False, progress: bool = False,
+            **options: Any) -> Generator[Any, None, None]:
         """Yields the value of each item, in the order of the items.
 
         The work starts when the first value is requested, and stays at most `ahead` items ahead of
@@ -79,13 +81,15 @@ class Cluster:
             chunks = Chunks(cast(Iterable[Any], items), chunksize)
             submission = self._prepare(work, chunks, -(-ahead // chunksize), CHUNKS, options)
             lists = self._values(submission, timeout, return_exceptions=True)
-            return _warn_if_unread("map", chunks.flatten(lists, return_exceptions))
-        submission = self._prepare(work, items, ahead, codec, options)
-        return _warn_if_unread("map", self._values(submission, timeout, return_exceptions))
+            values = chunks.flatten(lists, return_exceptions)
+        else:
+            submission = self._prepare(work, items, ahead, codec, options)
+            values = self._values(submission, timeout, return_exceptions)
+        return _warn_if_unread("map", with_bar(values, items) if progress else values)
 
     def stream(self, work: Work, items: Items, *, ahead: int = _AHEAD,
                codec: str | None = None, timeout: float | None = None, inputs: bool = False,
-               **options: Any) -> Generator[Result, None, None]:
+               progress: bool = False, **options: Any) -> Generator[Result, None, None]:
         """Works like map(), but yields a Result as soon as its task succeeds or fails.
 
         With `inputs`, each result contains its item.
@@ -104,7 +108,7 @@ class Cluster:
                             result.input = decode(kept.pop(result.task))
                         yield result
                         writer.consumed += 1
-        return _warn_if_unread("stream", results())
+        return _warn_if_unread("stream", with_bar(results(), items) if progress else results())
 
     @contextlib.contextmanager
     def caller(self, work: Work, **options: Any) -> Iterator[Callable[[Any], Any]]:

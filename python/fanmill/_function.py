@@ -74,8 +74,7 @@ def _read(path: str, expected: str) -> bytes:
         sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
     if expected and fingerprint(path, text) != expected:
         sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: "
-                 "restore it, or run the new code with: "
-                 f"fanmill retry --env {FILE_VARIABLE}= BATCH")
+                 "restore it, or run the new code with: fanmill retry BATCH")
     return text
 
 

@@ -5,7 +5,7 @@ import contextlib
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, Generator, Sized
 
 _DRAW_EVERY_S = 0.1
 _SINGLE_CALL_S = 0.5  # a loop that waits for each quick call would print a line for each
@@ -60,6 +60,22 @@ class Progress:
             self._bar.close()
         else:
             self._bar.refresh()
+
+
+def with_bar(values: Generator[Any, None, None], items: object) -> Generator[Any, None, None]:
+    """Counts the values that pass. The total grows with them if the items have no length."""
+    progress, left = Progress(""), len(items) if isinstance(items, Sized) else 0
+    progress.hold()
+    progress.add(total=left)
+    try:
+        with contextlib.closing(values):
+            for value in values:
+                progress.add(total=not left, done=1)
+                left = max(0, left - 1)
+                yield value
+    finally:
+        progress.add(total=-left)
+        progress.release()
 
 
 class _PlainBar:

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Runs the Python programs of examples/, docs/PYTHON.md and proto/PROTOCOL.md."""
+"""Runs the Python programs of examples/, the manual and proto/PROTOCOL.md."""
+import importlib.util
 import math
 import re
 import subprocess
@@ -30,7 +31,8 @@ class Documents(rig.Test):
 
     def test_the_programs_of_the_manual_print_what_their_comments_show(self):
         self.enterContext(rig.Parts(self.folder))
-        texts = {text.split()[1]: text for text in programs("docs/PYTHON.md")}
+        texts = {text.split()[1]: text
+                 for text in programs("docs/PYTHON.md") + programs("docs/PYTHON-BATCHES.md")}
         for name, text in texts.items():
             self.script(text, name)
         worker = self.enterContext(subprocess.Popen(
@@ -40,6 +42,8 @@ class Documents(rig.Test):
         del texts["upper.py"]
         for name, text in texts.items():
             with self.subTest(name):
+                if "sklearn" in text and not importlib.util.find_spec("sklearn"):
+                    self.skipTest("a program of the manual needs scikit-learn")
                 printed = rig.run(sys.executable, name, cwd=self.folder).stdout
                 self.assertCountEqual(printed.splitlines(), re.findall(r"# prints (.*)", text))
 

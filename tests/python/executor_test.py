@@ -109,7 +109,8 @@ class Calls(rig.Test):
 
     def test_packs_quick_calls(self):
         before = self.pool.report()
-        self.assertTrue(list(self.pool.map(lambda x: -x, range(50_000))) == [*range(0, -50_000, -1)])
+        self.assertTrue(list(self.pool.map(lambda x: -x, range(-50_000, 0))) == [
+            *range(50_000, 0, -1)])
         after = self.pool.report()
         self.assertEqual(after.ok - before.ok, 50_000)
         self.assertLess(after.tasks - before.tasks, 10_000)
@@ -194,7 +195,7 @@ class Calls(rig.Test):
             self.assertTrue(numpy.array_equal(spoil(future.result()), numpy.arange(2, 1_200_002)))
 
     def test_keeps_no_file_after_its_last_call(self):
-        folder = self.pool._freezer._folder.path
+        folder = self.pool._folder.path
         self.assertEqual(sum(map(len, self.pool.map(bytes, [bytearray(1 << 20)] * 3))), 3 << 20)
         rig.until(lambda: os.listdir(folder) == ["setup"])
 
@@ -323,11 +324,13 @@ class Options(rig.Test):
 class Ends(rig.Test):
     def start(self, text):
         """Returns the client, and the process ids of a running call and of the call's child."""
-        client = self.enterContext(subprocess.Popen(self.script("""
+        script = self.script("""
             import fanmill, pathlib, subprocess
             def run():
                 subprocess.run("echo $PPID $$ > pids; exec sleep 600", shell=True)
-            """ + text), cwd=self.folder, stderr=subprocess.PIPE, text=True,
+            """ + text)
+        client = self.enterContext(subprocess.Popen(
+            script, cwd=self.folder, stderr=subprocess.PIPE, text=True,
             env={**os.environ, "TMPDIR": str(self.folder)}))
         self.addCleanup(client.kill)
         return client, rig.text_of(self.folder / "pids").split()

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """map() and stream()."""
+import contextlib
 import functools
+import io
 import itertools
 import math
 import socket
@@ -185,6 +187,14 @@ class Map(rig.LocalTest):
         self.assertEqual({first.slot, second.slot}, {1, 2})  # R133
         self.assertEqual(first.host, socket.gethostname())
         self.assertTrue(begun - 1 < first.start < time.time() + 1)
+
+
+class Bar(rig.LocalTest):
+    def test_counts_the_values_of_a_list_and_of_a_generator(self):
+        for call, items in (self.cluster.map, [b""] * 3), (self.cluster.stream, iter([b""] * 3)):
+            with contextlib.redirect_stderr(io.StringIO()) as bar:
+                self.assertEqual(len(list(call("noop", items, progress=True))), 3)
+            self.assertIn("3/3", bar.getvalue().split("\r")[-1])
 
 
 if __name__ == "__main__":

@@ -39,7 +39,8 @@ class AnswerReader:
         if result.ok:
             ends = self._ends_of(pack, result)
         elif count == 1 or result.status in ("not_started", "cancelled"):
-            ends = Ends(pack, [None] * count, {at: _failure(pack, at, result) for at in range(count)})
+            ends = Ends(pack, [None] * count,
+                        {at: _failure(pack, at, result) for at in range(count)})
         else:  # smaller packs show which call is to blame
             yield pack
             return

@@ -17,12 +17,13 @@ class Backlog:
     def __init__(self) -> None:
         self.counts = Counts()
         self.is_closing = False
-        self.wake_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)  # readable after a change
+        self.wake_fd, self._alarm_fd = os.pipe()  # it has a byte after a change
         self._lock = threading.RLock()  # a finalizer may close the executor at any moment
         self._schedule = Schedule()
         self._is_awake = False
         self._breakage: BaseException | None = None
-        weakref.finalize(self, os.close, self.wake_fd).atexit = False
+        for end in self.wake_fd, self._alarm_fd:
+            weakref.finalize(self, os.close, end).atexit = False
 
     def check_open(self) -> None:
         if self._breakage:
@@ -36,7 +37,7 @@ class Backlog:
             if calls.job.progress:
                 calls.job.progress.add(total=len(calls.items))
             self._schedule.add(calls)
-            self.wake()
+            self._wake()
 
     def close(self, cancel: bool) -> None:
         """Takes no more calls. `cancel` ends the waiting ones for which no place is free."""
@@ -44,18 +45,18 @@ class Backlog:
             self.is_closing = True
             free = max(0, self._schedule.places - len(self._schedule.sent))
             dropped = list(self._schedule.drop_waiting(free)) if cancel else []
-            self.wake()
+            self._wake()
         for calls in dropped:
             self._cancel(calls)
 
-    def wake(self) -> None:
+    def _wake(self) -> None:
         if not self._is_awake:
             self._is_awake = True
-            os.eventfd_write(self.wake_fd, 1)
+            os.write(self._alarm_fd, b".")
 
     def on_awake(self) -> None:
         """REQUIRES: wake_fd is readable."""
-        os.eventfd_read(self.wake_fd)
+        os.read(self.wake_fd, 64)
         self._is_awake = False
 
     def resize(self, places: int, window: int) -> None:

@@ -17,12 +17,12 @@ _MAPPED_BYTES_MIN = 8 << 20  # each mapping keeps a file descriptor
 class Blob:
     """A file of the client, which is deleted with this object. It is pickled as its name."""
 
-    def __init__(self, folder: BlobFolder, data: Buffer) -> None:
+    def __init__(self, folder: BlobFolder, data: Buffer, is_shared: bool = False) -> None:
         self.folder = folder
         self.name = write(folder.path, data)
         self.path = f"{folder.path}/{self.name}"
         self.size = len(data)
-        self.is_shared = False  # many calls use it, so the cluster keeps it
+        self.is_shared = is_shared  # many calls use it, so the cluster keeps it
         weakref.finalize(self, _delete_in_process, self.path, os.getpid()).atexit = False
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -35,6 +35,7 @@ class BlobFolder:
     def __init__(self, path: str) -> None:
         self.path = path
         self._blobs: weakref.WeakValueDictionary[bytes, Blob] = weakref.WeakValueDictionary()
+        self._lasting: list[Blob] = []
         self._lock = threading.Lock()
 
     def add(self, data: Buffer) -> Blob:
@@ -44,6 +45,14 @@ class BlobFolder:
             if blob is None:
                 blob = self._blobs[digest] = Blob(self, data)
         return blob
+
+    def add_shared(self, data: Buffer) -> Blob:
+        return Blob(self, data, is_shared=True)
+
+    def add_lasting(self, data: Buffer) -> Blob:
+        """Returns a blob that lasts as long as this object."""
+        self._lasting.append(Blob(self, data))
+        return self._lasting[-1]
 
 
 def write(folder: str, data: Buffer) -> str:

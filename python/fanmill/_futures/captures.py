@@ -35,7 +35,7 @@ def captures_of(function: Any) -> tuple[list[Any], bool]:
 def kind_of(function: Any) -> Any:
     """Returns a key for functions whose calls probably take the same time."""
     function = getattr(function, "__func__", function)
-    if type(function) is types.FunctionType:
+    if isinstance(function, types.FunctionType):
         return function.__code__
     if isinstance(function, functools.partial):
         return kind_of(function.func)
@@ -48,16 +48,16 @@ def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
     if kind in ATOMS or value is _MISSING:
         found.append(value)
         return True
-    if kind is types.ModuleType:
+    if issubclass(kind, types.ModuleType):
         found.append(value.__spec__ or value)
         return True
     if module := _home_of(value):
         found += value, module.__spec__
         return True
-    if kind is not types.FunctionType:
+    if not issubclass(kind, types.FunctionType):
         if kind is functools.partial:
             _add(value.func, found, seen)
-        elif kind is types.MethodType or kind is types.BuiltinMethodType:
+        elif kind in (types.MethodType, types.BuiltinMethodType):
             _add(value.__self__, found, seen)
         elif module := _home_of(kind):
             found.append(module.__spec__)

@@ -4,6 +4,7 @@ from __future__ import annotations
 import atexit
 import concurrent.futures
 import contextvars
+import functools
 import math
 import os
 import sys
@@ -11,14 +12,13 @@ import threading
 import time
 import types
 import weakref
-from typing import Any, Callable, Iterable, Iterator, TypeVar
+from typing import Any, Callable, Iterable, Iterator, TypeVar, cast
 
 from .._cluster import Cluster
 from .._errors import Error
 from .._progress import Progress
 from .._terms import need_texts
 from . import launch
-from .blobs import Blob, BlobFolder
 from .items import ItemReader, size_of
 from .jobs import Jobs
 from .messages import Style
@@ -27,7 +27,7 @@ from .pump import Pump
 from .receivers import MapResults
 from .report import CallReport
 from .schedule import Calls
-from .snapshots import Freezer, Shared, Snapshot, explain
+from .snapshots import Freezer, Shared, explain
 
 T = TypeVar("T")
 
@@ -62,27 +62,20 @@ class Executor(concurrent.futures.Executor):
         options.update(name=name or "Executor", threads=threads,
                        send=[send] if isinstance(send, (str, os.PathLike, types.ModuleType))
                        else send)
-        made: list[Freezer] = []  # the thread must not refer to self, which could then never end
-        kept: list[Snapshot] = []  # the files of the initializer last as long as the thread
-
-        def prepare(path: str) -> Any:
-            folder = BlobFolder(path)
-            made.append(Freezer(folder.add, folder))
-            if initializer:
-                kept.append(made[0].freeze((initializer, tuple(initargs))))
-            return launch.prepare(path, cluster is None, kept[0] if kept else None, **options)
-
+        prepare = functools.partial(launch.prepare, is_private=cluster is None,
+                                    initializer=initializer and (initializer, tuple(initargs)),
+                                    **options)
         self._pid = os.getpid()
         self._name = name
         self._progress = Progress(name) if progress else None
         self._pump = pump = Pump(cluster, max_workers, needs, retries, prepare)
         pump.start()
         try:
-            self.batch = pump.opened.result()  # its number in `fanmill list`
+            self.batch, self._folder = pump.opened.result()
         except BaseException:
             pump.kill()
             raise
-        self._freezer = made[0]
+        self._freezer = Freezer(self._folder.add, self._folder)
         self._jobs = Jobs(self._freezer, self._progress)
         weakref.finalize(self, _release, pump, self._pid).atexit = False
         atexit.unregister(_finish_all)  # it has to run before the finalizer of the cluster
@@ -113,7 +106,8 @@ class Executor(concurrent.futures.Executor):
             job = self._jobs.for_submit(fn)
             item = self._freezer.freeze((args, kwargs) if job.function else (fn, args, kwargs))
         except Exception as error:
-            future.set_exception(explain(error, "The function or an argument could not be pickled."))
+            explain(error, "The function or an argument could not be pickled.")
+            future.set_exception(error)
             self._pump.backlog.counts.failed += 1
         else:
             job.context = contextvars.copy_context()
@@ -154,12 +148,7 @@ class Executor(concurrent.futures.Executor):
     def share(self, value: T) -> T:
         """Takes one snapshot for many calls. The returned handle arrives in a call as the value."""
         self._check_open()
-        snapshot = self._freezer.freeze(value)
-        for part in snapshot:
-            if type(part) is Blob:
-                part.is_shared = True
-        handle: Any = Shared(snapshot)
-        return handle  # type: ignore[no-any-return]
+        return cast(T, Shared(Freezer(self._folder.add_shared, self._folder).freeze(value)))
 
     def report(self) -> CallReport:
         """Returns the counts and times so far, also after the shutdown."""

@@ -16,9 +16,9 @@ from typing import Any, Iterable, Iterator, Union
 import cloudpickle
 
 from .._spec import Tool, _module_path
-from .blobs import Blob
+from .blobs import Blob, BlobFolder
 from .messages import SETUP_FILE, Setup
-from .snapshots import Snapshot
+from .snapshots import Freezer
 
 Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
 
@@ -35,13 +35,18 @@ _FIRST_PYTHON = (
     " exit 127")
 
 
-def prepare(folder: str, is_private: bool, initializer: Snapshot | None, *, threads: int | None,
+def prepare(blobs: BlobFolder, *, is_private: bool, initializer: object, threads: int | None,
             send: Iterable[Sent], python: str | None = None,
             cwd: str | os.PathLike[str] | None = None, env: dict[str, str] | None = None,
             **options: Any) -> tuple[Tool, dict[str, Any]]:
-    """Returns the tool and the options of the batch. It writes the tool's setup into `folder`."""
+    """Returns the tool and the options of the batch. It writes the tool's setup beside the blobs.
+
+    `initializer` is None, or the function and its arguments.
+    """
+    folder = blobs.path
+    snapshot = Freezer(blobs.add_lasting, blobs).freeze(initializer) if initializer else None
     files = dict(file for each in send for file in _files_of(_path_of(each)))
-    setup = Setup(initializer, options.get("task_timeout") is not None,
+    setup = Setup(snapshot, options.get("task_timeout") is not None,
                   os.path.abspath(cwd or "."), bool(files),
                   bytes(multiprocessing.current_process().authkey) if is_private else b"")
     with open(f"{folder}/{SETUP_FILE}", "wb") as file:
@@ -54,11 +59,11 @@ def prepare(folder: str, is_private: bool, initializer: Snapshot | None, *, thre
         tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor", *pythons)
         own = [file for package in (_PACKAGE, _path_of(cloudpickle)) for file in _files_of(package)
                if file[0].endswith(".py")]
-        own += [(part.name, part.path) for part in initializer or () if type(part) is Blob]
+        own += [(part.name, part.path) for part in snapshot or () if type(part) is Blob]
         own.append((SETUP_FILE, f"{folder}/{SETUP_FILE}"))
         files.update((f"{HOME}/{name}", path) for name, path in own)
-    variables = {name: str(threads) if threads else
-                 os.environ.get(name) or str(options.get("cpus") or 1) for name in _THREAD_VARIABLES}
+    variables = {name: str(threads or os.environ.get(name) or options.get("cpus") or 1)
+                 for name in _THREAD_VARIABLES}
     options.update(cwd=cwd or "/", env={"PYTHONPATH": _module_path(), **variables, **(env or {})})
     if files:
         options["files"] = files
@@ -74,7 +79,7 @@ def _path_of(sent: Sent) -> str:
     spec = importlib.util.find_spec(name.partition(".")[0]) if is_module else None
     for path in [*(spec.submodule_search_locations or ()), spec.origin] if spec else ():
         if path and os.path.exists(path):
-            return path
+            return str(path)
     raise FileNotFoundError(f"cannot send {name!r}, because it is no file, no folder and no "
                             "module that a file defines")
 

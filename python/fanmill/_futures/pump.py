@@ -26,6 +26,7 @@ from .._writer import Writer
 from . import guard
 from .answers import AnswerReader
 from .backlog import Backlog
+from .blobs import BlobFolder
 from .packs import PackSource
 from .places import count_places, count_private_places, start_private
 from .report import CallReport, make_report
@@ -33,7 +34,7 @@ from .report import CallReport, make_report
 _WAIT_MS = 100
 _COUNT_PLACES_S = 2.0
 
-Prepare = Callable[[str], tuple[Tool, dict[str, Any]]]  # takes the folder for large values
+Prepare = Callable[[BlobFolder], tuple[Tool, dict[str, Any]]]
 
 
 class Pump(threading.Thread):
@@ -43,7 +44,8 @@ class Pump(threading.Thread):
                  prepare: Prepare) -> None:
         super().__init__(name="fanmill-executor", daemon=True)  # the Executor joins it at exit
         self.backlog = Backlog()
-        self.opened: concurrent.futures.Future[int] = concurrent.futures.Future()  # the batch
+        # It receives the number of the batch, and the folder for large values.
+        self.opened = concurrent.futures.Future[tuple[int, BlobFolder]]()
         self.places = most or 1
         self._shared, self._most, self._needs = shared, most, needs
         self._retries = retries
@@ -63,7 +65,7 @@ class Pump(threading.Thread):
         """Runs on the caller's thread."""
         if self._last_report is None and self._connection:
             with contextlib.closing(self._connection.clone()) as connection:
-                return make_report(connection, self.opened.result(), self.backlog.counts)
+                return make_report(connection, self.opened.result()[0], self.backlog.counts)
         if self._last_report is None:
             raise Error("the executor has no report, because its cluster has failed")
         return self._last_report
@@ -86,7 +88,7 @@ class Pump(threading.Thread):
             cluster = cleanup.enter_context(start_private(self._most, self._needs))
             folder = tempfile.mkdtemp(dir=os.path.dirname(cluster.address.removeprefix("ipc://")))
             cleanup.callback(setattr, self, "_connection", None)
-        tool, options = self._prepare(folder)
+        tool, options = self._prepare(blobs := BlobFolder(folder))
         submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
         source = PackSource(self.backlog, None if self._shared else folder)
         submission.source = source  # type: ignore[assignment]
@@ -98,7 +100,7 @@ class Pump(threading.Thread):
                 cleanup.callback(guard.start(connection.access, writer.batch, folder))
             source.store = writer.store
             self._count_places(connection)
-            self.opened.set_result(writer.batch)
+            self.opened.set_result((writer.batch, blobs))
             try:
                 self._serve(connection, writer, self._watch, source, folder)
             except BaseException as error:
@@ -163,5 +165,5 @@ class Pump(threading.Thread):
         """A private cluster ends with the executor, and callers ask for the report after that."""
         if self.opened.done():
             with contextlib.suppress(Error):
-                self._last_report = make_report(connection, self.opened.result(),
+                self._last_report = make_report(connection, self.opened.result()[0],
                                                 self.backlog.counts)

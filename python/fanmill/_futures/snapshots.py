@@ -131,7 +131,8 @@ class Freezer:
 
 
 class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
-    def __init__(self, file: io.BytesIO, is_inside: Callable[[Any], bool], freezer: Freezer) -> None:
+    def __init__(self, file: io.BytesIO, is_inside: Callable[[Any], bool],
+                 freezer: Freezer) -> None:
         super().__init__(file, 5, buffer_callback=is_inside)
         self._freezer = freezer
 
@@ -139,7 +140,7 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         kind = type(value)
         if issubclass(kind, type):
             return self._freezer.reduce_class(value, super().reducer_override)
-        if kind is types.FunctionType:
+        if issubclass(kind, types.FunctionType):
             names = value.__globals__
             self.globals_ref.setdefault(
                 id(names), Recipe(_make_globals, names.get("__name__"), names.get("__package__")))
