@@ -36,9 +36,12 @@ def pauses(longest: float = 0.05) -> Iterator[float]:
         time.sleep(min(longest, 0.001 + (time.monotonic() - begun) / 5))
 
 
-def await_message(*links: Link) -> None:
-    """Returns if a link has a message, or after a short time."""
-    zmq.zmq_poll([(link.socket, zmq.POLLIN) for link in links], _WAIT_MS)
+def await_message(*links: Link, descriptor: int | None = None) -> bool:
+    """Waits a short time for a message or the descriptor. Returns True if that is readable."""
+    sources: list[Any] = [(link.socket, zmq.POLLIN) for link in links]
+    if descriptor is not None:
+        sources.append((descriptor, zmq.POLLIN))
+    return descriptor in dict(zmq.zmq_poll(sources, _WAIT_MS))
 
 
 class Link:

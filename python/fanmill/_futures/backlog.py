@@ -66,6 +66,9 @@ class Backlog:
         with self._lock:
             return not self._schedule.is_empty()
 
+    def has_waiting(self) -> bool:
+        return self._schedule.waiting_calls > 0
+
     def take(self, task: int) -> Calls | None:
         """Returns the calls of a new task, or None if none is due."""
         with self._lock:

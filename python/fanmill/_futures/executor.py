@@ -134,7 +134,7 @@ class Executor(concurrent.futures.Executor):
         bar = self._progress or (Progress(self._name) if progress else None)
         is_one = len(iterables) == 1
         job = self._jobs.for_map(fn, Style.ONE if is_one else Style.MANY, results, bar)
-        reader = ItemReader(iter(iterables[0]) if is_one else zip(*iterables), job, self._freezer,
+        reader = ItemReader(iterables[0] if is_one else zip(*iterables), job, self._freezer,
                             self._add)
         try:
             reader.read_to(buffersize or math.inf)

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import itertools
 import time
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterable, Iterator
 
 from .blobs import Blob
 from .schedule import Calls, Job
@@ -25,9 +25,10 @@ def size_of(snapshot: Snapshot) -> int:
 class ItemReader:
     """`send` takes the calls."""
 
-    def __init__(self, items: Iterator[Any], job: Job, freezer: Freezer,
+    def __init__(self, items: Iterable[Any], job: Job, freezer: Freezer,
                  send: Callable[[Calls], None]) -> None:
-        self._items: Iterator[Any] | None = items
+        self._items: Iterator[Any] | None = iter(items)
+        self._is_at_hand = type(items) in (range, list, tuple)  # reading them changes no item
         self._job = job
         self._freezer = freezer.for_items()
         self._send = send
@@ -39,12 +40,10 @@ class ItemReader:
 
     def read_to(self, end: float) -> int:
         """Reads items until `end` of them are sent, or all. Returns the number of all sent ones."""
-        snapshot = self._snapshot
         while self._items is not None and self._count < end:
             most, begun = int(min(self._block, end - self._count)), time.monotonic()
             self._item_bytes = _NUMBER_BYTES
-            items = [item if type(item) in NUMBERS else snapshot(item)
-                     for item in itertools.islice(self._items, most)]
+            items = self._snapshots(itertools.islice(self._items, most))
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
             self._block = max(1, min(fits, 4 * most, _BLOCK_ITEMS_MAX))
             targets = range(self._count, self._count + len(items))
@@ -60,6 +59,14 @@ class ItemReader:
             self._items = None
             if self._job.progress:
                 self._job.progress.release()
+
+    def _snapshots(self, items: Iterable[Any]) -> list[Any]:
+        if self._is_at_hand:
+            items = list(items)
+            if NUMBERS.issuperset(map(type, items)):
+                return items
+        snapshot = self._snapshot
+        return [item if type(item) in NUMBERS else snapshot(item) for item in items]
 
     def _snapshot(self, item: Any) -> Any:
         if type(item) not in (str, bytes) or (size := len(item)) >= BLOB_BYTES_MIN // 4:

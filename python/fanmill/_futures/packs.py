@@ -31,7 +31,7 @@ class PackSource:
     def take(self, most: int, under_way: int) -> list[bytes]:
         """Returns one pack, because only the last task of an append can have files."""
         calls = self._backlog.take(self.taken)
-        self.has_more = calls is not None
+        self.has_more = calls is not None and self._backlog.has_waiting()
         if calls is None:
             self.is_over = self._backlog.is_closing and not self._backlog.is_busy()
             return []

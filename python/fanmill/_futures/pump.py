@@ -12,11 +12,9 @@ import threading
 import time
 from typing import Any, Callable
 
-import zmq
-
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
-from .._connection import Connection
+from .._connection import Connection, await_message
 from .._errors import Cancelled, Error, Unavailable, printable
 from .._reader import Cursor
 from .._result import ResultDecoder
@@ -31,7 +29,6 @@ from .packs import PackSource
 from .places import count_places, count_private_places, start_private
 from .report import CallReport, make_report
 
-_WAIT_MS = 100
 _COUNT_PLACES_S = 2.0
 
 Prepare = Callable[[BlobFolder], tuple[Tool, dict[str, Any]]]
@@ -114,17 +111,15 @@ class Pump(threading.Thread):
         count_at = time.monotonic() + _COUNT_PLACES_S if self._shared else math.inf
         with connection.link("sink") as link:
             cursor = Cursor(link, writer.batch, connection.requests, release=True)
-            sources = [(each, zmq.POLLIN) for each in (link.socket, writer.link.socket,
-                                                       backlog.wake_fd)]
             while not self._is_killed:
                 if page := cursor.next_page(watch):
                     for result in decoder.results(page):
                         source.on_result(result.task)
                         backlog.settle(result.task,
                                        list(answers.read(backlog.pack_of(result.task), result)))
-                    if page.closed.cancelled:
-                        raise watch.cancellation()
                     if page.HasField("closed"):
+                        if page.closed.cancelled:
+                            raise watch.cancellation()
                         return
                 while writer.step() and source.has_more:
                     pass
@@ -141,7 +136,7 @@ class Pump(threading.Thread):
                 if is_busy and time.monotonic() > count_at:
                     self._count_places(connection)
                     count_at = time.monotonic() + _COUNT_PLACES_S
-                elif (backlog.wake_fd, zmq.POLLIN) in zmq.zmq_poll(sources, _WAIT_MS):
+                elif await_message(link, writer.link, descriptor=backlog.wake_fd):
                     backlog.on_awake()
         raise Cancelled("the executor was shut down with kill=True")
 

@@ -11,6 +11,8 @@ from .schedule import Calls
 
 Future = concurrent.futures.Future[Any]
 
+_SMALL_VALUES = 256  # a pack with more values has only small ones, which need no early release
+
 
 class Futures:
     """The receiver of all calls of submit()."""
@@ -70,9 +72,12 @@ class MapResults:
                     values, errors = self._parts.pop(used)
                 used += len(values)
                 del values[min(errors, default=len(values)):]
-                values.reverse()
-                while values:
-                    yield values.pop()  # the caller may want to free each value
+                if len(values) > _SMALL_VALUES:
+                    yield from values
+                else:
+                    values.reverse()
+                    while values:
+                        yield values.pop()  # the caller may want to free each value
                 if errors:
                     raise errors.pop(min(errors))
         finally:

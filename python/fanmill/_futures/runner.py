@@ -114,22 +114,15 @@ class _Runner:
         return data
 
     def _run(self, pack: Pack) -> Answer:
-        if pack.job != self._job:
-            self._job, self._call = pack.job, None
-            begin_job()
         values: list[Any] = []
         snapshots: list[int] = []
         errors: dict[int, tuple[Snapshot, str]] = {}
-        call, load, now = self._call, self._loader.load, time.monotonic
+        call, load, now, atoms = self._caller_of(pack), self._loader.load, time.monotonic, ATOMS
         stop = now() + _PACK_STOP_S
         for item in pack.items:
             try:
-                if call is None:
-                    check_versions(pack.versions)
-                    call = self._call = _caller(pack.function and load(pack.function), pack.style)
-                    stop = now() + _PACK_STOP_S  # imports do not make the function slow
                 value = call(load(item) if type(item) is tuple else item)
-                if type(value) not in ATOMS:
+                if type(value) not in atoms:
                     value = self._freeze_result(value)
                     snapshots.append(len(values))
             except BaseException as error:
@@ -138,6 +131,18 @@ class _Runner:
             if now() > stop:
                 break
         return Answer(values, snapshots, errors, now() + _PACK_STOP_S - stop, *self._printed())
+
+    def _caller_of(self, pack: Pack) -> Callable[[Any], Any]:
+        """If the function does not load, each call of the pack raises that error."""
+        if pack.job != self._job or self._call is None:
+            self._job, self._call = pack.job, None
+            begin_job()
+            try:
+                check_versions(pack.versions)
+                self._call = _caller(pack.function and self._loader.load(pack.function), pack.style)
+            except BaseException as error:
+                return functools.partial(_raise_again, error, error.__traceback__)
+        return self._call
 
     def _freeze_result(self, value: Any) -> Snapshot:
         try:
@@ -180,6 +185,10 @@ def _caller(function: Any, style: int) -> Callable[[Any], Any]:
         Style.KEYWORDS: lambda item: function(*item[0], **item[1]),
         Style.WHOLE: lambda item: item[0](*item[1], **item[2])}
     return callers[style]
+
+
+def _raise_again(error: BaseException, frames: types.TracebackType | None, item: Any) -> None:
+    raise error.with_traceback(frames)
 
 
 def _freeze_error(error: BaseException) -> tuple[Snapshot, str]:

@@ -91,14 +91,14 @@ class Schedule:
         self.window = 1  # packs of slow calls that may be in the cluster
         self.sent: dict[int, Calls] = {}  # by task
         self._waiting: collections.deque[Calls] = collections.deque()
-        self._waiting_calls = 0
+        self.waiting_calls = 0
         self._paces: dict[Any, Pace] = {}
 
     def is_empty(self) -> bool:
         return not self._waiting and not self.sent
 
     def add(self, calls: Calls) -> None:
-        self._waiting_calls += len(calls.items)
+        self.waiting_calls += len(calls.items)
         last = self._waiting[-1] if self._waiting else None
         if last is None or not _joins(last, calls):
             self._waiting.append(calls)
@@ -113,7 +113,7 @@ class Schedule:
     def repeat(self, calls: Calls) -> None:
         """Puts calls first. They start with packs of one, since one of them was slow or fatal."""
         calls.pace = Pace()
-        self._waiting_calls += len(calls.items)
+        self.waiting_calls += len(calls.items)
         self._waiting.appendleft(calls)
 
     def take(self) -> Calls | None:
@@ -122,14 +122,14 @@ class Schedule:
             return None
         first = self._waiting[0]
         if first.job.receiver.is_cancelled:
-            self._waiting_calls -= len(first.items)
+            self.waiting_calls -= len(first.items)
             return self._waiting.popleft()
         pace = first.pace or self._pace_of(first.job.kind)
         if len(self.sent) >= max(self.window, self.places * _QUICK_PACKS * pace.is_quick):
             return None
         # As many calls as there are places may wait for each other, so they get a pack each.
         count = max(1, min(pace.calls, _PACK_BYTES_AIM // first.item_bytes,
-                           self._waiting_calls // self.places))
+                           self.waiting_calls // self.places))
         pack = first.part(0, count, pace)
         del first.items[:count]
         if type(first.targets) is range:
@@ -138,12 +138,12 @@ class Schedule:
             del first.targets[:count]
         if not first.items:
             self._waiting.popleft()
-        self._waiting_calls -= len(pack.items)
+        self.waiting_calls -= len(pack.items)
         return pack
 
     def drop_waiting(self, spared: int) -> Iterator[Calls]:
         """Removes the waiting calls, except the first ones and those that have run before."""
-        waiting, self._waiting, self._waiting_calls = self._waiting, collections.deque(), 0
+        waiting, self._waiting, self.waiting_calls = self._waiting, collections.deque(), 0
         for calls in waiting:
             count = len(calls.items) if calls.is_claimed else min(spared, len(calls.items))
             spared = max(0, spared - count)
@@ -154,7 +154,7 @@ class Schedule:
 
     def drop_all(self) -> list[Calls]:
         dropped = [*self.sent.values(), *self._waiting]
-        self.sent, self._waiting, self._waiting_calls = {}, collections.deque(), 0
+        self.sent, self._waiting, self.waiting_calls = {}, collections.deque(), 0
         return dropped
 
     def _pace_of(self, kind: Any) -> Pace:
