@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """fanmill.Executor on a shared cluster: workers without the client's files, and deaths."""
 import concurrent.futures
+import contextlib
 import importlib
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -74,6 +76,14 @@ class Workers(SharedTest):
             pool.submit(own.weigh, 1).result()
         self.assertEqual(pool.submit(abs, -1).result(), 1)
 
+    def test_refuses_an_edited_module_that_an_earlier_call_has_imported(self):
+        home, own = self.write_package()
+        pool = self.enterContext(fanmill.Executor(1))
+        pool.submit(exec, "import own").result()
+        (home / "own" / "__init__.py").write_text("def weigh(x): return 0")
+        with self.assertRaisesRegex(fanmill.Error, "another version"):
+            pool.submit(importlib.reload(own).weigh, 1).result()
+
     def test_names_a_wrong_or_missing_interpreter(self):
         other = self.folder / "other"
         other.write_text(f"""#!{sys.executable}
@@ -141,6 +151,23 @@ class Deaths(SharedTest):
         for future in futures:
             self.assertIsInstance(future.exception(rig.LONG_S), concurrent.futures.BrokenExecutor)
         self.assertIn("was cancelled", str(future.exception()))
+
+    def test_ends_all_futures_after_interrupts_and_a_callback_that_exits(self):
+        def interrupt(_, frame):
+            if "_futures/" in frame.f_code.co_filename:
+                raise KeyboardInterrupt
+        pool, futures, go = self.executor(1), {}, self.folder / "go"
+        os.mkfifo(go)
+        pool.submit(go.read_text).add_done_callback(sys.exit)
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        signal.setitimer(signal.ITIMER_REAL, 0.0003, 0.0003)
+        for n in range(10_000):
+            with contextlib.suppress(KeyboardInterrupt):
+                futures[n] = pool.submit(abs, n)
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        with self.assertLogs("fanmill", "ERROR"):
+            go.write_text("")
+            self.assertTrue(all(each.result(rig.LONG_S) == n for n, each in futures.items()))
 
     def test_an_unused_executor_ends_without_a_worker(self):
         self.parts.kill("worker")

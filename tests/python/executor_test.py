@@ -16,9 +16,11 @@ import subprocess
 import sys
 import threading
 import time
+import types
 import unittest
 import unittest.mock
 
+import cloudpickle
 import fanmill
 import numpy
 import rig
@@ -128,6 +130,15 @@ class Calls(rig.Test):
                 futures.append(self.pool.submit(is_above, 0.7))
         self.assertEqual([each.result() for each in futures], [True] * 3 + [False] * 3 + [True])
 
+    def test_takes_a_snapshot_of_a_module_that_travels_by_value(self):
+        config = types.ModuleType("config")
+        self.assertEqual([self.call(lambda: config.x) for config.x in range(4)], [0, 1, 2, 3])
+        exec("def get(): return x", vars(config))
+        with unittest.mock.patch.dict(sys.modules, config=config):
+            cloudpickle.register_pickle_by_value(config)
+            self.addCleanup(cloudpickle.unregister_pickle_by_value, config)
+            self.assertEqual(self.call(config.get), 3)
+
     def test_gives_each_submit_its_own_copy(self):
         futures = [self.pool.submit(count) for _ in range(300)]
         self.assertEqual({each.result() for each in futures}, {1})
@@ -156,6 +167,8 @@ class Calls(rig.Test):
         self.assertEqual((type(error), str(error), error.code), (Refusal, "7: no", 7))
         self.assertEqual(self.pool.submit(open, "/absent").exception().filename, "/absent")
         self.assertEqual(self.pool.submit(sys.exit, 3).exception().code, 3)
+        group = self.pool.submit(lambda: throw(ExceptionGroup("", [Refusal(7, why="")])))
+        self.assertEqual(group.exception().exceptions[0].code, 7)
 
     def test_fails_only_the_call_that_crashes(self):
         def crash(x):

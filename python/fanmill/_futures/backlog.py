@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import os
 import threading
 import weakref
@@ -32,12 +33,17 @@ class Backlog:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
     def add(self, calls: Calls) -> None:
-        with self._lock:
-            self.check_open()
-            if calls.job.progress:
-                calls.job.progress.add(total=len(calls.items))
-            self._schedule.add(calls)
-            self._wake()
+        try:
+            with self._lock:
+                self.check_open()
+                if calls.job.progress:
+                    calls.job.progress.add(total=len(calls.items))
+                self._schedule.add(calls)
+                self._wake()
+        except BaseException:  # in Python 3.14, Ctrl-C at the start of `with` keeps the lock
+            with contextlib.suppress(RuntimeError):
+                self._lock.release()
+            raise
 
     def close(self, cancel: bool) -> None:
         """Takes no more calls. `cancel` ends the waiting ones for which no place is free."""

@@ -50,7 +50,7 @@ def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
         return True
     if issubclass(kind, types.ModuleType):
         found.append(value.__spec__ or value)
-        return True
+        return value.__name__ in sys.modules  # any other module travels by value
     if module := _home_of(value):
         found += value, module.__spec__
         return True

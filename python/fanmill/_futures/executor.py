@@ -164,6 +164,7 @@ class Executor(concurrent.futures.Executor):
             self._pump.kill()
         self._pump.backlog.close(cancel_futures)
         if wait and threading.current_thread() is not self._pump:
+            self._pump.ended.wait()
             self._pump.join()
 
     def _add(self, calls: Calls) -> None:
@@ -222,4 +223,4 @@ def _finish_all() -> None:
             pump.kill()
         pump.backlog.close(cancel=False)
     for pump in pumps:
-        pump.join()
+        pump.ended.wait()

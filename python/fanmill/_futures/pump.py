@@ -43,6 +43,7 @@ class Pump(threading.Thread):
         self.backlog = Backlog()
         # It receives the number of the batch, and the folder for large values.
         self.opened = concurrent.futures.Future[tuple[int, BlobFolder]]()
+        self.ended = threading.Event()  # before Python 3.13, join() does not wait after a Ctrl-C
         self.places = most or 1
         self._shared, self._most, self._needs = shared, most, needs
         self._retries = retries
@@ -75,6 +76,8 @@ class Pump(threading.Thread):
             if not self.opened.done():
                 self.opened.set_exception(error)
             self._fail(error)
+        finally:
+            self.ended.set()
 
     def _run(self, cleanup: contextlib.ExitStack) -> None:
         if self._shared:

@@ -7,6 +7,7 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
+from .._watch import log
 from .schedule import Calls
 
 Future = concurrent.futures.Future[Any]
@@ -28,10 +29,13 @@ class Futures:
     def deliver(self, targets: list[Future], values: list[Any],
                 errors: dict[int, BaseException]) -> None:
         for at, future in enumerate(targets):
-            if at in errors:
-                future.set_exception(errors[at])
-            else:
-                future.set_result(values[at])
+            try:
+                if at in errors:
+                    future.set_exception(errors[at])
+                else:
+                    future.set_result(values[at])
+            except BaseException:  # such as SystemExit; the other futures still need their ends
+                log.exception("fanmill: a callback of %r has failed", future)
 
     def cancel(self, targets: list[Future]) -> None:
         for future in targets:

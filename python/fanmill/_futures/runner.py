@@ -1,6 +1,7 @@
 """The tool of an Executor: it runs packs of calls."""
 from __future__ import annotations
 
+import builtins
 import contextlib
 import functools
 import io
@@ -17,7 +18,7 @@ from .._tool import answer_tasks, take_pipes
 from . import blobs
 from .messages import INLINE_BYTES_MAX, SETUP_FILE, Answer, Pack, Setup, Style
 from .snapshots import ATOMS, Freezer, Recipe, Snapshot, begin_job, collect_globals, explain, thaw
-from .versions import check_versions
+from .versions import check_versions, note_imports
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
@@ -98,6 +99,7 @@ class _Runner:
                 self._loader.initialize(snapshot)
         except BaseException as error:
             self._breakage = _freeze_error(error)
+        note_imports()
 
     def answer(self, message: bytes) -> bytes:
         self.initialize()
@@ -108,6 +110,7 @@ class _Runner:
             if type(pack) is str:
                 pack = pickle.loads(self._loader.read(pack))
             answer = self._run(Pack(*pack))
+            note_imports()
         data = pickle.dumps(tuple(answer), 5)
         if self._store and len(data) > INLINE_BYTES_MAX:
             return pickle.dumps(self._store(data))
@@ -201,7 +204,13 @@ def _freeze_error(error: BaseException) -> tuple[Snapshot, str]:
         return exact, text
     # Its __init__ may need other arguments than `args`, or some of its parts may not pickle.
     arguments = tuple(each if _checked(each) else repr(each) for each in error.args)
+    if sys.version_info >= (3, 11) and isinstance(error, builtins.BaseExceptionGroup):
+        arguments = error.message, [Recipe(pickle.loads, _freeze_error(each)[0][0])
+                                    for each in error.exceptions]
     state = {name: each if _checked(each) else repr(each) for name, each in vars(error).items()}
+    if isinstance(error, OSError):
+        state.update((name, value) for name in ("errno", "strerror", "filename", "filename2")
+                     if (value := getattr(error, name)) is not None)
     last = traceback.format_exception_only(type(error), error)[-1].strip()
     return (_checked(Recipe(_rebuild, type(error), arguments, state))
             or Freezer(None).freeze(RuntimeError(last))), text
@@ -216,7 +225,7 @@ def _checked(value: Any, is_right: Callable[[Any], bool] = lambda copy: True) ->
 
 
 def _rebuild(kind: type[BaseException], arguments: Any, state: dict[str, Any]) -> BaseException:
-    error = kind.__new__(kind)
-    error.args = arguments
-    vars(error).update(state)
+    error = kind.__new__(kind, *arguments if hasattr(kind, "subgroup") else ())
+    for name, value in {**state, "args": arguments}.items():
+        BaseException.__setattr__(error, name, value)
     return error

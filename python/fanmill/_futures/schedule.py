@@ -103,12 +103,13 @@ class Schedule:
         if last is None or not _joins(last, calls):
             self._waiting.append(calls)
             return
-        last.items += calls.items
         last.item_bytes = max(last.item_bytes, calls.item_bytes)
         if type(calls.targets) is range:
             last.targets = range(last.targets.start, calls.targets.stop)
         else:
             last.targets += calls.targets
+        # Ctrl-C can raise in any call. One before this line would give futures the wrong items.
+        last.items += calls.items
 
     def repeat(self, calls: Calls) -> None:
         """Puts calls first. They start with packs of one, since one of them was slow or fatal."""

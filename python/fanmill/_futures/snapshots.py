@@ -97,7 +97,8 @@ class Freezer:
             data = pickle.dumps(value, 5, buffer_callback=is_inside)
         except Exception:  # cloudpickle succeeds, or raises the error again
             data = b""
-        if not data or b"__main__" in data:  # the other process has another main module
+        # The other process has another main module.
+        if not data or b"__main__" in data or cloudpickle.list_registry_pickle_by_value():
             large.clear()
             with io.BytesIO() as file:
                 _Pickler(file, is_inside, self).dump(value)

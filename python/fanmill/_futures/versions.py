@@ -4,22 +4,36 @@ from __future__ import annotations
 import contextlib
 import importlib
 import os
+import sys
 import sysconfig
 import zlib
 from importlib.machinery import ModuleSpec
+from types import ModuleType
 from typing import Any, Iterable
 
 from .._errors import Error
 
 Versions = dict[str, int]  # the checksum of each module's file
 
+_STDLIB = sysconfig.get_path("stdlib") + "/"
 _seen: dict[str, tuple[ModuleSpec, int | None]] = {}
+_module_count = 0
 
 
 def versions_of(captures: Iterable[Any]) -> Versions:
     """Leaves installed packages out, because a worker may have others than the client."""
     return {spec.name: version for spec in captures
             if type(spec) is ModuleSpec and (version := _version_of(spec)) is not None}
+
+
+def note_imports() -> None:
+    """Reads the files of new modules now, because the user may edit one before a call names it."""
+    global _module_count
+    if _module_count != len(sys.modules):
+        _module_count = len(sys.modules)
+        for module in list(sys.modules.values()):
+            if type(module) is ModuleType:  # a lazy module would load itself
+                versions_of([vars(module).get("__spec__")])
 
 
 def check_versions(versions: Versions) -> None:
@@ -36,7 +50,7 @@ def _version_of(spec: ModuleSpec) -> int | None:
     """Reads the file once for each import, because later edits do not reach the module."""
     if spec.name not in _seen or _seen[spec.name][0] is not spec:
         path, version = spec.origin or "", None
-        is_installed = "-packages/" in path or path.startswith(sysconfig.get_path("stdlib") + "/")
+        is_installed = "-packages/" in path or path.startswith(_STDLIB)
         if path.endswith(".py") and not is_installed:
             with contextlib.suppress(OSError), open(path, "rb") as file:
                 version = zlib.crc32(file.read())
