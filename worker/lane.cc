@@ -117,7 +117,7 @@ void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
     case pb::Envelope::kRecall:
       if (!IsOfLane(envelope.epoch())) return context_.Count("stale_epoch");
       report_due_ = true;
-      return tasks_.OnRecall(now, envelope.recall());
+      return tasks_.OnRecall(now, envelope.recall(), outbox);
     case pb::Envelope::kSpecReply:
       if (tasks_.OnSpec(now, envelope.spec_reply(), outbox)) ReportSoon();
       return;

@@ -90,7 +90,7 @@ void Session::NoticePause(Instant now) {  // R55
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
   tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
-  if (tasks_.TakeBackIfDue(now)) lane_.ReportSoon();
+  if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();
   results_.transfer().Ask(now, outbox);
   departure_.SetBusy(now, !held_.chunks().empty());
   MaybeLeave(now, outbox);

@@ -20,6 +20,10 @@ constexpr double kFew = 4;
 constexpr double kForgetting = 0.875;  // what is left of an earlier peak after each bite
 constexpr Duration kStallEveryMax = Seconds(1);
 
+bool MayBeLate(const std::optional<Bite>& bite) {
+  return bite.has_value() && bite->end - bite->next > 1 && bite->late_at != kNever;
+}
+
 // Keeps resources of `room` for a task that lacks `scarce`. The task collects its items first, then
 // its memory, then its CPUs. So it leaves the CPUs to other tasks while it waits for an item.
 void Reserve(const Amounts& task, std::string_view scarce, Amounts& room) {
@@ -46,7 +50,8 @@ bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
   // Each of these tasks needs its own preparation. R181
   const bool is_staged =
       !chunk.source->chunk().attachment().empty() || (spec.has_files() && !IsTool(spec.handler()));
-  queue_.emplace(chunk.id(), Queued{std::move(demand), is_staged});
+  // A tool that is stopped may have begun any task that it has. R151
+  queue_.emplace(chunk.id(), Queued{std::move(demand), is_staged || spec.no_rerun()});
   return true;
 }
 
@@ -64,12 +69,12 @@ std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& h
   const bool one_by_one = start_gap_ > Duration{0};
   const uint64_t waiting = held.WaitingOf(chunk->batch());
   const auto [begin, end] =
-      chunk->Take(one_by_one || entry->second.is_staged ? 1 : BiteSize(chunk->batch(), waiting));
+      chunk->Take(one_by_one || entry->second.goes_alone ? 1 : BiteSize(chunk->batch(), waiting));
   if (one_by_one) next_start_ = After(now, start_gap_);
   if (chunk->waiting() == 0) queue_.erase(entry);
   const bool retry = chunk->source->tasks.attempt(begin) > 1;
   ++running_;
-  bites_[slot] = Bite{chunk->id(), chunk->batch(), begin, end, retry, now};
+  bites_[slot] = Bite{chunk->id(), chunk->batch(), begin, end, retry, now, now + kLateAfter};
   return Start{slot, *bites_[slot], cpus, pool_.GrantOf(slot)};
 }
 
@@ -146,6 +151,22 @@ void SlotSchedule::Free(uint32_t slot) {
   pool_.Release(slot);
   --running_;
 }
+
+std::vector<uint32_t> SlotSchedule::TakeLateSlots(Instant now, uint32_t batch) {
+  std::vector<uint32_t> late;
+  for (uint32_t slot = 0; slot < slots(); ++slot) {
+    std::optional<Bite>& bite = bites_[slot];
+    if (!MayBeLate(bite) || now < bite->late_at || (batch != 0 && bite->batch != batch)) continue;
+    bite->late_at = kNever;
+    // The tasks must not come back as one bite.
+    double& cost_us = learned_[bite->batch].cost_us;
+    cost_us = std::max(cost_us, static_cast<double>(kLateAfter.count()));
+    late.push_back(slot);
+  }
+  return late;
+}
+
+bool SlotSchedule::MayHaveLateSlots() const { return std::ranges::any_of(bites_, MayBeLate); }
 
 bool SlotSchedule::TakeStall(Instant now, uint32_t batch) {
   std::optional<Instant> since;

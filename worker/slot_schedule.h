@@ -36,7 +36,8 @@ struct Bite {
   uint32_t next = 0;
   uint32_t end = 0;
   bool retry = false;
-  Instant since;  // handed, or the end of what the slot told last
+  Instant since;    // handed, or the end of what the slot told last
+  Instant late_at;  // kNever: the slot was asked to give tasks back
 };
 
 class SlotSchedule {
@@ -72,6 +73,9 @@ class SlotSchedule {
   // Each further bite of the batch is one task.
   void LimitToOne(uint32_t batch) { learned_[batch].takes_one = true; }
 
+  // Returns the slots in which tasks of the batch (0: of any) wait in a late bite, each once. R46
+  std::vector<uint32_t> TakeLateSlots(Instant now, uint32_t batch);
+  bool MayHaveLateSlots() const;
   // Returns true if the batch's tasks in the slots all run far longer than expected, so that its
   // waiting tasks should go back. It returns true ever more rarely while that lasts. R45
   bool TakeStall(Instant now, uint32_t batch);
@@ -103,7 +107,7 @@ class SlotSchedule {
   };
   struct Queued {
     std::optional<Demand> demand;  // nullopt: one CPU, and no grant
-    bool is_staged;                // Each bite is one task.
+    bool goes_alone;               // Each bite is one task.
   };
   using Queue = std::map<uint64_t, Queued>;
 

@@ -126,6 +126,7 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
     const TaskNumbers& numbers = batches_.NumbersOf(run.batch);
     for (TaskToRun& task : run.tasks) task.number = numbers.NumberOf(task.task);
   }
+  if (run.tasks.size() > 1) take_back_due_ = std::min(take_back_due_, start.bite.late_at);
   run.owner = chunk.source;
   run.grant = start.grant;
   accounts_.Hand(now, start.slot, run.batch, start.bite.retry, start.cpus, run.spec->owner());
@@ -133,14 +134,24 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   Changed(now, chunk);
 }
 
-bool TaskFlow::TakeBackIfDue(Instant now) {
+bool TaskFlow::TakeBackIfDue(Instant now, Outbox& outbox) {
   bool gave_back = false;
   if (take_back_due_ <= now) {
-    take_back_due_ = kNever;
+    if (schedule_.idle() > 0) ClearLateSlots(now, 0, outbox);
+    take_back_due_ = schedule_.MayHaveLateSlots() ? now + kLateAfter : kNever;
     gave_back = GiveBackStalled(now);
   }
   if (!held_.waiting().empty()) take_back_due_ = std::min(take_back_due_, now + kLateAfter);
   return gave_back;
+}
+
+void TaskFlow::ClearLateSlots(Instant now, uint32_t batch, Outbox& outbox) {  // R46
+  for (const uint32_t slot : schedule_.TakeLateSlots(now, batch)) {
+    context_.Count("R46");
+    ClearSlot clear{slot};
+    clear.stop.Add(kTakeBackIndex);
+    outbox.Send(PeerId{Channel::kExecutor}, std::move(clear));
+  }
 }
 
 // The ventilator does not recall a few tasks that it believes to be quick. R45
@@ -253,7 +264,7 @@ void TaskFlow::AddResult(HeldChunk& chunk, SlotOutcome outcome) {
   chunk.pending.others.push_back(std::move(outcome));
 }
 
-void TaskFlow::OnRecall(Instant now, const pb::Recall& recall) {  // R43
+void TaskFlow::OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox) {  // R43
   context_.Count("R43");
   uint64_t left = recall.tasks();
   for (auto last = held_.chunks().rbegin(); last != held_.chunks().rend() && left > 0; ++last) {
@@ -262,6 +273,7 @@ void TaskFlow::OnRecall(Instant now, const pb::Recall& recall) {  // R43
     left -= chunk.GiveBack(static_cast<uint32_t>(std::min<uint64_t>(left, chunk.waiting())));
     Changed(now, chunk);
   }
+  if (left > 0) ClearLateSlots(now, recall.batch(), outbox);
 }
 
 void TaskFlow::GiveBackAll(Instant now) {

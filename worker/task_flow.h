@@ -29,12 +29,12 @@ class TaskFlow {
   bool OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
   void Feed(Instant now, bool may_start, Outbox& outbox);
   // Takes back the tasks that wait behind slow ones. Returns true if it gave tasks back.
-  bool TakeBackIfDue(Instant now);
+  bool TakeBackIfDue(Instant now, Outbox& outbox);
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
 
-  void OnRecall(Instant now, const pb::Recall& recall);
+  void OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox);
   void GiveBackAll(Instant now);
   void StopCopy(const pb::RunningTask& task, Outbox& outbox);
   // Returns true if waiting tasks were given back. Tasks in slots come back later, with OnRan.
@@ -53,6 +53,7 @@ class TaskFlow {
   // Returns false if the tasks can never fit this worker, and gives them back.
   bool Enqueue(Instant now, HeldChunk& chunk, Outbox& outbox);
   void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);
+  void ClearLateSlots(Instant now, uint32_t batch, Outbox& outbox);
   bool GiveBackStalled(Instant now);
   void TakePlain(HeldChunk& chunk, const TasksRan& ran);
   // Whether it was stopped before it ended.

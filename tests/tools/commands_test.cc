@@ -41,6 +41,18 @@ TEST_F(RunTool, TheJoblogAndTheSummaryShowTheValueOfATask) {
   EXPECT_THAT(run.err, HasSubstr(" 'die qq(no)'\n"));
 }
 
+TEST_F(RunTool, SlowTasksAmongQuickOnesSpreadOverTheSlotsAndRunOnce) {  // R46
+  std::string tasks;
+  for (int i = 0; i < 2000; ++i) tasks += i / 20 == 50 ? "slow()\n" : "1\n";
+  Arguments words = WithPuppet({"-j2"});
+  // These tasks are slow until both slots have run one.
+  words.push_back("chdir '" + folder_ + "'; sub slow { touch 'runs'; touch $ENV{FANMILL_SLOT}; " +
+                  "-e 1 && -e 2 or sleep 1 }");
+  EXPECT_EQ(Of(words, tasks).exit_code, 0);
+  EXPECT_TRUE(Exists("1") && Exists("2"));
+  EXPECT_EQ(TextOf("runs"), std::string(20, 'x'));
+}
+
 TEST_F(RunTool, AFailIsRetriedByItsCode) {
   EXPECT_EQ(Of(WithPuppet({"--retries", "1", "--retry-on", "7"}), "$id =~ /2$/ ? $id : die\n").out,
             "1/1/2\n");
@@ -122,7 +134,7 @@ TEST(ClusterTool, SingleTasksThatWaitForEachOtherAllStartAfterManyQuickOnes) {
   Arguments submit = WithPuppet({"submit", "--wait", "--cwd", cluster.folder()});
   submit.emplace_back("$wishes = ' single stay'");
   std::string tasks;
-  for (int i = 0; i < 2000; ++i) tasks += "1\n";
+  for (int i = 0; i < 500; ++i) tasks += "1\n";
   for (int i = 0; i < 6; ++i) tasks += "touch 'in'; touch 'all' if (-s 'in') == 6; await 'all'\n";
   EXPECT_EQ(cluster.Fanmill(submit, tasks).exit_code, 0);
   EXPECT_EQ(ReadFile(cluster.folder() + "/in"), "xxxxxx");

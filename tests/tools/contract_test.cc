@@ -10,6 +10,7 @@
 #include "lib/os/pause_hook.h"
 #include "tests/os/temp_dir.h"
 #include "tests/process/executor_rig.h"
+#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 namespace {
@@ -240,6 +241,29 @@ TEST_F(ToolContract, AToolThatAsksToStayOutlastsTheIdleTime) {
   Of({"$at_end = q(touch 'end')"}, 1);
   EXPECT_TRUE(Appears("end"));
   EXPECT_THAT(Of({"++$n"}), ElementsAre("2"));
+}
+
+TEST_F(ToolContract, ALateToolBeginsNoTaskAfterTheAnswerAtWhichItIsStopped) {  // R46
+  times_.late = times_.catch_up = Millis(1);
+  Of({"1"});
+  // Perl needs several writes for each of these answers.
+  Give(Texts(3000, "touch 'runs'; select undef, undef, undef, 0.01; 'y' x 20000"));
+  ASSERT_TRUE(Appears("runs"));
+  rig_->Clear(0, {kTakeBackIndex});
+  const Texts ends = Ends();
+  EXPECT_EQ(ends.back(), "CANCELLED 0");
+  EXPECT_EQ(ReadFile(folder_ / "runs"),
+            std::string(std::ranges::count(ends, std::string(20000, 'y')), 'x'));
+}
+
+TEST_F(ToolContract, ALateToolThatAsksToStayKeepsItsTasks) {  // R46
+  times_.late = times_.catch_up = Millis(1);
+  Begin("$wishes = ' stay'");
+  Of({"1"});
+  Give(Texts(20, "touch 'runs'; select undef, undef, undef, 0.01; 1"));
+  ASSERT_TRUE(Appears("runs"));
+  rig_->Clear(0, {kTakeBackIndex});
+  EXPECT_EQ(Ends(), Texts(20, "1"));
 }
 
 TEST_F(ToolContract, AWorkerThatLeavesClosesStdinThenSendsTermThenKill) {

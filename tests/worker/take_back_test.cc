@@ -11,6 +11,9 @@ namespace {
 
 using ::testing::Contains;
 using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr char kClearsSlot[] = "ClearSlot slot=0 stop=1";
 
 class SessionTakeBack : public ::testing::Test {
  protected:
@@ -23,6 +26,13 @@ class SessionTakeBack : public ::testing::Test {
     envelope.mutable_spec_reply()->mutable_spec()->set_handler(handler);
     envelope.mutable_spec_reply()->mutable_spec()->set_no_rerun(no_rerun);
     stage_.Hear(Channel::kLease, std::move(envelope));
+  }
+
+  Lines Recall(uint32_t batch, uint64_t tasks) {
+    pb::Envelope envelope = stage_.From(pb::VENTILATOR, kEpoch);
+    envelope.mutable_recall()->set_batch(batch);
+    envelope.mutable_recall()->set_tasks(tasks);
+    return stage_.Hear(Channel::kLease, std::move(envelope));
   }
 
   Stage stage_;
@@ -65,6 +75,33 @@ TEST_F(SessionTakeBack, KeepsTheWaitingTasksOfAToolThatIsAsSlowAsExpected) {  //
   stage_.HearRan(0, 1, 0, 1, Millis(200));
   stage_.Wait(Millis(799));
   EXPECT_EQ(stage_.Counted("R45"), 0u);
+}
+
+TEST_F(SessionTakeBack, ClearsALateSlotOnceIfAnotherSlotIsIdle) {  // R46
+  Begin(10, "exec");
+  ASSERT_THAT(stage_.HearRan(0, 1, 0, 1, Micros(1)), Contains("RunTasks slot=0 tasks=2"));
+  Recall(1, 6);
+  stage_.HearRan(1, 1, 1, 1, Micros(1));
+  EXPECT_THAT(stage_.Wait(Millis(99)), Not(Contains(kClearsSlot)));
+  EXPECT_THAT(stage_.Wait(Millis(1)), Contains(kClearsSlot));
+  EXPECT_THAT(stage_.Wait(Seconds(1)), Not(Contains(kClearsSlot)));
+  EXPECT_THAT(stage_.HearChunk(2, 10, 100), Contains("RunTasks slot=1 tasks=1"));
+}
+
+TEST_F(SessionTakeBack, ClearsALateSlotForARecallThatTheWaitingTasksCannotMeet) {  // R46
+  Begin(100, "exec");
+  stage_.HearRan(0, 1, 0, 1, Micros(1));
+  EXPECT_THAT(stage_.Wait(Seconds(1)), Not(Contains(kClearsSlot))) << "no slot is idle";
+  EXPECT_THAT(Recall(2, 5), Not(Contains(kClearsSlot)));
+  EXPECT_THAT(Recall(1, 90), Not(Contains(kClearsSlot)));
+  EXPECT_THAT(Recall(1, 1), Contains(kClearsSlot));
+  ASSERT_EQ(stage_.SaidLocal<ClearSlot>().size(), 1u) << "no task waits in the other slot";
+  EXPECT_TRUE(stage_.SaidLocal<ClearSlot>().at(0).stop.Contains(kTakeBackIndex));
+}
+
+TEST_F(SessionTakeBack, QueuesNoTaskInASlotIfItMayNotRunAgain) {  // R46, R151
+  Begin(100, "tool", true);
+  EXPECT_THAT(stage_.HearRan(0, 1, 0, 1, Micros(1)), Contains("RunTasks slot=0 tasks=1"));
 }
 
 }  // namespace

@@ -103,6 +103,10 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
     is_cancelled_ = true;
     process.Stop(now, false);
   }
+  if (process.phase() != ToolPhase::kReady || process.wishes().stay) return process.Deadline();
+  const Instant take_back_at = tasks.TakeBackAt();  // R46
+  if (now < take_back_at) return std::min(take_back_at, process.Deadline());
+  process.StopAtAnswer();
   return process.Deadline();
 }
 
@@ -146,7 +150,8 @@ Instant ToolSlot::OnGone(ToolTasks& tasks, Instant now, bool drains) {
   if (with_worker == EndsWithWorker::kNotKnownYet) {
     return term_.NextLook(tasks.Running(busy_->gone, end.ending), now);
   }
-  if (is_cancelled_ || with_worker == EndsWithWorker::kYes) {
+  if (is_cancelled_ || end.cause == ToolEnd::Cause::kStopped ||
+      with_worker == EndsWithWorker::kYes) {
     tasks.GiveBack(now);
   } else if (end.was_ready || end.cause == ToolEnd::Cause::kTooMuchMemory) {
     tasks.OnEnd(end, now);
@@ -183,6 +188,7 @@ std::vector<ToolAnswer> ToolSlot::Instance::Advance(Instant now) {
   if (gone != kNever) return {};
   std::vector<ToolAnswer> answers = process->Advance(now);
   if (process->phase() == ToolPhase::kReady && !std::exchange(was_ready, true)) tool->OnReady();
+  if (!answers.empty() && !std::exchange(has_answered, true)) tool->OnFirstAnswer(now - started);
   if (holder != nullptr && holder->UsesTooMuch()) {  // R166
     process->KillForMemory(now, MemoryExcessText(*grant));
   }

@@ -45,6 +45,7 @@ class ToolSlot {
     std::shared_ptr<const Grant> grant;
     std::unique_ptr<GrantHolder> holder;  // until it is gone, if it has memory or items
     bool was_ready = false;
+    bool has_answered = false;
     Instant gone = kNever;
 
     std::vector<ToolAnswer> Advance(Instant now);

@@ -32,13 +32,14 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
     process.Send(now, absl::StrCat(work_.batch, "/", task.number, "/", task.attempt), task.payload);
   }
   pid_ = process.pid();
-  since_ = now;
+  since_ = sent_at_ = now;
   NoteRunning();
 }
 
 // Answers that arrive together share their time equally.
 void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
   auto left = static_cast<int64_t>(answers.size());
+  if (left > 0 && now - sent_at_ >= tool_.LateAfter()) first_late_ = std::min(first_late_, now);
   for (ToolAnswer& answer : answers) {
     const Duration run = (now - since_) / left--;
     since_ += run;
@@ -99,6 +100,13 @@ void ToolTasks::Clear(const RangeSet& cancelled, Instant now) {
   if (cancelled.empty()) paused_since_ = std::min(paused_since_, now);
   for (const auto& [begin, end] : cancelled.ranges()) cancelled_.Add(begin, end);
   if (sent_ > next_) tally_.GiveBackAfter(sent_ - 1, work_, since_);
+}
+
+// One slow task is no reason, because quick ones may follow it. A single task behind the running
+// one would start no sooner in another slot.
+Instant ToolTasks::TakeBackAt() const {
+  if (!cancelled_.Contains(kTakeBackIndex) || sent_ <= next_ + 2) return kNever;
+  return After(first_late_, tools_.tool.times.catch_up);
 }
 
 void ToolTasks::Refuse(Instant now) {

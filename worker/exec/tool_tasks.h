@@ -45,6 +45,8 @@ class ToolTasks {
   }
   bool IsCleared() const { return !cancelled_.empty() || paused_since_ != kNever; }
   Instant paused_since() const { return paused_since_; }
+  // Returns when the process should be stopped for the sake of idle slots, or kNever. R46
+  Instant TakeBackAt() const;
   // Returns the first attempt without an end. REQUIRES: !IsDone().
   SharedTerm::Attempt Running(Instant ended, Ending ending = {}) const {
     return {work_.batch, work_.tasks[next_].attempt, since_, ended, ending};
@@ -65,6 +67,8 @@ class ToolTasks {
   size_t suspected_ = 0;  // the tasks before this one are sent one at a time
   pid_t pid_ = 0;
   Instant since_;  // when task next_ began
+  Instant sent_at_;
+  Instant first_late_ = kNever;  // when the first late answer arrived
   Instant report_at_ = kNever;
   RangeSet cancelled_;  // indexes
   Instant paused_since_ = kNever;

@@ -215,13 +215,6 @@ int WaitForChild(const Child& child, int flags, siginfo_t* info, rusage* usage) 
   return static_cast<int>(got);
 }
 
-// A child that has left its first group leads one of its own. The first one may be gone, and its id
-// may name another group by now.
-pid_t GroupOf(const Child& child) {
-  FANMILL_CHECK(child.pid > 1);
-  return getpgid(child.pid) == child.group ? child.group : child.pid;
-}
-
 void Discard(const Child& child) {
   WaitForChild(child, 0, nullptr, nullptr);
   close(child.pidfd);
@@ -415,6 +408,13 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
   const bool by_shell = plan.failed_step == Step::kExec && plan.error == ENOEXEC &&
                         !command.argv.empty() && IsForShell(command.program);
   return by_shell ? Spawn(ByShell(command), stdout_fd, stderr_fd, changed) : spawned;
+}
+
+// A child that has left its first group leads one of its own. The first one may be gone, and its id
+// may name another group by now.
+pid_t GroupOf(const Child& child) {
+  FANMILL_CHECK(child.pid > 1);
+  return getpgid(child.pid) == child.group ? child.group : child.pid;
 }
 
 void SignalGroup(const Child& child, int signal) { kill(-GroupOf(child), signal); }

@@ -79,6 +79,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd,
 // Sends the signal to the child's whole process group: the one it was started in, or the one it has
 // led since it called setsid. Only before Reap has returned its ending.
 void SignalGroup(const Child& child, int signal);
+pid_t GroupOf(const Child& child);  // Returns the id of that group.
 
 struct Ending {
   bool signaled;  // `code` is a signal, else an exit code

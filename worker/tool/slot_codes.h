@@ -8,6 +8,9 @@ namespace fanmill {
 
 // The code of a CANCELLED task that never began, because its tool takes one task at a time.
 inline constexpr int32_t kTakesOneCode = -1;
+// No task has this index. In ClearSlot.stop, it means that other slots are idle: the slot gives
+// back the tasks behind the running one, but stops a tool only if that is worth a new start. R46
+inline constexpr uint32_t kTakeBackIndex = UINT32_MAX;
 
 }  // namespace fanmill
 

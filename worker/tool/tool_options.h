@@ -19,6 +19,8 @@ struct ToolTimes {
   Duration end = Seconds(5);          // from the end of stdin to SIGTERM
   Duration silence = Seconds(10);     // in the middle of an answer
   Duration drain = Seconds(1);        // for the tasks that a tool has when the worker drains
+  Duration late = Millis(250);        // for the tasks that a tool has; later answers are late
+  Duration catch_up = Millis(100);    // for the tasks behind the first late answer
 };
 
 struct ToolLine {

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <memory>
 
 #include "lib/os/process.h"
@@ -15,6 +16,9 @@ namespace fanmill {
 namespace {
 
 enum PipeEnd { kReadEnd = 0, kWriteEnd = 1 };
+
+// The largest pipe that a tool can ask for, by the default of /proc/sys/fs/pipe-max-size.
+constexpr size_t kPipeBytesMax = 1 << 20;
 
 // Returns false with errno set if it fails.
 bool OpenToolPipe(PipeEnd our_end, FileDescriptor& ours, FileDescriptor& tools) {
@@ -65,6 +69,19 @@ void ToolPipes::CloseStdin() { stdin_ = FileDescriptor(); }
 
 size_t ToolPipes::CountUnread() const { return queued_.size() - written_ + BytesIn(stdin_); }
 
+// See "Managing signals" in fcntl(2).
+bool ToolPipes::FreezeAtWrite(pid_t group) {
+  const int fd = stdout_.get();
+  // The signal cuts a write short that waits for room, and a tool may not expect that.
+  fcntl(fd, F_SETPIPE_SZ, static_cast<int>(kPipeBytesMax));
+  return fcntl(fd, F_SETOWN, -group) == 0 && fcntl(fd, F_SETSIG, SIGSTOP) == 0 &&
+         BytesIn(stdout_) == 0 && fcntl(fd, F_SETFL, O_NONBLOCK | O_ASYNC) == 0;
+}
+
+void ToolPipes::EndFreezing() {
+  if (stdout_.get() >= 0) fcntl(stdout_.get(), F_SETFL, O_NONBLOCK);
+}
+
 const char* ToolPipes::ClosedByTool() const {
   if (stdout_.get() < 0) return "stdout";
   return is_stdin_broken_ ? "stdin" : nullptr;
@@ -72,8 +89,6 @@ const char* ToolPipes::ClosedByTool() const {
 
 std::string ToolPipes::Read(FileDescriptor& pipe) {
   if (pipe.get() < 0) return "";
-  // The largest pipe that a tool can ask for, by the default of /proc/sys/fs/pipe-max-size.
-  constexpr size_t kPipeBytesMax = 1 << 20;
   static thread_local const std::unique_ptr<char[]> buffer(new char[kPipeBytesMax]);
   const ssize_t size = read(pipe.get(), buffer.get(), kPipeBytesMax);
   if (size == 0) pipe = FileDescriptor();

@@ -19,6 +19,7 @@ constexpr Duration kLateStart = Seconds(10);
 // A process that exits closes its pipes first.
 constexpr Duration kExitAfterClose = Seconds(1);
 constexpr Duration kToolSweepEvery = Millis(1);
+constexpr Duration kContinueEvery = Millis(10);
 
 std::string EndingText(const Ending& ending) {
   if (!ending.signaled) return absl::StrCat("exited with code ", ending.code);
@@ -53,6 +54,7 @@ std::vector<ToolAnswer> ToolProcess::Advance(Instant now) {
     const bool was_open = pipes_.ClosedByTool() == nullptr;
     if (phase_ == Phase::kReady) pipes_.Write();
     answers = Read(now);
+    if (stops_at_answer_ && phase_ == Phase::kReady) StopOrContinue(now, !answers.empty());
     if (was_open && pipes_.ClosedByTool() != nullptr) heard_ = now;
     if (ending.has_value()) {
       OnEnded(*ending);
@@ -99,6 +101,16 @@ std::vector<ToolAnswer> ToolProcess::Read(Instant now) {
   return answers;
 }
 
+// The bytes of a write arrive before its SIGSTOP, so one SIGCONT may come too early.
+void ToolProcess::StopOrContinue(Instant now, bool has_answers) {
+  if (reader_.IsInAnswer()) {
+    SignalGroup(child_, SIGCONT);
+    continue_at_ = After(now, kContinueEvery);
+  } else if (has_answers) {
+    Stop(now, false);
+  }
+}
+
 Instant ToolProcess::Deadline() const {
   switch (phase_) {
     case Phase::kStarting:
@@ -106,8 +118,8 @@ Instant ToolProcess::Deadline() const {
                        is_late_ ? kNever : After(since_, kLateStart)});
     case Phase::kReady:
       if (unanswered_.empty() && wishes().stay) return SilenceDeadline();
-      return std::min(SilenceDeadline(),
-                      After(since_, unanswered_.empty() ? times_.idle : limits_.timeout));
+      return std::min({SilenceDeadline(), continue_at_,
+                       After(since_, unanswered_.empty() ? times_.idle : limits_.timeout)});
     case Phase::kClosing:
       return After(since_, times_.end);
     case Phase::kStopping:
@@ -159,6 +171,10 @@ void ToolProcess::Close(Instant now) {
   since_ = now;
 }
 
+void ToolProcess::StopAtAnswer() {
+  stops_at_answer_ = stops_at_answer_ || pipes_.FreezeAtWrite(GroupOf(child_));
+}
+
 void ToolProcess::StopFor(Instant now, ToolEnd::Cause cause, std::string text) {
   log_.Note(text);
   Stop(now, false);
@@ -184,6 +200,7 @@ void ToolProcess::Stop(Instant now, bool at_once) {
   kin.AddDescendants(child_.pid);
   sweep_.Add(std::move(kin));
   SignalGroup(child_, at_once ? SIGKILL : SIGTERM);
+  if (stops_at_answer_) pipes_.EndFreezing();  // No SIGSTOP may follow the SIGCONT.
   SignalGroup(child_, SIGCONT);
   since_ = at_once ? kNever : now;
 }

@@ -59,6 +59,9 @@ class ToolProcess {
 
   void Close(Instant now);  // asks it to end. REQUIRES: it has no task
   void Stop(Instant now, bool at_once);
+  // Stops it when it has written its next answer, before it can begin another task. The call may
+  // have no effect, so repeat it after each Advance. REQUIRES: kReady, and it has a task.
+  void StopAtAnswer();
   // Kills it at once. `text` states what it did. An earlier reason to stop it stays the cause.
   void KillForMemory(Instant now, const std::string& text);
   void Postpone(Duration pause);
@@ -73,6 +76,7 @@ class ToolProcess {
 
  private:
   std::vector<ToolAnswer> Read(Instant now);
+  void StopOrContinue(Instant now, bool has_answers);
   Instant SilenceDeadline() const;
   void OnDeadline(Instant now);
   void StopFor(Instant now, ToolEnd::Cause cause, std::string text);
@@ -89,6 +93,8 @@ class ToolProcess {
   Instant since_;         // the beginning of the phase, of the running task, or of being idle
   Instant heard_;         // the last news on its stdout
   bool is_late_ = false;  // the log says that it starts slowly
+  bool stops_at_answer_ = false;
+  Instant continue_at_ = kNever;        // A write within an answer may have frozen it.
   std::deque<std::string> unanswered_;  // ids
   size_t last_task_bytes_ = 0;
   ToolEnd end_;
