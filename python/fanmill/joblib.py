@@ -24,12 +24,14 @@ from joblib._parallel_backends import (AutoBatchingMixin, FallbackToBackend, Par
 import fanmill  # a worker imports this module too, and may lack the packages that Executor needs
 
 _SHARED_BYTES_MIN = 1 << 20
+_ABORTED = ("the call was cancelled, because its executor was shut down, or because another call "
+            "of Parallel in the same parallel_backend() has failed or was dropped")
 
-_private: dict[tuple[int, ...], tuple[fanmill.Executor, Any]] = {}  # the last one, and its setup
-_private_lock = threading.Lock()
+# The last private executor that is not in use. Its setup stays too, because the key has its ids.
+_idle: dict[tuple[int, ...], tuple[fanmill.Executor, Any]] = {}
 
 
-class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
+class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
     """`n_jobs=-1` means all places of the executor. One job runs in this process, as with loky."""
 
     supports_timeout = supports_retrieve_callback = supports_inner_max_num_threads = True
@@ -60,7 +62,7 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         size = self.effective_n_jobs(n_jobs)
         if size == 1:
             raise FallbackToBackend(SequentialBackend(nesting_level=self.nesting_level))
-        setup = {**self._own_setup, **options}
+        setup: dict[str, Any] = {**self._own_setup, **options}
         if self._given and (setup["initializer"] or self.inner_max_num_threads):
             raise ValueError("the processes of a given executor are set up already; pass "
                              "initializer= and threads= to fanmill.Executor instead of joblib")
@@ -70,9 +72,7 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         return size
 
     def submit(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
-        gate = self._gate = self._gate or _Gate(
-            self._given or _private_executor(self._size, self.inner_max_num_threads, self._setup),
-            self._limit)
+        gate = self._gate = self._gate or _Gate(self._given or self._take_private(), self._limit)
         future = _Future()
         if callback:
             future.add_done_callback(callback)
@@ -95,13 +95,31 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
     def terminate(self) -> None:
         self.reset_batch_stats()
-        self._gate = None
+        gate, self._gate = self._gate, None
+        if gate and self._given is None:
+            _idle.clear()  # an executor ends with its last reference
+            _idle[self._key] = gate.executor, self._setup
 
     def abort_everything(self, ensure_ready: bool = True) -> None:
         """Running calls end only with a private executor, because others may use a given one."""
-        gate, self._gate = self._gate, None
+        gate = self._gate
         if gate and gate.abort() and self._given is None:
+            self._gate = None
             gate.executor.shutdown(wait=False, kill=True)
+        self.terminate()
+
+    def _take_private(self) -> fanmill.Executor:
+        """Each user has an executor of its own, so that an abort ends only its own calls."""
+        threads = self.inner_max_num_threads
+        if not threads and "OMP_NUM_THREADS" not in os.environ:
+            threads = max(1, joblib.cpu_count() // self._size)
+        self._key = os.getpid(), self._size, threads or 0, *map(id, self._setup)
+        executor, _ = _idle.pop(self._key, (None, None))
+        _idle.clear()
+        if executor and not executor._pump.backlog.is_closing:
+            return executor
+        return fanmill.Executor(self._size, name="joblib", threads=threads,
+                                initializer=self._setup[0], initargs=self._setup[1:])
 
 
 class _Future(concurrent.futures.Future[Any]):
@@ -133,7 +151,10 @@ class _Gate:
         """Returns True if a batch may still run."""
         with self._lock:
             self._is_aborted = True
+            waiting, self._waiting = self._waiting, collections.deque()
         self.release_arrays()
+        for _, future in waiting:
+            future.set_exception(RuntimeError(_ABORTED))
         for sent in list(self._sent):
             sent.cancel()
         return self._under_way > 0
@@ -142,7 +163,7 @@ class _Gate:
         self._handles.clear()
 
     def _send_due(self) -> None:
-        # With two batches for each place, the executor would pack them, and one could hold up another.
+        # The executor would pack two batches for each place, and one could delay the other.
         width = min(self._limit, max(2, 2 * self.executor._max_workers - 1))
         while True:
             with self._lock:
@@ -165,7 +186,7 @@ class _Gate:
         self._sent.discard(sent)
         with self._lock:
             self._under_way -= 1
-        error = concurrent.futures.CancelledError() if sent.cancelled() else sent.exception()
+        error = RuntimeError(_ABORTED) if self._is_aborted or sent.cancelled() else sent.exception()
         if error is None:
             self._send_due()
             future.set_result(sent.result())
@@ -191,17 +212,4 @@ def _run(batch: Callable[[], Any]) -> Any:
     return wrap(batch)() if wrap else batch()
 
 
-def _private_executor(size: int, threads: int | None, setup: tuple[Any, ...]) -> fanmill.Executor:
-    """`setup` has the initializer and its arguments."""
-    if not threads and "OMP_NUM_THREADS" not in os.environ:
-        threads = max(1, joblib.cpu_count() // size)
-    key = os.getpid(), size, threads or 0, *map(id, setup)
-    with _private_lock:
-        if key not in _private or _private[key][0]._pump.backlog.is_closing:
-            _private.clear()  # an executor ends when its last user has finished
-            _private[key] = fanmill.Executor(size, name="joblib", threads=threads,
-                                             initializer=setup[0], initargs=setup[1:]), setup
-        return _private[key][0]
-
-
-joblib.register_parallel_backend("fanmill", Backend)
+joblib.register_parallel_backend("fanmill", FanmillBackend)

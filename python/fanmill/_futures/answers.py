@@ -11,6 +11,7 @@ import sys
 from typing import Any, Iterator, NamedTuple
 
 from .._errors import RemoteTraceback, TaskFailed, printable
+from .._progress import Progress
 from .._result import Result
 from . import blobs
 from .messages import Answer
@@ -64,7 +65,7 @@ class AnswerReader:
         answer = Answer(*(pickle.loads(self._take(message)) if type(message) is str else message))
         values = answer.values
         if answer.stdout or answer.stderr:
-            pack.job.context.copy().run(_print, answer)
+            pack.job.context.copy().run(_print, answer, pack.job.progress)
         errors = {at: self._error(*error, result.host) for at, error in answer.errors.items()}
         if answer.is_broken:
             raise concurrent.futures.BrokenExecutor(
@@ -102,10 +103,11 @@ def _add_line(frame: re.Match[str]) -> str:
     return f"{frame[0]}    {line}\n" if line else frame[0]
 
 
-def _print(answer: Answer) -> None:
-    for text, stream in (answer.stdout, sys.stdout), (answer.stderr, sys.stderr):
-        if text and stream:
-            with contextlib.suppress(OSError, ValueError):  # a closed stream fails no call
-                encoding = getattr(stream, "encoding", None) or "utf-8"
-                stream.write(text.encode(encoding, "backslashreplace").decode(encoding))
-                stream.flush()
+def _print(answer: Answer, progress: Progress | None) -> None:
+    with progress.hidden() if progress else contextlib.nullcontext():
+        for text, stream in (answer.stdout, sys.stdout), (answer.stderr, sys.stderr):
+            if text and stream:
+                with contextlib.suppress(OSError, ValueError):  # a closed stream fails no call
+                    encoding = getattr(stream, "encoding", None) or "utf-8"
+                    stream.write(text.encode(encoding, "backslashreplace").decode(encoding))
+                    stream.flush()

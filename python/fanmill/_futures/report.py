@@ -31,13 +31,15 @@ class CallReport(Report):
     why_no_page: str = dataclasses.field(default="", repr=False)
 
     def _repr_html_(self) -> str:
-        counts = (f"<p>{self.ok:,} calls succeeded, {self.failed:,} failed and {self.cancelled:,} "
-                  f"were cancelled. They ran in {self.tasks:,} tasks.</p>")
+        failed = f"<b>{self.failed:,} failed</b>" if self.failed else "0 failed"
+        counts = (f"<p>{self.ok:,} calls succeeded, {failed} and {self.cancelled:,} were "
+                  f"cancelled. They ran in {self.tasks:,} tasks. The page counts tasks, and a task "
+                  "also succeeds if its calls raise exceptions.</p>")
         if not self.html:
             return f"{counts}<p>There is no page: {html.escape(self.why_no_page)}</p>"
-        return (f'{counts}<iframe title="Fanmill report" sandbox="allow-scripts" style="width: 100%;'
-                f' height: 640px; border: 0; resize: vertical" srcdoc="{html.escape(self.html)}">'
-                "</iframe>")
+        return (f'{counts}<iframe title="Fanmill report" sandbox="allow-scripts" style="width: '
+                f'100%; height: 640px; border: 0; resize: vertical" '
+                f'srcdoc="{html.escape(self.html)}"></iframe>')
 
 
 def make_report(connection: Connection, batch: int, counts: Counts) -> CallReport:

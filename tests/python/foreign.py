@@ -1,0 +1,18 @@
+"""Shared code of the tests that need other projects."""
+import importlib
+import sys
+
+
+def import_or_skip(module, package):
+    """Returns the module, or ends the program with the code for a skipped test."""
+    try:
+        return importlib.import_module(module)
+    except ModuleNotFoundError as error:
+        print(f"skipped: {sys.executable} lacks {error.name}; install {package}")
+        sys.exit(77)
+
+
+def reason_for(exceptions, *names):
+    """Returns the first key of `exceptions` whose text has one of the names, or None."""
+    return next((reason for reason, text in exceptions.items()
+                 if not set(names).isdisjoint(text.split())), None)
