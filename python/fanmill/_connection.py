@@ -41,7 +41,8 @@ def await_message(*links: Link, descriptor: int | None = None) -> bool:
     sources: list[Any] = [(link.socket, zmq.POLLIN) for link in links]
     if descriptor is not None:
         sources.append((descriptor, zmq.POLLIN))
-    return descriptor in dict(zmq.zmq_poll(sources, _WAIT_MS))
+    ready: dict[Any, int] = dict(zmq.zmq_poll(sources, _WAIT_MS))
+    return descriptor in ready
 
 
 class Link:
