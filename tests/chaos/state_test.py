@@ -133,8 +133,9 @@ class Errors(State):
             faults={"FAULT_CALL": "write", "FAULT_COUNT": "0", "FAULT_DO": "edquot",
                     "FAULT_WHILE": flag})
         self.assertEqual((code, out), (5, ""))
-        self.assertRegex(
-            said, r"(ledger|manifest)\.db: disk quota exceeded; free some space on that disk")
+        # The file of the progress has a timer, so it may be the first one that is written.
+        self.assertRegex(said, r"((ledger|manifest)\.db|progress-1): disk quota exceeded; "
+                         "free some space")
         self.assertEqual(self.fanmill("continue", "1")[:2], (0, "done\n"))
 
     def test_a_disk_that_cannot_be_read_is_no_damaged_file(self):
