@@ -174,7 +174,9 @@ class Calls(rig.Test):
         def crash(x):
             return os.kill(os.getpid(), signal.SIGKILL) if x == 2500 else x
         futures = [self.pool.submit(crash, x) for x in range(3000)]
-        self.assertRegex(str(futures.pop(2500).exception()), "^killed by signal 9")
+        failure = futures.pop(2500).exception()
+        self.assertRegex(str(failure), "^killed by signal 9")
+        self.assertIn("during a call of crash", failure.__notes__[0])
         self.assertEqual([each.result() for each in futures], [*range(2500), *range(2501, 3000)])
         with self.assertRaisesRegex(fanmill.TaskFailed, "^item 2500: killed"):
             list(self.pool.map(crash, range(3000)))

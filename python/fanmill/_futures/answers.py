@@ -14,11 +14,13 @@ from .._errors import RemoteTraceback, TaskFailed, printable
 from .._progress import Progress
 from .._result import Result
 from . import blobs
+from .captures import name_of
 from .messages import Answer
 from .schedule import Calls
 from .snapshots import Snapshot, explain, thaw
 
 _FRAME_WITHOUT_LINE = re.compile(r'^  File "(.*)", line (\d+), in .*\n(?!    )', re.MULTILINE)
+_NOT_RUN = ("not_started", "cancelled")
 
 
 class Ends(NamedTuple):
@@ -39,7 +41,7 @@ class AnswerReader:
         count = len(pack.items)
         if result.ok:
             ends = self._ends_of(pack, result)
-        elif count == 1 or result.status in ("not_started", "cancelled"):
+        elif count == 1 or result.status in _NOT_RUN:
             ends = Ends(pack, [None] * count,
                         {at: _failure(pack, at, result) for at in range(count)})
         else:  # smaller packs show which call is to blame
@@ -94,6 +96,9 @@ class AnswerReader:
 def _failure(pack: Calls, at: int, result: Result) -> TaskFailed:
     failure = TaskFailed(result)
     failure.items = pack.targets[at:at + 1] if type(pack.targets) is range else range(0)
+    if result.status not in _NOT_RUN:
+        explain(failure, f"The process has ended during a call of {name_of(pack.job.kind)}, or in "
+                         "an initializer before that call.")
     return failure
 
 

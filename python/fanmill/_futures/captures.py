@@ -42,6 +42,11 @@ def kind_of(function: Any) -> Any:
     return function.__name__ if isinstance(function, types.BuiltinFunctionType) else type(function)
 
 
+def name_of(kind: Any) -> str:
+    """Returns the name of the functions of a kind."""
+    return str(kind.co_name if type(kind) is types.CodeType else getattr(kind, "__name__", kind))
+
+
 def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
     """Returns False if the value can change."""
     kind = type(value)

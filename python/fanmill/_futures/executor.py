@@ -106,7 +106,7 @@ class Executor(concurrent.futures.Executor):
             job = self._jobs.for_submit(fn)
             item = self._freezer.freeze((args, kwargs) if job.function else (fn, args, kwargs))
         except Exception as error:
-            explain(error, "The function or an argument could not be pickled.")
+            explain(error, "The function or an argument could not be pickled or stored.")
             future.set_exception(error)
             self._pump.backlog.counts.failed += 1
         else:

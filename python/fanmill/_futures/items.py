@@ -73,7 +73,7 @@ class ItemReader:
             try:
                 item = self._freezer.freeze(item)
             except Exception as error:  # the call fails at its position, and the others run
-                explain(error, "An item of the map could not be pickled.")
+                explain(error, "An item of the map could not be pickled or stored.")
                 item = self._freezer.freeze(Recipe(throw, error))
             size = size_of(item)
         if size > self._item_bytes:

@@ -152,7 +152,7 @@ class _Runner:
             return self._freezer.freeze(value)
         except Exception as error:
             raise explain(error, f"The call has returned a {type(value).__name__}, which could not "
-                                 "be pickled.")
+                                 "be pickled or stored.")
 
     def _printed(self) -> tuple[str, str]:
         return self._stdout.take(), self._stderr.take()
