@@ -108,6 +108,7 @@ std::string BatchPlan::Attachment(uint64_t task) const {
 }
 
 Duration BatchPlan::Run(uint64_t task) const {
+  if (slow.Contains(task)) return Seconds(1);
   const uint64_t span = static_cast<uint64_t>((run_max - run_min).count());
   return run_min + Micros(static_cast<int64_t>(TaskHash(seed, task, 1) % (span + 1)));
 }

@@ -38,6 +38,8 @@ struct BatchPlan {
   bool costs = false;  // costs declared
   Duration run_min{0};
   Duration run_max{0};
+  RangeSet slow;         // These tasks take a second.
+  bool is_tool = false;  // All workers offer the tool.
   uint32_t fails_percent = 0;
   uint32_t flaky_percent = 0;  // fails at its first attempt of an epoch
   uint32_t poison = 0;         // this many tasks kill their worker
@@ -70,7 +72,7 @@ struct BatchPlan {
   std::optional<uint32_t> after_each;
 
   std::string name() const { return "plan-" + std::to_string(index); }
-  const char* handler() const { return plain ? "noop" : "exec"; }
+  const char* handler() const { return plain ? "noop" : is_tool ? "model" : "exec"; }
   std::string Payload(uint64_t task) const;
   std::string Attachment(uint64_t task) const;  // empty: it has none
   Duration Run(uint64_t task) const;

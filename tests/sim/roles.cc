@@ -130,6 +130,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
   setup.may_crash = faults.crash_workers;
   setup.comes_back = index == 0 || !faults.deaths_for_good;
   setup.worker = index;
+  const bool has_tool = std::ranges::any_of(plan.batches, &BatchPlan::is_tool);
   setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](
                    uint64_t epoch, uint64_t seed, Instant now) mutable {
     auto options = OptionsOf<SessionOptions>(name, seed);
@@ -141,6 +142,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
     options.slots = worker.slots;
     options.handlers = {"noop", "sleep"};
     if (!worker.only_noop) options.handlers.push_back("exec");
+    if (has_tool) options.handlers.push_back("model");
     if (spool_bytes > 0) options.spool_bytes = spool_bytes;
     return std::make_unique<Session>(std::move(options));
   };

@@ -113,6 +113,43 @@ TEST(Cluster, RetriesWhatFailsAndGivesUpInTheEnd) {
   EXPECT_GT(Holds(run).coverage.Of("seen.final_failed"), 3u);
 }
 
+// Four slots can run the 8 slow tasks in 2 s.
+Scenario SlowAmongQuick() {
+  Scenario run = Quiet(2'000);
+  run.plan.batches[0].run_min = run.plan.batches[0].run_max = Micros(10);
+  run.plan.batches[0].slow.Add(1'000, 1'008);
+  return run;
+}
+
+TEST(Cluster, SpreadsSlowTasksAmongQuickOnesOverItsSlots) {  // R45, R46
+  for (const bool is_tool : {false, true}) {
+    Scenario run = SlowAmongQuick();
+    run.plan.batches[0].is_tool = is_tool;
+    const Outcome outcome = Holds(run);
+    EXPECT_GT(outcome.coverage.Of("node.R46"), 0u);
+    EXPECT_EQ(outcome.coverage.Of("node.R45") > 0, is_tool);
+    run.plan.batches[0].slow = {};
+    EXPECT_LT(outcome.ended - Holds(run).ended, Seconds(4));
+  }
+}
+
+TEST(Cluster, LosesNoTaskThatWaitedBehindASlowOneWhenAPartDies) {  // R45, R46
+  Scenario run = SlowAmongQuick();
+  run.plan.batches[0].is_tool = true;
+  run.faults.until = Instant{} + Seconds(10);
+  run.faults.crash_workers = run.faults.crash_ventilator = true;
+  run.faults.crash_per_send = 2'000;
+  uint64_t returns = 0;
+  uint64_t crashes = 0;
+  for (run.seed = 1; run.seed <= 5; ++run.seed) {
+    const Coverage coverage = Holds(run).coverage;
+    returns += std::min(coverage.Of("node.R45"), coverage.Of("node.R46"));
+    crashes += coverage.Of("fault.crash.worker") + coverage.Of("fault.crash.ventilator");
+  }
+  EXPECT_GT(returns, 0u);
+  EXPECT_GT(crashes, 0u);
+}
+
 Scenario OneBadMachineOfThree() {
   Scenario run = Quiet(300);
   run.plan.workers = {Worker(2), Worker(2), Worker(2)};
