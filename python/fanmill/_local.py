@@ -6,6 +6,7 @@ import os
 import re
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -31,7 +32,7 @@ def start(slots: int | None, *worker_options: str) -> Cluster:
     ours.setblocking(True)
     with theirs:  # in its own session, because the cluster has to outlive a Ctrl-C
         keeper = subprocess.Popen(command, stdin=theirs.fileno(), start_new_session=True)
-    pid = os.getpid()
+    pid, endpoint = os.getpid(), ""
 
     def has_ended() -> bool:
         if ours.fileno() < 0:
@@ -45,7 +46,12 @@ def start(slots: int | None, *worker_options: str) -> Cluster:
             if os.getpid() == pid:
                 with contextlib.suppress(OSError):
                     ours.shutdown(socket.SHUT_RDWR)  # also for the copies in forked processes
-                keeper.wait()
+                if keeper.wait() < 0:  # a killed keeper leaves its cluster behind
+                    with contextlib.suppress(OSError):
+                        os.killpg(keeper.pid, signal.SIGTERM)
+                    if endpoint:
+                        folder = os.path.dirname(endpoint.removeprefix("ipc://"))
+                        shutil.rmtree(folder, ignore_errors=True)
 
     try:
         endpoint = ours.recv(4096).decode()

@@ -27,6 +27,10 @@ HANGS = """
 """
 
 
+def first_child(pid):
+    return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
+
+
 class Process(rig.LocalTest):
     def setUp(self):
         super().setUp()
@@ -147,12 +151,16 @@ class Process(rig.LocalTest):
             self.assertFalse(folder.exists() or rig.is_alive(task))
 
     def test_the_death_of_a_local_part_ends_the_map(self):
-        def first_child(pid):
-            return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
         client, _, _ = self.start_hanging()
         os.kill(first_child(first_child(client.pid)), signal.SIGKILL)
         self.assertRegex(client.communicate(timeout=rig.LONG_S)[1],
                          "(?s)of the local cluster ended.*Unavailable")
+
+    def test_the_client_ends_the_cluster_of_a_killed_keeper(self):
+        client, _, task = self.start_hanging()
+        os.kill(first_child(client.pid), signal.SIGKILL)
+        self.assertIn("Unavailable", client.communicate(timeout=rig.LONG_S)[1])
+        rig.until(lambda: not rig.is_alive(task))
 
     def start_hanging(self, *arguments):
         """Returns the client, the folder of its cluster, and the pid of its task."""
