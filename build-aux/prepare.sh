@@ -7,7 +7,8 @@ build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-d
   cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev
   libmicrohttpd-dev nettle-dev libzstd-dev python3-zmq python3-protobuf python3-cloudpickle"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
-  busybox-static nodejs git libfaketime nftables procps mold curl make python3-joblib python3-pytest"
+  busybox-static nodejs git libfaketime nftables procps mold curl make python3-joblib python3-numpy
+  python3-pytest"
 # The package of CPython's own tests has the version of Python in its name.
 case $(cat /etc/debian_version 2>/dev/null) in
   12.*) test_packages="$test_packages libpython3.11-testsuite" ;;

@@ -44,7 +44,7 @@ def kind_of(function: Any) -> Any:
 
 def name_of(kind: Any) -> str:
     """Returns the name of the functions of a kind."""
-    return str(kind.co_name if type(kind) is types.CodeType else getattr(kind, "__name__", kind))
+    return str(getattr(kind, "co_name", None) or getattr(kind, "__name__", kind))
 
 
 def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
