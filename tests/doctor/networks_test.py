@@ -150,7 +150,8 @@ class Mtu(TwoMachines):
 
     def test_after_a_large_output_has_blocked_the_results(self):
         self.lose_large_packets("in")
-        self.fanmill("submit", "--", "head", "-c", "100000", ":::", "/dev/zero")
+        # This output needs large packets, but no connection of its own (R64).
+        self.fanmill("submit", "--", "head", "-c", "10000", ":::", "/dev/zero")
         self.await_members(1, "joining")
         self.assertIn("likely cause is a wrong MTU", self.run_doctor("--timeout", "3s").stdout)
 
