@@ -44,7 +44,7 @@ endfunction()
 function(fanmill_precompile target heat flags)
   get_target_property(libraries ${target} LINK_LIBRARIES)
   set(own ${libraries})
-  list(FILTER own EXCLUDE REGEX "::|^dl$|NOTFOUND")
+  list(FILTER own EXCLUDE REGEX "::|^dl$|^fanmill_headers$|NOTFOUND")
   if(NOT own)
     return()  # it links none of Fanmill's libraries, and so does not read the protocol's headers
   endif()
