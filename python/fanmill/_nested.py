@@ -79,8 +79,8 @@ class NestedWait:
             self.end()
             raise Error(f"batch {self._batch} can never run: this task waits for it, and all slots "
                         "that it could use are held by tasks that wait for their own cluster. "
-                        "Limit the outer batch with max_running, add slots, or do the work in the "
-                        "task itself")
+                        "Limit the outer batch with max_running (max_workers of an Executor), add "
+                        "slots, or do the work in the task itself")
 
     def end(self) -> None:
         notice, self._notice, self._deadlock = self._notice, 0, None
