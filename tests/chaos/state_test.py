@@ -134,8 +134,9 @@ class Errors(State):
                     "FAULT_WHILE": flag})
         self.assertEqual((code, out), (5, ""))
         # The file of the progress has a timer, so it may be the first one that is written.
-        self.assertRegex(said, r"((ledger|manifest)\.db|progress-1): disk quota exceeded; "
-                         "free some space")
+        self.assertRegex(
+            said, r"(ledger|manifest)\.db: disk quota exceeded; free some space on that disk|"
+            "progress-1: disk quota exceeded; free some space there")
         self.assertEqual(self.fanmill("continue", "1")[:2], (0, "done\n"))
 
     def test_a_disk_that_cannot_be_read_is_no_damaged_file(self):
