@@ -4,7 +4,7 @@ import dataclasses
 import re
 from collections.abc import Callable
 
-from rows import Grid
+from rows import Grid, rounded
 
 Shape = Callable[[list[Grid]], list[Grid]]
 GUIDE = "the Guide's pipeline"
@@ -35,22 +35,48 @@ def pick(columns: dict[str, str], names: dict[str, str]) -> Shape:
     return shape
 
 
+def figure_in(cell: str) -> float:
+    return float(cell.split()[0].replace(",", ""))
+
+
 def side_by_side(grids: list[Grid]) -> list[Grid]:
     """Makes a column of each table of bench/compare, and adds Fanmill's ratios."""
     names = dict.fromkeys(row[0] for grid in grids for row in grid[1:])
-    ordered = sorted(names, key=lambda name: (name != "lower bound", "Fanmill" not in name))
+    ordered = sorted(names, key=lambda name: (name != "baseline", "Fanmill" not in name))
     table = [[""]] + [[name] for name in ordered]
     for header, *body in grids:
         table[0].append(f"{header[0]}, {header[1]}")
         cells = {name: f"{value} ({ratio})" if ratio and "Fanmill" in name else value
                  for name, value, _, ratio in body}
-        figures = {name: float(value.replace(",", "")) for name, value, *_ in body
-                   if value[:1].isdigit()}
+        figures = {name: figure_in(value) for name, value, *_ in body if value[:1].isdigit()}
         if GUIDE in figures and HANDLERS in figures:
             cells[GUIDE] += f" (Fanmill: {figures[HANDLERS] / figures[GUIDE]:.1f} times)"
         for row in table[1:]:
             row.append(cells.get(row[0], ""))
     return [table]
+
+
+def executor_first(grids: list[Grid]) -> list[Grid]:
+    """Keeps `cluster.map` out of the Executor's table, because the next table has its rate."""
+    return [[row for row in grid if "`cluster.map`" not in row] for grid in reversed(grids)]
+
+
+def peer_by_fanmill(grids: list[Grid]) -> list[Grid]:
+    """Inverts the last column, so that a ratio above 1 favours Fanmill, as in the other tables."""
+    return [[[*header[:-1], "peer / Fanmill"]] +
+            [[*cells, ratio and rounded(1 / figure_in(ratio))] for *cells, ratio in body]
+            for header, *body in grids]
+
+
+def halves_in_one_row(grids: list[Grid]) -> list[Grid]:
+    """Replaces the shares of all cases with two owners by their range."""
+    for grid in grids:
+        halves = [row for row in grid if row[1].startswith("share of")]
+        if shares := sorted((row[2] for row in halves), key=figure_in):
+            grid[:] = [row for row in grid if row not in halves]
+            grid.append(["all cases with two owners", "share of each",
+                         f"{shares[0]} to {shares[-1]}"])
+    return grids
 
 
 def simulated(workers: str) -> Shape:
@@ -68,7 +94,7 @@ TABLES = {
                       170, side_by_side)],
     "functions": [Command("PYTHONPATH=build/python bench/functions.py",
                           "PYTHONPATH=build/python bench/functions.py --scale 0.01",
-                          150, lambda grids: grids[::-1])],
+                          150, executor_first)],
     "durability": [Command("bench/ring_bench.py --tasks 5000000",
                            "bench/ring_bench.py --tasks 1000 --runs 1", 15,
                            pick({"": "no-op tasks", "relative to `full`": "relative to `full`"},
@@ -85,11 +111,12 @@ TABLES = {
                 "build/bin/scale_sim --workers 4096 --tasks 1000 --only '1 s, declared'", 15,
                 simulated("4,096"))],
     "shares": [Command("build/bin/sharing_sim", "build/bin/sharing_sim --only '4 slots: five'",
-                       40)],
+                       40, halves_in_one_row)],
     "sharing": [Command("bench/sharing.py", "bench/sharing.py --scale 0.01", 200)],
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
-    "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240)],
+    "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240,
+                      peer_by_fanmill)],
     "restart": [
         Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
                 recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",

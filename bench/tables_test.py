@@ -55,21 +55,30 @@ class Tables(unittest.TestCase):
         self.assertIn("printed no figure", rendered("estimates", "| a | b |\n|---|---|\n| x | 1 |"))
 
     def test_workloads_become_columns_and_peers_without_a_figure_show_the_reason(self) -> None:
-        output = """| one | ms | range | bound / time |
+        output = """| one | ms | range | baseline / time |
 |---|---|---|---|
 | Dask | failed | | |
-| lower bound | 2 | 2 to 2 | 1.00 |
-| no-op | tasks/s | range | bound / time |
+| baseline | 2 | 2 to 2 | 1.00 |
+| no-op | tasks/s | range | baseline / time |
 |---|---|---|---|
 | the Guide's pipeline | 1,000 | 900 to 1,100 | 0.10 |
 | **Fanmill**, handlers | 5,000 | 4,000 to 6,000 | 0.50 |
 | Dask | not installed | | |"""
         self.assertEqual(rows.parse(rendered("peers", output)), [
             [["", "one, ms", "no-op, tasks/s"],
-             ["lower bound", "2", ""],
+             ["baseline", "2", ""],
              ["**Fanmill**, handlers", "", "5,000 (0.50)"],
              ["Dask", "failed", "not installed"],
              ["the Guide's pipeline", "", "1,000 (Fanmill: 5.0 times)"]]])
+
+    def test_a_ratio_above_one_favours_fanmill(self) -> None:
+        text = rendered("files", "| a | Fanmill / peer |\n|---|---|\n| x | 0.25 |\n| y | |")
+        self.assertEqual(rows.parse(text), [[["a", "peer / Fanmill"], ["x", "4.00"], ["y", ""]]])
+
+    def test_the_range_of_the_shares_shows_an_unfair_case(self) -> None:
+        text = rendered("shares", "| a | b | c |\n|---|---|---|\n| x | share of y | 50 % |\n"
+                        "| x | busy | 1 % |\n| x | share of z | 9 % |")
+        self.assertEqual([row[2] for row in rows.parse(text)[0]], ["c", "1 %", "9 % to 50 %"])
 
     def test_figures_have_three_digits(self) -> None:
         self.assertEqual([rows.rounded(value) for value in (13_662_114, 999.7, 1.5, 0.01234, 0)],
