@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks that the manual has no dead links, and that it lists every page and every command.
+It also checks the files and functions that the tour and the design pages name.
     links_test.py FANMILL"""
 import os
 import pathlib
@@ -12,6 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from layering_test import ROOT, read, tracked  # noqa: E402
 
 FANMILL = sys.argv[1]
+TOUR = "docs/ARCHITECTURE.md"
 
 
 def prose_of(text):
@@ -45,7 +47,12 @@ def is_alive(link, page):
 def pages_named_in(path):
     file = pathlib.Path(ROOT, path)
     text = file.read_text(errors="replace") if file.is_file() else ""
-    return [] if "\0" in text else re.findall(r"\b(?:docs/|proto/)?[A-Z][A-Z-]+\.md\b", text)
+    name = r"\b(?:(?:docs/|proto/)?[A-Z][A-Z-]+|docs/design/\w+)\.md\b"
+    return [] if "\0" in text else re.findall(name, text)
+
+
+def pages_in(folder):
+    return {page for page in tracked(".md") if os.path.dirname(page) == folder}
 
 
 class Manual(unittest.TestCase):
@@ -65,8 +72,20 @@ class Manual(unittest.TestCase):
         self.assertEqual([(path, name) for path, name in named if name not in names], [])
 
     def test_the_readme_links_to_every_page(self):
-        pages = {page for page in tracked(".md") if page.startswith("docs/")}
-        self.assertEqual(pages - set(links_in(read("README.md"))), set())
+        self.assertEqual(pages_in("docs") - set(links_in(read("README.md"))), set())
+
+    def test_the_tour_links_to_every_design_page(self):
+        linked = {f"docs/{link}" for link in links_in(read(TOUR))}
+        self.assertEqual(pages_in("docs/design") - linked, set())
+
+    def test_the_code_that_the_design_names_exists(self):
+        text = "".join(map(read, [TOUR, *pages_in("docs/design")]))
+        files = set(re.findall(r"`([\w-]+/[\w/]+\.(?:h|cc|py|sh|proto|cmake))`", text))
+        names = set(re.findall(r"`((?:[A-Z]\w+::)?[A-Z][a-z]\w+)`", text))
+        self.assertGreater(min(len(files), len(names)), 50)
+        self.assertEqual(files - set(tracked("")), set())
+        code = "".join(map(read, tracked(".h", ".cc", ".proto", ".py")))
+        self.assertEqual({name for name in names if name not in code}, set())
 
     def test_the_reference_names_every_command(self):
         usage = subprocess.run([FANMILL, "--help"], capture_output=True, text=True).stdout
