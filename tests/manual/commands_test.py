@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/TUTORIAL.md and docs/RECIPES.md as printed, in a terminal.
+"""Runs the commands of README.md, docs/TUTORIAL.md and docs/RECIPES.md as printed, in a terminal.
     commands_test.py BUILD [TEST...]
 
 The pages may have these blocks, and no others:
     ```sh          is run. Each command succeeds, unless its comment is "# exits with N".
+    ```python      is run by python3, in the same shell.
     ```text        follows a block that is run, and shows all that it prints. "..." stands for any
                    text. Times, percentages, bars and the width of spaces may differ.
     ```X not-run   is skipped.
@@ -28,7 +29,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 SILENCE_MAX_S = 60
-MEASURED = re.compile(r"\b\d+\.\d+ ?(s|%)(?!\w)( +#+)?")
+MEASURED = re.compile(r"\b\d+\.\d+ ?(s|%)(?!\w)( +#+)?|(?<=elapsed time: )\d+")
 
 Step = collections.namedtuple("Step", "commands shown")
 
@@ -43,7 +44,9 @@ def steps_of(text):
     for kind, body in blocks:
         if kind == "sh":
             steps.append(Step(body, None))
-        elif kind == "text" and before == "sh":
+        elif kind == "python":
+            steps.append(Step(f"python3 <<'PROGRAM'\n{body}PROGRAM\n", None))
+        elif kind == "text" and before in ("sh", "python"):
             steps[-1] = steps[-1]._replace(shown=body)
         elif not kind.endswith(" not-run"):
             raise ValueError(f"this block is not run, and not marked as not-run:\n{body}")
@@ -143,6 +146,13 @@ class Pages(unittest.TestCase):
         if faults := faults_of(text, **variables):
             self.fail("\n" + "\n".join(faults))
 
+    def test_readme(self):
+        # The home stands in for a checkout that is built. The page itself has to set both paths.
+        checkout = ('```sh\nln -s "$BUILD" build; ln -s "$DOCS" docs; unset PYTHONPATH\n'
+                    'echo "exec build/bin/fanmill demo" >run; chmod +x run\n```\n')
+        self.assert_works(checkout + (DOCS.parent / "README.md").read_text(),
+                          BUILD=BUILD, DOCS=DOCS, PATH="/usr/bin:/bin")
+
     def test_tutorial(self):
         self.assert_works((DOCS / "TUTORIAL.md").read_text())
 
@@ -167,7 +177,8 @@ class Checker(unittest.TestCase):
 
     def test_finds_a_false_page(self):
         for text in ("```sh\nfalse\ntrue\n```", "```sh\nfalse | cat\n```", "```sh\nexit\n```",
-                     "```sh\ntrue  # exits with 1\n```", "```sh\nseq 2\n```\n```text\n1\n```"):
+                     "```sh\ntrue  # exits with 1\n```", "```sh\nseq 2\n```\n```text\n1\n```",
+                     "```python\nframe\n```", "```python\nprint(2)\n```\n```text\n1\n```"):
             with self.subTest(text):
                 self.assertEqual(len(faults_of(text)), 1)
 
