@@ -1,12 +1,10 @@
 #include "cli/fleet/hosts/program_folder.h"
 
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
-#include <cstdio>
 #include <fstream>
 #include <map>
 #include <sstream>
@@ -17,14 +15,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "lib/command/shell_quote.h"
 #include "lib/journal/crc32c.h"
 #include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 namespace {
 
 constexpr size_t kTarBlock = 512;
+constexpr Duration kLoaderTimeMax = Seconds(60);
 
 struct Libraries {
   std::map<std::string, std::string> paths;  // by name; with the loader
@@ -33,23 +32,14 @@ struct Libraries {
 
 std::string NameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-std::string OutputOf(const std::string& command) {
-  std::string output;
-  FILE* const pipe = popen(command.c_str(), "re");
-  if (pipe == nullptr) return output;
-  char bytes[4096];
-  while (const size_t size = fread(bytes, 1, sizeof bytes, pipe)) output.append(bytes, size);
-  pclose(pipe);
-  return output;
-}
-
 // The loader lists the libraries and does not run the program (ld.so(8)). It prints
 // "\tlibzmq.so.5 => /lib/libzmq.so.5 (0x7f00)", and a path instead of a name for itself.
 absl::StatusOr<Libraries> LibrariesOf(const std::string& executable) {
   Libraries libraries;
-  const std::string list = OutputOf(absl::StrCat("LD_PRELOAD= LD_TRACE_LOADED_OBJECTS=1 ",
-                                                 ShellQuote(executable), " --version 2>/dev/null"));
-  const std::vector<std::string> lines = absl::StrSplit(list, '\n');
+  constexpr char kList[] = "LD_PRELOAD= LD_TRACE_LOADED_OBJECTS=1 \"$0\" --version";
+  const auto list = RunProgram({{"/bin/sh", "-c", kList, executable}}, kLoaderTimeMax);
+  if (!list.ok()) return list.status();
+  const std::vector<std::string> lines = absl::StrSplit(list->output, '\n');
   for (const std::string& line : lines) {
     if (absl::EndsWith(line, "not found")) {
       return absl::UnavailableError(absl::StrCat("cannot pack ", executable, " for other hosts:",
@@ -133,7 +123,7 @@ absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
   if (!libraries.ok()) return libraries.status();
   libraries->paths[program] = executable;
   ProgramFolder folder;
-  folder.file = FileDescriptor(memfd_create(program.c_str(), MFD_CLOEXEC));
+  folder.file = FileInMemory();
   const auto failure = [](const std::string& path) {
     return absl::UnavailableError(
         absl::StrCat("cannot pack ", path, " for other hosts: ", ErrorText(errno)));

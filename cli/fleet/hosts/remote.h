@@ -1,7 +1,4 @@
 // RemoteCalls: runs shell scripts on other machines over ssh, several at a time.
-//
-// It needs no threads and no pipes: each ssh reads from a file without a name, which may hold a
-// key, and writes into two others. Each ssh has a session of its own, without a terminal.
 #ifndef FANMILL_CLI_FLEET_HOSTS_REMOTE_H_
 #define FANMILL_CLI_FLEET_HOSTS_REMOTE_H_
 
@@ -15,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/instant.h"
 #include "lib/os/file.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 
@@ -87,13 +85,9 @@ class RemoteCalls {
     RemoteCall call;
     bool is_last = false;
     size_t settings = 0;  // the size of `settings_` at its start
-    pid_t pid = 0;
     Instant deadline = kNever;
-    bool is_late = false;                     // ssh was killed at the deadline
-    FileDescriptor ended = FileDescriptor();  // readable once ssh has ended
-    FileDescriptor input = FileDescriptor();
-    FileDescriptor output = FileDescriptor();
-    FileDescriptor errors = FileDescriptor();
+    bool is_late = false;  // ssh was killed at the deadline
+    std::optional<Subprocess> ssh = {};
   };
   absl::Status Start(Attempt& attempt);
   std::vector<std::string> LocalCommand(const RemoteCall& call) const;

@@ -7,7 +7,8 @@
 
 #include <functional>
 #include <string>
-#include <vector>
+
+#include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 
@@ -21,9 +22,6 @@ Started StartProgram(char* const* argv, const char* log, const std::function<voi
 
 // Returns the text for an errno with which a process could not start.
 std::string StartErrorText(int error);
-
-// The words as exec takes them. Valid as long as `words`.
-std::vector<char*> Pointers(const std::vector<std::string>& words);
 
 }  // namespace fanmill::fleet
 

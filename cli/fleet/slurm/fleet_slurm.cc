@@ -25,6 +25,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/own_directory.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::cli {
 namespace {
@@ -86,8 +87,7 @@ absl::Status CheckNodesReach(const fleet::SlurmPlan& plan, const std::string& co
 
 // A plain `fanmill up` may run in a shell with other variables than the recorded ones.
 void SayUnusedVariables(const fleet::SlurmPlan& plan) {
-  const absl::StatusOr<fleet::SlurmVariables> current =
-      fleet::SlurmVariablesOf(fleet::ProcessVariables());
+  const absl::StatusOr<fleet::SlurmVariables> current = fleet::SlurmVariablesOf(ProcessVariables());
   if (!current.ok()) return;
   for (const std::string& variable : current->settings) {
     if (!variable.starts_with("SBATCH_") || std::ranges::count(plan.variables, variable) > 0)
@@ -157,7 +157,7 @@ absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(
   const absl::StatusOr<std::string> folder = SharedFolderOf(shared);
   if (!folder.ok()) return folder.status();
   const absl::StatusOr<fleet::SlurmVariables> variables =
-      fleet::SlurmVariablesOf(fleet::ProcessVariables());
+      fleet::SlurmVariablesOf(ProcessVariables());
   if (!variables.ok()) return variables.status();
   for (const std::string& notice : variables->ignored) Say(notice);
   std::error_code deleted;

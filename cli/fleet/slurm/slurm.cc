@@ -1,12 +1,8 @@
 #include "cli/fleet/slurm/slurm.h"
 
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
 #include <map>
 #include <string_view>
 
@@ -16,22 +12,18 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/slurm/slurm_options.h"
-#include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
-#include "lib/os/file.h"
-#include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 namespace {
 
 constexpr size_t kErrorBytesMax = 340;
 constexpr size_t kErrorLinesMax = 4;  // remarks on the configuration come before the error
-constexpr int kTimedOut = 124;        // of timeout(1)
-constexpr int kNotFound = 127;
+constexpr Duration kSlurmCommandTimeMax = Seconds(60);
 constexpr uint32_t kSingleJobsAtOnceMax = 10;  // each one is a message to Slurm
 constexpr size_t kNodesResolvedMax = 8;        // a name that is unknown may take seconds
 
@@ -42,6 +34,7 @@ std::vector<std::string> LinesOf(const std::string& text) {
 // "sbatch: error: invalid partition specified: x" without the names of program and level.
 std::string ErrorIn(const std::string& output) {
   std::vector<std::string> lines = LinesOf(output);
+  if (lines.size() > kErrorLinesMax) lines.erase(lines.begin(), lines.end() - kErrorLinesMax);
   for (std::string& line : lines) {
     for (const char* prefix : {"sbatch: ", "squeue: ", "scancel: ", "sinfo: ", "error: "}) {
       if (line.starts_with(prefix)) line.erase(0, std::string_view(prefix).size());
@@ -57,12 +50,6 @@ std::string ErrorIn(const std::string& output) {
 std::string OwnUser() { return absl::StrCat("--user=", geteuid()); }
 
 }  // namespace
-
-std::vector<std::string> ProcessVariables() {
-  std::vector<std::string> variables;
-  for (char** each = environ; *each != nullptr; ++each) variables.emplace_back(*each);
-  return variables;
-}
 
 absl::Status Slurm::Check(const SlurmJobs& jobs) const {
   Words command = {"sbatch", "--test-only", "--nodes=1"};
@@ -183,43 +170,25 @@ absl::StatusOr<std::string> Slurm::AddressSeenByNodes() const {
 }
 
 absl::StatusOr<Slurm::Words> Slurm::Run(const Words& command, const std::string& input) const {
-  Words words = {"env"};
-  for (const std::string& variable : ProcessVariables()) {
-    const std::string name = variable.substr(0, variable.find('='));
-    if (IsWithheldFromSlurm(name)) words.insert(words.end(), {"-u", name});
-  }
-  for (const Words& more : {variables_, Words{"timeout", "60"}, command}) {
-    words.insert(words.end(), more.begin(), more.end());
-  }
+  ProgramCall call{command, input};
+  std::erase_if(call.variables, [](const std::string& variable) {
+    return IsWithheldFromSlurm(variable.substr(0, variable.find('=')));
+  });
+  call.variables.insert(call.variables.end(), variables_.begin(), variables_.end());
   // sbatch fails in a directory that was deleted.
   const auto found = std::ranges::find_if(
       directories_, [](const std::string& path) { return access(path.c_str(), X_OK) == 0; });
-  const FileDescriptor errors(memfd_create("stderr", MFD_CLOEXEC));
-  const std::string error_file = absl::StrCat("/proc/", getpid(), "/fd/", errors.get());
-  const std::string line = absl::StrCat(
-      "exec 2>", error_file, "; cd ", ShellQuote(found == directories_.end() ? "/" : *found),
-      "; printf %s ", ShellQuote(input), " | ", ShellQuote(words));
-  FILE* const pipe = errors.get() < 0 ? nullptr : popen(line.c_str(), "re");
-  if (pipe == nullptr) {
-    return absl::UnavailableError(absl::StrCat("cannot run ", command[0], ": ", ErrorText(errno)));
-  }
-  std::string output;
-  char bytes[4096];
-  while (const size_t size = fread(bytes, 1, sizeof bytes, pipe)) output.append(bytes, size);
-  const int status = pclose(pipe);
-  const int code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-  if (code == 0) return LinesOf(output);
-  if (code == kNotFound) {
+  call.directory = found == directories_.end() ? "/" : *found;
+  const absl::StatusOr<ProgramResult> result = RunProgram(call, kSlurmCommandTimeMax);
+  if (!result.ok()) return result.status();
+  if (result->code == 0) return LinesOf(result->output);
+  if (result->code == kExitNotInPath) {
     return absl::UnavailableError(absl::StrCat(
         "cannot find Slurm's command ", command[0],
         "; run Fanmill on a login node of the Slurm cluster, or add the command to PATH"));
   }
-  if (code == kTimedOut) {
-    return absl::UnavailableError(
-        absl::StrCat("Slurm's command ", command[0], " did not end within 60 s"));
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      command[0], " failed: ", ErrorIn(output + "\n" + LastLines(error_file, kErrorLinesMax))));
+  return absl::FailedPreconditionError(
+      absl::StrCat(command[0], " failed: ", ErrorIn(result->output + "\n" + result->errors)));
 }
 
 }  // namespace fanmill::fleet

@@ -60,9 +60,6 @@ class Slurm {
   Words directories_;
 };
 
-// Returns the variables of this process as NAME=VALUE.
-std::vector<std::string> ProcessVariables();
-
 }  // namespace fanmill::fleet
 
 #endif  // FANMILL_CLI_FLEET_SLURM_SLURM_H_

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -23,11 +22,13 @@
 #include "lib/os/file.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 namespace {
 
 constexpr uint64_t kWorkerMemoryMib = 256;  // for the worker itself and its spool
+constexpr Duration kUnpackTimeMax = 10 * kMinute;
 constexpr char kControllerTimeout[] = "10m";
 constexpr char kDrainTimeout[] = "10s";  // Slurm waits 30 s between SIGTERM and SIGKILL
 
@@ -37,10 +38,12 @@ absl::Status CannotWrite(const std::string& path, const std::string& why) {
 
 // A cleaner of old files may have deleted some or all files of the folder.
 bool HasAllFiles(const std::string& folder, const ProgramFolder& program) {
-  const std::string test = absl::StrCat(
-      "cd ", ShellQuote(folder), " 2>/dev/null && test -x start && for f in $(tar -tf ",
-      ShellQuote(program.archive), "); do test -s \"$f\" || exit; done");
-  return std::system(test.c_str()) == 0;
+  const auto has_content = [&folder](const std::string& name) {
+    std::error_code error;
+    return std::filesystem::file_size(absl::StrCat(folder, "/", name), error) > 0 && !error;
+  };
+  return access((folder + "/start").c_str(), X_OK) == 0 &&
+         std::ranges::all_of(program.files, has_content);
 }
 
 // The folder is named by its content, and appears as a whole: other clusters may use it too.
@@ -52,15 +55,17 @@ absl::StatusOr<std::string> UnpackWorker(const std::string& shared, const std::s
   if (HasAllFiles(folder, *program)) return start;
   const std::string fresh = absl::StrCat(folder, ".", getpid());
   if (absl::Status made = MakeOwnDirectory(fresh); !made.ok()) return made;
-  const std::string unpack =
-      absl::StrCat("cd ", ShellQuote(fresh), " && tar -xmf ", ShellQuote(program->archive));
-  const bool is_whole = std::system(unpack.c_str()) == 0;
+  const auto tar =
+      RunProgram({.argv = {"tar", "-xmf", program->archive}, .directory = fresh}, kUnpackTimeMax);
+  const bool is_whole = tar.ok() && tar->code == 0;
   std::error_code ignored;
   if (is_whole && !HasAllFiles(folder, *program)) std::filesystem::remove_all(folder, ignored);
   const int error = is_whole && rename(fresh.c_str(), folder.c_str()) != 0 ? errno : 0;
   std::filesystem::remove_all(fresh, ignored);
   if (HasAllFiles(folder, *program)) return start;
-  if (!is_whole) return CannotWrite(folder, "tar failed; is the disk full?");
+  if (!tar.ok()) return tar.status();
+  if (!is_whole)
+    return CannotWrite(folder, "tar failed: " + tar->errors.substr(0, tar->errors.find('\n')));
   if (error != 0) return CannotWrite(folder, ErrorText(error));
   return absl::UnavailableError(
       absl::StrCat("cannot run ", start, "; is its file system mounted with noexec?"));
