@@ -51,7 +51,7 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                      "; to change it: fanmill down", where, ", then fanmill up", where));
   }
   const bool has_other_settings =
-      !fleet::Overridden(remembered.worker, typed.worker).IsSameAs(remembered.worker);
+      remembered.worker.With(typed.worker).Sorted() != remembered.worker.Sorted();
   const bool has_more_workers = typed.workers > remembered.workers;
   bool is_memory_only = true;
   const fleet::WorkersByName workers(&status.members());

@@ -62,4 +62,11 @@ check "without the offer of the first" says_not "--offer"
 check "a host with another offer keeps its worker" code_of 0 fanmill add n1 --memory 4G
 check "with a notice" says "its running worker keeps its settings"
 check "the cluster goes down" code_of 0 fanmill down
+
+check "a new cluster has two tools" code_of 0 "${up[@]}" --fresh --tool a=cat --tool b=cat
+check "it goes down" code_of 0 fanmill down
+check "and starts with another command for one tool" code_of 0 "${up[@]}" --tool a=tac
+words_of "$(pid_of worker-1)"
+check "its workers keep the other tool" says "--tool b=cat --tool a=tac"
+check "and lose the replaced command" says_not "a=cat"
 exit $failed

@@ -31,7 +31,7 @@ TEST(ClusterSettings, KeepAnyTextInTheirFile) {
   ClusterSettings settings;
   settings.workers = 0;
   settings.slots = 8;
-  settings.worker = {" a\nworkers 9\\n'\xff", {"--tool", "x=y \"z\""}};
+  settings.worker = {" a\nworkers 9\\n'\xff", {{"--tool", "x=y \"z\""}}};
   settings.durability = "os";
   settings.restarts = false;
   settings.place = {"", "head", 0};
@@ -42,7 +42,8 @@ TEST(ClusterSettings, KeepAnyTextInTheirFile) {
 }
 
 TEST(ClusterSettings, KeepNewerOptionsWhereEarlierVersionsDoNotReadThem) {
-  const WorkerSettings worker = {"", {"--tag", "ssd", "--cache", "/a #b", "--cache-size", "9"}};
+  const WorkerSettings worker = {"",
+                                 {{"--tag", "ssd"}, {"--cache", "/a #b"}, {"--cache-size", "9"}}};
   const ClusterSettings settings = {.worker = worker};
   EXPECT_EQ(settings.Lines(),
             (std::vector<std::string>{"worker_option --tag", "worker_option ssd",
@@ -99,11 +100,11 @@ TEST(Request, AddsHostsToAClusterAndReplacesThoseOfAnEndedOne) {
 
 TEST(Request, ReplacesOnlyTheWorkerOptionsThatAreTypedAgain) {
   Request first;
-  first.settings.worker = {"setup", {"--tool", "a=1", "--spill-dir", "/x", "--tool", "b=2"}};
+  first.settings.worker = {"setup", {{"--tool", "a=1"}, {"--spill-dir", "/x"}, {"--tool", "b=2"}}};
   Request typed;
-  typed.settings.worker.options = {"--tool", "c=3"};
+  typed.settings.worker.options = {{"--tool", "a=3"}};
   EXPECT_EQ(Described(NextUp(first, typed, ClusterState::kRunning)),
-            "--setup setup --spill-dir /x --tool 'c=3'");
+            "--setup setup --spill-dir /x --tool 'b=2' --tool 'a=3'");
 }
 
 TEST(Request, GivesSlotsToAllWorkersUnlessItNamesSome) {

@@ -46,7 +46,7 @@ TEST(Parts, OfAClusterAreWholeCommandLines) {
 TEST(Parts, DivideTheMemoryAndOfferEachItemOnce) {  // R164
   Plan plan = PlanAt("127.0.0.1:21000");
   plan.workers = 4;
-  plan.worker.options = {"--offer", "licence=1-4", "--memory", "2G", "--tag", "ssd"};
+  plan.worker.options = {{"--offer", "licence=1-4"}, {"--memory", "2G"}, {"--tag", "ssd"}};
   const Part first = WorkerOf(plan, plan.listen, 1);
   const Part second = *PartNamed(plan, "worker-2");
   EXPECT_EQ(ValueOf(first, "--offer"), "licence=1-4");

@@ -36,7 +36,7 @@ TEST(SlurmPlan, IsTheSameAfterItWasRead) {
   SlurmPlan plan = MakePlan("/home/my user");
   plan.variables = {"SBATCH_ACCOUNT=a\nslots 1"};
   plan.directory = "/a\\n";
-  plan.worker = {"module load x\n. 'my env'", {"--tool", "a=b \"c\""}};
+  plan.worker = {"module load x\n. 'my env'", {{"--tool", "a=b \"c\""}}};
   const SlurmPlan read = SlurmPlan::Parse(plan.Text());
   EXPECT_EQ(read.Text(), plan.Text());
   EXPECT_EQ(read.shared, "/home/my user");
@@ -143,7 +143,7 @@ TEST(SlurmPlan, AJobOutsideAnArrayRunsTheSetupAndPassesTheWorkersOptions) {
   WriteFile(dir / "start", "#!/bin/sh\necho \"$PREPARED $*\" >\"$OUT\"\n");
   std::filesystem::permissions(dir / "start", std::filesystem::perms::owner_all);
   SlurmPlan plan = MakePlan("/shared");
-  plan.worker = {"job=other; export PREPARED='it is'", {"--spill-dir", "/my scratch"}};
+  plan.worker = {"job=other; export PREPARED='it is'", {{"--spill-dir", "/my scratch"}}};
   WriteFile(dir / "script", JobsOf(plan, "10.0.0.1:21000", dir / "start").script);
   const std::string command = "SLURM_ARRAY_JOB_ID= SLURM_JOB_ID=7 OUT=" + ShellQuote(dir / "out") +
                               " sh " + ShellQuote(dir / "script");

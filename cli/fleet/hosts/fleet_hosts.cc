@@ -70,9 +70,7 @@ void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
     if (option->Name() == "--spool-bytes") option->Check(Bytes(1, uint64_t{1} << 40));
     if (option->Name() == "--cache-size") option->Check(Bytes(1, kMemoryBytesMax));
     option->store = [&worker, name = each.name](const Option::Values& values) {
-      for (const std::string& value : values) {
-        worker.options.insert(worker.options.end(), {name, value});
-      }
+      for (const std::string& value : values) worker.options.push_back({name, value});
     };
   }
 }
@@ -159,7 +157,7 @@ absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
   for (fleet::Host& host : hosts) {
     // The tags of a line add to those of the command.
     for (const std::string& tags : worker.ValuesOf("--tag")) {
-      host.worker.options.insert(host.worker.options.end(), {"--tag", tags});
+      host.worker.options.push_back({"--tag", tags});
     }
     host = host.WithDefaults(defaults);
   }

@@ -106,7 +106,7 @@ absl::Status ReadSetting(const std::string& word, Host& host) {
   } else if (key == "host-dir") {
     host.dir = value;
   } else if (IsWorkerOption("--" + key)) {
-    host.worker.options.insert(host.worker.options.end(), {"--" + key, value});
+    host.worker.options.push_back({"--" + key, value});
   } else {
     return Wrong(word, absl::StrCat("behind the host ", host.name, " is not known; ", kLineForm));
   }
@@ -121,9 +121,7 @@ std::string Host::Line() const {
       absl::StrCat(name, SettingText("slots", slots == 0 ? "" : absl::StrCat(slots)),
                    SettingText("host-dir", dir), SettingText("route", RouteText(route)),
                    SettingText("setup", worker.setup));
-  for (size_t i = 0; i + 1 < worker.options.size(); i += 2) {
-    line += SettingText(worker.options[i].substr(2), worker.options[i + 1]);
-  }
+  for (const auto& [option, value] : worker.options) line += SettingText(option.substr(2), value);
   return line;
 }
 
@@ -131,9 +129,8 @@ std::string Host::RecordLine() const {
   Host older = *this;
   Host newer;
   older.worker.options.clear();
-  for (size_t i = 0; i < worker.options.size(); ++i) {
-    (IsNewerOption(worker.options[i - i % 2]) ? newer : older)
-        .worker.options.push_back(worker.options[i]);
+  for (const OptionValue& option : worker.options) {
+    (IsNewerOption(option.name) ? newer : older).worker.options.push_back(option);
   }
   if (newer.worker.empty()) return Line();
   return older.Line() + " " + std::string(kNewerMark) + newer.Line();
@@ -149,8 +146,7 @@ std::string Host::FileName() const { return absl::StrReplaceAll(name, {{"/", "_"
 Host Host::WithDefaults(const Host& other) const {
   Host host = *this;
   if (slots == 0) host.slots = other.slots;
-  if (worker.setup.empty()) host.worker.setup = other.worker.setup;
-  host.worker.options = MergedOptions(other.worker, worker);
+  host.worker = other.worker.With(worker).Sorted();
   if (dir.empty()) host.dir = other.dir;
   if (route.kind == Route::kAny) host.route = other.route;
   return host;
@@ -160,7 +156,7 @@ bool Host::HasSameWorker(const Host& other) const {
   const auto is_plain = [](const Route& each) {
     return each.kind == Route::kAny || each.kind == Route::kDirect;
   };
-  return slots == other.slots && dir == other.dir && worker.IsSameAs(other.worker) &&
+  return slots == other.slots && dir == other.dir && worker.Sorted() == other.worker.Sorted() &&
          (route == other.route || (is_plain(route) && is_plain(other.route)));
 }
 

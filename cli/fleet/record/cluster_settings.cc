@@ -20,12 +20,6 @@ constexpr char kSettingsFile[] = "/settings";
 constexpr size_t kHostsDescribedMax = 5;
 constexpr size_t kDescriptionBytesMax = 600;
 
-WorkerSettings WithoutTyped(const WorkerSettings& earlier, const WorkerSettings& typed) {
-  WorkerSettings rest = earlier.Without(typed.options);
-  if (!typed.setup.empty()) rest.setup.clear();
-  return rest;
-}
-
 // Returns the lines that the missing file would have.
 std::vector<std::string> SettingsOfProcesses(const std::string& state) {
   std::vector<std::string> lines;
@@ -53,7 +47,7 @@ std::vector<std::string> WordsOf(const ClusterSettings& settings) {
   if (settings.workers.has_value()) add("--workers", absl::StrCat(*settings.workers));
   if (settings.slots > 0) add("--slots", absl::StrCat(settings.slots));
   add("--setup", settings.worker.setup);
-  words.insert(words.end(), settings.worker.options.begin(), settings.worker.options.end());
+  for (const auto& [name, value] : settings.worker.options) add(name.c_str(), value);
   if (settings.durability != Plan().durability) add("--durability", settings.durability);
   if (!settings.restarts.value_or(true)) words.emplace_back("--no-restart");
   add("--listen", settings.place.listen);
@@ -71,11 +65,7 @@ std::vector<std::string> ClusterSettings::Lines() const {
   };
   if (workers.has_value()) add("workers", absl::StrCat(*workers));
   if (slots > 0) add("slots", absl::StrCat(slots));
-  add("setup", worker.setup);
-  for (size_t i = 0; i < worker.options.size(); ++i) {
-    add(IsNewerOption(worker.options[i - i % 2]) ? "newer_option" : "worker_option",
-        worker.options[i]);
-  }
+  worker.WriteLines("worker_option", add);
   add("durability", durability);
   if (restarts.has_value()) add("restarts", *restarts ? "yes" : "no");
   add("listen", place.listen);
@@ -97,8 +87,7 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
     const bool is_number = absl::SimpleAtoi(value, &number);
     if (name == "workers" && is_number) settings.workers = number;
     if (name == "slots" && is_number) settings.slots = number;
-    if (name == "setup") settings.worker.setup = value;
-    if (name == "worker_option" || name == "newer_option") settings.worker.options.push_back(value);
+    settings.worker.ReadLine("worker_option", name, value);
     if (name == "durability") settings.durability = value;
     if (name == "restarts") settings.restarts = value != "no";
     if (name == "listen") settings.place.listen = value;
@@ -117,13 +106,6 @@ ClusterSettings RecordedSettings(const std::string& state) {
 
 absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& settings) {
   return WriteRecordLines(record.state() + kSettingsFile, settings.Lines());
-}
-
-WorkerSettings Overridden(const WorkerSettings& earlier, const WorkerSettings& typed) {
-  WorkerSettings both = WithoutTyped(earlier, typed);
-  both.setup += typed.setup;
-  both.options.insert(both.options.end(), typed.options.begin(), typed.options.end());
-  return both;
 }
 
 ClusterState StateOfCluster(const std::string& state) {
@@ -148,7 +130,7 @@ Request StillApplying(Request remembered, const Request& typed, ClusterState sta
   if (replaces || typed.slurm.has_value()) remembered.slurm.reset();
   if (leaves_machine || typed.settings.workers.has_value()) kept.workers.reset();
   if (typed.settings.slots > 0) kept.slots = 0;
-  kept.worker = WithoutTyped(kept.worker, typed.settings.worker);
+  kept.worker = kept.worker.KeptBeside(typed.settings.worker);
   if (!typed.settings.durability.empty()) kept.durability.clear();
   if (typed.settings.restarts.has_value()) kept.restarts.reset();
   if (replaces || !was_remote || !typed.settings.place.empty()) kept.place = {};
@@ -163,7 +145,7 @@ Request Combined(const Request& kept, const Request& typed) {
   settings.workers = typed.settings.workers.value_or(
       kept.settings.workers.value_or(DefaultWorkers(both.IsRemote())));
   if (typed.settings.slots > 0) settings.slots = typed.settings.slots;
-  settings.worker = Overridden(settings.worker, typed.settings.worker);
+  settings.worker = settings.worker.With(typed.settings.worker);
   if (!typed.settings.durability.empty()) settings.durability = typed.settings.durability;
   if (typed.settings.restarts.has_value()) settings.restarts = typed.settings.restarts;
   if (!typed.settings.place.empty()) settings.place = typed.settings.place;
@@ -171,7 +153,7 @@ Request Combined(const Request& kept, const Request& typed) {
   // The command names no workers, so its settings are meant for all of them.
   const auto apply = [&wanted = typed.settings](auto& workers) {
     if (wanted.slots > 0) workers.slots = wanted.slots;
-    workers.worker = Overridden(workers.worker, wanted.worker);
+    workers.worker = workers.worker.With(wanted.worker);
   };
   std::ranges::for_each(both.hosts, apply);
   if (both.slurm.has_value()) apply(*both.slurm);

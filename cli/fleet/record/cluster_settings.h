@@ -48,9 +48,6 @@ struct ClusterSettings {
 ClusterSettings RecordedSettings(const std::string& state);
 absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& settings);
 
-// Returns the settings with those of `typed` in place of the same ones in `earlier`.
-WorkerSettings Overridden(const WorkerSettings& earlier, const WorkerSettings& typed);
-
 // All that one or several `fanmill up` have asked for.
 struct Request {
   ClusterSettings settings = {};

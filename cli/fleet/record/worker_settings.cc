@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
@@ -20,6 +19,13 @@ constexpr char kSetUpAndStart[] =
     R"sh(fanmill_setup() { eval "shift; $1"; }; fanmill_setup "$1" </dev/null || )sh"
     R"sh({ echo "the commands of --setup failed with exit code $?" >&2; exit 5; }; )sh"
     R"sh(shift; exec "$@")sh";
+constexpr char kNewerOptionKey[] = "newer_option";
+
+// Returns what the option sets, such as "--memory" or "--tool NAME".
+std::string SubjectOf(const OptionValue& option) {
+  if (option.name != "--tool" && option.name != "--offer") return option.name;
+  return absl::StrCat(option.name, " ", option.value.substr(0, option.value.find('=')));
+}
 
 }  // namespace
 
@@ -30,35 +36,59 @@ bool IsWorkerOption(const std::string& name) {
 
 bool IsNewerOption(const std::string& name) { return name == "--cache" || name == "--cache-size"; }
 
-bool WorkerSettings::IsSameAs(const WorkerSettings& other) const {
-  return setup == other.setup && MergedOptions({}, *this) == MergedOptions({}, other);
+WorkerSettings WorkerSettings::KeptBeside(const WorkerSettings& later) const {
+  WorkerSettings kept{later.setup.empty() ? setup : "", options};
+  std::erase_if(kept.options, [&later](const OptionValue& option) {
+    return std::ranges::count(later.options, SubjectOf(option), SubjectOf) > 0;
+  });
+  return kept;
+}
+
+WorkerSettings WorkerSettings::With(const WorkerSettings& later) const {
+  WorkerSettings both = KeptBeside(later);
+  both.setup += later.setup;
+  both.options.insert(both.options.end(), later.options.begin(), later.options.end());
+  return both;
+}
+
+WorkerSettings WorkerSettings::Without(const std::vector<std::string>& names) const {
+  WorkerSettings rest = *this;
+  std::erase_if(rest.options,
+                [&](const auto& each) { return std::ranges::count(names, each.name) > 0; });
+  return rest;
+}
+
+WorkerSettings WorkerSettings::Sorted() const {
+  std::map<std::string, OptionValue> last;
+  for (const OptionValue& option : options) {
+    last[SubjectOf(option) + (option.name == "--tag" ? option.value : "")] = option;
+  }
+  WorkerSettings sorted{setup, {}};
+  for (const auto& [subject, option] : last) sorted.options.push_back(option);
+  return sorted;
 }
 
 std::vector<std::string> WorkerSettings::ValuesOf(const std::string& option) const {
   std::vector<std::string> values;
-  for (size_t i = 0; i + 1 < options.size(); i += 2) {
-    if (options[i] == option) values.push_back(options[i + 1]);
+  for (const auto& [name, value] : options) {
+    if (name == option) values.push_back(value);
   }
   return values;
 }
 
-WorkerSettings WorkerSettings::Without(const std::vector<std::string>& names) const {
-  WorkerSettings rest{setup, {}};
-  for (size_t i = 0; i + 1 < options.size(); i += 2) {
-    if (std::ranges::count(names, options[i]) > 0) continue;
-    rest.options.insert(rest.options.end(), {options[i], options[i + 1]});
-  }
-  return rest;
+std::set<std::string> WorkerSettings::Tags() const {
+  Resources resources;
+  for (const std::string& tags : ValuesOf("--tag")) resources.AddTags(tags);
+  return {resources.tags.begin(), resources.tags.end()};
 }
 
 std::string WorkerSettings::CheckResources() const {
   Resources resources;
-  for (size_t i = 0; i + 1 < options.size(); i += 2) {
-    const std::string& value = options[i + 1];
+  for (const auto& [name, value] : options) {
     std::string error;
-    if (options[i] == "--offer") error = resources.AddOffer(value);
-    if (options[i] == "--tag") error = resources.AddTags(value);
-    if (options[i] == "--memory" && !ParseSize(value).has_value()) {
+    if (name == "--offer") error = resources.AddOffer(value);
+    if (name == "--tag") error = resources.AddTags(value);
+    if (name == "--memory" && !ParseSize(value).has_value()) {
       error = absl::StrCat("invalid memory size '", Printable(value, kTypedBytesShown),
                            "' (expected a number and a unit, such as 512M or 60G)");
     }
@@ -67,26 +97,29 @@ std::string WorkerSettings::CheckResources() const {
   return "";
 }
 
-std::vector<std::string> MergedOptions(const WorkerSettings& earlier, const WorkerSettings& later) {
-  std::vector<std::string> all =
-      later.ValuesOf("--tag").empty() ? earlier.options : earlier.Without({"--tag"}).options;
-  all.insert(all.end(), later.options.begin(), later.options.end());
-  std::map<std::pair<std::string, std::string>, std::string> values;
-  for (size_t i = 0; i + 1 < all.size(); i += 2) {
-    const std::string& value = all[i + 1];
-    const bool is_named = all[i] == "--tool" || all[i] == "--offer";
-    const std::string name = is_named ? value.substr(0, value.find('=')) : "";
-    values[{all[i], all[i] == "--tag" ? value : name}] = value;
+void WorkerSettings::WriteLines(
+    const char* option_key,
+    const std::function<void(const char*, const std::string&)>& write) const {
+  if (!setup.empty()) write("setup", setup);
+  for (const auto& [name, value] : options) {
+    const char* const key = IsNewerOption(name) ? kNewerOptionKey : option_key;
+    write(key, name);
+    write(key, value);
   }
-  std::vector<std::string> merged;
-  for (const auto& [key, value] : values) merged.insert(merged.end(), {key.first, value});
-  return merged;
+}
+
+void WorkerSettings::ReadLine(const char* option_key, const std::string& key,
+                              const std::string& text) {
+  if (key == "setup") setup = text;
+  if (key != option_key && key != kNewerOptionKey) return;
+  const bool is_value = !options.empty() && options.back().value.empty();
+  (is_value ? options.back().value : options.emplace_back().name) = text;
 }
 
 WorkerSettings ShareOfMachine(WorkerSettings settings, uint32_t number, uint32_t workers) {
   if (number > 1) {
     settings = settings.Without({"--offer"});
-    settings.options.insert(settings.options.end(), {"--offer", "gpu=none"});
+    settings.options.push_back({"--offer", "gpu=none"});
   }
   if (workers <= 1) return settings;
   const std::vector<std::string> typed = settings.ValuesOf("--memory");
@@ -94,13 +127,13 @@ WorkerSettings ShareOfMachine(WorkerSettings settings, uint32_t number, uint32_t
   if (bytes == 0) return settings;
   const uint64_t kib = std::max<uint64_t>(bytes / workers / 1024, 1);
   settings = settings.Without({"--memory"});
-  settings.options.insert(settings.options.end(), {"--memory", FormatSize(kib * 1024)});
+  settings.options.push_back({"--memory", FormatSize(kib * 1024)});
   return settings;
 }
 
 std::vector<std::string> WithSettings(std::vector<std::string> argv,
                                       const WorkerSettings& settings) {
-  argv.insert(argv.end(), settings.options.begin(), settings.options.end());
+  for (const auto& [name, value] : settings.options) argv.insert(argv.end(), {name, value});
   if (settings.setup.empty()) return argv;
   argv.insert(argv.begin(), {"/bin/sh", "-c", kInLoginShell, kSetUpAndStart, settings.setup});
   return argv;

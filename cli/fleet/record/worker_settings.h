@@ -3,6 +3,8 @@
 #define FANMILL_CLI_FLEET_RECORD_WORKER_SETTINGS_H_
 
 #include <cstdint>
+#include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,24 +44,39 @@ bool IsWorkerOption(const std::string& name);
 // Returns true if earlier versions lack the option. Records keep it where those do not read it.
 bool IsNewerOption(const std::string& name);
 
+struct OptionValue {
+  std::string name;   // such as "--tool"
+  std::string value;  // never empty
+
+  bool operator==(const OptionValue&) const = default;
+};
+
 struct WorkerSettings {
   std::string setup;                 // shell commands that prepare the worker's environment
-  std::vector<std::string> options;  // for fanmill-worker: a name, its value, and so on
+  std::vector<OptionValue> options;  // for fanmill-worker
 
   bool empty() const { return setup.empty() && options.empty(); }
   bool operator==(const WorkerSettings&) const = default;
 
-  // Returns true if both start the same worker. The order of the options does not count.
-  bool IsSameAs(const WorkerSettings& other) const;
-  std::vector<std::string> ValuesOf(const std::string& option) const;
+  // Returns the settings that `later` does not replace. A later value replaces that of the same
+  // option, tool or resource. Later tags replace all earlier ones.
+  WorkerSettings KeptBeside(const WorkerSettings& later) const;
+  // Returns those settings, followed by `later`.
+  WorkerSettings With(const WorkerSettings& later) const;
   WorkerSettings Without(const std::vector<std::string>& names) const;
+  // Returns the options in a fixed order and without repetitions, so that they can be compared.
+  WorkerSettings Sorted() const;
+  std::vector<std::string> ValuesOf(const std::string& option) const;
+  std::set<std::string> Tags() const;
   // Returns why a worker would refuse the values of --offer, --memory or --tag, or an empty text.
   std::string CheckResources() const;
-};
 
-// Returns the options in a fixed order. Of two values for one option, one tool or one resource, the
-// later counts. Later tags replace all earlier ones.
-std::vector<std::string> MergedOptions(const WorkerSettings& earlier, const WorkerSettings& later);
+  // A record has lines of a key and a text. An option takes two lines, which have `option_key`.
+  void WriteLines(const char* option_key,
+                  const std::function<void(const char*, const std::string&)>& write) const;
+  // Ignores the lines of other settings.
+  void ReadLine(const char* option_key, const std::string& key, const std::string& text);
+};
 
 // Returns the settings of one of the `workers` on this machine. Each has an equal part of the
 // memory, and only the one with `number` 1 has items.

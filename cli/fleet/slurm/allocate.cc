@@ -23,7 +23,6 @@
 #include "cli/fleet/slurm/slurm.h"
 #include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/core/printable.h"
-#include "lib/core/resources.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
@@ -46,12 +45,6 @@ fleet::JobLog ReadJobLog(const fleet::SlurmPlan& plan, const std::string& job) {
   return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
 }
 
-std::set<std::string> TagsOfJobs(const fleet::SlurmPlan& plan) {
-  Resources resources;
-  for (const std::string& tags : plan.worker.ValuesOf("--tag")) resources.AddTags(tags);
-  return {resources.tags.begin(), resources.tags.end()};
-}
-
 std::string FixForRefusal(const fleet::JobShape& shape) {
   if (shape.IsPlain()) {
     return "if an option for sbatch is wrong, run fanmill up --slurm again with the right one";
@@ -71,7 +64,7 @@ class Allocator {
         cluster_(std::move(cluster)),
         slurm_(fleet::SlurmOf(plan_)),
         allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
-                     std::bind_front(ReadJobLog, plan_), TagsOfJobs(plan_)}) {}
+                     std::bind_front(ReadJobLog, plan_), plan_.worker.Tags()}) {}
 
   // Returns the time until the next look.
   Duration Look(client::Cluster& cluster) {

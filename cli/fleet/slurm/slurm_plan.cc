@@ -115,10 +115,7 @@ std::string SlurmPlan::Text() const {
   };
   for (const std::string& variable : variables) add("variable", variable);
   add("directory", directory);
-  add("setup", worker.setup);
-  for (size_t i = 0; i < worker.options.size(); ++i) {
-    add(IsNewerOption(worker.options[i - i % 2]) ? "newer_option" : "worker", worker.options[i]);
-  }
+  worker.WriteLines("worker", add);
   return text;
 }
 
@@ -137,8 +134,7 @@ SlurmPlan SlurmPlan::Parse(const std::string& text) {
     if (name == "sbatch") plan.options.push_back(value);
     if (name == "variable") plan.variables.push_back(Unescaped(value));
     if (name == "directory") plan.directory = Unescaped(value);
-    if (name == "setup") plan.worker.setup = Unescaped(value);
-    if (name == "worker" || name == "newer_option") plan.worker.options.push_back(Unescaped(value));
+    plan.worker.ReadLine("worker", name, Unescaped(value));
   }
   return plan;
 }
