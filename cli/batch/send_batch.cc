@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
@@ -114,18 +115,6 @@ void SayIntakeOutage(uint32_t batch, bool silent) {
                           : "answers again"));
 }
 
-// Explains why no ready worker meets the needs, or returns "". The controller's text does not cover
-// a batch that first waits for something else.
-std::string UnmetNeedsText(const client::Members& members, const pb::Spec& spec) {
-  Needs needs = NeedsOf(spec);
-  needs.handler.clear();
-  Mismatch mismatch(needs);
-  for (const pb::Member& member : members) {
-    if (client::IsReadyWorker(member)) mismatch.Add(OfferOf(member), member.name());
-  }
-  return mismatch.Text();
-}
-
 // The batch goes on where its id found no taker, so that it is said elsewhere.
 int PrintId(uint32_t batch) {
   const int code = PrintOut(absl::StrCat(batch, "\n"));
@@ -217,7 +206,8 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
   } else if (is_selective && client::LacksWorkers(client::WaitKindOf(progress))) {
     SayWaiting(batch, progress.waiting());
   } else if (spec.has_needs()) {
-    SayWaiting(batch, UnmetNeedsText(reply->members(), spec));
+    // The controller's text does not cover a batch that first waits for something else.
+    SayWaiting(batch, ReadyOffers(*reply).WhyNoneSuits(progress));
   }
 }
 

@@ -111,7 +111,7 @@ int Status(const ClusterOptions& options, StatusFormat format) {
   if (!status.ok()) {
     const int code = Complain(status.status());
     if (!view.has_value()) return code;
-    for (const fleet::FleetProblem& problem : view->problems) Say(ProblemText(problem));
+    for (const Problem& problem : view->problems) Say(ProblemText(problem));
     return code;
   }
   const Batches batches =

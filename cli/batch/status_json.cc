@@ -139,7 +139,7 @@ Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
           {"slots", member.slots()},
           {"running", member.running()},
           {"silent_s", InSeconds(member.silent_us())},
-          {"waiting", client::WhyJoining(status, member)},
+          {"waiting", client::WhyJoining(status, member).text},
           {"draining", member.draining()},
           {"via", member.via()},
           {"end", EndOf(member)},
@@ -160,6 +160,14 @@ Json OfOwners(const Outlooks& outlooks) {
   return owners;
 }
 
+Json ProblemsJson(const std::vector<Problem>& problems) {
+  Json list = Json::array();
+  for (const Problem& problem : problems) {
+    list.push_back({{"cause", problem.cause}, {"text", problem.text}, {"fix", problem.advice}});
+  }
+  return list;
+}
+
 void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& line) {
   line["slurm"] = text;
   Json& jobs = line["slurm_jobs"] = Json::array();
@@ -167,10 +175,7 @@ void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& l
     jobs.push_back(
         {{"job", job.id}, {"state", job.state}, {"node", job.node}, {"reason", job.reason}});
   }
-  Json& problems = line["slurm_problems"] = Json::array();
-  for (const fleet::SlurmProblem& problem : report.problems) {
-    problems.push_back({{"cause", problem.cause}, {"text", problem.text}, {"fix", problem.fix}});
-  }
+  line["slurm_problems"] = ProblemsJson(report.problems);
 }
 
 void AddFleet(const fleet::FleetView& view, Json& line) {
@@ -183,10 +188,7 @@ void AddFleet(const fleet::FleetView& view, Json& line) {
     restarts.push_back(
         {{"name", restart.name}, {"unix_s", restart.time}, {"reason", restart.reason}});
   }
-  Json& problems = line["problems"] = Json::array();
-  for (const fleet::FleetProblem& problem : view.problems) {
-    problems.push_back({{"cause", problem.cause}, {"text", problem.text}, {"fix", problem.fix}});
-  }
+  line["problems"] = ProblemsJson(view.problems);
   line["supervisor"] = view.supervisor;
 }
 

@@ -205,7 +205,8 @@ std::string MemberTable(const pb::CommandReply& status, bool has_busy) {
                           busy_cell(if_worker(BusySlotsOf(member))), if_worker(member.running()),
                           AgeText(Micros(member.silent_us())),
                           absl::StrCat(ShownNameOf(member), via, death));
-    if (const std::string why = client::WhyJoining(status, member); !why.empty()) ++joining[why];
+    const std::string why = client::WhyJoining(status, member).text;
+    if (!why.empty()) ++joining[why];
   }
   for (const auto& [why, workers] : joining) {
     absl::StrAppend(&table, "        ", CountText(workers, "worker"),
@@ -220,16 +221,16 @@ std::string MemberTable(const pb::CommandReply& status, bool has_busy) {
   return table;
 }
 
-std::string ProblemText(const fleet::FleetProblem& problem) {
-  return absl::StrCat(Printable(problem.text, kProblemShownMax), ". ",
-                      Printable(problem.fix, kReasonShownMax));
+std::string ProblemText(const Problem& problem) {
+  return absl::StrCat(Printable(problem.text, kProblemShownMax),
+                      ". To fix: ", Printable(problem.advice, kReasonShownMax));
 }
 
 std::string FleetLines(const fleet::FleetView& view) {
   std::string text;
-  for (const fleet::FleetProblem& problem : view.problems) {
-    absl::StrAppend(&text, "Problem: ", Printable(problem.text, kProblemShownMax), "\n        ",
-                    Printable(problem.fix, kReasonShownMax), "\n");
+  for (const Problem& problem : view.problems) {
+    absl::StrAppend(&text, "Problem: ", Printable(problem.text, kProblemShownMax),
+                    "\n        To fix: ", Printable(problem.advice, kReasonShownMax), "\n");
   }
   const size_t hidden = view.restarts.size() - std::min(view.restarts.size(), kRestartsShownMax);
   for (size_t i = hidden; i < view.restarts.size(); ++i) {

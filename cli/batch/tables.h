@@ -35,7 +35,7 @@ std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Ou
 // With `has_busy`, the table has the column BUSY.
 std::string MemberTable(const pb::CommandReply& status, bool has_busy);
 // The problem and its cure in one line.
-std::string ProblemText(const fleet::FleetProblem& problem);
+std::string ProblemText(const Problem& problem);
 // The problems, such as hosts without a worker, and the newest restarts.
 std::string FleetLines(const fleet::FleetView& view);
 // What is lost when a machine crashes; nothing while that is not known.

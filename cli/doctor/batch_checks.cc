@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "cli/doctor/fleet_checks.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/demand.h"
@@ -52,8 +51,7 @@ uint64_t WorkersNeeded(const BatchStatus& status) {
 }
 
 std::string WhyBatchWaits(const pb::BatchProgress& batch) {
-  return absl::StrCat("batch ", batch.batch(), ": ",
-                      absl::StrReplaceAll(batch.waiting(), {{"ready; start one", "ready"}}));
+  return absl::StrCat("batch ", batch.batch(), ": ", batch.waiting());
 }
 
 std::string HowToAddWorkers(const FleetFacts& facts) {
@@ -86,14 +84,6 @@ Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
       absl::StrCat("start a worker that suits the batch (--slots, --memory, --offer, --tag), or "
                    "submit it with other needs after fanmill cancel ",
                    batch.batch())};
-}
-
-// Slurm jobs can have any CPUs, memory and GPUs, but no other items, and only the tags of the plan.
-bool MayGetSlurmJob(const FleetFacts& facts, const pb::Needs& needs) {
-  const auto is_gpu = [](const pb::Amount& item) { return item.name() == "gpu"; };
-  return facts.slurm.has_value() &&
-         (needs.on().empty() || !facts.slurm->worker.ValuesOf("--tag").empty()) &&
-         std::ranges::all_of(needs.items(), is_gpu);
 }
 
 // REQUIRES: the batch waits for workers, and the cluster uses Slurm.
@@ -141,6 +131,7 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
           true};
 }
 
+// The protocol has no field for this, so the ventilator must keep these words.
 bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
   return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
 }
@@ -166,7 +157,9 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
   const pb::WaitKind kind = client::WaitKindOf(batch);
   // This also finds the need of a batch that is still queued.
   const std::string& unmet = offers.WhyNoneSuits(batch);
-  if (!unmet.empty() && batch.outstanding() == 0 && !MayGetSlurmJob(facts, batch.needs())) {
+  if (!unmet.empty() && batch.outstanding() == 0 &&
+      (!facts.slurm.has_value() ||
+       fleet::WhyNoJobSuits(batch, facts.slurm->worker.Tags()).has_value())) {
     return {BatchVerdict::kBlocked, UnmetNeed(batch, unmet)};
   }
   if (!facts.slurm.has_value() && offers.LacksMemoryForRetry(batch)) {
@@ -234,7 +227,7 @@ void CheckBatches(const FleetFacts& facts, Findings& findings) {
     }
     if (same.named++ == 0) same.first = batch.progress.batch();
     if (has_other_problems && verdict.says.cause == "no_worker") {
-      verdict.says.fix = "solve the problems above, or " + verdict.says.fix;
+      verdict.says.advice = "solve the problems above, or " + verdict.says.advice;
     }
     if (verdict.kind == BatchVerdict::kWaits) findings.Remark("batches", verdict.says.text);
     if (verdict.kind == BatchVerdict::kUnknown) findings.Postpone("batches", verdict.says.text);

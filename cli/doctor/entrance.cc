@@ -18,25 +18,17 @@ constexpr char kCopyKey[] =
     "copy the cluster's key file to this machine, and pass it with --key FILE. Each fanmill up "
     "creates a new one as cluster.key in its state directory";
 
-// Errors of Fanmill have the form "what is wrong; what to do".
-Problem ProblemOf(const char* cause, const absl::Status& status, const char* usual_fix) {
-  const std::string message(status.message());
-  const size_t end = message.rfind("; ");
-  if (end == std::string::npos) return {cause, message, usual_fix};
-  return {cause, message.substr(0, end), message.substr(end + 2)};
-}
-
 std::optional<Address> CheckAddress(ClusterOptions& options, Findings& findings) {
   constexpr char kPassAddress[] = "pass the controller's address with --controller HOST[:PORT]";
   if (const absl::Status found = FindCluster(options.controller, options.key); !found.ok()) {
-    findings.Add("address", ProblemOf("no_own_cluster", found, kPassAddress));
+    findings.Add("address", {"no_own_cluster", std::string(found.message()), kPassAddress});
     return std::nullopt;
   }
   absl::StatusOr<Address> address = ParseAddress(options.controller, kControlPort);
   if (!address.ok()) {
     const char* const cause =
         absl::IsUnavailable(address.status()) ? "unknown_host" : "bad_address";
-    findings.Add("address", ProblemOf(cause, address.status(), kPassAddress));
+    findings.Add("address", {cause, std::string(address.status().message()), kPassAddress});
     return std::nullopt;
   }
   const std::string numeric = address->ForPeople();
@@ -86,10 +78,8 @@ std::optional<Entrance> CheckEntrance(ClusterOptions options, Duration patience,
   if (!options.key.empty()) {
     absl::StatusOr<KeyPair> key = LoadKeyFile(options.key);
     if (!key.ok()) {
-      Problem problem = ProblemOf("key_file", key.status(), kCopyKey);
-      // A new key would not fit the cluster.
-      if (problem.fix.ends_with("fanmill keygen")) problem.fix = kCopyKey;
-      findings.Add("key", std::move(problem));
+      findings.Add("key", {"key_file", std::string(key.status().message()),
+                           absl::StrCat("correct that, or ", kCopyKey)});
       return std::nullopt;
     }
     entrance.key = *std::move(key);

@@ -52,7 +52,7 @@ void Findings::Postpone(const std::string& check, std::string why) {
 
 bool Findings::Withdraw(const std::string& check, const std::string& worker) {
   const size_t removed = std::erase_if(lines_, [&](const Line& line) {
-    return line.result == Result::kProblem && line.check == check && line.says.worker == worker;
+    return line.result == Result::kProblem && line.check == check && line.says.name == worker;
   });
   return removed > 0;
 }
@@ -81,7 +81,7 @@ std::string Findings::ToText() const {
     if (result != Result::kProblem) {
       text += Row(result == Result::kRemark ? "note" : NameOf(result), check, says.text);
     } else if (++by_cause[says.cause] <= kSameCauseShownMax) {
-      text += Row("PROBLEM", check, absl::StrCat(says.text, ". To fix: ", says.fix));
+      text += Row("PROBLEM", check, absl::StrCat(says.text, ". To fix: ", says.advice));
     }
   }
   const size_t problems = Count(Result::kProblem);
@@ -105,7 +105,7 @@ nlohmann::ordered_json Findings::ToJson() const {
                       {"result", NameOf(result)},
                       {"cause", says.cause},
                       {"text", says.text},
-                      {"fix", says.fix}});
+                      {"fix", says.advice}});
   }
   return {
       {"schema", "fanmill.doctor/1"}, {"problems", Count(Result::kProblem)}, {"checks", checks}};

@@ -6,16 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "lib/client/problem.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::cli {
-
-struct Problem {
-  std::string cause;  // a fixed word for programs; docs/DOCTOR.md lists all
-  std::string text;
-  std::string fix;
-  std::string worker = {};  // the name of a worker that is silent
-};
 
 // Texts may contain any bytes. They are escaped when they are printed.
 class Findings {

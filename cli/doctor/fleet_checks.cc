@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "cli/fleet/slurm/slurm_job.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
@@ -15,17 +14,7 @@ namespace {
 
 constexpr size_t kJobsShownMax = 10;
 
-// A problem's fix continues a sentence, and the record's fix begins one.
-std::string FixOnRecord(const fleet::FleetProblem& problem) {
-  return absl::StrReplaceAll(
-      problem.fix, {{"To start it: ", ""},
-                    {"To start its worker: ", ""},
-                    {"Fanmill keeps trying. To try now: ", "wait for the next attempt, or run "},
-                    {"Restore ", "restore "},
-                    {"If the ", "if the "}});
-}
-
-void WithdrawExplained(const fleet::FleetProblem& problem, Findings& findings) {
+void WithdrawExplained(const Problem& problem, Findings& findings) {
   if (problem.name.empty() && problem.cause != "address_gone") return;
   const bool is_part = problem.cause == "part_ended";
   if (problem.name.empty() || (is_part && problem.name == "controller")) {
@@ -40,8 +29,8 @@ void WithdrawExplained(const fleet::FleetProblem& problem, Findings& findings) {
 
 void ShowSlurmLines(const fleet::SlurmReport& report, Findings& findings) {
   for (const std::string& line : report.summary) {
-    const auto is_of = [&line](const fleet::SlurmProblem& problem) {
-      return line == problem.text || line.ends_with(problem.fix);
+    const auto is_of = [&line](const Problem& problem) {
+      return line == problem.text || line.ends_with(problem.advice);
     };
     if (std::ranges::none_of(report.problems, is_of)) findings.Remark("slurm", line);
   }
@@ -74,7 +63,7 @@ void CheckWayBack(const FleetFacts& facts, const fleet::Host& host, const fleet:
 
 void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& findings) {
   if (!facts.view.has_value()) return;
-  for (const fleet::FleetProblem& problem : facts.view->problems) {
+  for (const Problem& problem : facts.view->problems) {
     if (problem.cause == "host_missing" && !worker.empty() && problem.name != worker) continue;
     if (problem.cause == "other_machine") {
       // The record's machine explains only a port that does not answer, and not a wrong key.
@@ -82,7 +71,7 @@ void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& f
       findings.Withdraw("port");
     }
     WithdrawExplained(problem, findings);
-    findings.Add("record", {problem.cause, problem.text, FixOnRecord(problem)});
+    findings.Add("record", problem);
   }
   if (!facts.status.has_value()) return;
   const size_t hosts = worker.empty() ? facts.view->hosts.size() : 0;
@@ -110,9 +99,7 @@ void CheckSlurm(const FleetFacts& facts, Findings& findings) {
   }
   const bool runs = std::ranges::count(report.jobs, "running", &fleet::ReportedJob::state) > 0;
   if (!runs || report.is_awaited) ShowSlurmLines(report, findings);
-  for (const fleet::SlurmProblem& problem : report.problems) {
-    findings.Add("slurm", {problem.cause, problem.text, problem.fix});
-  }
+  for (const Problem& problem : report.problems) findings.Add("slurm", problem);
   if (!report.summary.empty()) findings.Pass("slurm", report.summary.front());
 }
 

@@ -58,8 +58,8 @@ Problem WithMtuIfItWorked(Problem problem, const Part& worker, const std::string
   problem.text +=
       ". This connection has worked before, so the likely cause is a wrong MTU, which "
       "blocks it at the first large message";
-  problem.fix =
-      absl::StrCat(MtuFix(endpoint, worker.host), ". If the firewall has changed, ", problem.fix);
+  problem.advice = absl::StrCat(MtuFix(endpoint, worker.host), ". If the firewall has changed, ",
+                                problem.advice);
   return problem;
 }
 

@@ -62,7 +62,7 @@ bool CanReachController(const fleet::ClusterRecord& record) {
     Say(absl::StrCat("no cluster is running from ", record.state()));
     return false;
   }
-  if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(record.state())) {
+  if (const std::optional<Problem> gone = fleet::AddressProblem(record.state())) {
     why = gone->text;
   } else if (!fleet::IsRunning(record.processes(), "controller") || record.address().empty()) {
     why = "no controller is running";

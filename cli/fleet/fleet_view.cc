@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/child_process.h"
+#include "cli/fleet/launch/log_lines.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/cluster_settings.h"
@@ -34,22 +35,21 @@ HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
   return {name, "lost", absl::StrCat("its worker died (", worker->death(), ")")};
 }
 
-FleetProblem ProblemOfHost(const HostView& host, bool is_supervised) {
+Problem ProblemOfHost(const HostView& host, bool is_supervised) {
   const std::string name = ShellQuote(std::string_view(host.name));
   const bool returns = is_supervised && host.state != "left";
   return {"host_missing", absl::StrCat("host ", host.name, ": ", host.reason),
-          absl::StrCat(returns ? "Fanmill keeps trying. To try now" : "To start its worker",
-                       ": fanmill add ", name, ". To remove the host: fanmill drain ", name),
+          absl::StrCat(returns ? "wait for the next attempt, or run " : "", "fanmill add ", name,
+                       ". To remove the host: fanmill drain ", name),
           host.name};
 }
 
-// A line of the log without a level is the error with which a program has ended.
-FleetProblem ProblemOfPart(const std::string& state, const std::string& name, bool is_supervised) {
+Problem ProblemOfPart(const std::string& state, const std::string& name, bool is_supervised) {
   const std::string log = absl::StrCat(state, "/log/", name, ".log");
   const std::string last = LastLines(log, 1);
-  const bool is_error = !last.empty() && !last.starts_with("time=");
-  return {"part_ended", absl::StrCat(name, " is not running", is_error ? ": " + last : ""),
-          absl::StrCat(is_supervised ? "Fanmill starts it again" : "To start it: fanmill up",
+  return {"part_ended",
+          absl::StrCat(name, " is not running", EndsWithError(last) ? ": " + last : ""),
+          absl::StrCat(is_supervised ? "wait until Fanmill starts it again" : "fanmill up",
                        ". Its log is ", log),
           name};
 }
@@ -87,13 +87,13 @@ std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Membe
                     : supervisor->Runs() || !here.ok() ? "running"
                                                        : "ended";
   if (here.ok()) {
-    if (std::optional<FleetProblem> gone = AddressProblem(state)) {
+    if (std::optional<Problem> gone = AddressProblem(state)) {
       view.problems.push_back(*std::move(gone));
     }
     if (members != nullptr || !HasShutDown(state)) AddEndedParts(state, members, view);
   } else if (members == nullptr) {
     view.problems.push_back({"other_machine", std::string(here.message()),
-                             "If the cluster listens on 127.0.0.1, run all commands there"});
+                             "if the cluster listens on 127.0.0.1, run all commands there"});
   }
   if (members == nullptr) return view;
   const HostFailures failures = ReadHostFailures(state);
@@ -107,21 +107,21 @@ std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Membe
   if (view.supervisor == "ended") {
     view.problems.push_back({"no_supervisor",
                              "the supervisor has ended, so parts and hosts that fail stay away",
-                             "To start it: fanmill up"});
+                             "fanmill up"});
   }
   return view;
 }
 
-std::optional<FleetProblem> AddressProblem(const std::string& state) {
+std::optional<Problem> AddressProblem(const std::string& state) {
   const absl::StatusOr<Address> address =
       ParseAddress(RecordedClient(state).controller, kControlPort);
   if (!address.ok() || !address->tcp() || IsOwnHost(address->host)) return std::nullopt;
   if (std::ranges::none_of(RecordedProcesses(state), &RecordedProcess::Runs)) return std::nullopt;
-  return FleetProblem{
+  return Problem{
       "address_gone",
       absl::StrCat("the cluster's address ", address->host,
                    " is gone: this machine no longer has it"),
-      "Restore the address, or move the cluster with its batches: fanmill down, then fanmill up"};
+      "restore the address, or move the cluster with its batches: fanmill down, then fanmill up"};
 }
 
 }  // namespace fanmill::fleet

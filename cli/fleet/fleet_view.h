@@ -9,6 +9,7 @@
 
 #include "cli/fleet/supervisor/restarts.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
+#include "lib/client/problem.h"
 
 namespace fanmill::fleet {
 
@@ -20,20 +21,11 @@ struct HostView {
   std::string reason;  // why it has no worker
 };
 
-struct FleetProblem {
-  // A fixed word for programs: "other_machine", "address_gone", "part_ended", "host_missing" or
-  // "no_supervisor".
-  std::string cause;
-  std::string text;
-  std::string fix;
-  std::string name = {};  // of the part or the host, if the problem has one
-};
-
 struct FleetView {
   std::vector<HostView> hosts;  // all on record; empty if the controller has not replied
   std::vector<Restart> restarts;
   std::string supervisor;  // "running", "ended", or "off" after --no-restart
-  std::vector<FleetProblem> problems;
+  std::vector<Problem> problems;
 };
 
 // Returns the view of the user's own cluster. Returns nothing if `fanmill up` has started none, or
@@ -42,7 +34,7 @@ struct FleetView {
 std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Members* members);
 
 // Returns the problem if the cluster listens at an address that this machine no longer has.
-std::optional<FleetProblem> AddressProblem(const std::string& state);
+std::optional<Problem> AddressProblem(const std::string& state);
 
 }  // namespace fanmill::fleet
 

@@ -265,8 +265,9 @@ int Up(const UpOptions& options) {
 
   absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, *patience);
   if (!record.ok()) return Complain(record.status());
-  if (const std::optional<fleet::FleetProblem> gone = fleet::AddressProblem(options.state)) {
-    return Complain(absl::FailedPreconditionError(absl::StrCat(gone->text, ". ", gone->fix)));
+  if (const std::optional<Problem> gone = fleet::AddressProblem(options.state)) {
+    return Complain(
+        absl::FailedPreconditionError(absl::StrCat(gone->text, ". To fix: ", gone->advice)));
   }
   const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), *patience);
   if (!ended.ok()) return Complain(ended);

@@ -1,6 +1,7 @@
 // Problem: something that is wrong, in the form in which the commands report it. Code decides by
 // the cause and the name. The text and the advice are for people, and no code searches them.
-#pragma once
+#ifndef FANMILL_LIB_CLIENT_PROBLEM_H_
+#define FANMILL_LIB_CLIENT_PROBLEM_H_
 
 #include <string>
 
@@ -16,3 +17,5 @@ struct Problem {
 };
 
 }  // namespace fanmill
+
+#endif  // FANMILL_LIB_CLIENT_PROBLEM_H_

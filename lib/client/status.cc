@@ -73,15 +73,16 @@ pb::WaitKind WaitKindOf(const pb::BatchProgress& batch) {
   return pb::WAIT_OTHER;
 }
 
-std::string WhyJoining(const pb::CommandReply& status, const pb::Member& member) {
-  if (member.role() != pb::WORKER || member.ready() || member.gone()) return "";
+Problem WhyJoining(const pb::CommandReply& status, const pb::Member& member) {
+  if (member.role() != pb::WORKER || member.ready() || member.gone()) return {};
   const auto ventilator = ParseEndpoint(status.state().ventilator().lease());
   const auto sink = ParseEndpoint(status.state().sink().results());
   std::string why = Obstacle(status, member, pb::VENTILATOR, ventilator);
   if (why.empty()) why = Obstacle(status, member, pb::SINK, sink);
-  if (!why.empty() || !ventilator.ok() || !sink.ok()) return why;
-  return absl::StrCat("connecting to the ventilator (", ventilator->ForPeople(), ") and the sink (",
-                      sink->ForPeople(), ")");
+  if (!why.empty()) return {"server", why};
+  if (!ventilator.ok() || !sink.ok()) return {};
+  return {"connecting", absl::StrCat("connecting to the ventilator (", ventilator->ForPeople(),
+                                     ") and the sink (", sink->ForPeople(), ")")};
 }
 
 bool WaitingReasons::IsNew(std::string reason) {

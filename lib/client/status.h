@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/client/problem.h"
 #include "lib/core/instant.h"
 #include "lib/core/names.h"
 #include "proto/fanmill.pb.h"
@@ -52,8 +53,9 @@ inline bool LacksWorkers(pb::WaitKind kind) {
 inline bool IsReadyWorker(const pb::Member& member) {
   return member.role() == pb::WORKER && member.ready() && !member.gone() && !member.draining();
 }
-// Returns a sentence for the user, or nothing if `member` is no worker, is ready or is gone.
-std::string WhyJoining(const pb::CommandReply& status, const pb::Member& member);
+// The cause is "server" if the ventilator or the sink is at fault, and otherwise "connecting". The
+// result is empty if `member` is no worker, is ready or is gone.
+Problem WhyJoining(const pb::CommandReply& status, const pb::Member& member);
 
 // Filters the reasons why a batch waits, so that the user sees no repetition.
 class WaitingReasons {

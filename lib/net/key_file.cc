@@ -65,7 +65,7 @@ absl::StatusOr<std::string> ReadKeyText(const std::string& path) {
     }
     return absl::InvalidArgumentError(
         absl::StrCat("could not read the key file ", path, ": ", ErrorText(errno),
-                     errno == ENOENT ? "; create one with fanmill keygen" : ""));
+                     errno == ENOENT ? "; for a new cluster, create one with fanmill keygen" : ""));
   }
   if (absl::Status owned = CheckOwnership(path, file.get()); !owned.ok()) return owned;
   char text[kKeyFileBytesMax];

@@ -18,7 +18,7 @@ absl::StatusOr<KeyPair> ParseKey(const std::string& path, std::string_view text)
   if (text.ends_with('\r')) text.remove_suffix(1);
   const auto no_key = [&path] {
     return UnusableKeyFile(path, "it does not contain a Fanmill key",
-                           "create one with fanmill keygen");
+                           "for a new cluster, create one with fanmill keygen");
   };
   if (text.size() != 2 * kKeyChars + 1 || text[kKeyChars] != ' ') return no_key();
   KeyPair key{std::string(text.substr(0, kKeyChars)), std::string(text.substr(kKeyChars + 1))};

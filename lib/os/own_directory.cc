@@ -15,22 +15,24 @@
 namespace fanmill {
 namespace {
 
-std::string Sentence(const std::string& path, std::string_view why) {
-  return absl::StrCat("could not use the state directory ", path, ": ", std::string(why));
+std::string Sentence(const std::string& path, const char* option, std::string_view why) {
+  return absl::StrCat("could not use the ", option, " directory ", path, ": ", std::string(why));
 }
+
+std::string WithOption(const char* option) { return absl::StrCat(" with --", option, " DIR"); }
 
 const char* WhatToDo(int error) {
   switch (error) {
     case EROFS:
-      return "; choose a writable directory with --state DIR";
+      return "; choose a writable directory";
     case ENOSPC:
     case EDQUOT:
-      return "; free some space there, or choose another directory with --state DIR";
+      return "; free some space there, or choose another directory";
     case EACCES:
     case EPERM:
-      return "; choose a directory of your own with --state DIR";
+      return "; choose a directory of your own";
     default:
-      return "; choose another directory with --state DIR";
+      return "; choose another directory";
   }
 }
 
@@ -51,26 +53,28 @@ std::string EntryOfOthers(const std::string& path) {
 }  // namespace
 
 absl::Status UnusableState(const std::string& path, std::string_view why) {
-  return absl::UnavailableError(Sentence(path, why));
+  return absl::UnavailableError(Sentence(path, "state", why));
 }
 
-absl::Status UnusableState(const std::string& path, int error) {
-  return UnusableState(path, ErrorText(error) + WhatToDo(error));
+absl::Status UnusableState(const std::string& path, int error, const char* option) {
+  return absl::UnavailableError(
+      Sentence(path, option, ErrorText(error) + WhatToDo(error) + WithOption(option)));
 }
 
-absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for) {
+absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for, const char* option) {
   struct stat link = {};  // its owner can exchange the directory as well
   struct stat directory = {};
   if (lstat(path.c_str(), &link) != 0 || stat(path.c_str(), &directory) != 0) {
-    return UnusableState(path, errno);
+    return UnusableState(path, errno, option);
   }
-  if (!S_ISDIR(directory.st_mode)) return UnusableState(path, ENOTDIR);
+  if (!S_ISDIR(directory.st_mode)) return UnusableState(path, ENOTDIR, option);
   for (const uid_t owner : {link.st_uid, directory.st_uid}) {
     if (IsTrusted(owner)) continue;
     return absl::InvalidArgumentError(
-        Sentence(path, absl::StrCat("it belongs to ", UserName(owner),
-                                    ", who could run commands as ", UserName(geteuid()),
-                                    " there; choose a directory of your own with --state DIR")));
+        Sentence(path, option,
+                 absl::StrCat("it belongs to ", UserName(owner), ", who could run commands as ",
+                              UserName(geteuid()), " there; choose a directory of your own",
+                              WithOption(option))));
   }
   const mode_t others = directory.st_mode & (S_IWGRP | S_IWOTH);
   if (others == 0) return absl::OkStatus();
@@ -79,20 +83,20 @@ absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for) {
     const std::string stranger = EntryOfOthers(path);
     if (stranger.empty()) return absl::OkStatus();
     chmod(path.c_str(), mode);  // so that the next start looks again
-    return absl::InvalidArgumentError(Sentence(
-        path,
-        absl::StrCat(
-            "other users can write to it, and ", stranger,
-            " belongs to one of them; remove that, or choose another directory with --state DIR")));
+    return absl::InvalidArgumentError(
+        Sentence(path, option,
+                 absl::StrCat("other users can write to it, and ", stranger,
+                              " belongs to one of them; remove that, or choose another directory",
+                              WithOption(option))));
   }
   return absl::InvalidArgumentError(Sentence(
-      path,
+      path, option,
       "other users can write to it, and could run commands as you; " +
           (directory.st_uid == geteuid() ? "to prevent that: chmod go-w " + ShellQuote(path)
-                                         : "choose a directory of your own with --state DIR")));
+                                         : "choose a directory of your own" + WithOption(option))));
 }
 
-absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for) {
+absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for, const char* option) {
   std::filesystem::path made;
   for (const std::filesystem::path& part : std::filesystem::path(path)) {
     made /= part;
@@ -100,10 +104,10 @@ absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for) {
       // Where we may not look we may still pass: whether it is there shows further down.
       const int error = errno;
       std::error_code ignored;
-      if (!std::filesystem::is_directory(made, ignored)) return UnusableState(path, error);
+      if (!std::filesystem::is_directory(made, ignored)) return UnusableState(path, error, option);
     }
   }
-  return CheckOwnDirectory(path, made_for);
+  return CheckOwnDirectory(path, made_for, option);
 }
 
 }  // namespace fanmill

@@ -19,16 +19,19 @@ enum class MadeFor { kAnything, kFanmill };
 // versions made some of these with the umask, which often lets the group write.
 //
 // Directories above are not checked. A user who can write there can put another directory in place
-// of this one, but that one belongs to the wrong user.
-absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for = MadeFor::kAnything);
+// of this one, but that one belongs to the wrong user. Errors name the `option` that chooses the
+// directory.
+absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for = MadeFor::kAnything,
+                              const char* option = "state");
 
 // The same checks for a directory that exists.
-absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for = MadeFor::kAnything);
+absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for = MadeFor::kAnything,
+                               const char* option = "state");
 
 // "could not use the state directory PATH: WHY"
 absl::Status UnusableState(const std::string& path, std::string_view why);
 // Likewise for an errno, with what to do about it.
-absl::Status UnusableState(const std::string& path, int error);
+absl::Status UnusableState(const std::string& path, int error, const char* option = "state");
 
 }  // namespace fanmill
 

@@ -128,6 +128,16 @@ TEST_F(DoctorFleet, AcceptsANeedThatASlurmJobWillMeet) {
   EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
 }
 
+TEST_F(DoctorFleet, ReportsATagThatSlurmJobsLack) {
+  AddReadyWorker();
+  UseSlurm("waiting", "Priority");
+  batch().mutable_needs()->add_on()->add_any("ssd");
+  facts_.slurm->worker.options = {{"--tag", "big,ssd"}};
+  EXPECT_EQ(Judge().ExitCode(), 0);
+  facts_.slurm->worker.options = {{"--tag", "big"}};
+  EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
+}
+
 TEST_F(DoctorFleet, AcceptsThatTheOnlySlurmJobHasTooLittleTimeLeft) {  // R168
   AddReadyWorker();
   UseSlurm("running", "");

@@ -97,7 +97,7 @@ class AllocationTest : public ::testing::Test {
   }
   std::vector<std::string> Causes() const {
     std::vector<std::string> causes;
-    for (const SlurmProblem& each : allocation_.Report(now_).problems) causes.push_back(each.cause);
+    for (const Problem& each : allocation_.Report(now_).problems) causes.push_back(each.cause);
     return causes;
   }
 

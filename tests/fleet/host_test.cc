@@ -149,8 +149,10 @@ TEST(HostList, IsRefusedWithAReason) {
 
 TEST(HostCall, ShowsAllLinesOfASetupAndTheLastOneOfAWorker) {
   EXPECT_EQ(CauseInLog("no module x\n\nthe setup failed\n"), "no module x | the setup failed");
-  EXPECT_EQ(CauseInLog("loaded x\nevent=started\nevent=left code=0\n"), "event=left code=0");
-  EXPECT_EQ(CauseInLog("event=started\nfanmill-worker: no\n"), "fanmill-worker: no");
+  EXPECT_EQ(CauseInLog("loaded x\nlevel=info event=started\nlevel=info event=left code=0\n"),
+            "level=info event=left code=0");
+  EXPECT_EQ(CauseInLog("level=info event=started\nfanmill-worker: no\n"), "fanmill-worker: no");
+  EXPECT_EQ(CauseInLog("bad event=7\nthe setup failed\n"), "bad event=7 | the setup failed");
 }
 
 TEST(Host, IsListedOnce) {
@@ -179,6 +181,14 @@ TEST(SshError, SaysWhatToDo) {
   EXPECT_EQ(explained(""), "ssh failed without a message (exit code 255)");
   EXPECT_TRUE(IsCutOff("kex_exchange_identification: Connection closed by remote host\n"));
   EXPECT_FALSE(IsCutOff("ssh: connect to host n1 port 22: Connection refused\n"));
+}
+
+TEST(SshError, SeparatesARefusedLoginFromAnUnreachableHost) {
+  EXPECT_TRUE(IsRefusedLogin("alice@gw: Permission denied (publickey).\nConnection closed\n"));
+  EXPECT_TRUE(IsRefusedLogin("Host key verification failed.\r\n"));
+  EXPECT_TRUE(IsRefusedLogin("Unable to negotiate: no matching host key type found.\n"));
+  EXPECT_FALSE(IsRefusedLogin("Never share your password.\nstdio forwarding failed\n"));
+  EXPECT_FALSE(IsRefusedLogin(""));
 }
 
 TEST(SshError, NamesTheCauseBehindAJumpHost) {

@@ -26,8 +26,7 @@ TEST(SlurmJob, SeparatesObstaclesFromWaitingItsTurn) {
       {"Resources", ""},
       {"", ""}};
   for (const auto& [reason, cause] : cases) {
-    EXPECT_EQ(ObstacleOf({"7", "PENDING", "", reason}).value_or(SlurmProblem()).cause, cause)
-        << reason;
+    EXPECT_EQ(ObstacleOf({"7", "PENDING", "", reason}).value_or(Problem()).cause, cause) << reason;
   }
 }
 
@@ -41,14 +40,16 @@ TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
     return FailureOf({"7", state}, log, "head:21000");
   };
   EXPECT_EQ(failure("FAILED", {"/l", true, "a\nno module x\n--setup failed\n"}).text,
-            "--setup failed: no module x");
+            "no module x | --setup failed");
   EXPECT_EQ(
-      failure("FAILED", {"/l", true, "a event=notice text=\"why\"\na event=left code=5"}).text,
+      failure("FAILED",
+              {"/l", true, "level=info event=notice text=\"why\"\nlevel=info event=left code=5"})
+          .text,
       "why");
-  const SlurmProblem idle = failure("COMPLETED", {"/l", true, "no task for 3s (--idle-timeout)"});
+  const Problem idle = failure("COMPLETED", {"/l", true, "level=info event=left code=0"});
   EXPECT_THAT(idle.text, HasSubstr("head:21000"));
-  EXPECT_THAT(idle.fix, HasSubstr("--address"));
-  EXPECT_THAT(failure("FAILED", {"/l"}).fix, HasSubstr("--shared"));
+  EXPECT_THAT(idle.advice, HasSubstr("--address"));
+  EXPECT_THAT(failure("FAILED", {"/l"}).advice, HasSubstr("--shared"));
   EXPECT_EQ(failure("CANCELLED", {"/l"}).text, "it was cancelled");
   EXPECT_THAT(failure("BOOT_FAIL", {"/l"}).text, HasSubstr("BOOT_FAIL"));
 }

@@ -193,5 +193,11 @@ TEST(SlurmPlan, KeepsTheLogsOfTheJobsAndDeletesTheKey) {
   EXPECT_EQ(std::distance(std::filesystem::directory_iterator(dir / "log"), {}), 1);
 }
 
+TEST(SharedDirectory, NamesItsOptionAndKeepsItsPathInAnError) {
+  EXPECT_EQ(MakeSharedDirectory("/dev/null/state directory").message(),
+            "could not use the shared directory /dev/null/state directory: not a directory; choose "
+            "another directory with --shared DIR");
+}
+
 }  // namespace
 }  // namespace fanmill::fleet

@@ -113,7 +113,7 @@ TEST(BatchLife, ABatchWhoseHandlerNobodyOffersWaitsAndBlocksNone) {  // R94
   const uint32_t plain = rig.Batch(2);
   for (const pb::TaskChunk& chunk : rig.Chunks()) EXPECT_EQ(chunk.batch(), plain);
   EXPECT_EQ(rig.Progress(strange).waiting(),
-            "waiting for workers with handler 'render': none is ready; start one");
+            "waiting for workers with handler 'render': none is ready");
   EXPECT_EQ(rig.Progress(plain).waiting(), "");
   rig.Ready(2, 1, {"render"});
   EXPECT_EQ(rig.Chunks().at(0).batch(), strange);

@@ -124,12 +124,12 @@ std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch) {
       }
     }
     const std::string& mismatch = ready.WhyNone(needs);
-    return mismatch.empty() ? workers + "none is ready; start one" : mismatch;
+    return mismatch.empty() ? workers + "none is ready" : mismatch;
   }
   if (const Duration wanted = TimeWanted(batch); ready.PlacesUntil(needs, now + wanted) == 0) {
     return "no worker has enough time left for a task" +
            (wanted < Seconds(1) ? "" : " of " + ClockText(wanted)) +
-           "; start one with a longer time limit";
+           "; it needs a new worker with more time";
   }
   if (batch.MemoryWanted() == 0 || batch.fresh.size() > 0) return "";
   needs.amounts.memory_bytes = batch.MemoryWanted();  // R167

@@ -226,10 +226,9 @@ end_outdated_worker() {
 start_worker() {
   prepare
   [ -z "$moves" ] || [ "$its_controller" = "$controller" ] || end_worker
-  case " $* " in
-    *' --spill-dir '*) ;;
-    *) [ -w /var/tmp ] || set -- "$@" --spill-dir "$here" ;; # for large outputs; a container may lack the default
-  esac
+  spill_dir=/var/tmp # for large outputs; a container may lack this default
+  for word; do [ "$word" != --spill-dir ] || spill_dir=; done
+  [ -z "$spill_dir" ] || [ -w "$spill_dir" ] || set -- "$@" --spill-dir "$here"
   runs || begin_worker "$@"
   answer "started $pid"
 }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/host_script.h"
+#include "cli/fleet/launch/log_lines.h"
 #include "cli/fleet/launch/ports.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
@@ -98,14 +99,13 @@ absl::StatusOr<RemoteAnswer> AskHost(const SshOptions& ssh, RemoteCall call,
 
 // Fanmill's programs end with one line. A setup may need all of its lines.
 std::string CauseInLog(const std::string& log) {
-  std::vector<std::string> lines = absl::StrSplit(log, '\n', absl::SkipWhitespace());
-  if (!lines.empty() && absl::StrContains(lines.back(), "event=")) {
-    lines.erase(lines.begin(), lines.end() - 1);
-  } else {
-    std::erase_if(lines, [](const std::string& line) { return absl::StrContains(line, "event="); });
+  const std::vector<LogLine> lines = ParseLog(log);
+  std::vector<std::string> shown;
+  for (const LogLine& line : lines) {
+    const bool is_cause = lines.back().event.empty() ? line.event.empty() : &line == &lines.back();
+    if (is_cause) shown.push_back(Printable(line.text, kAnswerBytesShown));
   }
-  for (std::string& line : lines) line = Printable(line, kAnswerBytesShown);
-  return absl::StrJoin(lines, " | ");
+  return absl::StrJoin(shown, " | ");
 }
 
 std::string FirewallAdvice(uint16_t port) {

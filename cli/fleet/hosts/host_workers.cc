@@ -6,11 +6,11 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/relays.h"
+#include "cli/fleet/launch/log_lines.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/launch/ports.h"
 #include "lib/command/shell_quote.h"
@@ -31,7 +31,7 @@ std::string WhyEnded(const std::string& log) {
   const std::string cause = CauseInLog(log);
   if (cause.empty()) return "its worker ended without a message";
   return absl::StrCat("its worker ended: ", cause,
-                      absl::StrContains(cause, "event=left")
+                      ParseLog(log).back().event == "left"
                           ? "; if this host ends all processes at logout, set KillUserProcesses=no "
                             "in its logind.conf"
                           : "");
@@ -269,10 +269,10 @@ std::string HostStart::WhyBlocked(const Pending& pending, const std::string& cli
 }
 
 std::string HostStart::WhyLate(const Pending& pending) const {
-  if (!pending.doubt.empty()) {
+  if (!pending.doubt.text.empty()) {
     const bool may_be_blocked =
-        pending.doubt.starts_with("connecting to") && pending.host.route.kind != Route::kTunnel;
-    return absl::StrCat("its worker was not ready in time: ", pending.doubt,
+        pending.doubt.cause == "connecting" && pending.host.route.kind != Route::kTunnel;
+    return absl::StrCat("its worker was not ready in time: ", pending.doubt.text,
                         may_be_blocked ? "; " + FirewallAdvice(pending.controller.port) : "");
   }
   return absl::StrCat(

@@ -18,6 +18,7 @@
 #include "cli/fleet/launch/launch.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/client/cluster.h"
+#include "lib/client/problem.h"
 #include "lib/core/instant.h"
 #include "lib/net/address.h"
 
@@ -46,7 +47,7 @@ class HostStart {
     Instant explain_due = kNever;  // then the host is asked why the worker does not join
     bool is_reached = false;
     bool is_second_try = false;  // on a new tunnel, or at another address
-    std::string doubt;           // why it may not be ready
+    Problem doubt;               // why it may not be ready
   };
   using Pendings = std::map<std::string, Pending>;
 

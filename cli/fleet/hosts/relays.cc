@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/fleet/hosts/ssh_error.h"
 #include "cli/fleet/launch/child_process.h"
+#include "cli/fleet/launch/log_lines.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/launch/start_free.h"
@@ -84,7 +85,7 @@ Part OwnRelay(const HostPlan& plan, std::string name, const Address& listen) {
 // Returns the message with which a relay has ended, or nothing.
 std::string ErrorOfRelay(const HostPlan& plan, const std::string& name) {
   const std::string line = LastLines(RelayLog(plan.ssh.state, name), 1);
-  return line.starts_with(kRelayProgram) ? CauseInLog(line) : "";
+  return EndsWithError(line) ? CauseInLog(line) : "";
 }
 
 std::string OwnRelayName(const Address& listen) { return "relay-" + listen.ForPeople(); }

@@ -210,6 +210,7 @@ std::optional<RemoteAnswer> RemoteCalls::Finish(Attempt attempt) {
   }
   const std::string& destination = attempt.call.destination;
   answer.error = ExplainSshError(destination.empty() ? answer.host : destination, code, errors);
+  answer.is_refused = IsRefusedLogin(errors);
   return answer;
 }
 

@@ -65,6 +65,7 @@ struct RemoteAnswer {
   std::string error = {};               // why there are none: a sentence for the user
   bool is_reached = true;               // false: the login failed, and nothing ran there
   std::string text = {};                // all that the script wrote after the line "@fanmill text"
+  bool is_refused = false;              // the login failed because of a key or a password
 };
 
 class RemoteCalls {

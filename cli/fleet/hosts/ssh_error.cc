@@ -119,6 +119,16 @@ std::string ExplainSshError(const std::string& host, int exit_code, const std::s
   return absl::StrCat("ssh failed without a message (exit code ", exit_code, ")");
 }
 
+bool IsRefusedLogin(const std::string& errors) {
+  for (const char* text : {"Permission denied", "Host key verification failed", kSshQuestion}) {
+    if (absl::StrContains(errors, text)) return true;
+  }
+  // A greeting in the earlier lines may contain these words too.
+  const std::vector<std::string> lines = LinesOfSsh(errors);
+  return !lines.empty() && (absl::StrContains(lines.back(), "password") ||
+                            absl::StrContains(lines.back(), "host key"));
+}
+
 bool IsCutOff(const std::string& errors) {
   return IsClosedEarly(errors) && JumpError("", errors).empty();
 }

@@ -12,6 +12,9 @@ inline constexpr char kSshQuestion[] = "ssh asks: ";
 // `errors`: what ssh wrote to stderr.
 std::string ExplainSshError(const std::string& host, int exit_code, const std::string& errors);
 
+// Returns true if the login has failed because of a key or a password, also at a jump host.
+bool IsRefusedLogin(const std::string& errors);
+
 // Returns whether the server closed the connection without a reason, as sshd does when too many
 // logins are under way. Another attempt may then succeed.
 bool IsCutOff(const std::string& errors);

@@ -164,7 +164,7 @@ void Allocation::DropEnded(Instant now, Step& step) {
     }
     if (is_stuck) step.abandon.push_back(job.id);
     if (!known.joined) {
-      SlurmProblem problem = FailureOf(job, options_.read_log(job.id), options_.controller);
+      Problem problem = FailureOf(job, options_.read_log(job.id), options_.controller);
       step.failed.push_back({job.id, "failed", job.node, problem.text});
       problem.text =
           absl::StrCat("job ", job.id, " failed before its worker joined: ", problem.text);
@@ -302,14 +302,14 @@ void Allocation::OnSubmitted(const std::vector<std::string>& jobs) {
   if (!jobs.empty() && requests_[submitting_].IsAwaited()) queue_after_ = kQueueAfterChange;
 }
 
-void Allocation::OnSubmitFailed(Instant now, SlurmProblem problem) {
+void Allocation::OnSubmitFailed(Instant now, Problem problem) {
   Request& request = requests_[submitting_];
   request.before_doubt = request.record;
   queue_after_ = Duration{0};
   OnFailure(now, submitting_, std::move(problem));
 }
 
-void Allocation::OnFailure(Instant now, const JobShape& shape, SlurmProblem problem) {
+void Allocation::OnFailure(Instant now, const JobShape& shape, Problem problem) {
   Record& record = requests_[shape].record;
   const uint32_t failures = record.failures;
   const Duration pause = std::min(kMinute * (int64_t{1} << std::min(failures, 6u)), kPauseMax);

@@ -65,7 +65,7 @@ class Allocation {
   void OnSubmitted(const std::vector<std::string>& jobs);
   // The submission gave no ids. Its jobs may exist nevertheless, so the next one waits for a look
   // at the queue.
-  void OnSubmitFailed(Instant now, SlurmProblem problem);
+  void OnSubmitFailed(Instant now, Problem problem);
 
   SlurmReport Report(Instant now) const;
 
@@ -89,7 +89,7 @@ class Allocation {
     uint64_t proven = 0;  // jobs that have passed since the last failure
     uint32_t failures = 0;
     Instant retry_due = {};
-    std::optional<SlurmProblem> failure = {};
+    std::optional<Problem> failure = {};
   };
   // The requests for the jobs of one shape.
   struct Request {
@@ -115,7 +115,7 @@ class Allocation {
   void Judge(Instant now, Duration passed, const pb::Member& worker, KnownJob& known);
   void SeeCallingWorkers(Duration passed, bool reads_logs);
   void DropEnded(Instant now, Step& step);
-  void OnFailure(Instant now, const JobShape& shape, SlurmProblem problem);
+  void OnFailure(Instant now, const JobShape& shape, Problem problem);
   // Returns the shapes in the order of their claims.
   std::vector<JobShape> CountJobs();
   void DivideWorkers(Instant now, const std::vector<JobShape>& order);

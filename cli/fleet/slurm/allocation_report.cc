@@ -48,7 +48,7 @@ std::string ShapeLabel(const JobShape& shape) {
 SlurmReport Allocation::Report(Instant now) const {
   SlurmReport report;
   std::map<JobShape, std::vector<ReportedJob>> jobs;
-  std::map<JobShape, std::map<std::string, SlurmProblem>> obstacles;  // the first of each cause
+  std::map<JobShape, std::map<std::string, Problem>> obstacles;  // the first of each cause
   for (const auto& [id, known] : jobs_) {
     const Job& job = known.job;
     report.jobs.push_back({id, ReportedStateOf(job, known.joined, known.is_alive), job.node,
@@ -69,7 +69,7 @@ SlurmReport Allocation::Report(Instant now) const {
     for (const auto& [cause, obstacle] : obstacles[shape]) {
       report.Add(obstacle, request.IsAwaited() || !has_ready_worker_);
     }
-    std::optional<SlurmProblem> failure = request.record.failure;
+    std::optional<Problem> failure = request.record.failure;
     if (!failure.has_value()) continue;
     if (!shape.IsPlain()) failure->text.insert(0, ShapeLabel(shape));
     if (const Instant due = request.record.retry_due; now < due) {

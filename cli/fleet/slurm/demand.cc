@@ -198,7 +198,7 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
     Needs needs = NeedsOf(batch);
     needs.handler.clear();
     const bool has_waiting = StartableOf(batch, has_counts) > 0;
-    std::optional<SlurmProblem> problem = WhyNoJobSuits(batch.batch(), needs);
+    std::optional<Problem> problem = WhyNoJobSuits(batch, tags_);
     const bool blocks = !problem.has_value() || PlacesMaxOf(batch, has_counts) == 0;
     if (problem.has_value() && !has_waiting) continue;
     if (!problem.has_value()) problem = WhyTooLong(batch, has_waiting, pace);
@@ -216,8 +216,8 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
 }
 
 // Without a known run time, two whole jobs without the end of a task show it.
-std::optional<SlurmProblem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch,
-                                                      bool has_waiting, const Pace& pace) const {
+std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
+                                                 const Pace& pace) const {
   const auto wanted = static_cast<int64_t>(std::min<uint64_t>(batch.time_wanted_us(), INT64_MAX));
   const Duration cost = wanted > 0 ? Micros(wanted) : client::CostOf(batch);
   const std::string end = ", and a job ends after " + AboutText(job_time_);
@@ -230,22 +230,24 @@ std::optional<SlurmProblem> DemandCounter::WhyTooLong(const pb::BatchProgress& b
   } else {
     return std::nullopt;
   }
-  return SlurmProblem{"slurm_job_too_short",
-                      absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why),
-                      "run fanmill up --slurm again with a longer --time"};
+  return Problem{"slurm_job_too_short",
+                 absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why),
+                 "run fanmill up --slurm again with a longer --time"};
 }
 
-std::optional<SlurmProblem> DemandCounter::WhyNoJobSuits(uint32_t batch, const Needs& needs) const {
-  const Offer job{{""}, needs.revision, JobShape::Of(needs.amounts).ToAmounts(), tags_};
+std::optional<Problem> WhyNoJobSuits(const pb::BatchProgress& batch,
+                                     const std::set<std::string>& tags) {
+  const Needs needs = NeedsOf(batch);
+  const Offer job{{needs.handler}, needs.revision, JobShape::Of(needs.amounts).ToAmounts(), tags};
   const Suitability suitability = Suits(job, needs);
   if (suitability) return std::nullopt;
-  const std::string start = absl::StrCat("batch ", batch, " gets no jobs: ");
+  const std::string start = absl::StrCat("batch ", batch.batch(), " gets no jobs: ");
   if (suitability.lack == Suitability::Lack::kTags) {
-    return SlurmProblem{"slurm_needs", start + "jobs do not match its --on or --not-on",
-                        "add a worker that matches, or pass --tag to fanmill up --slurm"};
+    return Problem{"slurm_needs", start + "jobs do not match its --on or --not-on",
+                   "add a worker that matches, or pass --tag to fanmill up --slurm"};
   }
   const std::string name = Printable(Scarce(job.amounts, needs.amounts), kResourceNameBytesMax);
-  return SlurmProblem{
+  return Problem{
       "slurm_needs",
       absl::StrCat(start, "it needs ", name, ", and jobs have only CPUs, memory and GPUs"),
       absl::StrCat("add a worker that has it: fanmill up --workers 1 --offer ", name, "=ITEMS")};

@@ -50,10 +50,14 @@ struct Demand {
 // Returns the number of tasks of this shape that the worker can run at once.
 uint32_t PlacesOn(const pb::Member& worker, const JobShape& shape);
 
+// Returns a problem if the batch needs items or tags that no job has. Each job has the `tags`.
+std::optional<Problem> WhyNoJobSuits(const pb::BatchProgress& batch,
+                                     const std::set<std::string>& tags);
+
 struct Demands {
   std::map<JobShape, Demand> shapes;
   // Each problem names a batch. The flag is true if no other worker can run that batch.
-  std::vector<std::pair<SlurmProblem, bool>> without_jobs;
+  std::vector<std::pair<Problem, bool>> without_jobs;
   uint64_t further_without_jobs = 0;
 };
 
@@ -75,10 +79,8 @@ class DemandCounter {
   };
 
   // Returns a problem if the tasks of the batch do not fit into a job.
-  std::optional<SlurmProblem> WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
-                                         const Pace& pace) const;
-  // Returns a problem if the batch needs items or tags that no job has.
-  std::optional<SlurmProblem> WhyNoJobSuits(uint32_t batch, const Needs& needs) const;
+  std::optional<Problem> WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
+                                    const Pace& pace) const;
 
   const Duration job_time_;
   const std::set<std::string> tags_;

@@ -10,7 +10,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
@@ -24,7 +23,6 @@
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
-#include "lib/os/own_directory.h"
 #include "lib/os/subprocess.h"
 
 namespace fanmill::cli {
@@ -183,10 +181,7 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
   absl::StatusOr<std::string> id = record.Id();
   if (!id.ok()) return id.status();
   plan.cluster = *std::move(id);
-  if (absl::Status own = MakeOwnDirectory(plan.shared); !own.ok()) {
-    return {own.code(), absl::StrReplaceAll(own.message(), {{"--state DIR", "--shared DIR"},
-                                                            {"state directory", "directory"}})};
-  }
+  if (absl::Status own = fleet::MakeSharedDirectory(plan.shared); !own.ok()) return own;
   if (absl::Status reached = CheckNodesReach(plan, controller); !reached.ok()) return reached;
   SayUnusedVariables(plan);
   absl::Status accepted =
@@ -274,20 +269,14 @@ std::string SlurmStatus(const std::string& controller) {
 }
 
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch) {
-  constexpr char kAdvice[] = "none is ready; start one";
   const std::string& waiting = batch.waiting();
   if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
-  if (SlurmPlanOf(controller).has_value()) {
-    return absl::StrReplaceAll(
-        waiting, {{kAdvice, "none is ready; they run as Slurm jobs"},
-                  {"start one with a longer time limit", "it needs a new Slurm job"}});
-  }
+  if (SlurmPlanOf(controller).has_value()) return waiting + "; workers run as Slurm jobs";
   const std::string state = OwnState();
   if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {
     return waiting;
   }
-  return absl::StrReplaceAll(waiting,
-                             {{kAdvice, "none is ready; to find the cause: fanmill doctor"}});
+  return waiting + "; to find the cause: fanmill doctor";
 }
 
 void SlurmNotices::Update() {

@@ -65,7 +65,7 @@ fleet::SlurmReport SlurmReportOf(const std::string& controller);
 std::string SlurmStatus(const std::string& controller);
 
 // Returns the reason why a batch waits. If Fanmill itself starts the workers, as Slurm jobs or on
-// hosts, the result lacks the ventilator's advice to start one.
+// hosts, a lack of workers gets the advice for that kind of cluster.
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
 // Prints the report's summary to stderr while a batch waits for a job, and again when it changes.

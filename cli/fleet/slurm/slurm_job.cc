@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
+#include "cli/fleet/launch/log_lines.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::fleet {
@@ -27,20 +27,13 @@ bool ContainsAny(const std::string& text, Texts parts) {
 
 // Returns the last message of the setup commands, the worker or Slurm.
 std::string LastMessageOf(const JobLog& log) {
-  constexpr std::string_view kText = " text=\"";
-  std::vector<std::string> lines = absl::StrSplit(log.end, '\n', absl::SkipWhitespace());
-  std::erase_if(lines, [](const std::string& line) { return ContainsAny(line, {" event=left "}); });
+  std::vector<LogLine> lines = ParseLog(log.end);
+  std::erase_if(lines, [](const LogLine& line) { return line.event == "left"; });
   if (lines.empty()) return "";
-  std::string last = lines.back();
-  if (lines.size() > 1 && ContainsAny(last, {"--setup failed"})) {  // the cause comes before
-    absl::StrAppend(&last, ": ", lines[lines.size() - 2]);
-  }
-  const size_t text = last.find(kText);
-  if (text != std::string::npos) {
-    last.erase(0, text + kText.size());
-    if (last.ends_with('"')) last.pop_back();  // a full disk may have cut the line
-  }
-  return Printable(last, kJobLogBytesShown);
+  std::string last = Printable(lines.back().text, kJobLogBytesShown);
+  if (lines.size() == 1 || log.HasWorkerStarted()) return last;
+  // The cause of a failed setup stands in the line before.
+  return absl::StrCat(Printable(lines[lines.size() - 2].text, kJobLogBytesShown), " | ", last);
 }
 
 }  // namespace
@@ -69,18 +62,21 @@ bool Job::IsHeldAfterFailure() const {
 
 std::string WorkerNameOf(const std::string& job) { return "slurm-" + job; }
 
-bool JobLog::HasWorkerStarted() const { return ContainsAny(end, {" event=started "}); }
+bool JobLog::HasWorkerStarted() const {
+  return std::ranges::any_of(ParseLog(end),
+                             [](const LogLine& line) { return !line.event.empty(); });
+}
 
 // See JOB REASON CODES in squeue(1).
-std::optional<SlurmProblem> ObstacleOf(const Job& job) {
+std::optional<Problem> ObstacleOf(const Job& job) {
   if (job.phase() == JobPhase::kSuspended) {
-    return SlurmProblem{
+    return Problem{
         "slurm_suspended", absl::StrCat("Slurm has suspended job ", job.id),
         absl::StrCat("wait until Slurm resumes the job, or replace it: scancel ", job.id)};
   }
   if (job.phase() != JobPhase::kWaiting) return std::nullopt;
   const auto problem = [&job](const char* cause, const char* why, const std::string& fix) {
-    return SlurmProblem{
+    return Problem{
         cause, absl::StrCat("job ", job.id, " cannot start: ", why, " (", job.reason, ")"), fix};
   };
   if (ContainsAny(job.reason, {"PartitionTimeLimit", "MaxWallDuration"})) {
@@ -116,21 +112,20 @@ std::optional<SlurmProblem> ObstacleOf(const Job& job) {
   return std::nullopt;
 }
 
-SlurmProblem FailureOf(const Job& job, const JobLog& log, const std::string& controller) {
+Problem FailureOf(const Job& job, const JobLog& log, const std::string& controller) {
   constexpr char kFailed[] = "slurm_job_failed";
   constexpr char kAvoidNode[] =
       "if this happens again, avoid the node with sbatch's --exclude, or ask Slurm's administrator";
   if (job.IsHeldAfterFailure()) {
     return {kFailed, absl::StrCat("Slurm held it after a failure: ", job.reason), kAvoidNode};
   }
-  const std::string last = LastMessageOf(log);
-  if (job.phase() == JobPhase::kRunning ||
-      ContainsAny(last, {"(--idle-timeout)", "(--controller-timeout)"})) {
+  // A worker that gets no reply leaves without an error after its idle time or its lifetime.
+  if (job.phase() == JobPhase::kRunning || (job.state == "COMPLETED" && log.HasWorkerStarted())) {
     return {"slurm_unreachable", absl::StrCat("its worker got no reply from ", controller),
             "name an address of this machine that the nodes reach: fanmill down, then fanmill up "
             "--slurm with --address HOST. If the address is right, open its ports in the firewall"};
   }
-  if (!last.empty()) {
+  if (const std::string last = LastMessageOf(log); !last.empty()) {
     return {kFailed, last,
             absl::StrCat("read its log: fanmill logs --host ", job.id,
                          ". After you have removed the cause, fanmill up retries at once")};

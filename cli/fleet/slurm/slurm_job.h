@@ -37,11 +37,11 @@ struct JobLog {
 };
 
 // Returns why a job of the queue does not run. Returns nothing if it runs, or only waits its turn.
-std::optional<SlurmProblem> ObstacleOf(const Job& job);
+std::optional<Problem> ObstacleOf(const Job& job);
 
 // Returns why the worker of a job never joined the cluster at `controller`. The text does not name
 // the job. REQUIRES: the job has ended, is held after a failure, or has a worker that is overdue.
-SlurmProblem FailureOf(const Job& job, const JobLog& log, const std::string& controller);
+Problem FailureOf(const Job& job, const JobLog& log, const std::string& controller);
 
 }  // namespace fanmill::fleet
 

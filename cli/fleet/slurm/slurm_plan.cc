@@ -54,7 +54,7 @@ absl::StatusOr<std::string> UnpackWorker(const std::string& shared, const std::s
   const std::string start = folder + "/start";
   if (HasAllFiles(folder, *program)) return start;
   const std::string fresh = absl::StrCat(folder, ".", getpid());
-  if (absl::Status made = MakeOwnDirectory(fresh); !made.ok()) return made;
+  if (absl::Status made = MakeSharedDirectory(fresh); !made.ok()) return made;
   const auto tar =
       RunProgram({.argv = {"tar", "-xmf", program->archive}, .directory = fresh}, kUnpackTimeMax);
   const bool is_whole = tar.ok() && tar->code == 0;
@@ -186,10 +186,14 @@ SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std
   return jobs;
 }
 
+absl::Status MakeSharedDirectory(const std::string& path) {
+  return MakeOwnDirectory(path, MadeFor::kAnything, "shared");
+}
+
 absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::string& key_file,
                                          const std::string& worker_executable) {
-  if (absl::Status own = MakeOwnDirectory(plan.shared); !own.ok()) return own;
-  if (absl::Status own = MakeOwnDirectory(plan.JobFolder()); !own.ok()) return own;
+  if (absl::Status own = MakeSharedDirectory(plan.shared); !own.ok()) return own;
+  if (absl::Status own = MakeSharedDirectory(plan.JobFolder()); !own.ok()) return own;
   const std::string key = RecordText(key_file);
   if (key.empty()) {
     return absl::UnavailableError(absl::StrCat("cannot read the cluster's key file ", key_file));

@@ -57,6 +57,9 @@ uint32_t TasksPerJob(const SlurmPlan& plan, const JobShape& shape);
 SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program,
                  const JobShape& shape = {}, uint32_t tasks = 1);
 
+// Works like MakeOwnDirectory, but its errors name --shared.
+absl::Status MakeSharedDirectory(const std::string& path);
+
 // Puts what the jobs need into the shared folder. Returns the worker program there. `key_file`: of
 // the cluster, or empty.
 absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::string& key_file,

@@ -22,9 +22,9 @@ std::string ReportedJob::Line() const {
                       reason.empty() ? "" : " (" + reason + ")");
 }
 
-void SlurmReport::Add(const SlurmProblem& problem, bool blocks) {
+void SlurmReport::Add(const Problem& problem, bool blocks) {
   summary.push_back(problem.text);
-  summary.push_back("  fix: " + problem.fix);
+  summary.push_back("  fix: " + problem.advice);
   if (!blocks) return;
   is_awaited = true;
   problems.push_back(problem);
@@ -37,8 +37,8 @@ std::string SlurmReport::Text() const {
     text += ReportLine({"job", job.id, job.state, job.node, job.reason});
   }
   if (is_awaited) text += ReportLine({"awaited", "yes"});
-  for (const SlurmProblem& problem : problems) {
-    text += ReportLine({"problem", problem.cause, problem.text, problem.fix});
+  for (const Problem& problem : problems) {
+    text += ReportLine({"problem", problem.cause, problem.text, problem.advice});
   }
   return text;
 }

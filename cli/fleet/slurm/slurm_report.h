@@ -6,15 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "lib/client/problem.h"
+
 namespace fanmill::fleet {
-
-struct SlurmProblem {
-  std::string cause;  // a fixed word for programs, such as "slurm_time_limit"
-  std::string text;
-  std::string fix;
-
-  bool operator==(const SlurmProblem&) const = default;
-};
 
 struct ReportedJob {
   std::string id;
@@ -29,13 +23,13 @@ struct ReportedJob {
 };
 
 struct SlurmReport {
-  std::vector<std::string> summary;    // lines: the number of jobs, and why there are no more
-  std::vector<ReportedJob> jobs;       // those in Slurm's queue, then the last ones that failed
-  bool is_awaited = false;             // a batch cannot go on without a further job
-  std::vector<SlurmProblem> problems;  // why that job does not come
+  std::vector<std::string> summary;  // lines: the number of jobs, and why there are no more
+  std::vector<ReportedJob> jobs;     // those in Slurm's queue, then the last ones that failed
+  bool is_awaited = false;           // a batch cannot go on without a further job
+  std::vector<Problem> problems;     // why that job does not come
 
   // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.
-  void Add(const SlurmProblem& problem, bool blocks);
+  void Add(const Problem& problem, bool blocks);
 
   // The file has the lines of the summary, and other lines whose fields are separated by tabs.
   std::string Text() const;

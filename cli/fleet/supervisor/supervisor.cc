@@ -8,7 +8,6 @@
 #include <ctime>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -45,9 +44,7 @@ fleet::HostRestarts::Probe ProbeOf(const fleet::RemoteAnswer& answer) {
   using Result = fleet::HostRestarts::Probe::Result;
   if (answer.lines.empty()) {
     // A site may block a machine whose logins fail every few seconds.
-    const bool is_refused =
-        absl::StrContains(answer.error, "password") || absl::StrContains(answer.error, "host key");
-    return {is_refused ? Result::kRefused : Result::kUnreached};
+    return {answer.is_refused ? Result::kRefused : Result::kUnreached};
   }
   uint32_t uptime = 0;
   if (!absl::SimpleAtoi(answer.lines.front(), &uptime)) return {};
