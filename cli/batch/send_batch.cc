@@ -22,7 +22,6 @@
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/core/suits.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::cli {

@@ -158,7 +158,8 @@ def _load_key(path: str) -> tuple[bytes, bytes]:
     with contextlib.suppress(zmq.ZMQError):
         if pair is not None and zmq.curve_public(pair[2]) == pair[1]:
             return pair[1], pair[2]
-    raise Error(f"{refusal}: it does not contain a Fanmill key; create one with fanmill keygen")
+    raise Error(f"{refusal}: it does not contain a Fanmill key; "
+                "for a new cluster, create one with fanmill keygen")
 
 
 def _user(uid: int) -> str:

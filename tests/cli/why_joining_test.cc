@@ -21,7 +21,7 @@ struct Joining {
       status.mutable_members()->rbegin()->set_host(role == v1::WORKER ? host : "head");
     }
   }
-  std::string Why() const { return WhyJoining(status, status.members(2)); }
+  std::string Why() const { return WhyJoining(status, status.members(2)).text; }
 
   v1::CommandReply status;
 };
@@ -57,7 +57,7 @@ TEST(WhyJoining, IsEmptyForAWorkerThatIsReadyOrGone) {
   cluster.status.mutable_members(2)->set_ready(false);
   cluster.status.mutable_members(2)->set_gone(true);
   EXPECT_THAT(cluster.Why(), IsEmpty());
-  EXPECT_THAT(WhyJoining(cluster.status, cluster.status.members(0)), IsEmpty());
+  EXPECT_THAT(WhyJoining(cluster.status, cluster.status.members(0)).text, IsEmpty());
 }
 
 }  // namespace

@@ -75,9 +75,10 @@ TEST(Keys, RefusesSymbolicLinksPipesAndFolders) {
                                       ": it is not a regular file; use a regular file");
   ASSERT_EQ(mkdir((dir / "folder").c_str(), 0700), 0);
   EXPECT_NE(WhyNot(dir / "folder"), "");
-  EXPECT_EQ(WhyNot(dir / "nothing"), "could not read the key file " + dir / "nothing" +
-                                         ": no such file or directory; create one with fanmill "
-                                         "keygen");
+  EXPECT_EQ(WhyNot(dir / "nothing"),
+            "could not read the key file " + dir / "nothing" +
+                ": no such file or directory; for a new cluster, create one with fanmill "
+                "keygen");
 }
 
 TEST(Keys, RefusesWhatIsNoKey) {
@@ -86,8 +87,9 @@ TEST(Keys, RefusesWhatIsNoKey) {
   ASSERT_TRUE(MakeKeyFile(path).ok());
   const std::string good = ReadFile(path);
   const std::string other = RandomKeyPair().secret_key;
-  const std::string no_key = "cannot use the key file " + path +
-                             ": it does not contain a Fanmill key; create one with fanmill keygen";
+  const std::string no_key =
+      "cannot use the key file " + path +
+      ": it does not contain a Fanmill key; for a new cluster, create one with fanmill keygen";
   for (const std::string& text :
        {std::string(), good.substr(1), good + "x", good.substr(0, 40), std::string(1000, 'x'),
         good.substr(0, 41) + other + "\n", std::string(81, '\0'), "~" + good.substr(1)}) {

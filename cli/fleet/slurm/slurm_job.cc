@@ -25,13 +25,17 @@ bool ContainsAny(const std::string& text, Texts parts) {
       parts, [&text](std::string_view part) { return text.find(part) != std::string::npos; });
 }
 
+bool HasEvent(const JobLog& log, const std::string& event) {
+  return std::ranges::count(ParseLog(log.end), event, &LogLine::event) > 0;
+}
+
 // Returns the last message of the setup commands, the worker or Slurm.
 std::string LastMessageOf(const JobLog& log) {
   std::vector<LogLine> lines = ParseLog(log.end);
   std::erase_if(lines, [](const LogLine& line) { return line.event == "left"; });
   if (lines.empty()) return "";
   std::string last = Printable(lines.back().text, kJobLogBytesShown);
-  if (lines.size() == 1 || log.HasWorkerStarted()) return last;
+  if (lines.size() == 1 || !lines.back().event.empty() || log.HasWorkerStarted()) return last;
   // The cause of a failed setup stands in the line before.
   return absl::StrCat(Printable(lines[lines.size() - 2].text, kJobLogBytesShown), " | ", last);
 }
@@ -62,10 +66,7 @@ bool Job::IsHeldAfterFailure() const {
 
 std::string WorkerNameOf(const std::string& job) { return "slurm-" + job; }
 
-bool JobLog::HasWorkerStarted() const {
-  return std::ranges::any_of(ParseLog(end),
-                             [](const LogLine& line) { return !line.event.empty(); });
-}
+bool JobLog::HasWorkerStarted() const { return HasEvent(*this, "started"); }
 
 // See JOB REASON CODES in squeue(1).
 std::optional<Problem> ObstacleOf(const Job& job) {
@@ -120,7 +121,7 @@ Problem FailureOf(const Job& job, const JobLog& log, const std::string& controll
     return {kFailed, absl::StrCat("Slurm held it after a failure: ", job.reason), kAvoidNode};
   }
   // A worker that gets no reply leaves without an error after its idle time or its lifetime.
-  if (job.phase() == JobPhase::kRunning || (job.state == "COMPLETED" && log.HasWorkerStarted())) {
+  if (job.phase() == JobPhase::kRunning || (job.state == "COMPLETED" && HasEvent(log, "left"))) {
     return {"slurm_unreachable", absl::StrCat("its worker got no reply from ", controller),
             "name an address of this machine that the nodes reach: fanmill down, then fanmill up "
             "--slurm with --address HOST. If the address is right, open its ports in the firewall"};
