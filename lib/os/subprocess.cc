@@ -22,6 +22,7 @@ namespace fanmill {
 namespace {
 
 constexpr Duration kCheckLimitsEvery = Millis(50);
+constexpr Duration kEndAfterKillWithin = Seconds(2);
 
 struct ExecPlan {
   char* const* argv;
@@ -79,13 +80,14 @@ std::string TextOfStream(const FileDescriptor& file) {
 absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit) {
   const absl::StatusOr<Subprocess> process = Subprocess::Start(call, SIGKILL);
   if (!process.ok()) return process.status();
+  std::vector<pollfd> end = {{process->ended(), POLLIN, 0}};
   const auto stop = [&](const std::string& why) {
     process->SignalGroup(SIGKILL);
-    process->Wait();
+    // A process that hangs in a driver survives the signal.
+    if (AwaitEvents(end, kEndAfterKillWithin)) process->Wait();
     return absl::UnavailableError(call.argv[0] + why);
   };
   const Instant deadline = After(Now(), time_limit);
-  std::vector<pollfd> end = {{process->ended(), POLLIN, 0}};
   while (true) {
     const bool has_ended = AwaitEvents(end, kCheckLimitsEvery);
     if (process->HasWrittenTooMuch()) {

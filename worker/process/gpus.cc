@@ -1,13 +1,8 @@
 #include "worker/process/gpus.h"
 
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <csignal>
 #include <optional>
 #include <utility>
 
@@ -18,8 +13,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
-#include "lib/os/file.h"
-#include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 #include "worker/process/slurm_step.h"
 #include "worker/process/spawn.h"
 
@@ -27,8 +21,7 @@ namespace fanmill {
 namespace {
 
 constexpr char kGpuLister[] = "nvidia-smi";
-constexpr int kGpuListerSecondsMax = 60;  // It hangs if the driver does.
-constexpr size_t kGpuListBytesMax = 64 << 10;
+constexpr Duration kGpuListerTimeMax = Seconds(60);  // It hangs if the driver does.
 constexpr size_t kGpuListerBytesShown = 200;
 
 bool IsGpuName(const std::string& name) {
@@ -48,18 +41,6 @@ std::vector<std::string> GpusIn(const std::string& list, char separator) {
   return gpus;
 }
 
-FileDescriptor OpenFileInMemory() {
-  const FileDescriptor file(memfd_create(kGpuLister, MFD_CLOEXEC));
-  return FileDescriptor(fcntl(file.get(), F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
-}
-
-std::string TextIn(const FileDescriptor& file) {
-  std::string text(kGpuListBytesMax, '\0');
-  const ssize_t size = pread(file.get(), text.data(), text.size(), 0);
-  text.resize(size < 0 ? 0 : static_cast<size_t>(size));
-  return std::string(absl::StripAsciiWhitespace(text));
-}
-
 absl::Status CannotListGpus(const std::string& why) {
   return absl::UnavailableError(
       absl::StrCat("--offer gpu=auto: ", why, "; list the GPUs instead, as in --offer gpu=0,1"));
@@ -69,27 +50,16 @@ absl::StatusOr<std::vector<std::string>> ListGpus(const Variables& environment) 
   const Resolved found =
       Resolve(kGpuLister, FindVariable(environment, "PATH").value_or(kDefaultSearchPath), "");
   if (found.failure.error != 0) return CannotListGpus(found.failure.text);
-  const FileDescriptor out = OpenFileInMemory();
-  const FileDescriptor err = OpenFileInMemory();
-  if (out.get() < 0 || err.get() < 0) return CannotListGpus(ErrorText(errno));
-  std::signal(SIGCHLD, SIG_DFL);  // If it is ignored, the kernel discards the exit status.
-  Spawned spawned = Spawn(
-      {found.path, {kGpuLister, "--query-gpu=index", "--format=csv,noheader"}, environment, ""},
-      out.get(), err.get());
-  if (spawned.failure.error != 0) return CannotListGpus(spawned.failure.text);
-  pollfd ended{spawned.child.pidfd, POLLIN, 0};
-  while (poll(&ended, 1, kGpuListerSecondsMax * 1000) < 0 && errno == EINTR) continue;
-  const std::optional<Ending> ending = Reap(spawned.child);
-  if (!ending.has_value()) {
-    SignalGroup(spawned.child, SIGKILL);
-    return CannotListGpus(absl::StrCat(kGpuLister, " did not end in ", kGpuListerSecondsMax, " s"));
-  }
-  const std::string list = TextIn(out);
+  const ProgramCall call{.argv = {found.path, "--query-gpu=index", "--format=csv,noheader"},
+                         .variables = environment};
+  const absl::StatusOr<ProgramResult> result = RunProgram(call, kGpuListerTimeMax);
+  if (!result.ok()) return CannotListGpus(std::string(result.status().message()));
+  const std::string list(absl::StripAsciiWhitespace(result->output));
   std::vector<std::string> gpus = GpusIn(list, '\n');
-  if (ending->code == 0 && !gpus.empty()) return gpus;
-  const std::string text = list.empty() ? TextIn(err) : list;
+  if (result->code == 0 && !gpus.empty()) return gpus;
+  const std::string text(absl::StripAsciiWhitespace(list.empty() ? result->errors : list));
   return CannotListGpus(absl::StrCat(
-      kGpuLister, ending->code == 0 ? " lists no GPU" : " failed", text.empty() ? "" : ": ",
+      kGpuLister, result->code == 0 ? " lists no GPU" : " failed", text.empty() ? "" : ": ",
       Printable(text.substr(0, text.find('\n')), kGpuListerBytesShown)));
 }
 

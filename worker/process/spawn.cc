@@ -18,6 +18,7 @@
 #include "lib/core/check.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
+#include "lib/os/subprocess.h"
 #include "lib/os/system_calls.h"
 
 namespace fanmill {
@@ -130,14 +131,6 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int LeadGroup(voi
   syscall(SYS_setpgid, 0, 0);
   syscall(SYS_exit_group, 0);
   __builtin_unreachable();
-}
-
-std::vector<char*> Pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> pointers;
-  pointers.reserve(texts.size() + 1);
-  for (const std::string& text : texts) pointers.push_back(const_cast<char*>(text.c_str()));
-  pointers.push_back(nullptr);
-  return pointers;
 }
 
 std::string TooLongText(const Command& command) {
