@@ -65,7 +65,7 @@ TEST(Host, KeepsEverySettingInOneLine) {
        {"plain", "a b", "a#b", "it's", "\"$x\" \\n", "a\nb\\", "a\rb'\t", "a\\b", " '\"\\\n"}) {
     const Host host{"DOMAIN\\alice@n1",
                     2,
-                    {text, {"--tool", "t=" + text, "--spill-dir", text}},
+                    {text, {{"--tool", "t=" + text}, {"--spill-dir", text}}},
                     text,
                     {Route::kGateway, 0, "bob@gw"}};
     const std::string line = host.Line();
