@@ -49,7 +49,8 @@ class Fleet(DoctorTest):
         self.until(lambda: "none is ready" in self.run_fanmill("status").stdout)
         self.until(lambda: "worker_ended" in self.run_doctor("n1", "--json").stdout)
         self.assertNotIn("start one", self.run_fanmill("status").stdout)
-        self.assertIn("start one", self.run_fanmill("status", "--json").stdout)
+        self.assertIn("none is ready; to find the cause", self.run_fanmill("status").stdout)
+        self.assertIn('none is ready"', self.run_fanmill("status", "--json").stdout)
         for cause in ("host_missing", "no_worker", "fanmill add n1"):
             self.assertIn(cause, self.run_doctor("--json").stdout)
         (self.folder / "n1/off").touch()
