@@ -27,8 +27,10 @@ namespace fanmill::cli {
 namespace {
 
 constexpr char kAbout[] =
-    "Fanmill runs many commands in parallel, on this machine or on a cluster. No task gets lost, "
-    "no process is left behind, and a report shows where the time went.";
+    "Fanmill runs many commands in parallel, on this machine or on a cluster. It is a ZeroMQ "
+    "pipeline: a ventilator distributes the tasks, workers run them, and a sink collects the "
+    "results. A controller starts each batch, and stops the workers with a kill signal.\n\n"
+    "No task gets lost, no process is left behind, and a report shows where the time went.";
 
 constexpr size_t kMessageBytesMax = 2000;
 
@@ -38,7 +40,7 @@ constexpr char kFooter[] =
     "  fanmill up node1 node2                 # starts a cluster: workers over ssh\n"
     "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
     "  fanmill down\n\n"
-    "fanmill COMMAND --help shows the options of a command, with examples.\n\n"
+    "fanmill COMMAND -h shows examples and the main options; --help shows all.\n\n"
     "Exit codes: 0 success, 1 a task failed, 2 wrong usage, 3 cancelled, 4 a timeout expired, 5 "
     "Fanmill itself failed (no controller, port in use, disk full), 6 a process did not confirm "
     "that it stopped, 128+N ended by signal N.";

@@ -57,15 +57,17 @@ constexpr char kAbout[] =
     "It needs only the address of the controller, opens no port, and can join and leave at any "
     "time. Tasks run with the rights and the environment of this process. They also get the "
     "variables FANMILL_BATCH_ID, FANMILL_TASK_ID (from 1, as {#}), FANMILL_ATTEMPT and "
-    "FANMILL_SLOT (from 1, as {%}). When the worker ends, for whatever reason, all processes of "
-    "its tasks end too.";
+    "FANMILL_SLOT (from 1, as {%}).\n\n"
+    "When the worker ends, even by SIGKILL, all processes of its tasks end too, unless all three "
+    "processes of the worker are killed at the same instant. If a successful task leaves a process "
+    "in a session of its own, that process may run until the worker ends.";
 
 constexpr char kExamples[] =
     "  fanmill-worker                         # one slot per CPU\n"
     "  fanmill-worker --controller head:21000 --key cluster.key\n"
+    "  fanmill-worker --slots 2\n"
     "  fanmill-worker --tool resize='python3 resize.py'\n"
-    "  fanmill-worker --offer gpu=0,1 --memory 60G --tag ssd\n"
-    "  fanmill-worker --slots 2 --handler sleep\n\n"
+    "  fanmill-worker --offer gpu=0,1 --memory 60G --tag ssd\n\n"
     "Ctrl-C or SIGTERM lets the running tasks finish, and returns the others. A second one kills "
     "them.\n\n"
     "Exit codes: 0 stopped on request or by a time limit, 2 wrong usage, 5 Fanmill itself failed "

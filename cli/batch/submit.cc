@@ -38,7 +38,7 @@ constexpr char kAboutSubmit[] =
 constexpr char kSubmitExamples[] =
     "  seq 100 | fanmill submit --wait echo task {}\n"
     "  fanmill submit --array 1-1000 --retries 2 --timeout 10m ./simulate {}\n"
-    "  fanmill submit --csv --header -a runs.csv --expect {cost} ./job {name}\n"
+    "  fanmill submit --expect {cost} --csv --header -a runs.csv ./job {name}\n"
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
     "  fanmill submit --wait --send {} --return {.}.out ./count.sh {} ::: *.txt\n"
     "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates ./train {}\n"

@@ -190,7 +190,7 @@ void AddDown(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<DownOptions>();
   CommandSpec* down = app.AddSubcommand(
       "down",
-      "Stop the cluster that fanmill up started.\n\n"
+      "Stop all that fanmill up started; --now sends the kill signal.\n\n"
       "Running tasks finish first. Batches that have tasks left continue at the next fanmill up; "
       "the command lists them. That start uses the same hosts and options. Workers on other hosts "
       "that do not hear of it are stopped over ssh. "

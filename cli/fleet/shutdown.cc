@@ -93,7 +93,7 @@ void AddShutdown(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<Options>();
   CommandSpec* shutdown =
       app.AddSubcommand("shutdown",
-                        "Stop the whole cluster.\n\n"
+                        "Stop any cluster via its controller; --now sends the kill signal.\n\n"
                         "Running tasks finish first. Batches that have tasks left continue when "
                         "the cluster starts again, also with tasks that --now stopped; the "
                         "command lists these batches. It returns when every process of the "

@@ -152,7 +152,8 @@ CommandSpec* CommandSpec::FindSubcommand(std::string_view command_name) const {
 }
 
 void AddHelp(CommandSpec& command) {
-  command.Add("-h,--help", Option::Takes::kNothing, "show this help")->Group(kGeneralOptions);
+  command.Add("-h", Option::Takes::kNothing, "show a short help")->Group(kGeneralOptions);
+  command.Add("--help", Option::Takes::kNothing, "show the complete help")->Group(kGeneralOptions);
 }
 
 }  // namespace fanmill

@@ -49,9 +49,9 @@ bool TakeValues(const CommandSpec& command, SortedWords& words, Parsed& parsed) 
   return true;
 }
 
-bool AsksForHelp(const CommandSpec* command) {
-  const Option* help = command->FindOption("--help");
-  return help != nullptr && help->is_given;
+bool IsGiven(const CommandSpec& command, const char* name) {
+  const Option* option = command.FindOption(name);
+  return option != nullptr && option->is_given;
 }
 
 // Returns the error, or "" if the given options go together.
@@ -87,8 +87,10 @@ Parsed Parse(CommandSpec& program, std::vector<std::string> words) {
   for (const CommandSpec* level : levels) {
     if (!TakeValues(*level, sorted, parsed)) return parsed;
   }
-  if (AsksForHelp(&program) || AsksForHelp(parsed.chosen)) {
-    parsed.reply = HelpOf(*parsed.chosen);
+  for (const CommandSpec* level : levels) {
+    const bool is_complete = IsGiven(*level, "--help");
+    if (!is_complete && !IsGiven(*level, "-h")) continue;
+    parsed.reply = is_complete ? HelpOf(*parsed.chosen) : ShortHelpOf(*parsed.chosen);
     return parsed;
   }
   for (const CommandSpec* level : levels) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """--help of every command and daemon fits 80 columns, cuts no text, and lists only options that the
-command accepts. Usage: help_test.py BUILD"""
+command accepts. -h fits one screen. Usage: help_test.py BUILD"""
 import functools
 import os
 import re
@@ -13,10 +13,11 @@ FOLDER = os.path.dirname(os.path.abspath(__file__))
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
            "fanmill-relay"]
 COLUMNS = 80
+ROWS = 24
 GROUPS = ["Input", "Execution", "Files", "Resources", "Order", "Output", "Failures", "Time",
           "Cluster", "General"]
 OPTION = re.compile(r" {2,6}((?:-\S+, )*-\S+)(?: (\S+))?(?: {2,}(.*))?$")  # names, value, text
-ENDS_AT_ONCE = {"--help", "--version", "--completion"}
+ENDS_AT_ONCE = {"-h", "--help", "--version", "--completion"}
 UNKNOWN = "--no-such-option"
 
 # No command here is to contact a cluster. If one does by mistake, it finds none.
@@ -144,6 +145,31 @@ class HelpTest(unittest.TestCase):
             for line in help_of(command).splitlines():
                 with self.subTest(command=command):
                     self.assertLessEqual(len(line), COLUMNS, line)
+
+    def test_the_short_help_fits_one_screen_with_the_examples_first(self):
+        for command in commands():
+            done = run(*command, "-h")
+            lines = done.stdout.splitlines()
+            with self.subTest(command=command):
+                self.assertEqual((done.returncode, done.stderr), (0, ""))
+                self.assertLess(len(lines), ROWS)  # The next prompt needs a row too.
+                self.assertLessEqual(max(map(len, lines)), COLUMNS)
+                self.assertRegex(done.stdout.split("\n\n")[1], r"^Examples:\n  .*fanmill")
+                self.assertNotIn("ptions:\n\n", done.stdout)
+                self.assertTrue(lines[-1].endswith(" ".join([*command, "--help"])), lines[-1])
+
+    def test_the_short_help_has_the_main_options(self):
+        for command, main in (("run", {"--slots", "--keep-order", "--shell", "--retries"}),
+                              ("submit", {"--wait", "--retries", "--expect"}),
+                              ("up", {"--workers", "--slots", "--hosts"}),
+                              ("down", {"--now", "--ssh", "--state"})):
+            found = map(OPTION.match, text_of("-h", "fanmill", command).splitlines())
+            with self.subTest(command=command):
+                self.assertLessEqual(main, {each[1].split()[-1] for each in found if each})
+
+    def test_the_short_help_names_every_command(self):
+        listed = re.findall(r"\w+", text_of("-h", "fanmill").partition("\nCommands:")[2])
+        self.assertLessEqual({each[1] for each in commands() if each[1:]}, set(listed))
 
     def test_options_are_in_the_same_groups_everywhere(self):
         for command in commands():

@@ -48,7 +48,8 @@ Output:
                             how
 
 General:
-  -h, --help                show this help
+  -h                        show a short help
+      --help                show the complete help
 
 Examples:
   test -n 1
