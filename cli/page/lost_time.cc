@@ -5,6 +5,7 @@
 
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
+#include "lib/report/cause_words.h"
 #include "lib/report/figures.h"
 
 namespace fanmill::page {
@@ -21,47 +22,13 @@ struct Part {
 };
 
 Part LostPart(const BatchView& batch, Cause cause, double slot_s) {
-  const auto part = [&](const char* colour, const char* hint) {
-    const std::string known = CauseHint(batch.timing, cause);
-    return Part{colour, CauseWords(cause), known.empty() ? hint : Escape(known, known.size()),
-                slot_s};
-  };
-  switch (cause) {
-    case Cause::kStarting:
-      return part("starting", "<code>--min-workers</code> waits for late workers");
-    case Cause::kWaiting:
-      return part("waiting", "the tasks did not arrive fast enough");
-    case Cause::kBackingOff:
-      return part("backing-off", "<code>--retry-delay</code> sets this time");
-    case Cause::kTransferring:
-      return part("idle", batch.was_delayed ? "the tasks waited for <code>--delay</code>"
-                                            : "this share falls if each task does more work");
-    case Cause::kHandling:
-      return part("handling", "between two tasks, or in attempts without a result");
-    case Cause::kStopped:
-      return part("stopped", "");
-    case Cause::kRetrying:
-      return part("again", "");
-    case Cause::kOtherBatch:
-      return part("other-batch", "other batches shared these slots");
-    case Cause::kTail:
-      return part("tail", "the slots waited for the last tasks to end");
-    case Cause::kDraining:
-      return part("draining", "");
-    case Cause::kPaused:
-      return part("paused", "until <code>fanmill resume</code>");
-    case Cause::kLimited:
-      return part("limited", "");
-    case Cause::kUnfit:
-      return part("unfit", "");
-    case Cause::kReserved:
-      return part("reserved", "another batch needed several slots at once");
-    case Cause::kBlocked:
-      return part("blocked", "");
-    case Cause::kFiles:
-      return part("files", "the files of a task had not arrived yet");
+  const CauseWords& words = WordsOf(cause);
+  const std::string known = CauseHint(batch.timing, cause);
+  Html hint = known.empty() ? words.hint_html : Escape(known, known.size());
+  if (cause == Cause::kTransferring && batch.was_delayed) {
+    hint = "the tasks waited for <code>--delay</code>";
   }
-  return part("rule", "");
+  return {words.colour, words.in_cluster, hint, slot_s};
 }
 
 // The run time of the tasks comes first, then the other parts by size.

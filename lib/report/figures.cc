@@ -98,44 +98,6 @@ std::string Short(uint64_t us) {
   return absl::StrFormat("%.0f s", value / 1e6);
 }
 
-const char* CauseWords(Cause cause) {
-  switch (cause) {
-    case Cause::kStarting:
-      return "starting workers";
-    case Cause::kWaiting:
-      return "waiting for tasks";
-    case Cause::kBackingOff:
-      return "waiting to retry";
-    case Cause::kTransferring:
-      return "transferring tasks";
-    case Cause::kHandling:
-      return "handling tasks (overhead)";
-    case Cause::kStopped:
-      return "cancelled attempts";
-    case Cause::kRetrying:
-      return "failed attempts (retried)";
-    case Cause::kOtherBatch:
-      return "running other batches";
-    case Cause::kTail:
-      return "tail: no tasks left";
-    case Cause::kDraining:
-      return "draining workers";
-    case Cause::kPaused:
-      return "paused";
-    case Cause::kLimited:
-      return "limited by --max-running";
-    case Cause::kUnfit:
-      return "tasks did not fit";
-    case Cause::kReserved:
-      return "reserved for a wider task";
-    case Cause::kBlocked:
-      return "waiting for --after-each";
-    case Cause::kFiles:
-      return "waiting for files";
-  }
-  return "";
-}
-
 std::string CauseHint(const TimingReport& report, Cause cause) {
   if (cause == Cause::kOtherBatch) return OwnersHint(report);
   if (cause == Cause::kUnfit) return ScarceHint(ScarcestOf(report));

@@ -15,9 +15,6 @@ double Percent(uint64_t part, uint64_t whole);
 // Three figures or so, in the unit that suits: "812 us", "12.3 ms", "4.56 s".
 std::string Short(uint64_t us);
 
-// "waiting for tasks"
-const char* CauseWords(Cause cause);
-
 // Returns the reason for the cause or its cure, such as "raise --max-running above 4". The text is
 // printable and has at most 72 bytes. It is empty if the name of the cause is all that is known.
 std::string CauseHint(const TimingReport& report, Cause cause);

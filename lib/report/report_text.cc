@@ -9,6 +9,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
+#include "lib/report/cause_words.h"
 #include "lib/report/figures.h"
 #include "lib/report/timing_report.h"
 
@@ -70,7 +71,7 @@ std::string WhereTheTimeWent(const TimingReport& report) {
   for (size_t i = 0; i < kCauses; ++i) {
     if (report.lost_us[i] == 0) continue;
     const auto cause = static_cast<Cause>(i);
-    absl::StrAppend(&text, Share(CauseWords(cause), report.lost_us[i], report.capacity_us));
+    absl::StrAppend(&text, Share(WordsOf(cause).in_cluster, report.lost_us[i], report.capacity_us));
     const std::string hint = CauseHint(report, cause);
     if (!hint.empty() && Percent(report.lost_us[i], report.capacity_us) >= kHintFromPercent) {
       absl::StrAppend(&text, "    ", hint, "\n");

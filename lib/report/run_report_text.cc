@@ -6,54 +6,17 @@
 #include "lib/core/count_text.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
+#include "lib/report/cause_words.h"
 #include "lib/report/figures.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill {
 namespace {
 
-std::string UnfitWords(const TimingReport& report) {
-  const std::string scarce = ScarcestOf(report);
-  if (scarce.empty()) return "tasks did not fit";
-  return scarce == kScarceCpus ? "too few CPUs for a task" : "waiting for " + scarce;
-}
-
 std::string InOwnWords(const TimingReport& report, Cause cause) {
-  switch (cause) {
-    case Cause::kStarting:
-      return "starting up";
-    case Cause::kWaiting:
-      return "waiting for values";
-    case Cause::kBackingOff:
-      return "waiting to retry";
-    case Cause::kTransferring:
-      return "waiting to start";
-    case Cause::kHandling:
-      return "between two tasks";
-    case Cause::kStopped:
-      return "stopped tasks";
-    case Cause::kRetrying:
-      return "failed attempts";
-    case Cause::kOtherBatch:
-      return "other work";
-    case Cause::kTail:
-      return "no tasks left";
-    case Cause::kDraining:
-      return "stopping";
-    case Cause::kPaused:
-      return "paused";
-    case Cause::kLimited:
-      return "at the limit of tasks";
-    case Cause::kUnfit:
-      return UnfitWords(report);
-    case Cause::kReserved:
-      return "waiting for free CPUs";
-    case Cause::kBlocked:
-      return "waiting for other tasks";
-    case Cause::kFiles:
-      return "waiting for files";
-  }
-  return "";
+  const std::string scarce = ScarcestOf(report);
+  if (cause != Cause::kUnfit || scarce.empty()) return WordsOf(cause).in_run;
+  return scarce == kScarceCpus ? "too few CPUs for a task" : "waiting for " + scarce;
 }
 
 std::string RowOf(uint64_t us, uint64_t whole, const std::string& what) {

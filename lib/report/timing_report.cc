@@ -243,44 +243,6 @@ void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
 
 }  // namespace
 
-std::string_view CauseName(Cause cause) {
-  switch (cause) {
-    case Cause::kStarting:
-      return "starting";
-    case Cause::kWaiting:
-      return "waiting";
-    case Cause::kBackingOff:
-      return "backing_off";
-    case Cause::kTransferring:
-      return "transferring";
-    case Cause::kHandling:
-      return "handling";
-    case Cause::kStopped:
-      return "stopped";
-    case Cause::kRetrying:
-      return "retrying";
-    case Cause::kOtherBatch:
-      return "other_batch";
-    case Cause::kTail:
-      return "tail";
-    case Cause::kDraining:
-      return "draining";
-    case Cause::kPaused:
-      return "paused";
-    case Cause::kLimited:
-      return "limited";
-    case Cause::kUnfit:
-      return "unfit";
-    case Cause::kReserved:
-      return "reserved";
-    case Cause::kBlocked:
-      return "blocked";
-    case Cause::kFiles:
-      return "files";
-  }
-  return "";
-}
-
 TimingReport MakeTimingReport(const pb::BatchReport& report) {
   const pb::BatchSummary& summary = report.summary();
   TimingReport timing;
