@@ -106,7 +106,8 @@ TEST_F(UsageTest, SamplesNoProcessOfAnotherParent) {  // R160
 TEST_F(UsageTest, SamplesSeeChildrenThatAreNeverWaitedFor) {  // R160
   const pid_t pid =
       Start("if (!fork) { hold 200; 1 while (times)[0] + (times)[1] < 0.2 } stay $$", 2);
-  UsageMeter meter(1);
+  MemoryWatch watch;
+  UsageMeter meter(1, watch);
   AttemptUsage usage;
   ASSERT_TRUE(WaitUntil([&] {
     meter.Begin(0, pid, Instant{});
@@ -118,6 +119,21 @@ TEST_F(UsageTest, SamplesSeeChildrenThatAreNeverWaitedFor) {  // R160
   EXPECT_GE(usage.cpu, Millis(190));
 }
 
+TEST_F(UsageTest, TheLimitIsCheckedBeforeTheSamplesThatWait) {  // R160, R166
+  constexpr size_t kRequests = 50'000;                          // Each one walks through 400 MiB.
+  Child child;
+  child.pid = Start("hold 200; fork; stay $$", 2);
+  child.group = getpgid(child.pid);
+  MemoryWatch watch;
+  for (size_t i = 0; i < kRequests; ++i) watch.Request({0, child.pid, Instant{}, {}});
+  watch.Add(1, child, 1 << 20);
+  ASSERT_TRUE(watch.Start());
+  ASSERT_TRUE(WaitUntil([&] { return !watch.Take().empty(); }));
+  const size_t replies = watch.TakeReplies().size();
+  EXPECT_GT(replies, 0u);
+  EXPECT_LT(replies, kRequests);
+}
+
 TEST_F(UsageTest, TheExecutorSamplesATaskThatRunsForSeconds) {  // R160
   const TaskOutcome outcome =
       rig_.RunOne(Perl("fork; fork; hold 50; sleep 3; 1 while wait > 0; exit 3"));
@@ -125,7 +141,8 @@ TEST_F(UsageTest, TheExecutorSamplesATaskThatRunsForSeconds) {  // R160
 }
 
 TEST(UsageMeter, WantsNoCallWhileNoTaskRuns) {  // R160
-  UsageMeter meter(2);
+  MemoryWatch watch;
+  UsageMeter meter(2, watch);
   EXPECT_EQ(meter.NextDeadline(), kNever);
   meter.Begin(1, INT32_MAX, Instant{});
   EXPECT_EQ(meter.NextDeadline(), Instant{Seconds(1)});
@@ -137,7 +154,8 @@ TEST(UsageMeter, WantsNoCallWhileNoTaskRuns) {  // R160
 }
 
 TEST(UsageMeter, TakesAThousandSamplesASecondAtMost) {  // R160
-  UsageMeter meter(kSlotsPerWorkerMax);
+  MemoryWatch watch;
+  UsageMeter meter(kSlotsPerWorkerMax, watch);
   for (uint32_t slot = 0; slot < kSlotsPerWorkerMax; ++slot)
     meter.Begin(slot, INT32_MAX, Instant{});
   meter.SampleDue(Instant{Seconds(1)});

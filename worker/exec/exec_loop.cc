@@ -42,7 +42,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
     : tools_(tools),
       orders_(orders),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
-      holders_(tools.memory_bytes),
+      holders_(tools.memory_bytes, memory_watch_),
       slots_(tools.table.slots()),
       shared_term_(tools),
       tool_slots_(
@@ -50,7 +50,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()),
-      usage_(tools.table.slots()) {
+      usage_(tools.table.slots(), memory_watch_) {
   FANMILL_CHECK(epoll_fd_ >= 0);
   Watch(0, orders_.event_fd(), kOrders);
   Watch(0, holders_.event_fd(), kTooMuchMemory);

@@ -200,6 +200,7 @@ class ExecLoop {
   std::deque<Order> taken_;  // orders that are still to be followed
   const int epoll_fd_;
   const uint64_t changed_signals_ = ChangedSignals();
+  MemoryWatch memory_watch_;
   GrantHolders holders_;  // It outlives the slots.
   std::vector<Slot> slots_;
   SharedTerm shared_term_;

@@ -57,7 +57,8 @@ class GrantHolders {
   static constexpr Duration kAskAgainAfter = Millis(5);
 
   // `memory_bytes` is the memory that the worker offers.
-  explicit GrantHolders(uint64_t memory_bytes) : memory_bytes_(memory_bytes) {}
+  GrantHolders(uint64_t memory_bytes, MemoryWatch& watch)
+      : memory_bytes_(memory_bytes), watch_(watch) {}
 
   // Returns true if a process may start with this grant. Otherwise it marks the idle tools that are
   // in the way, and the caller asks again after kAskAgainAfter.
@@ -82,7 +83,7 @@ class GrantHolders {
   void Remove(const GrantHolder& holder);
 
   const uint64_t memory_bytes_;
-  MemoryWatch watch_;
+  MemoryWatch& watch_;
   std::map<uint64_t, GrantHolder*> holders_;  // by id, so the oldest comes first
   size_t tools_ = 0;                          // among them
   uint64_t next_id_ = 0;

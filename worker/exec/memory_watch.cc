@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <set>
 #include <system_error>
 
 #include "lib/os/clock.h"
-#include "worker/process/tree_usage.h"
 
 namespace fanmill {
 namespace {
@@ -17,6 +17,13 @@ namespace {
 constexpr Duration kWatchMemoryEvery = Millis(200);
 // The walks through the page tables of one child take about a tenth of a CPU at most.
 constexpr int kWalkGapPerCost = 10;
+
+MemoryWatch::UsageSample WithUsage(MemoryWatch::UsageSample sample) {
+  const Duration before = ThreadCpuTime();
+  sample.usage = SampleTree(sample.pid, sample.usage);
+  sample.cost = ThreadCpuTime() - before;
+  return sample;
+}
 
 }  // namespace
 
@@ -43,24 +50,29 @@ void MemoryWatch::Remove(uint64_t id) { orders_.Put(Removed{id}); }
 
 void MemoryWatch::Serve() {
   std::map<uint64_t, Watched> all;
+  std::deque<UsageSample> requests;
   Instant due = kNever;
   while (true) {
     pollfd wanted{orders_.event_fd(), POLLIN, 0};
     const auto wait = due == kNever ? -1 : std::max(due - Now(), Duration{0}) / Millis(1) + 1;
-    poll(&wanted, 1, static_cast<int>(wait));
+    if (requests.empty()) poll(&wanted, 1, static_cast<int>(wait));
     for (const auto& order : orders_.Take()) {
       if (std::holds_alternative<Quit>(order)) return;
       if (const auto* added = std::get_if<Watched>(&order)) all.emplace(added->id, *added);
       if (const auto* removed = std::get_if<Removed>(&order)) all.erase(removed->id);
+      if (const auto* request = std::get_if<UsageSample>(&order)) requests.push_back(*request);
     }
     const Instant now = Now();
     if (due <= now) {
       const Duration cpu = ThreadCpuTime();
       SampleAll(all);
-      // With thousands of children, the thread still rests for half of the time.
+      // With thousands of children, the rounds still take only half of the time.
       due = now + std::max(kWatchMemoryEvery, 2 * (ThreadCpuTime() - cpu));
     }
     due = all.empty() ? kNever : due == kNever ? now + kWatchMemoryEvery : due;
+    if (requests.empty()) continue;
+    replies_.Put(WithUsage(requests.front()));
+    requests.pop_front();
   }
 }
 

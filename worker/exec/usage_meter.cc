@@ -1,9 +1,6 @@
 #include "worker/exec/usage_meter.h"
 
-#include <poll.h>
-
 #include <algorithm>
-#include <system_error>
 
 namespace fanmill {
 namespace {
@@ -21,12 +18,6 @@ constexpr uint64_t kOwnPeakMarginKib = 1024;
 Duration DurationOf(const timeval& time) { return Seconds(time.tv_sec) + Micros(time.tv_usec); }
 
 }  // namespace
-
-UsageMeter::~UsageMeter() {
-  if (!thread_.joinable()) return;
-  requests_.Put(std::nullopt);
-  thread_.join();
-}
 
 void UsageMeter::Begin(uint32_t slot, pid_t pid, Instant now) {
   Attempt& attempt = attempts_[slot];
@@ -63,41 +54,17 @@ void UsageMeter::SampleDue(Instant now) {
     Attempt& attempt = attempts_[slot];
     if (attempt.due <= now + kSampleTogether) {
       attempt.due = now + gap;
-      if (!attempt.is_requested && StartThread()) {
+      if (!attempt.is_requested && watch_.Start()) {
         attempt.is_requested = true;
-        requests_.Put(Sample{slot, attempt.pid, attempt.began, attempt.usage});
+        watch_.Request({slot, attempt.pid, attempt.began, attempt.usage});
       }
     }
     due_ = std::min(due_, attempt.due);
   }
 }
 
-// Returns false if the host has no room for a thread just now.
-bool UsageMeter::StartThread() {
-  try {
-    if (!thread_.joinable()) thread_ = std::thread([this] { Serve(); });
-  } catch (const std::system_error&) {
-    return false;
-  }
-  return true;
-}
-
-void UsageMeter::Serve() {
-  while (true) {
-    pollfd wanted{requests_.event_fd(), POLLIN, 0};
-    poll(&wanted, 1, -1);
-    for (std::optional<Sample>& sample : requests_.Take()) {
-      if (!sample.has_value()) return;
-      const Duration before = ThreadCpuTime();
-      sample->usage = SampleTree(sample->pid, sample->usage);
-      sample->cost = ThreadCpuTime() - before;
-      samples_.Put(*sample);
-    }
-  }
-}
-
 void UsageMeter::TakeSamples() {
-  for (const Sample& sample : samples_.Take()) {
+  for (const MemoryWatch::UsageSample& sample : watch_.TakeReplies()) {
     Attempt& attempt = attempts_[sample.slot];
     attempt.is_requested = false;
     if (attempt.due == kNever || attempt.began != sample.began) continue;

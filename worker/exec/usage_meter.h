@@ -5,7 +5,7 @@
 //   timeout. Its peak is that of the largest process, and is at least the worker's own peak: the
 //   child has the worker's memory until its exec. Only a higher peak says anything about the task.
 // - Samples of all its processes, once a second from the age of one second on. They may block, so
-//   they have a thread, which starts with the first sample. Costly samples are taken more rarely.
+//   the thread of MemoryWatch takes them. Costly samples are taken more rarely.
 #ifndef FANMILL_WORKER_EXEC_USAGE_METER_H_
 #define FANMILL_WORKER_EXEC_USAGE_METER_H_
 
@@ -13,20 +13,17 @@
 #include <sys/types.h>
 
 #include <cstdint>
-#include <optional>
-#include <thread>
 #include <vector>
 
 #include "lib/core/instant.h"
-#include "lib/os/mailbox.h"
+#include "worker/exec/memory_watch.h"
 #include "worker/process/tree_usage.h"
 
 namespace fanmill {
 
 class UsageMeter {
  public:
-  explicit UsageMeter(uint32_t slots) : attempts_(slots) {}
-  ~UsageMeter();
+  UsageMeter(uint32_t slots, MemoryWatch& watch) : watch_(watch), attempts_(slots) {}
 
   // `pid` is the attempt's first process, a child of this process.
   void Begin(uint32_t slot, pid_t pid, Instant now);
@@ -45,26 +42,14 @@ class UsageMeter {
     AttemptUsage usage;
     bool is_requested = false;  // the thread has a request of the slot, maybe of an earlier attempt
   };
-  // A request to the thread, and its reply.
-  struct Sample {
-    uint32_t slot;
-    pid_t pid;
-    Instant began;
-    AttemptUsage usage;
-    Duration cost{0};  // the CPU time that the sample took
-  };
 
-  bool StartThread();
-  void Serve();
   void TakeSamples();
   bool IsAboveOwnPeak(uint64_t kib);
 
+  MemoryWatch& watch_;
   std::vector<Attempt> attempts_;  // by slot
   Instant due_ = kNever;
-  uint64_t own_peak_kib_ = 0;                // at the last look
-  Mailbox<std::optional<Sample>> requests_;  // one for each slot at most; nullopt ends the thread
-  Mailbox<Sample> samples_;
-  std::thread thread_;
+  uint64_t own_peak_kib_ = 0;  // at the last look
 };
 
 }  // namespace fanmill
