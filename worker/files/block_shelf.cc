@@ -18,11 +18,6 @@ constexpr Duration kShelfWait = Millis(20);
 
 }  // namespace
 
-bool BlockShelf::IsFull() {
-  const std::lock_guard lock(mutex_);
-  return !HasRoom();
-}
-
 absl::Status BlockShelf::Put(std::string_view payload, std::string_view bytes,
                              const std::function<bool()>& interrupted) {
   std::unique_lock lock(mutex_);

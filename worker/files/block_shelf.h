@@ -24,8 +24,6 @@ class BlockShelf {
   // It is full when it has two blocks for each task that may run, and some megabytes.
   explicit BlockShelf(uint32_t tasks_at_once) : blocks_min_(2 * size_t{tasks_at_once}) {}
 
-  // Returns true if Put would wait.
-  bool IsFull();
   // Waits while the shelf is full, unless a task waits for a missing block. Returns kCancelled once
   // `interrupted` returns true.
   absl::Status Put(std::string_view payload, std::string_view bytes,
