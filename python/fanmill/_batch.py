@@ -6,9 +6,10 @@ from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._codec import codec_named
-from ._connection import REVISION_FILES, Connection, pauses
+from ._connection import REVISION_FILES, Connection, ask_about, pauses
 from ._errors import Error, Timeout, printable
 from ._inputs import Inputs
+from ._nested import OpenNotice
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._store import Data, Parcel, Reference, Store
@@ -40,11 +41,12 @@ class Report:
 class Batch:
     """A batch that runs independently of this program. `id` is its number in `fanmill list`."""
 
-    def __init__(self, connection: Connection, number: int, codec: str, owner: object) -> None:
+    def __init__(self, connection: Connection, number: int, codec: str,
+                 open_notice: OpenNotice | None) -> None:
         self.id = number
         self._connection = connection
         _, self._decode = codec_named(codec)
-        self._owner = owner  # keeps the cluster open
+        self._open_notice = open_notice  # As a method of the Cluster, it also keeps that open.
 
     def __repr__(self) -> str:
         return f"<fanmill.Batch {self.id}>"
@@ -54,7 +56,7 @@ class Batch:
 
         With `inputs`, each result contains its item.
         """
-        watch = Watch(self._connection, self.id, timeout)
+        watch = Watch(self._connection, self.id, timeout, self._open_notice)
         store = Store(self._connection, watch)
         decoder = ResultDecoder(self._decode, store)
         items = Inputs(self._connection, watch, self._decode)
@@ -114,7 +116,7 @@ class Batch:
     def _store(self, timeout: float | None) -> Store:
         self._connection.claim()
         require_files(self._connection)
-        return Store(self._connection, Watch(self._connection, self.id, timeout))
+        return Store(self._connection, Watch(self._connection, self.id, timeout, self._open_notice))
 
 
 def require_files(connection: Connection) -> None:
@@ -140,12 +142,3 @@ def cancel(connection: Connection, batch: int, timeout: float | None) -> bool:  
         raise Error(f"batch {batch} is cancelled, but its tasks may still run on workers that did "
                     f"not confirm it: {silent}")
     return reply.done
-
-
-def ask_about(connection: Connection, verb: pb.Command.Verb, batch: int) -> pb.CommandReply:
-    """Sends a command for a batch that exists. The controller learns of a new one a bit later."""
-    for waited in pauses():
-        reply = connection.command(verb, batch)
-        if not reply.no_such_batch or waited > connection.patience:
-            break
-    return reply

@@ -12,16 +12,16 @@ import weakref
 from typing import Any, Callable, Generator, Iterable, Iterator, Union, cast
 
 from . import fanmill_pb2 as pb
-from ._batch import Batch, ask_about, cancel
+from ._batch import Batch, cancel
 from ._chunks import Chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
-from ._connection import REPEAT_S, Connection, await_message
+from ._connection import REPEAT_S, Connection, ask_about, await_message
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._nested import before_termination, own_worker
 from ._progress import with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
-from ._spec import Work, add_files, batch_spec, codec_for
+from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for
 from ._store import Files, Item, Parcel, Store
 from ._terms import require_terms
 from ._watch import Watch, log
@@ -162,7 +162,7 @@ class Cluster:
                 if not any(state.phase in (pb.DONE, pb.BATCH_FAILED) for state in status.states):
                     has_reason = any(progress.cancel_reason for progress in status.batches)
                     raise watch.cancellation() if has_reason else Cancelled(writer.refusal)
-        return Batch(self._connection, writer.batch, submission.codec, self)
+        return Batch(self._connection, writer.batch, submission.codec, self._open_notice)
 
     def batch(self, number: int, *, codec: str = "bytes") -> Batch:
         """Returns a batch that any client has submitted."""
@@ -171,7 +171,7 @@ class Cluster:
             raise ValueError(f"invalid batch number {number} (batches are numbered from 1)")
         if error := self._connection.command(pb.Command.STATUS, number).error:
             raise Error(printable(error))
-        return Batch(self._connection, number, codec, self)
+        return Batch(self._connection, number, codec, self._open_notice)
 
     def clone(self) -> Cluster:
         """Returns another connection to this cluster, which belongs to the calling thread."""
@@ -181,6 +181,12 @@ class Cluster:
         """Cancels unfinished maps and streams, and ends a cluster of fanmill.local()."""
         self._close()
 
+    def _open_notice(self, name: str, awaited: pb.BatchProgress) -> int:
+        works: dict[str, Work] = {"tool": Tool("true"), "exec": Command("true")}
+        with self.clone() as cluster:
+            return cluster.submit(works.get(awaited.handler, awaited.handler), [], name=name,
+                                  after_any=awaited.batch).id
+
     def _prepare(self, work: Work, items: Items, ahead: int, codec: str | None,
                  options: dict[str, Any]) -> _Submission:
         self._connection.claim()
@@ -189,7 +195,7 @@ class Cluster:
         request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
 
         def made() -> Iterator[Any]:
-            batch = Batch(self._connection, submission.batch, submission.codec, self)
+            batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)
             yield from iterate(cast(Callable[[Batch], Iterable[Any]], items)(batch))
 
         is_made = callable(items) and not hasattr(items, "__iter__")
@@ -228,7 +234,7 @@ class Cluster:
             self._unfinished.add(submission)
             _writers[submission] = connection
             opened = submission.open(connection, connection.patience)
-            watch = Watch(connection, opened.batch, timeout)
+            watch = Watch(connection, opened.batch, timeout, self._open_notice)
             store = Store(connection, watch)
             store.send(submission.common)
             with connection.link("ventilator") as link:

@@ -28,6 +28,15 @@ REVISION_FILES = 3
 _PARTS_KNOWN_S = 10.0
 
 
+def ask_about(connection: Connection, verb: pb.Command.Verb, batch: int) -> pb.CommandReply:
+    """Sends a command for a batch that exists. The controller learns of a new one a bit later."""
+    for waited in pauses():
+        reply = connection.command(verb, batch)
+        if not reply.no_such_batch or waited > connection.patience:
+            break
+    return reply
+
+
 def pauses(longest: float = 0.05) -> Iterator[float]:
     """Drives a polling loop. Yields the elapsed seconds, and sleeps a fifth of them in between."""
     begun = time.monotonic()

@@ -13,12 +13,15 @@ import time
 from typing import Callable
 
 from . import fanmill_pb2 as pb
-from ._connection import REPEAT_S, Connection
+from ._connection import REPEAT_S, Connection, ask_about
 from ._errors import Error
 from ._offers import places_by_need, workers_of
 
 _LOOKS_PER_S = 50  # of all tasks together, because each look lists the whole cluster
 _own_workers: dict[int, int] = {}  # by the id of the cluster
+
+# Takes the name of a notice and the awaited batch, and returns the number of the notice.
+OpenNotice = Callable[[str, pb.BatchProgress], int]
 
 
 def own_worker(connection: Connection) -> int:
@@ -53,9 +56,10 @@ def before_termination(action: Callable[[], None]) -> None:
 class NestedWait:
     """The wait of a task for one batch."""
 
-    def __init__(self, connection: Connection, batch: int) -> None:
+    def __init__(self, connection: Connection, batch: int, open_notice: OpenNotice) -> None:
         self._connection = connection
         self._batch = batch
+        self._open_notice = open_notice
         self._notice = 0
         self._look_at = 0.0
         self._deadlock: object = None
@@ -72,7 +76,7 @@ class NestedWait:
             if own is None or not slots.is_stuck(self._batch):
                 return self.end()
             if not self._notice:
-                self._notice = self._open_notice(_name(own), slots.batches[self._batch].handler)
+                self._notice = self._open_notice(_name(own), slots.batches[self._batch])
             slots.awaited.setdefault(_name(own), []).append(self._batch)
             self._deadlock = slots.deadlock(self._batch)
         if before and before == self._deadlock:
@@ -85,16 +89,8 @@ class NestedWait:
     def end(self) -> None:
         notice, self._notice, self._deadlock = self._notice, 0, None
         if notice:
-            from ._batch import ask_about
             with contextlib.suppress(Error):
                 ask_about(self._connection, pb.Command.CANCEL, notice)
-
-    def _open_notice(self, name: str, handler: str) -> int:
-        from . import _cluster, _spec
-        works: dict[str, _spec.Work] = {"tool": _spec.Tool("true"), "exec": _spec.Command("true")}
-        with _cluster.Cluster(self._connection.clone()) as cluster:
-            return cluster.submit(works.get(handler, handler), [], name=name,
-                                  after_any=self._batch).id
 
 
 class _Slots:

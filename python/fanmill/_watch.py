@@ -10,7 +10,7 @@ import time
 from . import fanmill_pb2 as pb
 from ._connection import Connection
 from ._errors import Cancelled, Error, Timeout, Unavailable, printable
-from ._nested import NestedWait, own_worker
+from ._nested import NestedWait, OpenNotice, own_worker
 
 log = logging.getLogger("fanmill")
 
@@ -22,7 +22,8 @@ _PATIENCE_S = 1.0
 
 
 class Watch:
-    def __init__(self, connection: Connection, batch: int, timeout: float | None) -> None:
+    def __init__(self, connection: Connection, batch: int, timeout: float | None,
+                 open_notice: OpenNotice | None) -> None:
         self.ended_at = math.inf  # the number of the first request that found the batch ended
         self.is_cancelled = False
         self._connection = connection
@@ -31,7 +32,8 @@ class Watch:
         self._warned: set[int] = set()
         self._timeout = timeout
         self._deadline = math.inf if timeout is None else time.monotonic() + timeout
-        self.nested = NestedWait(connection, batch) if own_worker(connection) else None
+        self.nested = (NestedWait(connection, batch, open_notice)
+                       if open_notice and own_worker(connection) else None)
         self.on_progress()
 
     def on_progress(self) -> None:
