@@ -85,6 +85,10 @@ check "a failed task gives exit code 1" code_of 1 -S off1,n1 --shell 'exit {}' :
 check "the unreachable host is named" says "off1: "
 check "the failure too" says "1 of 2 tasks failed"
 check "without advice for a cluster that is gone" gives_no_advice
+check "tasks may fail in the words of Fanmill" code_of 1 -S n1 --shell 'echo {} >&2; exit 3' \
+  ::: 'batch 1: row 7 is bad' 'cannot open fanmill results/7.csv'
+check "the summary keeps the first line" says "task 1: exit code 3: batch 1: row 7 is bad"
+check "and the second" says "task 2: exit code 3: cannot open fanmill results/7.csv"
 check "a run without any worker fails" code_of 5 -S 'n1 setup=false' echo ::: a
 check "with the cause" says "--setup failed"
 check "nothing is left of these" is_clean
