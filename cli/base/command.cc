@@ -23,7 +23,7 @@ constexpr size_t kReasonBytesMax = 400;
 std::atomic<int> signal_seen{0};
 static_assert(std::atomic<int>::is_always_lock_free);
 
-std::string (*message_rewording)(const std::string& line) = nullptr;
+bool has_lasting_cluster = true;
 
 void OnStopSignal(int number) { signal_seen = number; }
 
@@ -79,19 +79,26 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
 }
 
 void Say(const std::string& line) {
-  const std::string text = message_rewording == nullptr ? line : message_rewording(line);
-  if (text.empty() && !line.empty()) return;
   AboveProgress above;
   above.BeginLine();
-  std::fprintf(stderr, "fanmill: %s\n", text.c_str());
+  std::fprintf(stderr, "fanmill: %s\n", line.c_str());
 }
 
-void RewordMessages(std::string (*reword)(const std::string& line)) { message_rewording = reword; }
+void UseTemporaryCluster() { has_lasting_cluster = false; }
+bool HasLastingCluster() { return has_lasting_cluster; }
+
+void SayAbout(uint32_t batch, const std::string& text, const std::string& advice) {
+  if (!has_lasting_cluster) return Say(text);
+  Say(absl::StrCat(batch == 0 ? "" : absl::StrCat("batch ", batch, ": "), text,
+                   advice.empty() ? "" : "; ", advice));
+}
+
+void Advise(const std::string& line) {
+  if (has_lasting_cluster) Say(line);
+}
 
 void SayWaiting(uint32_t batch, const std::string& waiting) {
-  if (waiting.empty()) return;
-  Say((batch == 0 ? "" : absl::StrCat("batch ", batch, ": ")) +
-      Printable(waiting, kReasonBytesMax));
+  if (!waiting.empty()) SayAbout(batch, Printable(waiting, kReasonBytesMax));
 }
 
 int Complain(const absl::Status& status) {

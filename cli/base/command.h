@@ -88,9 +88,14 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
              client::Members* silent = nullptr, const std::string& command = "fanmill shutdown");
 
 void Say(const std::string& line);  // "fanmill: LINE" to stderr
-// From now on, Say prints what `reword` returns for a line, and nothing if that is empty.
-// REQUIRES: no other thread runs.
-void RewordMessages(std::string (*reword)(const std::string& line));
+// A temporary cluster ends with this command, so no other command can use it or its batch.
+// REQUIRES for the first: no other thread runs.
+void UseTemporaryCluster();
+bool HasLastingCluster();
+// Prints "batch N: TEXT; ADVICE", or only the text for a temporary cluster. Batch 0 is not named.
+void SayAbout(uint32_t batch, const std::string& text, const std::string& advice = "");
+// Prints a line that advises another command, unless the cluster is temporary.
+void Advise(const std::string& line);
 // Why nothing of the batch moves (0: of the cluster), in the words of who knows. Empty: nothing.
 void SayWaiting(uint32_t batch, const std::string& waiting);
 // Says the status's message and returns the code that belongs to it.

@@ -141,7 +141,7 @@ absl::Status SharingOptions::Resolve(client::Cluster& cluster, pb::Spec& spec) c
     if (!each.ok()) return each.status();
     spec.mutable_order()->set_after_each(*each->begin());
   }
-  return client::RequireTerms(cluster, spec);
+  return absl::OkStatus();
 }
 
 }  // namespace fanmill::cli

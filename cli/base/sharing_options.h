@@ -25,8 +25,7 @@ struct SharingOptions {
   void AddClusterOptionsTo(CommandSpec& app);
 
   bool HasOrder() const { return !after.empty() || !after_any.empty() || !after_each.empty(); }
-  // Replaces the spec's order, and checks that the cluster accepts all terms of the spec. It lists
-  // the cluster's batches only for `last` or a range.
+  // Replaces the spec's order. It lists the cluster's batches only for `last` or a range.
   absl::Status Resolve(client::Cluster& cluster, pb::Spec& spec) const;
 };
 

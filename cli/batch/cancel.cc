@@ -17,14 +17,10 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
-#include "lib/os/clock.h"
-#include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
 
-constexpr Duration kSilentMax = Seconds(1);
-constexpr Duration kCancelPatience = Seconds(20);
 constexpr size_t kCancelledNamedMax = 20;  // More batches get one line together.
 
 struct CancelOptions {
@@ -34,34 +30,21 @@ struct CancelOptions {
 
 // `is_quiet`: it prints nothing for a batch that all workers have stopped.
 int AwaitCancel(client::Cluster& cluster, uint32_t batch, bool is_quiet) {
-  client::Members workers;
-  std::string waiting;
-  const Instant begun = Now();
-  bool said_waiting = false;
-  client::EverLonger pause;
-  while (Now() < begun + kCancelPatience) {
-    const absl::StatusOr<pb::CommandReply> reply = cluster.Cancel(batch);
-    if (!reply.ok()) return Complain(reply.status());
-    workers = reply->members();
-    waiting = client::FirstWaiting(*reply);
-    if (reply->done()) {
-      const bool all = workers.empty();
-      if (all && is_quiet) return kExitOk;
-      Say(absl::StrCat("batch ", batch, " is cancelled",
-                       all ? ": all its processes have stopped"
-                           : ", but some workers did not confirm that it has stopped"));
-      return Receipts().ShowMissing(workers, absl::StrCat("batch ", batch));
-    }
-    if (!waiting.empty() && Now() - begun > kSilentMax && !std::exchange(said_waiting, true)) {
-      SayWaiting(batch, waiting);
-    }
-    WaitFor(pause.Next());
+  const absl::StatusOr<pb::CommandReply> reply =
+      client::CancelAndAwait(cluster, batch, std::bind_front(SayWaiting, batch));
+  if (!reply.ok()) return Complain(reply.status());
+  const std::string name = absl::StrCat("batch ", batch);
+  if (!reply->done()) {
+    Say(absl::StrCat(
+        name, " is cancelled, but did not end in time; to check it again: fanmill status ", batch));
+    SayWaiting(batch, client::FirstWaiting(*reply));
+  } else if (!reply->members().empty()) {
+    Say(name + " is cancelled, but some workers did not confirm that it has stopped");
+  } else if (!is_quiet) {
+    Say(name + " is cancelled: all its processes have stopped");
   }
-  Say(absl::StrCat("batch ", batch, " is cancelled, but did not end within ",
-                   kCancelPatience / Seconds(1), " s; to check it again: fanmill status ", batch));
-  SayWaiting(batch, waiting);
-  Receipts().ShowMissing(workers, absl::StrCat("batch ", batch));
-  return kExitNoReceipt;
+  const int code = Receipts().ShowMissing(reply->members(), name);
+  return reply->done() ? code : kExitNoReceipt;
 }
 
 bool IsCancellable(const client::BatchStatus& batch) { return !batch.ended(); }

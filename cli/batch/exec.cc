@@ -28,17 +28,17 @@
 #include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/await.h"
-#include "lib/client/batch_follower.h"
+#include "lib/client/batch_end.h"
 #include "lib/client/batch_writer.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -76,8 +76,6 @@ constexpr size_t kExecReasonBytesMax = 1000;
 constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
 constexpr Duration kExecFirstWait = Millis(50);
 constexpr Duration kExecWaitSlice = Millis(400);
-// The receipt may take this much longer than the grace period.
-constexpr Duration kExecReceiptPatience = Seconds(20);
 
 struct ExecOptions {
   BatchOptions batch;
@@ -202,12 +200,12 @@ class Execution {
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
     const int failed = ExecFailed(code.status());
-    if (batch_ != 0 && !has_ended_) Stop();
+    if (batch_ != 0 && !result_.has_value()) Stop();
     return failed;
   }
 
   // Returns true if the host has lacked the command's directory or program.
-  bool lacked_files() const { return lacked_files_; }
+  bool lacked_files() const { return result_.has_value() && LacksFiles(spec_, *result_); }
   const pb::Spec& spec() const { return spec_; }
 
  private:
@@ -218,7 +216,6 @@ class Execution {
     cluster_ = *std::move(cluster);
     if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
     if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
-    if (absl::Status able = RequireFiles(*cluster_, spec_); !able.ok()) return able;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
@@ -249,59 +246,50 @@ class Execution {
   absl::StatusOr<int> Wait() {
     const auto output = Output::Open({});
     if (!output.ok()) return output.status();
-    client::BatchFollower results(*cluster_, batch_,
-                                  {.on_still = std::bind_front(&Execution::OnStill, this),
-                                   .on_outage = std::bind_front(&Execution::OnOutage, this)},
-                                  {.is_new = true});
-    std::optional<client::Result> last;
-    for (Duration wait = kExecFirstWait;; wait = kExecWaitSlice) {
-      absl::StatusOr<std::optional<client::Result>> next = results.Next(wait);
-      if (!next.ok()) return next.status();
-      if (next->has_value()) {
-        has_ended_ = !last.emplace(**std::move(next)).part;
-        absl::Status printed = returned_.Take(*cluster_, batch_, 1, *last);
-        if (printed.ok()) printed = (*output)->Take(*last);
-        if (printed.ok()) printed = (*output)->Flush();
-        if (!printed.ok()) return printed;
-        continue;
-      }
-      const absl::StatusOr<std::optional<client::BatchEnd>> end = results.CheckEnd();
-      if (!end.ok()) return end.status();
-      if (!end->has_value()) {
-        if (absl::Status waits = OnLongWait(results); !waits.ok()) return waits;
-      } else if (has_ended_ && results.missing() == 0) {
-        returned_.End(true);
-        lacked_files_ = LacksFiles(spec_, *last);
-        return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*last) : kExitExecFailed;
-      } else if (!has_ended_ && (*end)->cancelled) {
-        Say(absl::StrCat("the command was cancelled (batch ", batch_, ")", CancelReason()));
-        Stop();
-        return kExitExecCancelled;
-      } else {
-        has_ended_ = true;
-        return absl::DataLossError(
-            absl::StrCat("the result of batch ", batch_,
-                         " is lost: data on the sink's disk is damaged. Run the command again"));
-      }
+    const auto followed = FollowResults(*cluster_, batch_, **output, WatchOfTask());
+    if (!followed.ok()) return followed.status();
+    if (followed->reader_gone) return NobodyReads();
+    if (!followed->ended) return absl::CancelledError("interrupted");
+    if (result_.has_value() && followed->missing == 0) {
+      return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }
+    if (result_.has_value() || !followed->end.cancelled) {
+      return ExecFailed(absl::DataLossError(client::ExplainEnd(batch_, {.ok = 1}, 1, {}).text +
+                                            "; run the command again"));
+    }
+    client::BatchStatus status;
+    if (spec_.has_order()) status = cluster_->StatusOf(batch_).value_or(status);
+    Say("the command " +
+        client::CancelText(status.progress, absl::StrCat(" (batch ", batch_, ")")));
+    Stop();
+    return kExitExecCancelled;
+  }
+
+  Watch WatchOfTask() {
+    Watch watch{
+        .is_new = true, .files = &returned_, .first_wait = kExecFirstWait, .wait = kExecWaitSlice};
+    watch.on_result = [this](const client::Result& result) {
+      if (!result.part) result_ = result;
+    };
+    watch.on_pause = [](const std::string&, pb::WaitKind) {};  // A passing wait needs no line.
+    watch.reword = std::bind_front(WaitingInFleet, options_.controller);
+    watch.on_outage = [](uint32_t batch, const char* server, bool silent) {
+      SayAbout(batch, client::OutageText(server, silent));
+    };
+    watch.on_idle = std::bind_front(&Execution::OnLongWait, this);
+    return watch;
   }
 
   // A short command ends without the further connection that reports a shutdown. If both the
   // controller and the sink are silent before it exists, the cluster is gone.
-  absl::Status OnLongWait(const client::BatchFollower& results) {
+  absl::Status OnLongWait(bool sink_replies) {
     slurm_.Update();
-    if (!results.caught_up()) cluster_->SetPatience(client::Options().patience);
+    if (!sink_replies) cluster_->SetPatience(client::Options().patience);
     const absl::Status listens = cluster_->Listen();
     if (cluster_->ShutdownHeard() && IsWaiting()) {  // It would run at the cluster's next start.
       return absl::UnavailableError("the cluster is shutting down, so the command will not run");
     }
-    return absl::IsUnavailable(listens) && results.caught_up() ? absl::OkStatus() : listens;
-  }
-
-  std::string CancelReason() {
-    if (!spec_.has_order()) return "";
-    const absl::StatusOr<client::BatchStatus> status = cluster_->StatusOf(batch_);
-    return status.ok() ? BecauseText(status->progress) : "";
+    return absl::IsUnavailable(listens) && sink_replies ? absl::OkStatus() : listens;
   }
 
   bool IsWaiting() {
@@ -309,35 +297,18 @@ class Execution {
     return status.ok() && status->progress.outstanding() + client::EndedOf(status->progress) == 0;
   }
 
-  void OnStill(const pb::BatchProgress& batch) {
-    if (batch.passing() || !reasons_.IsNew(batch)) return;
-    SayWaiting(batch_, WaitingInFleet(options_.controller, batch));
-  }
-
-  void OnOutage(const char* server, bool silent) const {
-    SayWaiting(batch_, client::OutageText(server, silent));
-  }
-
   // Cancels the batch, and waits until every worker has confirmed. A quick stop prints nothing.
   void Stop() {
     may_stop_ = false;
     cluster_->SetPatience(client::Options().patience);
-    const Instant deadline =
-        Now() + Micros(static_cast<int64_t>(spec_.grace_us())) + kExecReceiptPatience;
-    absl::StatusOr<pb::CommandReply> reply = cluster_->Cancel(batch_);
-    if (absl::IsNotFound(reply.status()) && client::AwaitKnown(*cluster_, batch_).ok()) {
-      reply = cluster_->Cancel(batch_);
-    }
+    const absl::Status accepted = client::CancelNew(*cluster_, batch_);
     if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C ends the wait
-    Instant notice_at = Now() + Seconds(1);
-    for (client::EverLonger pause; reply.ok() && !reply->done() && Now() < deadline;) {
-      if (Now() >= notice_at) {
-        notice_at = kNever;
-        Say("waiting for the command to stop; it is killed when its --grace is over");
-      }
-      WaitFor(pause.Next());
-      reply = cluster_->Cancel(batch_);
-    }
+    const auto explain = [](const std::string&) {
+      Say("waiting for the command to stop; it is killed when its --grace is over");
+    };
+    const Duration grace = Micros(static_cast<int64_t>(spec_.grace_us()));
+    const absl::StatusOr<pb::CommandReply> reply =
+        accepted.ok() ? client::CancelAndAwait(*cluster_, batch_, explain, grace) : accepted;
     if (absl::IsFailedPrecondition(reply.status())) return;  // the task has ended by itself
     if (reply.ok() && reply->done()) {
       Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch_));
@@ -351,12 +322,10 @@ class Execution {
   const ClusterOptions options_;
   pb::Spec spec_;
   std::unique_ptr<client::Cluster> cluster_;
-  uint32_t batch_ = 0;      // 0: not opened yet
-  bool may_stop_ = true;    // a signal interrupts the calls that wait for the cluster
-  bool has_ended_ = false;  // the task
-  bool lacked_files_ = false;
+  uint32_t batch_ = 0;    // 0: not opened yet
+  bool may_stop_ = true;  // a signal interrupts the calls that wait for the cluster
+  std::optional<client::Result> result_;
   ReturnedFiles returned_;
-  client::WaitingReasons reasons_;
   SlurmNotices slurm_;
 };
 

@@ -73,15 +73,6 @@ absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& sp
   return absl::OkStatus();
 }
 
-absl::Status RequireFiles(client::Cluster& cluster, const pb::Spec& spec) {
-  if (!spec.has_files()) return absl::OkStatus();
-  const pb::Files& files = spec.files();
-  return cluster.Require(kRevisionFiles, files.has_blocks()   ? "--pipe or --pipe-part"
-                                         : files.scratch()    ? "--send, --return or --scratch"
-                                         : files.has_common() ? "--script"
-                                                              : "--stdin");
-}
-
 FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
     : writer_(writer),
       spec_(spec),
@@ -257,8 +248,7 @@ absl::Status FileSender::OnNews(const TransferNews& news) {
     // The figures in the reason change all the time, so only its start counts.
     const std::string_view kind = news.no_room.substr(0, news.no_room.find_first_of("(."));
     if (std::exchange(printed_full_, kind) != kind) {
-      Say(absl::StrCat("batch ", writer_.batch(),
-                       ": cannot send more files yet: ", std::string(news.no_room)));
+      SayAbout(writer_.batch(), "cannot send more files yet: " + std::string(news.no_room));
     }
   }
   if (Now() < poll_at_) return absl::OkStatus();

@@ -23,9 +23,6 @@ namespace fanmill::cli {
 absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
                              const pb::FileEntry* extra = nullptr);
 
-// Returns an error that names the option if a server is too old for the files of the spec.
-absl::Status RequireFiles(client::Cluster& cluster, const pb::Spec& spec);
-
 class FileSender {
  public:
   struct Task {

@@ -385,7 +385,8 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   spec.set_retry_of(named->batch);
   const absl::Status replaced = ReplaceSettings(command, options.settings, spec);
   if (!replaced.ok()) return Complain(replaced);
-  const absl::Status resolved = options.settings.sharing.Resolve(cluster, spec);
+  absl::Status resolved = options.settings.sharing.Resolve(cluster, spec);
+  if (resolved.ok()) resolved = client::RequireTerms(cluster, spec);  // before any notice
   if (!resolved.ok()) return Complain(resolved);
   const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
   if (!chosen.ok()) return Complain(chosen.status());

@@ -18,19 +18,22 @@
 #include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/core/printable.h"
+#include "lib/core/notes.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::cli {
 namespace {
 
+constexpr char kWhileSending[] = " while its tasks were being sent";
+
 int Detached(uint32_t batch, int signal) {
-  Say(absl::StrCat("stopped waiting; batch ", batch, " continues. To wait again: fanmill wait ",
-                   batch, "; to print its outputs: fanmill results ", batch,
-                   "; to stop it: fanmill cancel ", batch));
+  Advise(absl::StrCat("stopped waiting; batch ", batch, " continues. To wait again: fanmill wait ",
+                      batch, "; to print its outputs: fanmill results ", batch,
+                      "; to stop it: fanmill cancel ", batch));
   return kExitSignalBase + signal;
 }
 
@@ -39,7 +42,7 @@ int ConcludeWait(uint32_t batch, Following& follow) {
   if (!followed.ok()) {
     const int code = Complain(followed.status());
     if (absl::IsUnavailable(followed.status())) {
-      Say(absl::StrCat("batch ", batch, " may still be running; see: fanmill status ", batch));
+      Advise(absl::StrCat("batch ", batch, " may still be running; see: fanmill status ", batch));
     }
     return code;
   }
@@ -57,14 +60,8 @@ bool PrintIfCancelled(client::Cluster& cluster, uint32_t batch, const absl::Stat
   if (!absl::IsFailedPrecondition(why)) return false;
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (!status.ok() || !status->is_cancelled()) return false;
-  Say(absl::StrCat("batch ", batch, " was cancelled while its tasks were being sent",
-                   BecauseText(status->progress)));
+  Say(absl::StrCat("batch ", batch, " ", client::CancelText(status->progress, kWhileSending)));
   return true;
-}
-
-absl::Status CancelNew(client::Cluster& cluster, uint32_t batch) {
-  if (absl::Status known = client::AwaitKnown(cluster, batch); !known.ok()) return known;
-  return cluster.Cancel(batch).status();
 }
 
 // A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
@@ -75,11 +72,12 @@ int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t bat
   if (cluster.ok() && sender.ShutdownHeard()) (*cluster)->SetPatience(client::kLeavingPatience);
   if (cluster.ok() && PrintIfCancelled(**cluster, batch, why)) return kExitCancelled;
   const int code = Complain(why);
-  if (cluster.ok() && CancelNew(**cluster, batch).ok()) {
+  if (cluster.ok() && client::CancelNew(**cluster, batch).ok()) {
     Say(absl::StrCat("batch ", batch, " was cancelled because not all of its tasks were sent"));
   } else {
-    Say(absl::StrCat("batch ", batch,
-                     " is incomplete and will not finish; cancel it with: fanmill cancel ", batch));
+    Advise(absl::StrCat("batch ", batch,
+                        " is incomplete and will not finish; cancel it with: fanmill cancel ",
+                        batch));
   }
   return code;
 }
@@ -97,9 +95,7 @@ int ConcludeUnsent(const ClusterOptions& options, client::Cluster& sender, uint3
 // Prints why the ventilator takes no more tasks yet. If the batch has not started, the user needs
 // its number now to start it.
 void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why) {
-  if (!why.empty()) {
-    return Say(absl::StrCat("batch ", batch, ": cannot send more tasks yet: ", why));
-  }
+  if (!why.empty()) return SayAbout(batch, "cannot send more tasks yet: " + why);
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (!status.ok() || status->phase != pb::FORMING) return;
   Say(absl::StrCat("batch ", batch,
@@ -108,10 +104,11 @@ void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why
 }
 
 void SayIntakeOutage(uint32_t batch, bool silent) {
-  Say(absl::StrCat("batch ", batch, ": the ventilator ",
-                   silent ? "does not answer; the remaining tasks are sent when it answers again "
-                            "(Ctrl-C cancels the batch). To find the cause: fanmill doctor"
-                          : "answers again"));
+  if (!silent) return SayAbout(batch, "the ventilator answers again");
+  SayAbout(batch,
+           "the ventilator does not answer; the remaining tasks are sent when it answers again "
+           "(Ctrl-C cancels the batch)",
+           "to find the cause: fanmill doctor");
 }
 
 // The batch goes on where its id found no taker, so that it is said elsewhere.
@@ -129,7 +126,7 @@ std::optional<std::string> WhyHalted(const ClusterOptions& options, const pb::Sp
   if (!cluster.ok()) return std::nullopt;
   const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
   if (!status.ok() || !status->progress.has_halted()) return std::nullopt;
-  return status->progress.halted().why();
+  return client::CancelText(status->progress, kWhileSending);
 }
 
 absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
@@ -142,13 +139,21 @@ absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
   return added.ok() ? writer.Seal() : added;
 }
 
+// For two kinds of wait, the sentences of the servers advise commands that need a lasting cluster.
+std::string WhyBatchWaits(const std::string& controller, const pb::BatchProgress& batch) {
+  if (HasLastingCluster()) return WaitingInFleet(controller, batch);
+  if (batch.wait_kind() == pb::WAIT_SERVER) return "no contact with the ventilator or the sink";
+  if (batch.wait_kind() != pb::WAIT_SINK_FULL) return batch.waiting();
+  return "no space left for results; the tasks continue when $TMPDIR or /var/tmp has free space";
+}
+
 Watch WatchOfNewBatch(const ClusterOptions& options) {
   const auto stop = [slurm = std::make_shared<SlurmNotices>(options.controller)] {
     slurm->Update();
     return SignalSeen() != 0;
   };
   return {
-      .stop = stop, .reword = std::bind_front(WaitingInFleet, options.controller), .is_new = true};
+      .stop = stop, .reword = std::bind_front(WhyBatchWaits, options.controller), .is_new = true};
 }
 
 }  // namespace
@@ -186,12 +191,6 @@ absl::Status CheckDirectory(const pb::Spec& spec) {
       "with --cwd");
 }
 
-std::string BecauseText(const pb::BatchProgress& batch) {
-  constexpr size_t kCancelReasonBytesMax = 400;
-  if (batch.cancel_reason().empty()) return "";
-  return ", because " + Printable(batch.cancel_reason(), kCancelReasonBytesMax);
-}
-
 // A tag, a resource or the name of a worker's tool may be misspelt. It is no error, because a
 // suitable worker may still join.
 void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec) {
@@ -201,7 +200,7 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
   if (!reply.ok() || reply->batches().empty()) return;
   const pb::BatchProgress& progress = reply->batches(0);
   if (!progress.cancel_reason().empty()) {
-    Say(absl::StrCat("batch ", batch, " was cancelled", BecauseText(progress)));
+    Say(absl::StrCat("batch ", batch, " ", client::CancelText(progress)));
   } else if (is_selective && client::LacksWorkers(client::WaitKindOf(progress))) {
     SayWaiting(batch, progress.waiting());
   } else if (spec.has_needs()) {
@@ -213,8 +212,8 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
 bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
   if (result.status != pb::NOT_STARTED || spec.files().scratch()) return false;
   const bool lacks_program = absl::StrContains(result.err, ": " + JoinPath(spec.cwd(), "")) &&
-                             absl::StrContains(result.err, "command not found");
-  return lacks_program || absl::StrContains(result.err, "the working directory ");
+                             absl::StrContains(result.err, kNoProgramNote);
+  return lacks_program || absl::StrContains(result.err, kNoDirectoryNote);
 }
 
 void SayHowToCopy(const std::string& options) { Say("to copy the files there, add: " + options); }
@@ -275,7 +274,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   // The next command may name the batch as `last`.
   const bool is_known = client::AwaitKnown(**cluster, batch).ok();
   if (halted.has_value()) {
-    Say(absl::StrCat("batch ", batch, " was halted before all of its tasks were sent: ", *halted));
+    Say(absl::StrCat("batch ", batch, " ", *halted));
   } else if (is_known) {
     PrintObstacle(**cluster, batch, spec);
   }

@@ -38,9 +38,6 @@ struct NewTasks {
 // Returns an error if the tasks would run in a directory that is gone.
 absl::Status CheckDirectory(const pb::Spec& spec);
 
-// Returns ", because batch 12 failed" if the controller has cancelled the batch, or else "".
-std::string BecauseText(const pb::BatchProgress& batch);
-
 // Prints a line if the new batch will not run as things are: no worker suits it, or it was
 // cancelled because of an earlier batch. REQUIRES: the controller knows the batch.
 void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec);

@@ -21,8 +21,6 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
-#include "lib/core/limits.h"
-#include "lib/core/needs.h"
 
 namespace fanmill::cli {
 namespace {
@@ -50,20 +48,6 @@ struct SubmitOptions {
   BatchOptions batch;
   WaitOptions waiting;
 };
-
-// Adds the earlier batches to the spec, and refuses the options that an older cluster would ignore.
-absl::Status ResolveOptions(const ClusterOptions& options, const SharingOptions& sharing,
-                            pb::Spec& spec) {
-  const bool steers = spec.has_halt() || spec.costs_only_rank();
-  const bool shares = sharing.HasOrder() || SharingOption(spec) != nullptr;
-  if (!steers && !shares && !spec.has_files()) return absl::OkStatus();
-  const auto cluster = Connect(options);
-  if (!cluster.ok()) return cluster.status();
-  absl::Status resolved = sharing.Resolve(**cluster, spec);
-  if (resolved.ok()) resolved = RequireFiles(**cluster, spec);
-  if (!resolved.ok() || !steers) return resolved;
-  return (*cluster)->Require(kRevisionSteering, spec.has_halt() ? "--halt" : "--expect size");
-}
 
 absl::Status ExpectEarlierTimes(const ClusterOptions& options, const SubmitOptions& submit,
                                 const pb::Spec& spec, TaskSource& source) {
@@ -102,8 +86,12 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
   if (!started.ok()) return Complain(started.status());
   options = *started;
-  const absl::Status resolved = ResolveOptions(options, submit.batch.sharing, *spec);
-  if (!resolved.ok()) return Complain(resolved);
+  if (submit.batch.sharing.HasOrder()) {
+    const auto cluster = Connect(options);
+    const absl::Status resolved =
+        cluster.ok() ? submit.batch.sharing.Resolve(**cluster, *spec) : cluster.status();
+    if (!resolved.ok()) return Complain(resolved);
+  }
   NewTasks tasks;
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,

@@ -35,8 +35,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   Followed outcome;
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
-  outcome.cancel_reason = batch.cancel_reason();
-  if (batch.has_halted()) outcome.halted = batch.halted();
+  outcome.progress = batch;
   if (batch.failed() == 0) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
@@ -56,8 +55,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
       Follow(cluster, batch.batch(), nothing,
              {.stop = [] { return SignalSeen() != 0; }, .only_failed = true});
   if (!followed.ok() || !followed->ended) return outcome;
-  followed->halted = outcome.halted;
-  followed->cancel_reason = outcome.cancel_reason;
+  followed->progress = batch;
   return *followed;
 }
 

@@ -59,30 +59,22 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
   if (!cluster.ok()) return Complain(cluster.status());
   const Instant deadline = After(Now(), *timeout);
   Receipts receipts(now ? "" : command + " --now");
-  client::Members members;
   bool asked = false;
-  client::EverLonger pause;
-  do {
-    const absl::StatusOr<pb::CommandReply> reply = (*cluster)->Shutdown(now);
-    if (absl::IsCancelled(reply.status())) break;
-    if (!reply.ok()) return Complain(reply.status());
+  const auto last = client::ShutDownAndAwait(**cluster, now, [&](const pb::CommandReply& reply) {
     asked = true;
-    members = reply->members();
-    receipts.Show(members, client::FirstWaiting(*reply));
-    if (reply->done()) {
-      ShowUnfinished(client::BatchesOf(*reply));
-      if (silent == nullptr) {
-        AwaitItsEnd(options);
-        return receipts.ShowMissing(members, "it");
-      }
-      *silent = receipts.Missing(members);
-      return kExitOk;
-    }
-    WaitFor(pause.Next());
-  } while (Now() < deadline && SignalSeen() == 0);
-  if (SignalSeen() == 0) return receipts.ShowMissing(members, "it", "; the shutdown continues");
-  if (asked) Say("the shutdown continues without this command");
-  return kExitSignalBase + SignalSeen();
+    receipts.Show(reply.members(), client::FirstWaiting(reply));
+    return Now() < deadline;
+  });
+  if (absl::IsCancelled(last.status()) && asked) Say("the shutdown continues without this command");
+  if (!last.ok()) return Complain(last.status());
+  if (!last->done()) return receipts.ShowMissing(last->members(), "it", "; the shutdown continues");
+  ShowUnfinished(client::BatchesOf(*last));
+  if (silent != nullptr) {
+    *silent = receipts.Missing(last->members());
+    return kExitOk;
+  }
+  AwaitItsEnd(options);
+  return receipts.ShowMissing(last->members(), "it");
 }
 
 void AddShutdown(CommandSpec& app, CommandLine& line) {
@@ -97,7 +89,9 @@ void AddShutdown(CommandSpec& app, CommandLine& line) {
                         "Running tasks finish first. Batches that have tasks left continue when "
                         "the cluster starts again, also with tasks that --now stopped; the "
                         "command lists these batches. It returns when every process of the "
-                        "cluster has confirmed that it has stopped.");
+                        "cluster has confirmed that it has stopped.\n\n"
+                        "It needs only the controller's address and key. For a cluster of fanmill "
+                        "up, use fanmill down, which also cleans up the hosts.");
   shutdown->option_group = kExecutionOptions;
   shutdown->AddFlag("--now", options->now, "also stop the running tasks");
   AddTimeout(*shutdown, options->timeout,

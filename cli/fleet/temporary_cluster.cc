@@ -64,23 +64,39 @@ absl::StatusOr<ClusterOptions> TemporaryCluster::Start(const std::vector<fleet::
   plan_.ssh = SshOf(record_->state(), ssh);
   if (absl::Status usable = fleet::CheckSsh(plan_.ssh); !usable.ok()) return usable;
   absl::StatusOr<std::string> own = AddressByRoutes(hosts, plan_.ssh);
-  if (own->empty()) own = fleet::AddressSeenBy(hosts, plan_.ssh, HooksOfCommand());
+  if (own->empty()) own = fleet::AddressSeenBy(hosts, plan_.ssh, HooksOfCommand(), true);
   if (!own.ok()) return own.status();
   fleet::Plan plan;
-  plan.state = record_->state();
   plan.listen = Address{*own, 0, ""}.ForPeople();
-  plan.key_file = record_->KeyFile();
   plan.durability = "os";
   plan.workers = 0;
+  if (absl::Status ready = StartParts(std::move(plan)); !ready.ok()) return ready;
+  if (absl::Status ready = StartWorkers(hosts); !ready.ok()) return ready;
+  watch_ = std::thread([this, end = end_.get_future()] { Watch(end); });
+  return options_;
+}
+
+absl::StatusOr<ClusterOptions> TemporaryCluster::StartHere(uint32_t workers, uint32_t slots) {
+  if (absl::Status made = MakeDirectory(); !made.ok()) return made;
+  fleet::Plan plan;
+  plan.listen = "127.0.0.1:0";
+  plan.workers = workers;
+  plan.slots = slots;
+  if (absl::Status ready = StartParts(std::move(plan)); !ready.ok()) return ready;
+  return options_;
+}
+
+absl::Status TemporaryCluster::StartParts(fleet::Plan plan) {
+  UseTemporaryCluster();
+  plan.state = record_->state();
+  plan.key_file = record_->KeyFile();
   plan_.start = fleet::TiedStart(children_);
   launch_.emplace(
       *record_, plan,
       fleet::LaunchHooks{HooksOfCommand().interrupted, [](const std::string&) {}, plan_.start});
-  if (absl::Status ready = launch_->Run(kTemporaryStartPatience); !ready.ok()) return ready;
+  absl::Status ready = launch_->Run(kTemporaryStartPatience);
   options_ = {launch_->controller(), plan.key_file};
-  if (absl::Status ready = StartWorkers(hosts); !ready.ok()) return ready;
-  watch_ = std::thread([this, end = end_.get_future()] { Watch(end); });
-  return options_;
+  return ready;
 }
 
 // The name has that of the machine, because locks may not work between machines.
@@ -131,8 +147,7 @@ void TemporaryCluster::Watch(const std::future<void>& end) {
     return end.wait_for(std::chrono::seconds(seconds)) == std::future_status::ready;
   };
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster;
-  absl::Status health;
-  for (int lonely_s = 0; health.ok(); health.Update(launch_->Check())) {
+  for (int lonely_s = 0; lonely_s <= kSecondsWithoutWorkerMax && launch_->Check().ok();) {
     if (ends_within(1)) return;
     if (!cluster.ok())
       cluster = Connect(options_, OnSignal::kStopWaiting,
@@ -141,12 +156,10 @@ void TemporaryCluster::Watch(const std::future<void>& end) {
     lonely_s = status.ok() && std::ranges::none_of(status->members(), client::IsReadyWorker)
                    ? lonely_s + 1
                    : 0;
-    if (lonely_s > kSecondsWithoutWorkerMax)
-      health = absl::UnavailableError("the workers of all hosts are lost");
   }
   if (SignalSeen() != 0) return;
-  const std::string why(health.message());
-  Say("the run cannot finish: " + why.substr(0, why.find("; its log")));  // the log is deleted
+  const std::optional<Problem> ended = launch_->EndedPart();
+  Say("the run cannot finish: " + (ended ? ended->text : "the workers of all hosts are lost"));
   has_failed_ = true;
   kill(getpid(), SIGTERM);
 }
@@ -156,9 +169,15 @@ TemporaryCluster::~TemporaryCluster() {
   if (watch_.joinable()) watch_.join();
   if (!reached_.empty()) StopWorkers();
   launch_.reset();
+  if (!record_.has_value()) return;
+  // A killed worker of this machine would leave a child behind for a while.
+  std::vector<fleet::RecordedProcess> workers = Running();
+  std::erase_if(workers, [](const auto& process) { return !process.IsWorker(); });
+  for (const fleet::RecordedProcess& worker : workers) worker.Signal(SIGTERM);
+  fleet::AwaitEnds(workers, kTemporaryStopPatience);
   children_.clear();
   std::error_code error;
-  if (record_.has_value()) std::filesystem::remove_all(record_->state(), error);
+  std::filesystem::remove_all(record_->state(), error);
 }
 
 // Only a host whose worker does not confirm the shutdown needs another login.
@@ -166,16 +185,15 @@ void TemporaryCluster::StopWorkers() {
   Instant deadline = Now() + kTemporaryStopPatience;
   const auto is_late = [&deadline] { return Now() >= deadline; };
   const auto cluster = Connect(options_, OnSignal::kGoOn, is_late);
-  for (client::EverLonger pause; cluster.ok() && !is_late(); WaitFor(pause.Next())) {
-    const absl::StatusOr<pb::CommandReply> reply = (*cluster)->Shutdown(true);
-    if (!reply.ok()) break;
-    const fleet::WorkersByName workers(&reply->members());
+  const auto drop_stopped = [this](const pb::CommandReply& reply) {
+    const fleet::WorkersByName workers(&reply.members());
     std::erase_if(reached_, [&workers](const fleet::Host& host) {
       const pb::Member* const worker = workers.Find(host.name);
       return worker != nullptr && fleet::HasLeftInOrder(*worker);
     });
-    if (reply->done() || reached_.empty()) break;
-  }
+    return !reached_.empty();
+  };
+  if (cluster.ok()) client::ShutDownAndAwait(**cluster, true, drop_stopped).IgnoreError();
   deadline = Now() + kTemporaryLoginPatience;
   fleet::StopHosts(plan_.ssh, plan_.cluster, reached_, kTemporaryKillAfter, {is_late, Say},
                    [](const fleet::Host&) {})

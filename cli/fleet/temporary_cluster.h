@@ -1,6 +1,6 @@
-// TemporaryCluster: the servers on this machine and a worker on each host, for one run. It has its
-// own directory, key and random ports, so it disturbs no other cluster. The servers end with this
-// process, also after a kill. The workers then leave, and the next run deletes the directory.
+// TemporaryCluster: the servers on this machine and workers here or on hosts, for one run. It has
+// its own directory, key and random ports, so it disturbs no other cluster. The servers end with
+// this process, also after a kill. The workers then leave, and the next run deletes the directory.
 //
 // A host usually needs one login: the routes give this machine's address, the shutdown ends the
 // worker, and host.sh then deletes the worker's folder.
@@ -35,8 +35,14 @@ class TemporaryCluster {
   // sends SIGTERM to this process, and this function returns true.
   bool has_failed() const { return has_failed_; }
 
+  // Starts workers on this machine instead. The caller watches the parts with launch().Check().
+  absl::StatusOr<ClusterOptions> StartHere(uint32_t workers, uint32_t slots);
+  fleet::Launch& launch() { return *launch_; }
+  std::vector<fleet::RecordedProcess> Running() const { return record_->Running(); }
+
  private:
   absl::Status MakeDirectory();
+  absl::Status StartParts(fleet::Plan plan);
   absl::Status StartWorkers(const std::vector<fleet::Host>& hosts);
   void Watch(const std::future<void>& end);
   void StopWorkers();

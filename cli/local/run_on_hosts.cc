@@ -6,7 +6,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_replace.h"
 #include "cli/batch/submit.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/temporary_cluster.h"
@@ -63,29 +62,6 @@ absl::Status CheckRunOnHosts(const CommandLine& line, const RunOptions& options,
   return fits;
 }
 
-// The messages of a cluster advise commands and options that need a lasting one. Returns the line
-// without those clauses.
-std::string WithoutClusterAdvice(const std::string& line) {
-  if (line.starts_with("stopped waiting;") || line.starts_with("batch 1 may still")) return "";
-  std::string text = absl::StrReplaceAll(
-      line,
-      {{"batch 1: ", ""},
-       {"none is ready; start one", "none is ready"},
-       {". Ctrl-C stops only this command", ""},
-       {"for a firewall, pass a multiple of 1000 to --port, or pass", "pass"},
-       {", or start a relay with --via GATEWAY", ""},
-       {"pass this machine's address with --address. If it cannot connect to this machine, ", ""},
-       {"with --host-dir", "with 'HOST host-dir=DIR'"}});
-  for (const char* command :
-       {"add", "cancel", "doctor", "logs", "prune", "results", "retry", "status", "wait"}) {
-    const size_t at = text.find(std::string("fanmill ") + command);
-    if (at == std::string::npos) continue;
-    // The search for a missing separator gives npos, so that the sum is 0.
-    text.resize(std::max({text.rfind("; ", at) + 1, text.rfind(". ", at) + 1, size_t{1}}) - 1);
-  }
-  return text;
-}
-
 }  // namespace
 
 void RunHosts::AddTo(CommandSpec& run) {
@@ -120,7 +96,6 @@ int RunOnHosts(const CommandLine& line, const RunOptions& options, const RunHost
   TemporaryCluster cluster;
   const int code = SubmitAndWait({}, options.batch, options.output, options.progress, [&] {
     WatchSignals();
-    RewordMessages(WithoutClusterAdvice);
     return cluster.Start(*listed, hosts.ssh);
   });
   return cluster.has_failed() ? kExitUnable : code;

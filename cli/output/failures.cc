@@ -67,7 +67,7 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
   // The worker's own line replaces the guess.
-  if (said.starts_with("fanmill: killed: ")) text.resize(std::min(text.size(), text.find(',')));
+  if (said.starts_with(kKilledNote)) text.resize(std::min(text.size(), text.find(',')));
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {

@@ -12,6 +12,7 @@
 #include "cli/output/reading_pause.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
@@ -19,16 +20,13 @@
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
-#include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
 
-constexpr Duration kWaitSlice = Millis(200);
 constexpr Duration kControllerLagMax = Seconds(2);
-constexpr size_t kEndReasonBytesMax = 200;
 
 // Waits while the output is full, and says so.
 class Pause {
@@ -46,10 +44,9 @@ class Pause {
     if (reading_.ReadsOn()) return true;
     if (!std::exchange(said_, true)) {
       const std::string why = output_.WhyFull();
-      watch_.on_pause ? watch_.on_pause(why, pb::WAIT_OTHER)
-                      : Say(absl::StrCat("batch ", batch_, ": ", why));
+      watch_.on_pause ? watch_.on_pause(why, pb::WAIT_OTHER) : SayAbout(batch_, why);
     }
-    WaitFor(kWaitSlice);
+    WaitFor(watch_.wait);
     reading_.OnFull(Now(), Look());
     return reading_.ReadsOn();
   }
@@ -82,7 +79,7 @@ class Follower {
         watch_(watch),
         results_(cluster, batch,
                  {.on_still = [this](const pb::BatchProgress& status) { OnReason(status); },
-                  .on_outage = std::bind_front(SayOutage, batch)},
+                  .on_outage = std::bind_front(watch.on_outage, batch)},
                  {.is_new = watch.is_new,
                   .only_failed = watch.only_failed,
                   .from = watch.from,
@@ -102,7 +99,7 @@ class Follower {
     }
     const bool last = watch_.no_more && watch_.no_more();  // asked before looking
     absl::StatusOr<std::optional<client::Result>> next =
-        results_.Next(last ? Duration{0} : kWaitSlice);
+        results_.Next(last ? Duration{0} : std::exchange(wait_, watch_.wait));
     if (!next.ok()) return next.status();
     if (next->has_value()) return OnResult(**next, followed);
     if (last && results_.caught_up() && !results_.reader().end().has_value()) {
@@ -110,7 +107,9 @@ class Follower {
       return absl::OkStatus();
     }
     const absl::StatusOr<std::optional<client::BatchEnd>> end = results_.CheckEnd();
-    return end.ok() && end->has_value() ? OnEnd(**end, followed) : end.status();
+    if (!end.ok()) return end.status();
+    if (end->has_value()) return OnEnd(**end, followed);
+    return watch_.on_idle ? watch_.on_idle(results_.caught_up()) : absl::OkStatus();
   }
 
  private:
@@ -144,7 +143,8 @@ class Follower {
     if (watch_.on_result) watch_.on_result(result);
     const bool failed = !result.part && !result.ok();
     followed.failed += failed ? 1 : 0;
-    if (failed && result.status == pb::CANCELLED && result.err.starts_with("task "))
+    // The ventilator states a cause only if it has cancelled the task by itself.
+    if (failed && result.status == pb::CANCELLED && !result.err.empty())
       followed.has_skipped = true;
     if (failed && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
@@ -171,6 +171,7 @@ class Follower {
   client::BatchFollower results_;
   client::WaitingReasons reasons_;
   bool is_still_ = false;  // as the watch was told
+  Duration wait_ = watch_.first_wait;
   Pause pause_;
 };
 
@@ -183,54 +184,30 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
     followed.can_retry = true;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
-    followed.after_each = progress.order().after_each();
-    followed.cancel_reason = progress.cancel_reason();
-    if (progress.has_halted()) followed.halted = progress.halted();
+    followed.progress = progress;
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
   }
 }
 
-// As in `fanmill run`, only a terminal shows a halt that is a success.
-int ConcludeHalt(uint32_t batch, const pb::Halted& halted, const client::BatchEnd& end) {
-  if (!halted.on_ok() || CanRedraw()) {
-    Say(absl::StrCat("batch ", batch, " was stopped by --halt, because ",
-                     Printable(halted.why(), kEndReasonBytesMax), ": ", end.ok, " ok, ", end.failed,
-                     " failed, ", end.cancelled_tasks, " not done"));
-  }
-  return halted.on_ok() ? kExitOk : kExitCancelled;
-}
-
-int ConcludeEnd(uint32_t batch, const Followed& followed) {
-  const client::BatchEnd& end = followed.end;
-  if (followed.halted.has_value()) return ConcludeHalt(batch, *followed.halted, end);
-  if (!end.cancelled) return end.failed > 0 ? kExitTaskFailed : kExitOk;
-  const std::string reason = Printable(followed.cancel_reason, kEndReasonBytesMax);
-  Say(absl::StrCat("batch ", batch, " was cancelled", reason.empty() ? "" : ", because ", reason,
-                   ": ", CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
-  return kExitCancelled;
-}
-
 void SayHowToRetry(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
-  if (followed.has_skipped && followed.after_each != 0) {  // A plain retry would not wait.
-    Say(absl::StrCat("to run the cancelled tasks, retry those of batch ", followed.after_each,
-                     " first, then: fanmill retry --after-each NEW_BATCH ", batch));
+  const uint32_t earlier = followed.progress.order().after_each();
+  if (followed.has_skipped && earlier != 0) {  // A plain retry would not wait.
+    Advise(absl::StrCat("to run the cancelled tasks, retry those of batch ", earlier,
+                        " first, then: fanmill retry --after-each NEW_BATCH ", batch));
     return;
   }
   const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
-  Say(end.cancelled_tasks == 0
-          ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
-          : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
+  Advise(end.cancelled_tasks == 0
+             ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
+             : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
 }
 
 }  // namespace
 
-absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output& output,
-                                const Watch& watch) {
+absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch, Output& output,
+                                       const Watch& watch) {
   Followed followed;
-  absl::Status listens = cluster.Listen();
-  if (absl::IsCancelled(listens)) return followed;
-  if (!listens.ok()) return listens;
   Follower follower(cluster, batch, output, watch);
   while (!followed.over && !(watch.stop && watch.stop())) {
     absl::Status step = follower.Step(followed);
@@ -241,16 +218,25 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
     if (absl::IsCancelled(step)) return followed;
     if (!step.ok()) return step;
   }
-  const bool is_whole = !watch.only_tasks.has_value();  // the causes cover all tasks
-  if (watch.files != nullptr) watch.files->End(followed.ended && is_whole && !watch.only_failed);
+  const bool is_whole = followed.ended && !watch.only_tasks.has_value() && !watch.only_failed;
+  if (watch.files != nullptr) watch.files->End(is_whole);
+  return followed;
+}
+
+absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output& output,
+                                const Watch& watch) {
+  absl::Status listens = cluster.Listen();
+  if (absl::IsCancelled(listens)) return Followed();
+  if (!listens.ok()) return listens;
+  absl::StatusOr<Followed> followed = FollowResults(cluster, batch, output, watch);
+  // The facts below cover all tasks, so they do not suit a choice of tasks.
+  if (!followed.ok() || !followed->over || watch.only_tasks.has_value()) return followed;
+  const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
-  if (is_whole && !is_local && (followed.end.failed > 0 || followed.end.cancelled)) {
-    AskAboutEnd(cluster, batch, followed);
-  }
-  if (followed.over && is_whole &&
-      std::max(followed.failed, followed.end.failed) > kFailuresShownMax) {
+  if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
+  if (std::max(followed->failed, end.failed) > kFailuresShownMax) {
     const auto causes = ReadCauses(cluster, batch);
-    if (causes.has_value()) followed.failures.UseCauses(*causes, output.words());
+    if (causes.has_value()) followed->failures.UseCauses(*causes, output.words());
   }
   return followed;
 }
@@ -262,8 +248,9 @@ std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, ui
 }
 
 void SayOutage(uint32_t batch, const char* server, bool silent) {
-  Say(absl::StrCat("batch ", batch, ": ", client::OutageText(server, silent),
-                   silent ? ". Ctrl-C stops only this command" : ""));
+  const bool advises = silent && HasLastingCluster();
+  SayAbout(batch, client::OutageText(server, silent, advises) +
+                      (advises ? ". Ctrl-C stops only this command" : ""));
 }
 
 void SayFailures(const Failures& failures) {
@@ -282,22 +269,19 @@ void SaySetAside(const pb::BatchProgress& batch) {
 
 int Conclude(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
-  const uint64_t lost = followed.missing + (end.cancelled ? 0 : end.cancelled_tasks);
-  if (lost > 0) {
-    return Complain(absl::DataLossError(absl::StrCat(
-        "batch ", batch, " has ended, but the results of ", lost, " of its ",
-        CountText(end.ok + end.failed + end.cancelled_tasks, "task"),
-        " are lost: data on the sink's disk is damaged (see the sink's log). Run those "
-        "tasks again, or restore the sink's state from a backup")));
+  const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
+  if (problem.cause == "lost") {
+    SayAbout(0, problem.text, problem.advice);
+    return kExitUnable;
   }
   if (end.failed > 0) {
     const uint64_t all = end.ok + end.failed + end.cancelled_tasks;
-    Say(absl::StrCat("batch ", batch, ": ", end.failed, " of ", CountText(all, "task"), " failed"));
+    SayAbout(batch, absl::StrCat(end.failed, " of ", CountText(all, "task"), " failed"));
     SayFailures(followed.failures);
     const uint64_t more = end.failed - std::min(end.failed, followed.failures.shown());
     if (followed.deleted && more == end.failed) {
       Say("  it is not known which ones, because the results of the batch were deleted");
-    } else if (followed.deleted) {
+    } else if (followed.deleted || !HasLastingCluster()) {
       if (more > 0) Say(absl::StrCat("  and ", more, " more"));
     } else if (more > 0 || end.failed > kFailuresShownMax) {
       Say(absl::StrCat("  ", more > 0 ? absl::StrCat("and ", more, " more; ") : "",
@@ -305,9 +289,13 @@ int Conclude(uint32_t batch, const Followed& followed) {
     }
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
-  const int code = ConcludeEnd(batch, followed);
-  if (code != kExitOk && end.failed > 0 && followed.can_retry) SayHowToRetry(batch, followed);
-  return code;
+  // As in `fanmill run`, only a terminal shows a halt that is a success.
+  const bool is_success = followed.progress.halted().on_ok();
+  if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);
+  if (is_success) return kExitOk;
+  if (end.failed > 0 && followed.can_retry) SayHowToRetry(batch, followed);
+  if (!problem.cause.empty()) return kExitCancelled;
+  return end.failed > 0 ? kExitTaskFailed : kExitOk;
 }
 
 }  // namespace fanmill::cli

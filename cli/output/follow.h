@@ -19,6 +19,9 @@ namespace fanmill::cli {
 
 class ReturnedFiles;
 
+// Prints the start or the end of an outage to stderr.
+void SayOutage(uint32_t batch, const char* server, bool silent);
+
 // Whoever watches a batch being followed; each may be left out. All are called by the thread that
 // follows.
 struct Watch {
@@ -47,6 +50,12 @@ struct Watch {
   std::function<bool()> no_more = nullptr;
   // It gets each result before the output does. Without it, attachments are ignored.
   ReturnedFiles* files = nullptr;
+  std::function<decltype(SayOutage)> on_outage = SayOutage;
+  // A read has found neither a result nor the end. An error stops the reading.
+  std::function<absl::Status(bool sink_replies)> on_idle = nullptr;
+  // How long the first read waits for a result, and how long each later one does.
+  Duration first_wait = Millis(200);
+  Duration wait = Millis(200);
 };
 
 struct Followed {
@@ -58,11 +67,9 @@ struct Followed {
   uint64_t failed = 0;   // results that were read
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
-  std::optional<pb::Halted> halted;  // by --halt
-  std::string cancel_reason;         // if the cause is a batch of --after
-  uint32_t after_each = 0;           // the batch that it follows
-  bool has_skipped = false;          // a task was cancelled for its task there
-  bool can_retry = false;            // `fanmill retry` works for this batch
+  pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled
+  bool has_skipped = false;    // a task was cancelled for its task of --after-each
+  bool can_retry = false;      // `fanmill retry` works for this batch
 };
 
 // Until the end, until watch.stop() returns true, or an error. At the end, all of the output is
@@ -72,12 +79,14 @@ struct Followed {
 absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output& output,
                                 const Watch& watch);
 
+// The part of Follow that reads and prints. It neither calls Cluster::Listen, nor requests the
+// facts that only Conclude needs.
+absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch, Output& output,
+                                       const Watch& watch);
+
 // Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
 // or does not reply.
 std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch);
-
-// Prints the start or the end of an outage to stderr.
-void SayOutage(uint32_t batch, const char* server, bool silent);
 
 // The failures and the commands that run them again, on stderr.
 void SayFailures(const Failures& failures);

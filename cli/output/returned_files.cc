@@ -135,8 +135,8 @@ void ReturnedFiles::End(bool is_whole) {
     Say(std::string(synced.message()));
   }
   if (is_left_in_store_) {
-    Say(absl::StrCat("batch ", batch_, " has returned files that were not written; to write them: ",
-                     "fanmill results --return-to DIR ", batch_));
+    SayAbout(0, absl::StrCat("batch ", batch_, " has returned files that were not written"),
+             absl::StrCat("to write them: fanmill results --return-to DIR ", batch_));
   } else if (is_whole && !has_failed_) {
     store_->ReportDelivered().IgnoreError();  // Without it, the sink only keeps them longer.
   }

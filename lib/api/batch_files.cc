@@ -14,7 +14,6 @@ Parcel PlanFiles(Session& session, const Job& job, pb::Spec& spec) {
   if (!job.files.empty() && !HasCommand(spec.handler())) {
     ThrowInvalid("Job::files needs a tool or a command; a handler has no folder for files");
   }
-  if (needs_store) OrThrow(session.cluster().Require(kRevisionFiles, "files and large values"));
   if (IsTool(spec.handler()) && (needs_store || session.AllPartsKnowFiles())) {
     spec.mutable_files()->set_large_values(true);
   }

@@ -9,42 +9,21 @@
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
 #include "lib/client/await.h"
-#include "lib/client/batch_terms.h"
+#include "lib/client/batch_end.h"
 #include "lib/command/values.h"
-#include "lib/core/count_text.h"
 #include "lib/core/names.h"
-#include "lib/core/printable.h"
 #include "lib/os/clock.h"
-#include "lib/os/process.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::client {
 namespace {
 
 constexpr Duration kReadSlice = Millis(200);
-constexpr Duration kReceiptsWait = Seconds(20);
 
 std::string JoinedByTabs(const std::string& packed) {
   const std::optional<std::vector<std::string_view>> values = UnpackValues(packed);
   const auto append = [](std::string* text, std::string_view value) { text->append(value); };
   return values.has_value() ? absl::StrJoin(*values, "\t", append) : packed;
-}
-
-std::string CancelledText(uint32_t id, const absl::StatusOr<BatchStatus>& batch) {
-  if (batch.ok() && !batch->progress.cancel_reason().empty()) {
-    return absl::StrCat("batch ", id, " was cancelled, because ",
-                        Printable(batch->progress.cancel_reason(), kMessageBytesMax));
-  }
-  if (!batch.ok() || !batch->progress.has_halted()) {
-    return absl::StrCat("batch ", id, " was cancelled");
-  }
-  return absl::StrCat("batch ", id, " was stopped by --halt (",
-                      Printable(batch->progress.halted().why(), kMessageBytesMax), ")");
-}
-
-std::unique_ptr<BatchWriter> OpenWriter(Cluster& cluster, const pb::Spec& spec) {
-  OrThrow(RequireTerms(cluster, spec, FieldOfJob));
-  return OrThrow(BatchWriter::Open(cluster, spec));
 }
 
 }  // namespace
@@ -54,7 +33,7 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
 
 BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec)
     : session_(std::move(session)),
-      writer_(OpenWriter(session_->cluster(), spec)),
+      writer_(OrThrow(BatchWriter::Open(session_->cluster(), spec, FieldOfJob))),
       id_(writer_->batch()),
       spec_(spec) {
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
@@ -66,8 +45,7 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spe
 BatchSession::~BatchSession() {
   if (writer_ == nullptr) return;
   DropWriter();
-  Cluster& cluster = session_->cluster();
-  if (AwaitKnown(cluster, id_).ok()) cluster.Cancel(id_).IgnoreError();
+  CancelNew(session_->cluster(), id_).IgnoreError();
 }
 
 uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, Reference>& files) {
@@ -124,7 +102,10 @@ void BatchSession::CheckSent(const absl::Status& sent) {
   if (!absl::IsFailedPrecondition(sent)) return OrThrow(sent);
   const absl::StatusOr<BatchStatus> batch = session_->cluster().StatusOf(id_);
   if (!batch.ok()) return OrThrow(sent);
-  if (batch->is_cancelled()) throw Error(Error::Kind::kCancelled, CancelledText(id_, batch));
+  if (batch->is_cancelled()) {
+    throw Error(Error::Kind::kCancelled,
+                absl::StrCat("batch ", id_, " ", CancelText(batch->progress)));
+  }
   if (!batch->ended() || batch->progress.tasks() != writer_->added()) OrThrow(sent);
 }
 
@@ -164,19 +145,17 @@ api::BatchReport BatchSession::Report() {
 }
 
 bool BatchSession::Cancel() {
-  const Instant begun = Now();
-  for (EverLonger pause; Now() - begun < kReceiptsWait; WaitFor(pause.Next())) {
-    const absl::StatusOr<pb::CommandReply> reply = Controller().Cancel(id_);
-    if (absl::IsFailedPrecondition(reply.status()) && OrThrow(Controller().StatusOf(id_)).ended()) {
-      return true;
-    }
-    OrThrow(reply.status());
+  absl::StatusOr<pb::CommandReply> reply = Controller().Cancel(id_);
+  if (reply.ok()) {
     cancelled_here_ = true;
     DropWriter();
-    if (reply->done()) return reply->members().empty();
-    if (Now() - begun > kStillAfter) OnWaiting(FirstWaiting(*reply));
+    reply = CancelAndAwait(Controller(), id_, [this](const std::string& why) { OnWaiting(why); });
   }
-  return false;
+  if (absl::IsFailedPrecondition(reply.status()) && OrThrow(Controller().StatusOf(id_)).ended()) {
+    return true;
+  }
+  OrThrow(reply.status());
+  return reply->done() && reply->members().empty();
 }
 
 bool BatchSession::IsReady() const {
@@ -250,16 +229,12 @@ void BatchSession::SendBufferedTasks() {
 
 void BatchSession::ThrowIfIncomplete(const BatchEnd& end) const {
   if (end.cancelled && !cancelled_here_) {
-    throw Error(
-        Error::Kind::kCancelled,
-        absl::StrCat(CancelledText(id_, session_->cluster().StatusOf(id_)), ": ",
-                     CountText(end.ok, "task"), " done, ", end.cancelled_tasks, " not done"));
+    const BatchStatus status = session_->cluster().StatusOf(id_).value_or(BatchStatus());
+    throw Error(Error::Kind::kCancelled, ExplainEnd(id_, end, 0, status.progress).text);
   }
-  const uint64_t expected = end.ok + end.failed + (end.cancelled ? 0 : end.cancelled_tasks);
-  if (results_ >= expected) return;
-  throw Error(Error::Kind::kDataLost, absl::StrCat("batch ", id_, " has ended, but the results of ",
-                                                   CountText(expected - results_, "task"),
-                                                   " are lost; see the sink's log"));
+  const uint64_t ended = end.ok + end.failed;
+  const Problem problem = ExplainEnd(id_, end, ended - std::min(ended, results_), {});
+  if (problem.cause == "lost") throw Error(Error::Kind::kDataLost, problem.text);
 }
 
 // Returns the connection when the controller knows this batch.

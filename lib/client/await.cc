@@ -11,18 +11,28 @@ namespace fanmill::client {
 namespace {
 
 constexpr Duration kAccountsWait = Seconds(3);
+constexpr Duration kReceiptPatience = Seconds(20);  // in addition to the grace
 
 // The second case is a controller that has restarted and has no list of batches yet.
 bool MayLearnOfBatch(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
 }
 
-bool VentilatorHas(Cluster& cluster, uint32_t batch) {
+absl::StatusOr<pb::Spec> AskForSpec(Cluster& cluster, uint32_t batch) {
   const Duration patience = cluster.connection().options().patience;
   cluster.SetPatience(kRetryPatience);
-  const bool has_spec = ValueReader(cluster, batch).ReadSpec().ok();
+  absl::StatusOr<pb::Spec> spec = ValueReader(cluster, batch).ReadSpec();
   cluster.SetPatience(patience);
-  return has_spec;
+  return spec;
+}
+
+absl::StatusOr<pb::CommandReply> RepeatUntilDone(
+    const std::function<absl::StatusOr<pb::CommandReply>()>& request,
+    const ReplyObserver& observer) {
+  for (EverLonger pause;; WaitFor(pause.Next())) {
+    absl::StatusOr<pb::CommandReply> reply = request();
+    if (!reply.ok() || !observer(*reply) || reply->done()) return reply;
+  }
 }
 
 }  // namespace
@@ -37,7 +47,7 @@ absl::Status AwaitKnown(Cluster& cluster, uint32_t batch) {
 
 absl::StatusOr<BatchStatus> StatusOfNew(Cluster& cluster, uint32_t batch) {
   absl::StatusOr<BatchStatus> status = cluster.StatusOf(batch);
-  if (!MayLearnOfBatch(status.status()) || !VentilatorHas(cluster, batch)) return status;
+  if (!MayLearnOfBatch(status.status()) || !AskForSpec(cluster, batch).ok()) return status;
   const Instant deadline = Now() + kNewBatchDelayMax;
   for (EverLonger pause; MayLearnOfBatch(status.status()) && Now() < deadline;) {
     WaitFor(pause.Next());
@@ -81,6 +91,37 @@ absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bo
     if (!report.ok() || report->final() || Now() >= deadline) return report;
     if (!IsEnd(report->phase()) && !ended) return report;
   }
+}
+
+absl::Status CancelNew(Cluster& cluster, uint32_t batch) {
+  absl::Status status = cluster.Cancel(batch).status();
+  if (!absl::IsNotFound(status) || !AwaitKnown(cluster, batch).ok()) return status;
+  return cluster.Cancel(batch).status();
+}
+
+absl::StatusOr<pb::CommandReply> CancelAndAwait(
+    Cluster& cluster, uint32_t batch, const std::function<void(const std::string&)>& on_still,
+    std::optional<Duration> grace) {
+  const Instant begun = Now();
+  bool has_explained = false;
+  const auto keeps_waiting = [&](const pb::CommandReply& reply) {
+    const Duration waited = Now() - begun;
+    if (reply.done() || waited < kStillAfter) return true;
+    const std::string why = FirstWaiting(reply);
+    if (!why.empty() && !std::exchange(has_explained, true)) on_still(why);
+    if (waited < kReceiptPatience) return true;
+    if (!grace.has_value()) {
+      grace =
+          Micros(static_cast<int64_t>(AskForSpec(cluster, batch).value_or(pb::Spec()).grace_us()));
+    }
+    return waited - kReceiptPatience < *grace;
+  };
+  return RepeatUntilDone([&] { return cluster.Cancel(batch); }, keeps_waiting);
+}
+
+absl::StatusOr<pb::CommandReply> ShutDownAndAwait(Cluster& cluster, bool now,
+                                                  const ReplyObserver& observer) {
+  return RepeatUntilDone([&] { return cluster.Shutdown(now); }, observer);
 }
 
 }  // namespace fanmill::client

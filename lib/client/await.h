@@ -1,10 +1,12 @@
-// Waits for news of a batch by polling the controller. Reads no results.
+// Waits for news of a batch, a cancel or a shutdown by polling the controller. Reads no results.
 #ifndef FANMILL_LIB_CLIENT_AWAIT_H_
 #define FANMILL_LIB_CLIENT_AWAIT_H_
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -48,6 +50,23 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
 // Returns the report. If the batch has just ended, waits for the last accounts of the workers.
 // `ended`: the caller knows of the end, which may reach the controller a little later.
 absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bool ended = false);
+
+// Cancels a batch that the controller may not know yet. It does not wait for the receipts.
+absl::Status CancelNew(Cluster& cluster, uint32_t batch);
+
+// Cancels the batch, and returns the reply that is `done`. Returns the last reply if that takes
+// much longer than the batch's grace, which it reads from the ventilator unless it is given.
+// `on_still` receives the reason for a long wait, once.
+absl::StatusOr<pb::CommandReply> CancelAndAwait(
+    Cluster& cluster, uint32_t batch, const std::function<void(const std::string&)>& on_still,
+    std::optional<Duration> grace = {});
+
+// Receives each reply, also the last. Returns false to stop waiting.
+using ReplyObserver = std::function<bool(const pb::CommandReply&)>;
+
+// Shuts the cluster down, and returns the reply that is `done` or at which the observer stops.
+absl::StatusOr<pb::CommandReply> ShutDownAndAwait(Cluster& cluster, bool now,
+                                                  const ReplyObserver& observer);
 
 }  // namespace fanmill::client
 

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::client {
@@ -32,8 +33,9 @@ std::string OwnName();
 class BatchWriter {
  public:
   // Opens a new batch, with OwnName() as its owner and the present time as that of its submit. The
-  // cluster outlives the writer.
-  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, pb::Spec spec);
+  // cluster outlives the writer. Refuses a spec of which an older cluster would ignore a part.
+  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, pb::Spec spec,
+                                                           OptionName name = AsTyped);
   // Opens the batch of this token with exactly this spec. A batch that was opened before continues
   // after the `durable` tasks that it has, and keeps its spec.
   static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const pb::Spec& spec,

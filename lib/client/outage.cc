@@ -17,9 +17,9 @@ void Outage::OnSilence(Instant now) {
   if (now >= *since_ + kReportAfter && !std::exchange(reported_, true)) report_(server_, true);
 }
 
-std::string OutageText(const char* server, bool silent) {
-  return silent ? absl::StrCat("no reply from ", server,
-                               "; retrying until it replies. To find the cause: fanmill doctor")
+std::string OutageText(const char* server, bool silent, bool advises) {
+  return silent ? absl::StrCat("no reply from ", server, "; retrying until it replies",
+                               advises ? ". To find the cause: fanmill doctor" : "")
                 : absl::StrCat(server, " replies again");
 }
 

@@ -36,8 +36,8 @@ class Outage {
   std::optional<Instant> since_;
 };
 
-// Returns the sentence for the start or the end of an outage.
-std::string OutageText(const char* server, bool silent);
+// Returns the sentence for the start or the end of an outage. `advises`: it names fanmill doctor.
+std::string OutageText(const char* server, bool silent, bool advises = true);
 
 // Returns the error for a server that is silent because the cluster was shut down. `last`: the
 // last known status of the batch. `again`: the subcommand that resumes the work.

@@ -12,6 +12,10 @@ namespace fanmill {
 
 // How the note begins that is the last line of a task whose background processes were killed.
 inline constexpr char kLeftProcessesNote[] = "fanmill: this task left processes in the background";
+// A stored result has no field for these three causes, so their words must not change.
+inline constexpr char kKilledNote[] = "fanmill: killed: ";
+inline constexpr char kNoDirectoryNote[] = "the working directory ";
+inline constexpr char kNoProgramNote[] = ": command not found";
 
 // Adds the note as the last line of the task's stderr. It replaces the end of a full stderr.
 inline void AddNote(std::string note, TaskOutcome& outcome) {

@@ -305,7 +305,7 @@ TEST_F(Client, AForkedChildNeedsItsOwnClusterAndLeavesTheParentsAlone) {
 TEST_F(Client, NamesTheReasonOfAHalt) {  // R156
   servers.Fanmill(
       {"submit", "--halt", "now,fail=1", "sh", "-c", "{}", ":::", "false", "sleep 600"});
-  ExpectError(kCancelled, "batch 1 was stopped by --halt (1 task failed)",
+  ExpectError(kCancelled, "batch 1 was stopped by --halt, because 1 task failed",
               [&] { ByTask(cluster.Attach(1)); });
 }
 

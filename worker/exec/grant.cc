@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
+#include "lib/core/notes.h"
 #include "lib/core/size_text.h"
 #include "worker/process/gpus.h"
 
@@ -39,7 +40,7 @@ std::string MemoryExcessText(const Grant& grant) {
 }
 
 std::string MemoryNote(const Grant& grant) {
-  return "fanmill: killed: it " + MemoryExcessText(grant) + "\n";
+  return std::string(kKilledNote) + "it " + MemoryExcessText(grant) + "\n";
 }
 
 }  // namespace fanmill

@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_split.h"
 #include "lib/core/check.h"
+#include "lib/core/notes.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
 #include "lib/os/subprocess.h"
@@ -303,7 +304,7 @@ Resolved SearchPath(std::string_view program, std::string_view search_path,
     if (found == Found::kNotExecutable && refused.empty()) refused = path;
   }
   if (!refused.empty()) return {"", NotExecutable(refused)};
-  return {"", {ENOENT, std::string(program) + ": command not found"}};
+  return {"", {ENOENT, std::string(program) + kNoProgramNote}};
 }
 
 }  // namespace
@@ -312,7 +313,7 @@ Resolved Resolve(std::string_view program, std::string_view search_path, const s
   struct stat folder {};
   if (!cwd.empty() && (stat(cwd.c_str(), &folder) != 0 || !S_ISDIR(folder.st_mode))) {
     return {"",
-            {ENOTDIR, "the working directory " + cwd +
+            {ENOTDIR, kNoDirectoryNote + cwd +
                           " does not exist or is not a directory; create it or choose another "
                           "with --cwd"}};
   }
@@ -327,7 +328,7 @@ Resolved Resolve(std::string_view program, std::string_view search_path, const s
     case Found::kNothing:
       break;
   }
-  return {"", {ENOENT, path + ": command not found"}};
+  return {"", {ENOENT, path + kNoProgramNote}};
 }
 
 std::string BashFunctionAdvice(const std::string& program,

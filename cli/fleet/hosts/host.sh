@@ -292,6 +292,7 @@ end_of_log() { tail -c 1048576 "$here/log" 2>/dev/null; }
 boot=
 read -r boot 2>/dev/null </proc/sys/kernel/random/boot_id || :
 advice='; name another folder with --host-dir' role=worker
+[ -z "${is_temporary-}" ] || advice="; name another folder with 'HOST host-dir=DIR'"
 if ! locate "$dir"; then
   [ "$verb" = stop ] || fail "$shown is a link, or belongs to another user$advice"
   answer stopped

@@ -248,10 +248,11 @@ std::string HostStart::WhyBlocked(const Pending& pending, const std::string& cli
     const std::string error = TunnelError(plan_, host);
     return absl::StrCat(
         "its worker cannot connect to the tunnel at ", address, error.empty() ? "" : ": ", error,
-        ". Its sshd must allow remote forwarding (AllowTcpForwarding). For other ports: fanmill "
-        "add ",
+        ". Its sshd must allow remote forwarding (AllowTcpForwarding). For other ports: ",
+        plan_.is_temporary ? "--hosts " : "fanmill add ",
         ShellQuote(host.name + " route=tunnel:PORT"));
   }
+  if (plan_.is_temporary) return "its worker cannot connect to " + address + "; pass --tunnel";
   if (host.route.kind == Route::kGateway) {
     return absl::StrCat("its worker cannot connect to the relay at ", address, "; ", firewall,
                         " of ", host.route.gateway, ", or pass --tunnel instead of --via");
@@ -272,9 +273,12 @@ std::string HostStart::WhyLate(const Pending& pending) const {
   if (!pending.doubt.text.empty()) {
     const bool may_be_blocked =
         pending.doubt.cause == "connecting" && pending.host.route.kind != Route::kTunnel;
+    const std::string advice =
+        plan_.is_temporary ? "pass --tunnel" : FirewallAdvice(pending.controller.port);
     return absl::StrCat("its worker was not ready in time: ", pending.doubt.text,
-                        may_be_blocked ? "; " + FirewallAdvice(pending.controller.port) : "");
+                        may_be_blocked ? "; " + advice : "");
   }
+  if (plan_.is_temporary) return "its worker did not join in time";
   return absl::StrCat(
       "its worker did not join in time",
       pending.host.worker.setup.empty() ? "" : "; its setup may need a longer --timeout",
@@ -349,7 +353,7 @@ std::string KeptHostLog(const std::string& state, const Host& host) {
 }
 
 absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const SshOptions& ssh,
-                                          const LaunchHooks& hooks) {
+                                          const LaunchHooks& hooks, bool is_temporary) {
   RemoteCalls calls(ssh);
   for (const Host& host : NeighboursOf(hosts)) calls.Add(CallOf("", host, "client"));
   if (calls.Done()) return "127.0.0.1";
@@ -367,10 +371,14 @@ absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const 
     } else if (got.failed()) {
       failures.push_back(absl::StrCat(answer->host, ": ", got.rest));
     } else {
+      const std::string advice = is_temporary ? "pass --tunnel"
+                                              : absl::StrCat(
+                                                    "pass this machine's address with --address. "
+                                                    "If it cannot connect to this machine, ",
+                                                    kOtherRoutes);
       failures.push_back(absl::StrCat(
           answer->host, ": it is reached through another machine, and sees the address '", got.rest,
-          "'; pass this machine's address with --address. If it cannot connect to this machine, ",
-          kOtherRoutes));
+          "'; ", advice));
     }
   }
   if (!loopbacks.empty()) return loopbacks.front();

@@ -111,7 +111,7 @@ absl::StatusOr<HostLook> LookAtHost(const SshOptions& ssh, const std::string& cl
 // Returns the address of this machine from which ssh reaches these hosts, or their gateways. It is
 // a loopback address only if no host sees another one. Hosts with a tunnel need none.
 absl::StatusOr<std::string> AddressSeenBy(const std::vector<Host>& hosts, const SshOptions& ssh,
-                                          const LaunchHooks& hooks);
+                                          const LaunchHooks& hooks, bool is_temporary = false);
 
 }  // namespace fanmill::fleet
 

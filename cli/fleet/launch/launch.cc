@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/client/await.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/kin.h"
@@ -189,13 +190,12 @@ absl::Status Launch::EndLastShutdown() {
   if (absl::Status heard = cluster_->Listen(); !heard.ok()) return heard;
   if (!cluster_->ShutdownHeard()) return absl::OkStatus();
   hooks_.say("finishing the last shutdown first, because it was interrupted");
-  while (true) {
-    const absl::StatusOr<pb::CommandReply> reply = cluster_->Shutdown(true);
-    if (!reply.ok() || reply->done()) break;
-    if (absl::Status waits = StillWaiting("the last shutdown does not end"); !waits.ok()) {
-      return waits;
-    }
-  }
+  absl::Status waits;
+  client::ShutDownAndAwait(*cluster_, true, [&](const pb::CommandReply& reply) {
+    if (!reply.done()) waits = StillWaiting("the last shutdown does not end");
+    return waits.ok();
+  }).IgnoreError();  // A controller that does not reply has left.
+  if (!waits.ok()) return waits;
   AwaitEnds(record_.Running(), kStopPatience);
   started_.clear();
   if (absl::Status dropped = record_.DropEnded(); !dropped.ok()) return dropped;
@@ -236,15 +236,20 @@ absl::Status Launch::AwaitParts() {
 
 absl::Status Launch::Check() const {
   if (hooks_.interrupted()) return absl::CancelledError("interrupted");
+  const std::optional<Problem> ended = EndedPart();
+  return ended ? absl::UnavailableError(ended->text + "; " + ended->advice) : absl::OkStatus();
+}
+
+std::optional<Problem> Launch::EndedPart() const {
   for (const RecordedProcess& process : record_.processes()) {
     if (process.Runs()) continue;
     const std::string log = record_.LogOf(process.name);
     const std::string last = LastLines(log, 1);
-    return absl::UnavailableError(absl::StrCat(process.name, " exited unexpectedly; its log is ",
-                                               log,
-                                               last.empty() ? "" : ". The last line is: " + last));
+    return Problem{
+        "part_ended", process.name + " exited unexpectedly",
+        absl::StrCat("its log is ", log, last.empty() ? "" : ". The last line is: ", last)};
   }
-  return absl::OkStatus();
+  return std::nullopt;
 }
 
 absl::Status Launch::StillWaiting(const std::string& for_what) const {

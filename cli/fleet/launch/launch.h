@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "cli/fleet/launch/start_free.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/client/cluster.h"
+#include "lib/client/problem.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::fleet {
@@ -44,6 +46,7 @@ class Launch {
 
   // Not ok once a part has ended, or the user gives up.
   absl::Status Check() const;
+  std::optional<Problem> EndedPart() const;                      // The advice points to its log.
   const std::string& controller() const { return controller_; }  // HOST:PORT
   client::Cluster& cluster() { return *cluster_; }               // REQUIRES: all is ready
 

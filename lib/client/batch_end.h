@@ -1,0 +1,20 @@
+// Explains why a batch has ended without all of its results. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "lib/client/problem.h"
+#include "lib/client/result_reader.h"
+
+namespace fanmill::client {
+
+// Returns "was cancelled" or "was stopped by --halt", then `when`, then the reason if it is known.
+std::string CancelText(const pb::BatchProgress& progress, const std::string& when = "");
+
+// The cause is "lost", "halted" or "cancelled". It is empty if each task has its result. `missing`
+// counts the ended tasks without a readable result. `progress` is empty if it is not known.
+Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
+                   const pb::BatchProgress& progress);
+
+}  // namespace fanmill::client
