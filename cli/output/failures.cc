@@ -63,11 +63,11 @@ bool IsMeantForBash(std::string_view said) {
 }
 
 // `attempt`: of all these tasks; 0: they differ.
-std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
+std::string CauseText(std::string text, pb::Status status, int32_t code, uint32_t attempt,
                       std::string_view said) {
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
   // The worker's own line replaces the guess.
-  if (said.starts_with(kKilledNote)) text.resize(std::min(text.size(), text.find(',')));
+  if (said.starts_with(kKilledNote)) text = WhyFailed(StatusName(status), code, false);
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {
@@ -134,7 +134,7 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
   const uint32_t attempt = cause.attempt_min == cause.attempt_max ? cause.attempt_min : 0;
   const bool differ = cause.lines_differ && cause.status != pb::OK;
   return absl::StrCat(TasksText(cause, words), ": ",
-                      CauseText(cause.why, cause.status, attempt, cause.line),
+                      CauseText(cause.why, cause.status, cause.code, attempt, cause.line),
                       differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
 }
 
@@ -156,8 +156,9 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   if (!command.empty()) example.push_back(Shown(command));
   if (shown_ >= kFailuresShownMax) return;
   ++shown_;
-  const std::string text = CauseText(WhyFailed(StatusName(result.status), result.code),
-                                     result.status, result.attempt, LastErrorLine(result.err));
+  const std::string text =
+      CauseText(WhyFailed(StatusName(result.status), result.code), result.status, result.code,
+                result.attempt, LastErrorLine(result.err));
   auto cause = std::find_if(causes_.begin(), causes_.end(),
                             [&text](const Cause& known) { return known.text == text; });
   if (cause == causes_.end())

@@ -234,6 +234,11 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
+  if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
+    // A batch that has succeeded may lack tasks, but it has none to retry.
+    const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(earlier);
+    if (status.ok() && status->phase == pb::DONE) followed->has_skipped = false;
+  }
   if (std::max(followed->failed, end.failed) > kFailuresShownMax) {
     const auto causes = ReadCauses(cluster, batch);
     if (causes.has_value()) followed->failures.UseCauses(*causes, output.words());

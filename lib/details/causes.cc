@@ -96,17 +96,18 @@ std::vector<FailureCause> CausesOf(const pb::BatchDetails& details) {
   return causes;
 }
 
-std::string WhyFailed(std::string_view status, int32_t code) {
+std::string WhyFailed(std::string_view status, int32_t code, bool guesses) {
   const std::string number = std::to_string(code);
   if (status == "failed") {
     const bool killed = code == kShellSignalBase + SIGKILL;
-    return "exit code " + number + (killed ? " (SIGKILL), perhaps because memory ran out" : "");
+    return "exit code " + number + (killed ? " (SIGKILL)" : "") +
+           (killed && guesses ? ", perhaps because memory ran out" : "");
   }
   if (status == "signalled") {
     const char* name = SignalName(code);
     return "killed by signal " + number +
            (name == nullptr ? "" : std::string(" (SIG") + name + ")") +
-           (code == SIGKILL ? ", probably because memory ran out" : "");
+           (code == SIGKILL && guesses ? ", probably because memory ran out" : "");
   }
   if (status == "timed_out") return "stopped after its --timeout";
   if (status == "not_started") return "could not start";

@@ -42,8 +42,9 @@ struct FailureCause {
 // repeated (`failed` is 0) come last. Accepts any input, and details of any extent.
 std::vector<FailureCause> CausesOf(const pb::BatchDetails& details);
 
-// Returns FailureCause::why. `status`: as StatusName returns it.
-std::string WhyFailed(std::string_view status, int32_t code);
+// Returns FailureCause::why. `status`: as StatusName returns it. `guesses`: it names a lack of
+// memory as the likely cause of SIGKILL.
+std::string WhyFailed(std::string_view status, int32_t code, bool guesses = true);
 
 }  // namespace fanmill
 

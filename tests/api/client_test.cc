@@ -213,6 +213,15 @@ TEST_F(Client, CancelEndsTheResultsAndIsAnErrorForOtherReaders) {
   ExpectError(kCancelled, "1 task done, 1 not done", [&] { other.Next(); });
 }
 
+TEST_F(Client, CancelWaitsForALongGrace) {
+  const std::string began = servers.folder() + "/began";
+  Batch batch = cluster.Submit(
+      {.command = {"sh", "-c", "trap '' TERM; touch \"$0\"; exec sleep 600", "{}"}, .grace = 22s},
+      {began});
+  ASSERT_TRUE(WaitUntil([&] { return std::filesystem::exists(began); }));
+  EXPECT_TRUE(batch.Cancel());
+}
+
 TEST_F(Client, CancelIsAnErrorForTheSender) {
   Batch batch = cluster.Open(echo);
   batch.Progress();  // the controller knows it

@@ -63,6 +63,14 @@ class PipelineTest(ClusterTest):
         follower = int(self.fanmill("retry", "--after-each", again, second).stdout)
         self.assertEqual(self.ends(follower, 0), {7: ("ok", "")})
 
+    def test_only_a_failed_earlier_task_needs_its_retry_first(self):
+        for command, needs_retry in (("false", True), ("true", False)):
+            first = self.submit(command, ":::", 1)
+            self.fanmill("wait", first, code=int(needs_retry))
+            said = self.fanmill("submit", "--wait", "--after-each", first, "true", ":::", 1, 2,
+                                code=1).stderr
+            self.assertEqual(f"retry those of batch {first} first" in said, needs_retry, said)
+
     def test_a_retry_waits_only_for_the_earlier_tasks_that_have_not_succeeded(self):  # R170
         first = self.submit("--array", "1-4", "--shell", "--", "test {} = 1 || test -e ok{}")
         second = self.submit("--array", "1-4", "--after-each", first, "--shell", "--",
