@@ -51,7 +51,7 @@ class SubmitTest(rig.ClusterTest):
     def test_a_batch_halts_while_its_tasks_are_being_sent(self):  # R156
         for words, code, text in ((["--wait", "--halt=now,fail=1", "false"], 3, "by --halt"),
                                   (["--wait", "--halt=soon,success=1", "true"], 0, ""),
-                                  (["--halt=soon,fail=1", "false"], 0, "halted before all")):
+                                  (["--halt=soon,fail=1", "false"], 0, "--halt while its tasks")):
             endless = self.start("yes", "yes", stdout=subprocess.PIPE)
             submit = self.start("submit", "fanmill", "submit", *words, stdin=endless.stdout,
                                 stderr=subprocess.PIPE, text=True)
