@@ -3,23 +3,17 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/command_words.h"
 #include "cli/base/handler_options.h"
-#include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
 
 namespace fanmill::cli {
 namespace {
 
-constexpr uint32_t kMinWorkersMax = 1'000'000;
-
 // For parallel, -N0 runs COMMAND once for each value, without the value.
 std::string WhyNotWithoutValues(std::string& text) {
   return text == "0" ? "each task gets a value; use -I{} to run COMMAND without the value" : "";
-}
-
-std::string WhyNoHalt(const std::string& text) {
-  return std::string(ParseHalt(text).status().message());
 }
 
 }  // namespace
@@ -35,7 +29,7 @@ void BatchOptions::AddTo(CommandSpec& app) {
   app.AddFlag("--shell", shell,
               "run COMMAND with /bin/sh; it must be one word, and values in it are quoted");
   AddSettingsTo(app);
-  AddHaltTo(app);
+  AddTermsTo(app, client::Term::Scope::kManyTasks);
   Option* const declared = app.FindOption("--expect");
   declared->text =
       "expected run time of a task, such as 50ms, or the placeholder of the value that contains "
@@ -55,20 +49,34 @@ void BatchOptions::AddTo(CommandSpec& app) {
 }
 
 void BatchOptions::AddSettingsTo(CommandSpec& app) {
-  AddExecutionTo(app);
-  sharing.AddTo(app);
-  AddFailuresTo(app);
-  AddTimesTo(app);
+  app.option_group = kExecutionOptions;
+  app.AddFlag("--dry-run", dry_run,
+              "print the command of each task, or its value for a tool, and run nothing");
+  AddTermsTo(app, client::Term::Scope::kAnyBatch);
 }
 
-void BatchOptions::AddHaltTo(CommandSpec& app) {
-  app.AddOption("--halt", halt,
-                "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
-                "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work "
-                "too")
-      ->Check(WhyNoHalt)
-      ->ValueName("WHEN,WHY=N")
-      ->Group(kFailureOptions);
+void BatchOptions::AddClusterOptionsTo(CommandSpec& app) {
+  AddTermsTo(app, client::Term::Scope::kCluster);
+  sharing.AddTo(app);
+}
+
+void BatchOptions::AddTermsTo(CommandSpec& app, client::Term::Scope scope) {
+  using Takes = Option::Takes;
+  for (const client::Term& term : client::AllTerms()) {
+    if (term.scope != scope) continue;
+    const bool is_flag = term.value_name.empty();
+    const Takes takes = term.is_list ? Takes::kManyValues : Takes::kOneValue;
+    Option& option = *app.Add(term.name, is_flag ? Takes::kNothing : takes, term.help);
+    option.Group(term.group)->ValueName(std::string(term.value_name))->Default(term.default_text);
+    option.store = [this, &term](const Option::Values& values) { terms[term.name] = values; };
+    if (term.most != 0) {
+      option.range = absl::StrCat(term.least, " to ", term.most);
+      option.Check([&term](std::string& value) { return term.CheckRange(value); });
+    }
+    if (!is_flag && !term.may_be_empty) option.Check(NotEmpty);
+    if (term.needs != nullptr) option.Needs(app.FindOption(term.needs));
+    if (term.excludes != nullptr) option.Excludes(app.FindOption(term.excludes));
+  }
 }
 
 void BatchOptions::AddInputTo(CommandSpec& app) {
@@ -115,73 +123,9 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
   pipe.AddTo(app);
 }
 
-void BatchOptions::AddExecutionTo(CommandSpec& app) {
-  app.option_group = kExecutionOptions;
-  app.AddFlag("--dry-run", dry_run,
-              "print the command of each task, or its value for a tool, and run nothing");
-  app.AddOption("--cwd", cwd, "run the tasks in DIR")
-      ->Check(NotEmpty)
-      ->ValueName("DIR")
-      ->Default("this directory");
-  app.AddOption("--env", env, "set a variable for the tasks; NAME alone copies its current value")
-      ->ValueName("NAME[=VALUE]");
-  app.AddFlag("--hold", hold, "do not start the batch before: fanmill start BATCH");
-  app.AddOption("--min-workers", min_workers, "start when N workers are ready")
-      ->ShowDefault()
-      ->Range(1, kMinWorkersMax)
-      ->ValueName("N");
-  app.AddOption("--name", name, "name of the batch in lists and reports")
-      ->Check(FitsName)
-      ->ValueName("NAME")
-      ->Default("the name of the program");
-}
-
-void BatchOptions::AddFailuresTo(CommandSpec& app) {
-  app.option_group = kFailureOptions;
-  auto* further = app.AddOption("--retries", retries, "retry a failed task up to N times")
-                      ->ShowDefault()
-                      ->Range(0, kRetriesMax)
-                      ->ValueName("N");
-  app.AddOption("--retry-on", retry_on,
-                "with --retries, retry only these failures: exit codes such as 75,100-110, "
-                "timeout, signal or signal:9, not-started")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->Needs(further)
-      ->ValueName("LIST");
-  app.AddOption("--retry-delay", retry_delay,
-                "with --retries, wait before a retry; with MAX, twice as long each time, up to "
-                "MAX. A random part of up to 50% is added")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->Needs(further)
-      ->ValueName("DURATION[,MAX]");
-  app.AddFlag("--no-rerun", no_rerun,
-              "never start a task twice: if its worker dies, is stopped or stays silent, the task "
-              "ends as lost")
-      ->Excludes(further);
-}
-
-void BatchOptions::AddTimesTo(CommandSpec& app) {
-  app.option_group = kTimeOptions;
-  app.AddOption("--timeout", timeout,
-                "stop an attempt that takes longer, such as 30s or 10m; 200% is twice the median "
-                "run time")
-      ->Check(NotEmpty)
-      ->ValueName("DURATION");
-  app.AddOption("--grace", grace,
-                "time from SIGTERM to SIGKILL when a task is stopped; also how long background "
-                "processes may outlive their task")
-      ->ShowDefault()
-      ->Check(NotEmpty)
-      ->ValueName("DURATION");
-  app.AddOption("--expect", expect, "expected run time of a task, such as 50ms")
-      ->Check(NotEmpty)
-      ->ValueName("DURATION");
-  app.AddOption("--start-timeout", start_timeout,
-                "after this long, start with as few as one worker")
-      ->Check(NotEmpty)
-      ->ValueName("DURATION");
+std::string BatchOptions::ValueOf(const char* option, const char* absent) const {
+  const auto given = terms.find(option);
+  return given == terms.end() ? absent : given->second.front();
 }
 
 bool BatchOptions::ReadsStdin() const {
@@ -191,6 +135,7 @@ bool BatchOptions::ReadsStdin() const {
 }
 
 std::optional<std::string> BatchOptions::ExpectColumn() const {
+  const std::string expect = ValueOf("--expect");
   if (!expect.starts_with('{') || !expect.ends_with('}')) return std::nullopt;
   return expect.substr(1, expect.size() - 2);
 }

@@ -11,6 +11,7 @@
 #include "cli/base/file_options.h"
 #include "cli/base/pipe_options.h"
 #include "cli/base/sharing_options.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/status.h"
 #include "lib/flags/command_spec.h"
 
@@ -43,22 +44,9 @@ struct BatchOptions {
   std::string replace;    // in COMMAND, instead of {}
   PipeOptions pipe;
   FileOptions files;
-  uint32_t min_workers = 1;
-  std::string start_timeout;
-  bool hold = false;
-  std::string expect;       // a duration, {COLUMN}, or "size"
-  std::string expect_from;  // a batch, or a joblog
-  uint32_t retries = 0;
-  std::string retry_on = "any";
-  std::string retry_delay = "100ms,10s";  // the first, and the longest
-  bool no_rerun = false;
-  std::string halt = "never";
-  std::string timeout;
-  std::string grace = "5s";
-  std::string cwd;
-  std::vector<std::string> env;  // NAME, passed on, or NAME=VALUE
+  client::BatchTerms terms;  // Here, --expect may also be {COLUMN} or "size".
+  std::string expect_from;   // a batch, or a joblog
   bool shell = false;
-  std::string name;
   bool dry_run = false;
   SharingOptions sharing;
   std::vector<std::string> command;  // with ::: and all that follows it
@@ -68,33 +56,28 @@ struct BatchOptions {
   // Adds only the settings: the options for execution, resources, failures and times that do not
   // depend on COMMAND or on the input.
   void AddSettingsTo(CommandSpec& app);
-  // Adds --halt, which is a setting for commands with several tasks.
-  void AddHaltTo(CommandSpec& app);
+  // Adds the settings that need a cluster, and the options of order.
+  void AddClusterOptionsTo(CommandSpec& app);
+  void AddTermsTo(CommandSpec& app, client::Term::Scope scope);
 
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<pb::Spec> ToSpec() const;
-  // Checks the settings and writes them to a spec that has its handler. It appends the variables of
-  // --env to those of the spec, and keeps the spec's name, needs, priority and limit unless their
-  // options are given. The order between batches needs a cluster: see SharingOptions::Resolve.
+  // Checks the settings and writes them to a new spec that has its handler. The order between
+  // batches needs a cluster: see SharingOptions::Resolve.
   absl::Status WriteSettings(pb::Spec& spec) const;
+  // Returns the value of a term, or `absent` if its option was not given.
+  std::string ValueOf(const char* option, const char* absent = "") const;
   // What stands between the braces, where --expect names one of a task's values.
   std::optional<std::string> ExpectColumn() const;
-  bool ExpectsSize() const { return expect == "size"; }
+  bool ExpectsSize() const { return ValueOf("--expect") == "size"; }
   bool ReadsStdin() const;  // for values
 
  private:
   void AddInputTo(CommandSpec& app);
-  void AddExecutionTo(CommandSpec& app);
-  void AddFailuresTo(CommandSpec& app);
-  void AddTimesTo(CommandSpec& app);
 };
 
 // Duration::max() when the text is empty; an error that names the option when it is no duration.
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text);
-
-// Parses "soon,fail=1", "now,success=3", "soon,fail=10%" or "never", for which it returns nullopt.
-// An error continues after the name of the option.
-absl::StatusOr<std::optional<pb::Halt>> ParseHalt(const std::string& text);
 
 }  // namespace fanmill::cli
 

@@ -91,7 +91,8 @@ void FileOptions::AddTo(CommandSpec& app) {
   Option* const send =
       app.AddOption("--send", sent,
                     "copy a file or folder to the tasks. A path with a placeholder goes to its own "
-                    "task, and any other path to all. A program such as ./run.sh needs no --send")
+                    "task, and any other path to all. With --send, --return or --scratch, a "
+                    "program such as ./run.sh is copied too")
           ->Check(NotEmpty)
           ->ValueName("PATH");
   app.AddOption("--return", returned,

@@ -27,8 +27,8 @@ absl::Status CheckToolCommand(const BatchOptions& options,
 }
 
 absl::Status CheckWorkersTool(const BatchOptions& options) {
-  for (const auto& [option, is_set] : {std::pair("--cwd", !options.cwd.empty()),
-                                       {"--env", !options.env.empty()},
+  for (const auto& [option, is_set] : {std::pair("--cwd", options.terms.contains("--cwd")),
+                                       {"--env", options.terms.contains("--env")},
                                        {"--shell", options.shell}}) {
     if (!is_set) continue;
     return absl::InvalidArgumentError(

@@ -5,11 +5,9 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/batch_names.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 
@@ -41,15 +39,6 @@ std::string WhyNoSingleBatch(const std::string& word) {
                       "' is not one batch; a task can follow the task of only one batch");
 }
 
-std::string WhyNoPriority(const std::string& text) {
-  int32_t number = 0;
-  if (absl::SimpleAtoi(text, &number) && number >= -kPriorityMax && number <= kPriorityMax) {
-    return "";
-  }
-  return absl::StrCat("'", Printable(text, kTypedBytesShown), "' is not a number from ",
-                      -kPriorityMax, " to ", kPriorityMax);
-}
-
 absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const char* option,
                                                const std::vector<std::string>& lists) {
   const auto found = FindBatches(cluster, BatchWords(lists), {.others = true},
@@ -73,43 +62,7 @@ absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const c
 }  // namespace
 
 void SharingOptions::AddTo(CommandSpec& app) {
-  app.option_group = kResourceOptions;
-  app.AddOption("--cpus", terms.cpus,
-                "give each task N slots of one worker, and set OMP_NUM_THREADS to N")
-      ->Range(1, kSlotsPerWorkerMax)
-      ->ValueName("N");
-  app.AddOption("--memory", terms.memory,
-                "reserve this much memory for each task, such as 8G, and kill a task that uses "
-                "more; with LARGEST, that task runs again with twice as much, up to LARGEST")
-      ->Check(NotEmpty)
-      ->ValueName("SIZE[,LARGEST]");
-  app.AddOption("--need", terms.need,
-                "give each task its own items of a resource, such as gpu or gpu=2; it finds them "
-                "in FANMILL_RESOURCE_NAME, and GPUs also in CUDA_VISIBLE_DEVICES")
-      ->Check(NotEmpty)
-      ->ValueName("NAME[=COUNT]");
-  app.AddOption("--max-running", terms.max_running, "run at most N tasks of the batch at once")
-      ->Range(1, UINT32_MAX)
-      ->ValueName("N");
-}
-
-void SharingOptions::AddClusterOptionsTo(CommandSpec& app) {
-  app.option_group = kResourceOptions;
-  app.AddOption("--on", terms.on,
-                "use only workers with one of these tags, hosts or names, such as ssd,node7; a "
-                "worker has to match each --on")
-      ->Check(NotEmpty)
-      ->ValueName("TAGS");
-  app.AddOption("--not-on", terms.not_on, "use no worker with one of these tags, hosts or names")
-      ->Check(NotEmpty)
-      ->ValueName("TAGS");
   app.option_group = kOrderOptions;
-  Option* const priority = app.Add("--priority", Option::Takes::kOneValue,
-                                   "run before your batches with a lower priority; a batch below 0 "
-                                   "gets only slots that no other batch can use");
-  priority->store = [this](const Option::Values& values) { terms.priority = std::stoi(values[0]); };
-  priority->Check(WhyNoPriority)->ValueName("N")->Default("0");
-  priority->range = absl::StrCat(-kPriorityMax, " to ", kPriorityMax);
   app.AddOption("--after", after,
                 "start when these batches have succeeded, such as 12,13 or last; the batch is "
                 "cancelled if one of them fails")

@@ -8,8 +8,9 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/batch/tables.h"
+#include "lib/client/batch_terms.h"
 #include "lib/command/shell_quote.h"
-#include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::cli {
@@ -41,22 +42,13 @@ std::string TypedCommand(const pb::Spec& spec) {
   return absl::StrJoin(words, " ");
 }
 
-std::string TypedHalt(const pb::Halt& halt) {
-  return absl::StrCat(halt.now() ? "now," : "soon,", halt.on_ok() ? "success=" : "fail=",
-                      halt.percent() > 0 ? halt.percent() : halt.count(),
-                      halt.percent() > 0 ? "%" : "");
-}
-
+// The terms of sharing have lines of their own.
 std::string TypedLimits(const pb::Spec& spec) {
   std::vector<std::string> options;
-  const auto add = [&options](const auto&... parts) { options.push_back(absl::StrCat(parts...)); };
-  const auto time = [](uint64_t us) { return FormatDuration(Micros(static_cast<int64_t>(us))); };
-  if (spec.timeout_us() > 0) add("--timeout ", time(spec.timeout_us()));
-  if (spec.timeout_percent() > 0) add("--timeout ", spec.timeout_percent(), "%");
-  if (spec.retries() > 0) add("--retries ", spec.retries());
-  if (spec.no_rerun()) add("--no-rerun");
-  if (spec.has_halt()) add("--halt ", TypedHalt(spec.halt()));
-  if (spec.min_workers() > 1) add("--min-workers ", spec.min_workers());
+  for (const client::Term& term : client::AllTerms()) {
+    if (term.revision != kRevisionSharing) options.push_back(client::TypedTerm(term, spec));
+  }
+  std::erase(options, "");
   return absl::StrJoin(options, " ");
 }
 
@@ -73,7 +65,7 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   std::string directory = spec.argv().empty() ? "" : spec.cwd();
   if (directory.size() > 1 && directory.back() == '/') directory.pop_back();
   add("directory:", directory);
-  add("limits:", TypedLimits(spec));
+  if (!spec.handler().empty()) add("limits:", TypedLimits(spec));
   return lines;
 }
 

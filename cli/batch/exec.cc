@@ -365,12 +365,13 @@ void AddExec(CommandSpec& app, CommandLine& line) {
                 "send only the variables of --env; every owner of the cluster's key can read the "
                 "variables that are sent");
   options->batch.AddSettingsTo(*exec);
-  options->batch.sharing.AddClusterOptionsTo(*exec);
+  options->batch.AddClusterOptionsTo(*exec);
   options->batch.files.AddTo(*exec);
   options->files.AddTo(*exec);
   exec->FindOption("--return-to")->Excludes(exec->FindOption("--detach"));
   exec->FindOption("--send")->text =
-      "copy a file or folder to the command. A program such as ./run.sh needs no --send";
+      "copy a file or folder to the command. With --send, --return or --scratch, a program such as "
+      "./run.sh is copied too";
   exec->FindOption("--return")->text =
       "copy files back after the command has succeeded. PATTERN may have *, ?, [] and **. A "
       "folder, "

@@ -182,16 +182,6 @@ void PrintOrderNotice(const EarlierBatch& earlier, const pb::Spec& spec) {
                    is_each ? "--after-each" : "--after", " BATCH"));
 }
 
-void ReplaceVariables(const pb::Spec& given, pb::Spec& spec) {
-  for (const std::string& variable : given.env()) {
-    const std::string name = variable.substr(0, variable.find('=') + 1);
-    auto& all = *spec.mutable_env();
-    const auto has_name = [&name](const std::string& each) { return each.starts_with(name); };
-    all.erase(std::remove_if(all.begin(), all.end(), has_name), all.end());
-    spec.add_env(variable);
-  }
-}
-
 // The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
 // values that the worker sets for a new need.
 void DropCallerVariables(const pb::Needs& before, pb::Spec& spec) {
@@ -215,45 +205,20 @@ void DropFunctionChecksum(pb::Spec& spec) {
 }
 
 // Replaces the settings whose options were typed.
-absl::Status ReplaceSettings(const CommandSpec& command, BatchOptions settings, pb::Spec& spec) {
+absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   settings.handler = spec.handler();
   if (!HasCommand(spec.handler())) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
-  pb::Spec given = client::NewSpec(spec.handler());
-  if (absl::Status written = settings.WriteSettings(given); !written.ok()) return written;
-  const auto has = [&command](const char* option) { return command.FindOption(option)->is_given; };
-  if (has("--retries") || given.no_rerun()) spec.set_retries(given.retries());
-  if (given.retries() > 0 || given.no_rerun()) spec.set_no_rerun(given.no_rerun());
+  spec.clear_hold();
   const pb::Needs before = spec.needs();
-  if (absl::Status fits = client::WriteTerms(settings.sharing.terms, spec); !fits.ok()) return fits;
+  client::BatchTerms variables;  // They come last, so that none of them is dropped.
+  variables.insert(settings.terms.extract("--env"));
+  if (absl::Status fits = client::WriteTerms(settings.terms, spec); !fits.ok()) return fits;
   DropCallerVariables(before, spec);
   DropFunctionChecksum(spec);
-  spec.set_hold(given.hold());
-  ReplaceVariables(given, spec);
-  if (has("--cwd")) spec.set_cwd(given.cwd());
-  if (has("--name")) spec.set_name(given.name());
-  if (has("--min-workers")) spec.set_min_workers(given.min_workers());
-  if (has("--start-timeout")) spec.set_start_timeout_us(given.start_timeout_us());
-  if (has("--priority")) spec.set_priority(given.priority());  // It may be 0.
-  if (has("--grace")) spec.set_grace_us(given.grace_us());
-  if (has("--retry-on")) spec.clear_retry_on();
-  if (given.has_retry_on()) *spec.mutable_retry_on() = given.retry_on();
-  if (has("--halt")) spec.clear_halt();
-  if (given.has_halt()) *spec.mutable_halt() = given.halt();
-  if (has("--retry-delay")) {
-    spec.set_retry_delay_us(given.retry_delay_us());
-    spec.set_retry_delay_max_us(given.retry_delay_max_us());
-  }
-  if (has("--timeout")) {
-    spec.set_timeout_us(given.timeout_us());
-    spec.set_timeout_percent(given.timeout_percent());
-  }
-  if (has("--expect")) {
-    spec.set_expected_us(given.expected_us());
-    spec.set_costs_only_rank(false);
-  }
-  return has("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
+  if (absl::Status fits = client::WriteTerms(variables, spec); !fits.ok()) return fits;
+  return settings.terms.contains("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
 }
 
 // Prints a notice and returns true if the batch that the earlier stage repeats is deleted.
@@ -368,8 +333,7 @@ int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
   return printed.ok() ? kExitOk : Complain(printed);
 }
 
-int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
-          const RetryOptions& options) {
+int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
   const auto connected = Connect(cluster_options);
   if (!connected.ok()) return Complain(connected.status());
@@ -383,7 +347,7 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   if (!earlier.ok()) return Complain(earlier.status());
   pb::Spec spec = earlier->spec;
   spec.set_retry_of(named->batch);
-  const absl::Status replaced = ReplaceSettings(command, options.settings, spec);
+  const absl::Status replaced = ReplaceSettings(options.settings, spec);
   if (!replaced.ok()) return Complain(replaced);
   absl::Status resolved = options.settings.sharing.Resolve(cluster, spec);
   if (resolved.ok()) resolved = client::RequireTerms(cluster, spec);  // before any notice
@@ -398,7 +362,7 @@ int Retry(const ClusterOptions& cluster_options, const CommandSpec& command,
   if (chosen->empty()) return kExitOk;
   PrintOrderNotice(*earlier, spec);
   if (options.settings.dry_run) return PrintRetryCommands(*earlier, *chosen, values);
-  const bool has_new_cost = !options.settings.expect.empty();
+  const bool has_new_cost = options.settings.terms.contains("--expect");
   const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, *earlier, *chosen);
   if (!costs.ok()) return Complain(costs.status());
   NewTasks tasks;
@@ -429,8 +393,8 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
   AddBatchName(*retry, options->batch, {.tasks = true})->Required();
   const size_t own_options = retry->options.size();
   options->settings.AddSettingsTo(*retry);
-  options->settings.AddHaltTo(*retry);
-  options->settings.sharing.AddClusterOptionsTo(*retry);
+  options->settings.AddTermsTo(*retry, client::Term::Scope::kManyTasks);
+  options->settings.AddClusterOptionsTo(*retry);
   // The old batch has the defaults, and may have the --retries that other options need.
   for (size_t i = own_options; i < retry->options.size(); ++i) {
     retry->options[i]->default_text.clear();
@@ -441,7 +405,7 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
                  "repeat the failed tasks, and also those that a cancel or --halt left undone");
   retry->AddFlag("--failed", options->failed, "with BATCH.TASKS, repeat only those that failed");
   options->waiting.AddTo(*retry);
-  retry->run = [&line, options, retry] { return Retry(line.cluster, *retry, *options); };
+  retry->run = [&line, options] { return Retry(line.cluster, *options); };
 }
 
 }  // namespace fanmill::cli

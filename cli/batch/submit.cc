@@ -117,7 +117,7 @@ void AddSubmit(CommandSpec& app, CommandLine& line) {
   CommandSpec* submit = app.AddSubcommand("submit", kAboutSubmit);
   submit->footer = absl::StrCat(kPlaceholders, "\n", kSubmitExamples);
   options->batch.AddTo(*submit);
-  options->batch.sharing.AddClusterOptionsTo(*submit);
+  options->batch.AddClusterOptionsTo(*submit);
   options->waiting.AddTo(*submit);
   AddForeignNames(*submit);
   submit->run = [&line, options, submit] {

@@ -75,7 +75,7 @@ absl::Status CheckNumbers(const Template& command, Recipe recipe) {
 absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& recipe,
                         std::vector<std::string>& findings) {
   std::vector<std::string> words = recipe.words;
-  words.push_back(options.expect);
+  words.push_back(options.ValueOf("--expect"));
   words.insert(words.end(), options.files.sent.begin(), options.files.sent.end());
   words.insert(words.end(), options.files.returned.begin(), options.files.returned.end());
   const std::vector<std::string> written = recipe.names;

@@ -1,15 +1,15 @@
 #include "cli/local/halt.h"
 
-#include "cli/base/batch_options.h"
+#include "lib/client/batch_terms.h"
 #include "lib/core/halt.h"
 
 namespace fanmill::cli {
 
 absl::StatusOr<Halt> Halt::Parse(const std::string& text) {
-  const absl::StatusOr<std::optional<v1::Halt>> rule = ParseHalt(text);
-  if (!rule.ok()) return rule.status();
+  v1::Spec spec;
+  if (absl::Status read = client::WriteTerms({{"--halt", {text}}}, spec); !read.ok()) return read;
   Halt halt;
-  halt.rule_ = rule->value_or(v1::Halt());
+  halt.rule_ = spec.halt();
   return halt;
 }
 

@@ -17,7 +17,7 @@ class Halt {
 
   // Never.
   Halt() = default;
-  // Takes the texts of ParseHalt.
+  // Takes the value of --halt.
   static absl::StatusOr<Halt> Parse(const std::string& text);
 
   // A task ended. What to do from now on: once it is not kNever it stays.

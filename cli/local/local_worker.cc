@@ -72,12 +72,12 @@ absl::Status OfferItems(const pb::Amount& need, Resources& resources) {
 }  // namespace
 
 absl::Status LocalWorker::FitTo(const RunOptions& options) {
-  BatchOptions terms;  // The other options may print notices or read files.
-  terms.sharing = options.batch.sharing;
-  terms.array = options.batch.array;
+  BatchOptions batch = options.batch;
+  batch.terms.erase("--env");     // A continued run has its stored variables instead.
+  batch.terms.erase("--expect");  // It may name a column of the input.
   pb::Spec spec;
   spec.set_handler(options.batch.handler);
-  if (absl::Status read = terms.WriteSettings(spec); !read.ok()) return read;
+  if (absl::Status read = batch.WriteSettings(spec); !read.ok()) return read;
   for (const std::string& offer : options.offers) {
     const std::string error = resources.AddOffer(offer);
     if (!error.empty()) return absl::InvalidArgumentError("--offer: " + error);

@@ -145,7 +145,8 @@ bool RunOptions::PrintsToStdout() const {
 
 absl::Status RunOptions::Check() const {
   if (absl::Status exists = CheckOwnHandler(batch); !exists.ok()) return exists;
-  if (batch.hold || batch.min_workers > 1 || !batch.start_timeout.empty()) {
+  if (batch.terms.contains("--hold") || batch.ValueOf("--min-workers", "1") != "1" ||
+      batch.terms.contains("--start-timeout")) {
     return absl::InvalidArgumentError(
         "--hold, --min-workers and --start-timeout work only on a cluster: add --controller, or "
         "remove them");

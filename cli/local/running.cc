@@ -183,7 +183,7 @@ absl::Status Running::OpenKept() {
   auto failed = FailedTasksFile::Open(order_.kept->FailedOf(round));
   if (!failed.ok()) return failed.status();
   failed_ = *std::move(failed);
-  if (goes_on()) options_.batch.env = order_.facts.env;
+  if (goes_on()) options_.batch.terms["--env"] = order_.facts.env;
   return absl::OkStatus();
 }
 
@@ -294,7 +294,7 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
                               !spec_.files().scratch() &&
                               spec_.needs().memory_max_bytes() <= spec_.needs().memory_bytes();
   tally_.emplace(
-      *Halt::Parse(options_.batch.halt), ends_are_final, cluster.epoch(),
+      *Halt::Parse(options_.batch.ValueOf("--halt", "never")), ends_are_final, cluster.epoch(),
       [this] { events_.Tell(Events::kHalted); }, cluster, order_.worker.places);
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
   const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;

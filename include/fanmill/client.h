@@ -114,6 +114,16 @@ struct Job {
   // A tool's values and results may then have 1 GiB instead of 1 MiB. They also may without this
   // field, if the cluster has a worker when the batch starts, and none of its parts is too old.
   bool use_store = false;
+
+  // The expected run time of each task that has none of its own, for the report; 0: none.
+  std::chrono::microseconds expect{0};
+  std::string halt = {};  // stops the batch early: "soon,fail=1", "now,fail=10%", "now,success=1"
+  std::string retry_on = {};     // needs `retries`: "75,100-110,timeout,signal:9". Default: any
+  std::string retry_delay = {};  // needs `retries`: "2s". Default: "100ms,10s", which doubles
+  uint32_t timeout_percent = 0;  // instead of `timeout`: 200 is twice a command's median run time
+  uint32_t min_workers = 1;      // The batch starts when this many workers are ready.
+  std::chrono::milliseconds start_timeout{0};  // After this time, one worker is enough; 0: never.
+  bool hold = false;  // The batch waits for Batch::Start or `fanmill start`.
 };
 
 // The end of one task.
@@ -185,6 +195,13 @@ class Batch {
   uint64_t Add(std::string_view value);
   // Adds a task that reads each file at $FANMILL_FILES/NAME. The references come from this batch.
   uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files);
+  // Both add a task with its own expected run time. Long tasks start first.
+  uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files,
+               std::chrono::microseconds expect);
+  template <class Count, class Unit>  // As a template, it leaves Add(value, {}) unambiguous.
+  uint64_t Add(std::string_view value, std::chrono::duration<Count, Unit> expect) {
+    return Add(value, {}, expect);
+  }
   // Both store bytes until the batch ends, and return when they are durable. They need an open
   // batch of a tool or a command with Job::use_store.
   Reference Put(std::string_view bytes);
@@ -195,6 +212,8 @@ class Batch {
   void Flush();
   // Like Flush, and ends the list of tasks. Both do nothing if the batch is closed.
   void Close();
+  // Starts a batch with Job::hold.
+  void Start();
 
   // Waits for the next result, in the order in which the tasks end. Returns nothing if every task
   // so far has had its result, or at the end of the results after Cancel.
@@ -230,6 +249,9 @@ class Cluster {
 
   // Starts a closed batch with one task for each value. Returns when all tasks are durable.
   Batch Submit(const Job& job, const std::vector<std::string>& values);
+  // `expect` has the expected run time of each value. Long tasks start first.
+  Batch Submit(const Job& job, const std::vector<std::string>& values,
+               const std::vector<std::chrono::microseconds>& expect);
   // Starts an open batch without tasks, for Batch::Add and Batch::Close.
   Batch Open(const Job& job);
   // Returns a handle that reads an existing batch from its first result.

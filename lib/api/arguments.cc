@@ -1,9 +1,7 @@
 #include "lib/api/arguments.h"
 
 #include <cstdlib>
-#include <filesystem>
 #include <string>
-#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -25,7 +23,7 @@ std::string OrVariable(const std::string& given, const char* variable) {
   return given.empty() && value != nullptr ? value : given;
 }
 
-Duration CheckedDuration(const char* field, std::chrono::milliseconds duration, int least_ms = 0) {
+Duration CheckedDuration(const char* field, std::chrono::milliseconds duration, int least_ms) {
   if (duration.count() >= least_ms && duration <= kLongestDuration) return duration;
   ThrowInvalid(absl::StrCat(field, " must be between ", least_ms, " ms and 10 years"));
 }
@@ -58,33 +56,76 @@ void SetProgram(const Job& job, pb::Spec& spec) {
   spec.mutable_argv()->Assign(argv.begin(), argv.end());
   for (const std::string& word : argv) RefuseNul(word);
   if (argv[0].empty()) ThrowInvalid("the name of the Job's program is empty");
-  if (spec.name().empty()) spec.set_name(Printable(argv[0], kTypedBytesShown));
+  spec.set_name(Printable(argv[0], kTypedBytesShown));
   if (job.command.empty()) return;
   const Template command(RecipeOf(spec));
   if (!command.error().empty()) ThrowInvalid("Job::command: " + command.error());
 }
 
-void SetEnvironment(const Job& job, pb::Spec& spec) {
+void CheckEnvironment(const Job& job) {
   for (const std::string& pair : job.env) {
     RefuseNul(pair);
     if (pair.starts_with('=') || pair.find('=') == std::string::npos) {
       ThrowInvalid(absl::StrCat("invalid entry '", Printable(pair, kTypedBytesShown),
                                 "' in Job::env (expected NAME=VALUE)"));
     }
-    spec.add_env(pair);
   }
   RefuseNul(job.cwd);
-  std::error_code error;
-  const auto cwd = std::filesystem::absolute(job.cwd.empty() ? "." : job.cwd, error);
-  spec.set_cwd(cwd.lexically_normal().string());
-  if (error)
-    ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
+}
+
+// These return a field as the values of its option. Zero or an empty field has none.
+using Values = std::vector<std::string>;
+Values Typed(const std::string& text) { return text.empty() ? Values() : Values{text}; }
+Values Typed(int64_t number, const char* unit = "") {
+  return Typed(number == 0 ? "" : absl::StrCat(number, unit));
+}
+
+BatchTerms TermsOf(const Job& job) {
+  const bool is_percent = job.timeout_percent != 0;
+  if (is_percent && job.timeout.count() != 0) {
+    ThrowInvalid("Job::timeout_percent excludes Job::timeout");
+  }
+  BatchTerms terms = {{"--timeout", is_percent ? Typed(job.timeout_percent, "%")
+                                               : Typed(job.timeout.count(), "ms")},
+                      {"--grace", {absl::StrCat(job.grace.count(), "ms")}},
+                      {"--expect", Typed(job.expect.count(), "us")},
+                      {"--start-timeout", Typed(job.start_timeout.count(), "ms")},
+                      {"--cwd", {job.cwd.empty() ? "." : job.cwd}},
+                      {"--retries", Typed(job.retries)},
+                      {"--retry-on", Typed(job.retry_on)},
+                      {"--retry-delay", Typed(job.retry_delay)},
+                      {"--no-rerun", Typed(job.no_rerun)},
+                      {"--halt", Typed(job.halt)},
+                      {"--hold", Typed(job.hold)},
+                      {"--min-workers", Typed(job.min_workers)},
+                      {"--name", Typed(job.name)},
+                      {"--cpus", Typed(job.cpus)},
+                      {"--memory", Typed(job.memory)},
+                      {"--max-running", Typed(job.max_running)},
+                      {"--priority", Typed(job.priority)},
+                      {"--env", job.env},
+                      {"--need", job.need},
+                      {"--on", job.on},
+                      {"--not-on", job.not_on}};
+  std::erase_if(terms, [](const auto& term) { return term.second.empty(); });
+  return terms;
 }
 
 void SetTerms(const Job& job, pb::Spec& spec) {
-  OrThrow(WriteTerms(
-      {job.cpus, job.memory, job.need, job.on, job.not_on, job.priority, job.max_running}, spec,
-      FieldOfJob));
+  const BatchTerms terms = TermsOf(job);
+  for (const Term& term : AllTerms()) {
+    if (!terms.contains(term.name)) continue;
+    if (term.needs != nullptr && !terms.contains(term.needs)) {
+      ThrowInvalid(absl::StrCat(FieldOfJob(term.name), " needs ", FieldOfJob(term.needs)));
+    }
+    if (term.excludes != nullptr && terms.contains(term.excludes)) {
+      ThrowInvalid(absl::StrCat(FieldOfJob(term.name), " excludes ", FieldOfJob(term.excludes)));
+    }
+  }
+  OrThrow(WriteTerms(terms, spec, FieldOfJob));
+  if (job.handler.empty() && spec.cwd().empty()) {
+    ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
+  }
   for (const uint32_t batch : job.after) spec.mutable_order()->add_after(batch);
   for (const uint32_t batch : job.after_any) spec.mutable_order()->add_after_any(batch);
   if (job.after_each != 0) spec.mutable_order()->set_after_each(job.after_each);
@@ -110,23 +151,20 @@ pb::Spec SpecOf(const Job& job) {
   if (!job.handler.empty() + !job.tool.empty() + !job.command.empty() != 1) {
     ThrowInvalid("a Job needs exactly one of handler, tool and command");
   }
-  if (job.retries > kRetriesMax)
-    ThrowInvalid(absl::StrCat("Job::retries must be at most ", kRetriesMax));
   pb::Spec spec = NewSpec(job.handler);
-  spec.set_name(CheckedName("Job::name", job.name));
-  if (job.no_rerun && job.retries > 0) ThrowInvalid("Job::no_rerun excludes Job::retries");
-  spec.set_retries(job.retries);
-  spec.set_no_rerun(job.no_rerun);
-  spec.set_timeout_us(CheckedDuration("Job::timeout", job.timeout).count());
-  spec.set_grace_us(CheckedDuration("Job::grace", job.grace).count());
   if (job.handler.empty()) {
     SetProgram(job, spec);
-    SetEnvironment(job, spec);
+    CheckEnvironment(job);
   } else {
     SetHandler(job, spec);
   }
   SetTerms(job, spec);
   return spec;
+}
+
+void CheckCost(std::chrono::microseconds cost) {
+  if (cost.count() >= 0 && cost <= kLongestDuration) return;
+  ThrowInvalid("the expected run time of a task must be between 0 and 10 years");
 }
 
 void CheckValue(uint64_t task, std::string_view value, const pb::Spec& spec) {

@@ -22,6 +22,7 @@ Options OptionsOf(const ClusterOptions& given);
 // Returns "Job::not_on" for "--not-on".
 std::string FieldOfJob(const std::string& option);
 pb::Spec SpecOf(const Job& job);
+void CheckCost(std::chrono::microseconds cost);
 void CheckValue(uint64_t task, std::string_view value, const pb::Spec& spec);
 
 }  // namespace fanmill::client

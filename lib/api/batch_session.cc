@@ -48,7 +48,8 @@ BatchSession::~BatchSession() {
   CancelNew(session_->cluster(), id_).IgnoreError();
 }
 
-uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, Reference>& files) {
+uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, Reference>& files,
+                           std::optional<Duration> cost) {
   if (writer_ == nullptr) {
     ThrowInvalid(absl::StrCat(
         "batch ", id_, " is not open; Add works only between Cluster::Open and Close or Cancel"));
@@ -56,7 +57,7 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   const uint64_t task = writer_->added();
   const bool is_large = value.size() > kTaskPayloadBytesMax;
   if (!is_large && files.empty()) {
-    CheckSent(writer_->Add(value));
+    CheckSent(writer_->Add(value, cost));
     return task;
   }
   CheckValue(task, value, spec_);
@@ -66,7 +67,7 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   if (!files.empty()) *attachment.mutable_files() = AddListTo(parcel, files);
   if (is_large) *attachment.mutable_value() = parcel.AddBytes(std::string(value));
   CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task));
-  CheckSent(writer_->Add(is_large ? "" : value, {}, attachment.SerializeAsString()));
+  CheckSent(writer_->Add(is_large ? "" : value, cost, attachment.SerializeAsString()));
   return task;
 }
 
@@ -86,6 +87,8 @@ void BatchSession::RequireFolder() const {
   if (writer_ != nullptr && spec_.files().has_common()) return;
   ThrowInvalid("files need an open batch of a tool or a command with Job::use_store");
 }
+
+void BatchSession::Start() { OrThrow(Controller().Start(id_)); }
 
 void BatchSession::Flush() {
   if (writer_ != nullptr) CheckSent(writer_->AwaitDurable());

@@ -33,11 +33,13 @@ class BatchSession {
   uint32_t id() const { return id_; }
 
   void SendCommon(const Parcel& parcel) { CheckSent(files_.Send(parcel, pb::Hold::COMMON)); }
-  uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files = {});
+  uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files = {},
+               std::optional<Duration> cost = {});
   Reference Put(absl::FunctionRef<pb::Content(Parcel&)> add);
   std::string Get(const Reference& reference);
   void Flush();
   void Close();
+  void Start();
   bool WaitUntil(Instant deadline);
   std::optional<api::Result> Next();
   void IncludeInputs() { includes_inputs_ = true; }

@@ -56,6 +56,19 @@ Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values) {
   return Batch(std::move(batch));
 }
 
+Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values,
+                      const std::vector<std::chrono::microseconds>& expect) {
+  const Session::Call call(*session_);
+  if (expect.size() != values.size()) {
+    client::ThrowInvalid("Submit needs one expected run time for each value");
+  }
+  std::ranges::for_each(expect, client::CheckCost);
+  auto batch = OpenFor(session_, job, values);
+  for (size_t task = 0; task < values.size(); ++task) batch->Add(values[task], {}, expect[task]);
+  batch->Close();
+  return Batch(std::move(batch));
+}
+
 Batch Cluster::Open(const Job& job) {
   const Session::Call call(*session_);
   return Batch(OpenFor(session_, job, {}));
@@ -77,6 +90,13 @@ uint64_t Batch::Add(std::string_view value) {
 uint64_t Batch::Add(std::string_view value, const std::map<std::string, Reference>& files) {
   const Session::Call call(state_->session());
   return state_->Add(value, files);
+}
+
+uint64_t Batch::Add(std::string_view value, const std::map<std::string, Reference>& files,
+                    std::chrono::microseconds expect) {
+  const Session::Call call(state_->session());
+  client::CheckCost(expect);
+  return state_->Add(value, files, expect);
 }
 
 Reference Batch::Put(std::string_view bytes) {
@@ -102,6 +122,11 @@ void Batch::Flush() {
 void Batch::Close() {
   const Session::Call call(state_->session());
   state_->Close();
+}
+
+void Batch::Start() {
+  const Session::Call call(state_->session());
+  state_->Start();
 }
 
 std::optional<Result> Batch::Next() {

@@ -1,11 +1,14 @@
-// Checks the terms on which a batch shares a cluster: its needs, its priority, its limit and its
-// earlier batches. The command and the public library both use these checks, because a server drops
-// an invalid spec without a reply. R162 to R170
+// The table of a batch's settings, which are called terms. The commands declare their options from
+// it, and they and the C++ library check and write the values through it, because a server drops an
+// invalid spec without a reply. The order between batches needs a cluster, and has no rows.
 #ifndef FANMILL_LIB_CLIENT_BATCH_TERMS_H_
 #define FANMILL_LIB_CLIENT_BATCH_TERMS_H_
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -13,20 +16,44 @@
 
 namespace fanmill::client {
 
-// The values of the options with these names. Zero or an empty value stands for an absent option.
-struct BatchTerms {
-  uint32_t cpus = 0;
-  std::string memory;             // "8G", or "8G,32G"
-  std::vector<std::string> need;  // each is "gpu", "gpu=2", or a list such as "gpu=2,licence"
-  std::vector<std::string> on;    // each is a tag, or a list such as "ssd,h7"
-  std::vector<std::string> not_on;
-  int32_t priority = 0;
-  uint32_t max_running = 0;
-};
+// The given options with their values as a user types them, such as {"--memory", {"8G,32G"}}.
+using BatchTerms = std::map<std::string, std::vector<std::string>>;
 
 // Returns the name under which the user knows an option such as "--not-on", for an error.
 using OptionName = std::string (*)(const std::string& option);
 inline std::string AsTyped(const std::string& option) { return option; }
+
+class TermWriter;
+
+struct Term {
+  enum class Scope { kAnyBatch, kManyTasks, kCluster };
+
+  // Returns why the value is outside the range of a number, or "". It normalises the digits.
+  std::string CheckRange(std::string& value) const;
+
+  const char* name = "";
+  std::string_view value_name = {};  // A flag has none.
+  const char* group = "";
+  const char* help = "";
+  const char* default_text = "";  // for the help; NewSpec sets the defaults
+  bool is_list = false;           // The option may be repeated.
+  bool may_be_empty = false;
+  int64_t least = 0;
+  int64_t most = 0;                // 0: the value is not a number
+  const char* needs = nullptr;     // the name of an earlier row
+  const char* excludes = nullptr;  // the name of an earlier row
+  Scope scope = Scope::kAnyBatch;
+  uint32_t revision = 0;  // An older cluster would ignore the term. REQUIRES: `print`.
+  // Replaces the term's part of the spec. The writer keeps the first error.
+  void (*write)(TermWriter& in, pb::Spec& spec) = nullptr;
+  // Returns the value as a user types it. It is null if no list of options may show the term.
+  std::string (*print)(const pb::Spec& spec) = nullptr;
+};
+
+std::span<const Term> AllTerms();
+
+// Returns a text such as "--retries 2", or "" if the spec has the term's default.
+std::string TypedTerm(const Term& term, const pb::Spec& spec);
 
 // Each option that is present replaces its part of the spec. The spec keeps its other parts.
 // REQUIRES: the spec has its handler.

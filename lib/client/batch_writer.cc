@@ -233,8 +233,8 @@ std::string OwnName() {
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec,
                                                                OptionName name) {
   absl::Status knows = RequireTerms(cluster, spec, name);
-  if (knows.ok() && (spec.has_halt() || spec.costs_only_rank())) {
-    knows = cluster.Require(kRevisionSteering, name(spec.has_halt() ? "--halt" : "--expect size"));
+  if (knows.ok() && spec.costs_only_rank()) {
+    knows = cluster.Require(kRevisionSteering, "--expect size");
   }
   if (knows.ok() && spec.has_files()) {
     knows = cluster.Require(kRevisionFiles, "sending files, stdin or large values");

@@ -36,6 +36,7 @@ class Report:
     # The time of the slots that were idle for the causes limited, unfit, reserved and blocked.
     idle_time: dict[str, float] = dataclasses.field(default_factory=dict)
     scarce: str = ""  # the resource that the workers lacked for most of the time "unfit"
+    expected: float | None = None  # the sum of the run times that the option `expect` declared
 
 
 class Batch:
@@ -102,7 +103,14 @@ class Batch:
                       summary.run_us / 1e6,
                       used / capacity if report.complete and capacity else None, workers,
                       printable(report.halted.why), printable(report.cancel_reason),
-                      report.memory_retries, idle, printable(scarce))
+                      report.memory_retries, idle, printable(scarce),
+                      report.expected_us / 1e6 or None)
+
+    def start(self) -> None:
+        """Starts a batch that was submitted with `hold`."""
+        self._connection.claim()
+        if error := ask_about(self._connection, pb.Command.START, self.id).error:
+            raise Error(printable(error))
 
     def cancel(self, *, timeout: float | None = None) -> bool:
         """Stops the batch, and waits until the workers confirm that none of its tasks runs.

@@ -4,11 +4,20 @@ from __future__ import annotations
 import collections
 import contextlib
 import itertools
-from typing import Any, Generator, Iterable, Iterator
+from typing import Any, Callable, Generator, Iterable, Iterator
 
 from ._codec import IMMUTABLE, snapshot
 from ._errors import TaskFailed
+from ._terms import micros
 from ._writer import iterate
+
+
+def expect_chunks(expect: float | Callable[[Any], float]) -> Callable[[list[Any]], float]:
+    """Turns the expected seconds of an item into a function for those of a chunk."""
+    if callable(expect):
+        return lambda chunk: sum(micros("the result of expect", expect(x)) for x in chunk) / 1e6
+    micros("expect", expect)
+    return lambda chunk: expect * len(chunk)
 
 
 class Chunks:

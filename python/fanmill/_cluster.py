@@ -13,7 +13,7 @@ from typing import Any, Callable, Generator, Iterable, Iterator, Union, cast
 
 from . import fanmill_pb2 as pb
 from ._batch import Batch, cancel
-from ._chunks import Chunks
+from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import REPEAT_S, Connection, ask_about, await_message
 from ._errors import Cancelled, Error, TaskFailed, printable
@@ -23,7 +23,7 @@ from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for
 from ._store import Files, Item, Parcel, Store
-from ._terms import require_terms
+from ._terms import micros, require_terms
 from ._watch import Watch, log
 from ._writer import Source, Writer, iterate, pack
 
@@ -38,10 +38,12 @@ class Cluster:
     """The connection of one thread to a cluster, from fanmill.connect() or fanmill.local().
 
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
-    default for a function) or "bytes". The `options` are name, retries, no_rerun, task_timeout,
-    grace, min_workers, cwd, env and python; cpus, memory, need, on, not_on, priority and
-    max_running; and after, after_any and after_each, which take a Batch or its number. The option
-    `files` maps names to bytes or paths, and every task reads them at $FANMILL_FILES/NAME.
+    default for a function) or "bytes". The `options` are name, retries, retry_on, retry_delay,
+    no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env and python;
+    cpus, memory, need, on, not_on, priority and max_running; and after, after_any and after_each,
+    which take a Batch or its number. `expect` has the expected seconds of an item, or is a function
+    that returns them for an item. `files` maps names to bytes or paths, and every task reads them
+    at $FANMILL_FILES/NAME.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -78,6 +80,8 @@ class Cluster:
                 raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
             if options.get("after_each") is not None:
                 raise ValueError("after_each matches single items, so chunksize must be 1")
+            if options.get("expect") is not None:
+                options["expect"] = expect_chunks(options["expect"])
             chunks = Chunks(cast(Iterable[Any], items), chunksize)
             submission = self._prepare(work, chunks, -(-ahead // chunksize), CHUNKS, options)
             lists = self._values(submission, timeout, return_exceptions=True)
@@ -192,6 +196,7 @@ class Cluster:
         self._connection.claim()
         codec = codec_for(work, codec)
         files: Files | None = options.pop("files", None)
+        expect = options.pop("expect") if callable(options.get("expect")) else None
         request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
 
         def made() -> Iterator[Any]:
@@ -199,7 +204,8 @@ class Cluster:
             yield from iterate(cast(Callable[[Batch], Iterable[Any]], items)(batch))
 
         is_made = callable(items) and not hasattr(items, "__iter__")
-        source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0])
+        source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0],
+                        expect and (lambda item: micros("the result of expect", expect(item))))
         common = add_files(self._connection, request.spec, files)
         submission = _Submission(request, source, codec, ahead, common)
         return submission

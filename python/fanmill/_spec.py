@@ -18,7 +18,6 @@ from ._terms import OWN_HANDLERS, add_terms
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
-_SECONDS_MAX = 10 * 365 * 86400
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
 
@@ -43,22 +42,14 @@ def codec_for(work: Work, codec: str | None) -> str:
     return codec or ("json" if callable(work) else "bytes")
 
 
-def batch_spec(work: Work, codec: str, *, name: str = "", retries: int = 0,
-               task_timeout: float | None = None, grace: float = 5.0, min_workers: int = 1,
+def batch_spec(work: Work, codec: str, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
-               python: str = sys.executable, no_rerun: bool = False,
-               **terms: Any) -> pb.Spec:
+               python: str = sys.executable, **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join([*batch_spec.__kwdefaults__, "files",
                                      *add_terms.__kwdefaults__]))
-    if no_rerun and retries:
-        raise ValueError("no_rerun excludes retries; drop one of them")
-    spec = pb.Spec(name=name, retries=retries, no_rerun=no_rerun, min_workers=min_workers,
-                   grace_us=_micros("grace", grace, 0), retry_delay_us=100_000,
-                   retry_delay_max_us=10_000_000, owner=_owner())
-    if task_timeout is not None:
-        spec.timeout_us = _micros("task_timeout", task_timeout, 0.001)
+    spec = pb.Spec(name=name, owner=_owner())
     if isinstance(work, str):
         if env or cwd != ".":
             raise ValueError(f"cwd and env do not apply to {work!r}, a handler of the workers")
@@ -99,12 +90,6 @@ def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Par
     if is_tool and (files is not None or connection.all_parts_know_files(spec.owner)):
         spec.files.large_values = True
     return parcel
-
-
-def _micros(option: str, seconds: float, least: float) -> int:
-    if not least <= seconds <= _SECONDS_MAX:
-        raise ValueError(f"{option} must be from {least} to {_SECONDS_MAX} seconds, not {seconds}")
-    return round(seconds * 1e6)
 
 
 def _owner() -> str:

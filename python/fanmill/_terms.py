@@ -1,6 +1,6 @@
-"""The terms on which a batch shares a cluster: needs, priority, limit and order (R162 to R170).
+"""The settings of a batch, which are called terms.
 
-A server drops an invalid spec without a reply, so the checks of lib/client/batch_terms.cc are
+A server drops an invalid spec without a reply, so the checks of lib/client/term_table.cc are
 repeated here.
 """
 from __future__ import annotations
@@ -8,14 +8,20 @@ from __future__ import annotations
 import math
 import operator
 import re
-from typing import Iterable, Mapping, SupportsIndex, Union
+import signal
+from typing import Any, Iterable, Mapping, SupportsIndex, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import Batch
 from ._connection import Connection
 from ._errors import Error
 
+_REVISION_STEERING = 1
 _REVISION = 2
+_SECONDS_MAX = 10 * 365 * 86400
+_TIMEOUT_PERCENT_MAX = 1_000_000
+_EXIT_CODE_MAX = 255
+_SIGNAL_MAX = 64
 _CPUS_MAX = 4096
 _MEMORY_KIB_MAX = 1 << 40
 _RESOURCES_MAX = 16
@@ -34,13 +40,30 @@ Texts = Union[str, Iterable[str]]
 Earlier = Union[int, Batch]
 
 
-def add_terms(spec: pb.Spec, *, cpus: int | None = None, memory: str | None = None,
+def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
+              retry_on: int | str | Iterable[int | str] | None = None,
+              retry_delay: float | tuple[float, float] | None = None, halt: str | None = None,
+              task_timeout: float | str | None = None, grace: float = 5.0,
+              expect: float | None = None, min_workers: int = 1,
+              start_timeout: float | None = None, hold: bool = False,
+              cpus: int | None = None, memory: str | None = None,
               need: Texts | Mapping[str, int] | None = None, on: Texts | None = None,
               not_on: Texts | None = None, priority: int = 0, max_running: int | None = None,
               after: Earlier | Iterable[Earlier] | None = None,
               after_any: Earlier | Iterable[Earlier] | None = None,
               after_each: Earlier | None = None) -> None:
     """Writes the terms to a spec that has its handler."""
+    spec.MergeFrom(pb.Spec(retries=retries, no_rerun=no_rerun, min_workers=min_workers, hold=hold))
+    _add_retries(spec, retry_on, retry_delay)
+    if halt is not None and halt != "never":
+        _add_halt(spec.halt, halt)
+    if task_timeout is not None:
+        _add_timeout(spec, task_timeout)
+    spec.grace_us = micros("grace", grace)
+    if expect is not None:
+        spec.expected_us = micros("expect", expect)
+    if start_timeout is not None:
+        spec.start_timeout_us = micros("start_timeout", start_timeout, 0.001)
     if cpus is not None:
         spec.needs.cpus = _number("cpus", cpus, 1, _CPUS_MAX)
     if memory is not None:
@@ -78,10 +101,84 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
     values = {"cpus": needs.cpus, "memory": needs.memory_bytes, "need": needs.items, "on": needs.on,
               "not_on": needs.not_on, "priority": spec.priority, "max_running": spec.max_running,
               "after": order.after, "after_any": order.after_any, "after_each": order.after_each}
-    used = [option for option, value in values.items() if value]
-    if used and connection.revision() < _REVISION:
-        raise Error(f"this cluster is too old for the option {used[0]}; update its controller, "
-                    "ventilator and sink")
+    used = {option: _REVISION for option, value in values.items() if value}
+    if spec.HasField("halt"):
+        used["halt"] = _REVISION_STEERING
+    revision = connection.revision() if used else 0
+    for option, needed in used.items():
+        if revision < needed:
+            raise Error(f"this cluster is too old for the option {option}; update its controller, "
+                        "ventilator and sink")
+
+
+def micros(option: str, seconds: Any, least: float = 0) -> int:
+    if not hasattr(seconds, "__float__"):
+        raise TypeError(f"{option} must be a number of seconds, not {seconds!r}")
+    if not least <= float(seconds) <= _SECONDS_MAX:
+        raise ValueError(f"{option} must be from {least} to {_SECONDS_MAX} seconds, not {seconds}")
+    return round(float(seconds) * 1e6)
+
+
+def _add_retries(spec: pb.Spec, on: object, delay: object) -> None:
+    if spec.no_rerun and spec.retries:
+        raise ValueError("no_rerun excludes retries; drop one of them")
+    if not spec.retries and (on is not None or delay is not None):
+        raise ValueError("retry_on and retry_delay need retries, such as retries=3")
+    if on is not None:
+        parts = on if isinstance(on, Iterable) and not isinstance(on, (str, bytes)) else [on]
+        _add_retry_on(spec, ",".join(map(str, parts)))
+    delay = (0.1, 10) if delay is None else delay
+    pair = delay if isinstance(delay, (tuple, list)) else (delay, delay)
+    delays = [micros("retry_delay", each) for each in pair]
+    if len(delays) != 2 or delays[1] < delays[0]:
+        raise ValueError(f"invalid retry_delay {delay!r} (expected seconds, or the first and the "
+                         "longest delay such as (0.1, 10))")
+    spec.retry_delay_us, spec.retry_delay_max_us = delays
+
+
+def _add_retry_on(spec: pb.Spec, text: str) -> None:  # R107
+    words = text.split(",")
+    names = {f"signal:{number}": number for number in range(1, _SIGNAL_MAX + 1)}
+    for name, number in signal.Signals.__members__.items():
+        names[f"signal:{name}"] = names[f"signal:{name[3:]}"] = number
+    codes: set[int] = set()
+    for word in words:
+        found = re.fullmatch(r"([0-9]{1,9})(?:-([0-9]{1,9}))?", word)
+        if found and 1 <= int(found[1]) <= (last := int(found[2] or found[1])) <= _EXIT_CODE_MAX:
+            codes.update(range(int(found[1]), last + 1))
+        elif word not in ("any", "timeout", "not-started", "signal", *names):
+            raise ValueError(f"retry_on: unknown failure {word!r} (expected exit codes or ranges "
+                             f"from 1 to {_EXIT_CODE_MAX}, timeout, signal, signal:N, not-started "
+                             'or any, such as "75,100-110,timeout")')
+    signals = {number for name, number in names.items() if name in words or "signal" in words}
+    if "any" not in words:
+        spec.retry_on.CopyFrom(pb.RetryOn(
+            codes=_ranges(codes), signals=_ranges(signals), timed_out="timeout" in words,
+            not_started="not-started" in words))
+
+
+def _ranges(numbers: set[int]) -> pb.Ranges:
+    edges = sorted(numbers ^ {number + 1 for number in numbers})
+    return pb.Ranges(step=[edge - before for before, edge in zip([0, *edges], edges)])
+
+
+def _add_halt(halt: pb.Halt, text: str) -> None:  # R156
+    found = re.fullmatch(r"(soon|now),(fail|success)=0*([1-9][0-9]{0,17})(%?)", str(text))
+    if not found or (found[4] and int(found[3]) > 100):
+        raise ValueError(f'invalid halt {text!r} (expected a text such as "soon,fail=1", '
+                         '"now,fail=10%" or "now,success=1")')
+    halt.now, halt.on_ok = found[1] == "now", found[2] == "success"
+    halt.percent, halt.count = (int(found[3]), 0) if found[4] else (0, int(found[3]))
+
+
+def _add_timeout(spec: pb.Spec, timeout: float | str) -> None:
+    if not (found := re.fullmatch(r"([0-9]+)%", str(timeout))):
+        spec.timeout_us = micros("task_timeout", timeout, 0.001)
+    elif spec.handler == "exec":
+        spec.timeout_percent = _number("the percentage of task_timeout", int(found[1]), 101,
+                                       _TIMEOUT_PERCENT_MAX)
+    else:
+        raise ValueError(f"task_timeout={timeout!r} works only for a fanmill.Command; give seconds")
 
 
 def _add_memory(needs: pb.Needs, text: str) -> None:

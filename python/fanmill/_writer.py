@@ -47,11 +47,14 @@ def pack(what: str, value: bytes, item: Any, spec: pb.Spec) -> tuple[Parcel, pb.
 class Source:
     """Takes items from the caller's iterable, and encodes them."""
 
-    def __init__(self, items: Iterable[Any], encode: Callable[[Any], bytes]) -> None:
+    def __init__(self, items: Iterable[Any], encode: Callable[[Any], bytes],
+                 cost_us: Callable[[Any], int] | None = None) -> None:
         self.taken = 0
         self.is_over = False
         self.kept: dict[int, bytes] | None = None  # if set, receives the value of each task
         self.last: Any = None  # only the last item of an append can be large, or have files
+        self.costs_us: list[int] = []  # of the last take(), if the items have their own costs
+        self._cost_us = cost_us
         self._items = iterate(items)
         self._may_block = not isinstance(items, Sized)
         self._encode = encode
@@ -62,9 +65,12 @@ class Source:
             most = min(most, 1 + under_way // 32)
         values: list[bytes] = []
         size = 0
-        encode, now = self._encode, time.monotonic
+        self.costs_us.clear()
+        encode, cost_us, now = self._encode, self._cost_us, time.monotonic
         until = now() + _GATHER_S
         for item in itertools.islice(self._items, most):
+            if cost_us is not None:
+                self.costs_us.append(cost_us(item.value if type(item) is Item else item))
             try:
                 value = encode(item)
             except TypeError:
@@ -154,6 +160,7 @@ class Writer:
             if not self._unsaved:
                 self._contact = time.monotonic()
             message = self._append(first, values)
+            message.append.cost_us.extend(self._source.costs_us)
             if attachment:
                 message.append.attachment.extend([b""] * (len(values) - 1) + [attachment])
             self._unsaved.append(message)

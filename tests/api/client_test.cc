@@ -89,13 +89,38 @@ TEST_F(Client, CancelsWhatFollowsAFailure) {  // R169, R170
   EXPECT_EQ(ByTask(any).size(), 1);
 }
 
+TEST_F(Client, ReportsTheExpectedCost) {
+  Batch open = cluster.Open({.handler = "noop", .expect = 1s});
+  open.Add("", {});
+  open.Add("", 2s);
+  open.Add("", {}, 4500ms);
+  open.Close();
+  for (Batch batch : {open, cluster.Submit(echo, {"a", "b", "c"}, {1s, 6s, 500ms})}) {
+    EXPECT_EQ(ByTask(batch).size(), 3);
+    EXPECT_THAT(batch.Report().json, testing::ContainsRegex("\"expected_s\": ?7.5,"));
+  }
+  ExpectError(kInvalid, "for each value", [&] { cluster.Submit(echo, {"a"}, {1s, 2s}); });
+  ExpectError(kInvalid, "between 0 and", [&] { cluster.Submit(echo, {"a"}, {-1s}); });
+}
+
+TEST_F(Client, HoldsAndHaltsABatch) {
+  Batch batch =
+      cluster.Submit({.command = {"sleep"}, .halt = "now,fail=1", .hold = true}, {"x", "600"});
+  EXPECT_TRUE(WaitUntil(
+      [&] { return batch.Progress().waiting.find("fanmill start") != std::string::npos; }));
+  batch.Start();
+  ExpectError(kCancelled, "1 task failed", [&] { ByTask(batch); });
+}
+
 TEST_F(Client, NamesTheFieldOfAWrongTerm) {
   const auto expect = [this](Error::Kind kind, const char* text, const Job& job) {
     ExpectError(kind, text, [&] { cluster.Open(job); });
   };
   expect(kInvalid, "Job::memory '8': a size needs a unit", {.handler = "noop", .memory = "8"});
-  expect(kInvalid, "Job::cpus must be at most", {.handler = "noop", .cpus = 1'000'000});
-  expect(kInvalid, "Job::priority must be from", {.handler = "noop", .priority = INT32_MIN});
+  expect(kInvalid, "Job::cpus: '1000000' is not a number from 1 to",
+         {.handler = "noop", .cpus = 1'000'000});
+  expect(kInvalid, "Job::priority: '-2147483648' is not a number from",
+         {.handler = "noop", .priority = INT32_MIN});
   expect(kInvalid, "invalid Job::not_on 'a b'", {.handler = "noop", .not_on = {"a b"}});
   expect(kInvalid, "Job::need does not work with Job::handler", {.handler = "x", .need = {"gpu"}});
   expect(kInvalid, "Job::after: the numbers", {.handler = "noop", .after = {0}});
@@ -326,7 +351,12 @@ TEST_F(Client, RefusesBadArgumentsBeforeItOpensABatch) {
       {{.handler = "exec"}, "needs a program"},
       {{.handler = "\xff"}, "UTF-8"},
       {{.handler = "noop", .cwd = "/"}, "need a tool or a command"},
-      {{.handler = "noop", .retries = 1001}, "at most 1000"},
+      {{.handler = "noop", .retries = 1001}, "Job::retries: '1001' is not a number from 0 to 1000"},
+      {{.handler = "noop", .retries = 1, .no_rerun = true}, "Job::no_rerun excludes Job::retries"},
+      {{.handler = "noop", .expect = -1us}, "Job::expect '-1us' is not a duration"},
+      {{.handler = "noop", .halt = "soon"}, "Job::halt 'soon' is not WHEN,WHY=N"},
+      {{.handler = "noop", .retry_delay = "1s"}, "Job::retry_delay needs Job::retries"},
+      {{.command = {"true"}, .timeout = 1s, .timeout_percent = 200}, "excludes Job::timeout"},
       {{.handler = "noop", .timeout = -1ms}, "Job::timeout"},
       {{.handler = "noop", .grace = std::chrono::milliseconds::max()}, "Job::grace"},
       {{.handler = "noop", .name = std::string(256, 'n')}, "255 bytes"},

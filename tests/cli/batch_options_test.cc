@@ -28,16 +28,16 @@ std::string ErrorOf(const BatchOptions& options) {
 
 TEST(BatchOptions, BecomeTheSpec) {
   BatchOptions options = Echo();
-  options.retries = 2;
-  options.min_workers = 3;
-  options.hold = true;
-  options.timeout = "10m";
-  options.start_timeout = "1.5s";
-  options.expect = "50ms";
-  options.grace = "1s";
-  options.cwd = "/tmp/../usr";
-  options.env = {"NAME=a b=c"};
-  options.name = "nightly";
+  options.terms["--retries"] = {"2"};
+  options.terms["--min-workers"] = {"3"};
+  options.terms["--hold"] = {};
+  options.terms["--timeout"] = {"10m"};
+  options.terms["--start-timeout"] = {"1.5s"};
+  options.terms["--expect"] = {"50ms"};
+  options.terms["--grace"] = {"1s"};
+  options.terms["--cwd"] = {"/tmp/../usr"};
+  options.terms["--env"] = {"NAME=a b=c"};
+  options.terms["--name"] = {"nightly"};
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok()) << spec.status();
   EXPECT_EQ(spec->handler(), "exec");
@@ -61,8 +61,8 @@ TEST(BatchOptions, TryAgainWhatIsWorthItAfterAWhile) {
   EXPECT_TRUE(RetryOn::Of(*usual).any);
   EXPECT_EQ(Micros(usual->retry_delay_us()), Millis(100));
   EXPECT_EQ(Micros(usual->retry_delay_max_us()), Seconds(10));
-  options.retry_on = "75,timeout";
-  options.retry_delay = "2s";
+  options.terms["--retry-on"] = {"75,timeout"};
+  options.terms["--retry-delay"] = {"2s"};
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok());
   const RetryOn on = RetryOn::Of(*spec);
@@ -71,21 +71,21 @@ TEST(BatchOptions, TryAgainWhatIsWorthItAfterAWhile) {
                on.Covers(pb::NOT_STARTED, 0));
   EXPECT_EQ(Micros(spec->retry_delay_us()), Seconds(2));
   EXPECT_EQ(Micros(spec->retry_delay_max_us()), Seconds(2)) << "the same each time";
-  options.retry_delay = "0";
+  options.terms["--retry-delay"] = {"0"};
   EXPECT_EQ(Micros(options.ToSpec()->retry_delay_us()), Duration{0});
 }
 
 TEST(BatchOptions, SayWhatIsWrongWithARetryWithAnExample) {
   BatchOptions options = Echo();
-  options.retry_on = "75,soon";
+  options.terms["--retry-on"] = {"75,soon"};
   EXPECT_THAT(ErrorOf(options), HasSubstr("--retry-on '75,soon': unknown failure 'soon'"));
   EXPECT_THAT(ErrorOf(options), HasSubstr("such as 75,100-110,timeout,signal:9"));
   options = Echo();
   for (const char* wrong : {"soon", "1s,", ",1s", "1s,2s,3s", "-1s"}) {
-    options.retry_delay = wrong;
+    options.terms["--retry-delay"] = {wrong};
     EXPECT_THAT(ErrorOf(options), HasSubstr("or 100ms,10s to double the wait")) << wrong;
   }
-  options.retry_delay = "10s,1s";
+  options.terms["--retry-delay"] = {"10s,1s"};
   EXPECT_THAT(ErrorOf(options), HasSubstr("the longest delay must come last"));
 }
 
@@ -101,7 +101,7 @@ TEST(BatchOptions, RunTasksWhereTheSubmitterIsUnderTheNameOfTheProgram) {
 TEST(BatchOptions, PassVariablesOnByName) {
   setenv("FANMILL_TEST_VARIABLE", "its value", 1);
   BatchOptions options = Echo();
-  options.env = {"FANMILL_TEST_VARIABLE"};
+  options.terms["--env"] = {"FANMILL_TEST_VARIABLE"};
   const auto spec = options.ToSpec();
   ASSERT_TRUE(spec.ok());
   EXPECT_THAT(spec->env(), ElementsAre("FANMILL_TEST_VARIABLE=its value"));
@@ -111,11 +111,11 @@ TEST(BatchOptions, PassVariablesOnByName) {
 
 TEST(BatchOptions, NameTheOptionThatIsNoDuration) {
   BatchOptions options = Echo();
-  options.timeout = "soon";
+  options.terms["--timeout"] = {"soon"};
   EXPECT_THAT(ErrorOf(options),
               HasSubstr("--timeout 'soon' is not a duration (expected a value such as 50ms"));
   options = Echo();
-  options.grace = "-1s";
+  options.terms["--grace"] = {"-1s"};
   EXPECT_THAT(ErrorOf(options), HasSubstr("--grace '-1s'"));
 }
 

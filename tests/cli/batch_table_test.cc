@@ -150,7 +150,8 @@ TEST(WaitingReasons, ReportAWaitForATurnOnce) {
 }
 
 TEST(SettingsLines, ShowTheCommandAsItWasTyped) {
-  pb::Spec spec;
+  EXPECT_THAT(SettingsLines({}, {}), testing::IsEmpty());
+  pb::Spec spec = client::NewSpec("exec");
   for (const char* word : {"./job", "{/.}.out", "two words", "{a,b}", "\x1b"}) spec.add_argv(word);
   spec.set_cwd("/a\nb");
   spec.mutable_halt()->set_percent(10);

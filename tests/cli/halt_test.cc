@@ -55,7 +55,7 @@ TEST(Halt, RefusesWhatItDoesNotUnderstandAndSaysHowItIsWritten) {
     const absl::StatusOr<Halt> halt = Halt::Parse(text);
     ASSERT_FALSE(halt.ok()) << text;
     EXPECT_NE(halt.status().message().find("soon,fail=1"), std::string::npos) << text;
-    EXPECT_EQ(halt.status().message()[0], '\'') << "the option's name stands before it";
+    EXPECT_EQ(halt.status().message().find("--halt '"), 0u) << text;
   }
 }
 

@@ -29,7 +29,7 @@ absl::StatusOr<pb::Spec> SpecOfLine(const std::string& line) {
   CommandSpec app("submit", "");
   BatchOptions options;
   options.AddTo(app);
-  options.sharing.AddClusterOptionsTo(app);
+  options.AddClusterOptionsTo(app);
   const Parsed parsed = Parse(app, absl::StrSplit(line, ' '));
   if (!parsed.error.empty()) return absl::InvalidArgumentError(parsed.error);
   if (options.handler == "exec") options.command = {"true"};
@@ -62,7 +62,7 @@ TEST(SharingOptions, BecomeTheSpec) {
 
 TEST(SharingOptions, AskNothingOfTheClusterUnlessTheyAreGiven) {
   const auto spec = SpecOfLine("--priority 0 --array 1-9");
-  EXPECT_EQ(SharingOption(spec.value()), nullptr);
+  for (const auto& term : client::AllTerms()) EXPECT_EQ(client::TypedTerm(term, spec.value()), "");
   EXPECT_FALSE(spec->has_needs());
 }
 

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""The options for needs, priority, limit and order."""
+"""The settings of a batch."""
 import gzip
 import json
+import re
 import unittest
 import unittest.mock
 
 import fanmill
 import rig
 from fanmill._spec import batch_spec
+from fanmill._terms import add_terms
 from functions import act, same
 
 SHELL = fanmill.Command("sh", "-c", "{}")
@@ -28,6 +30,17 @@ class Checks(unittest.TestCase):
         self.assertEqual((spec.priority, spec.max_running), (-5, 3))
         self.assertEqual((order.after, order.after_any, order.after_each), ([5, 7], [6], 8))
 
+    def test_both_libraries_have_every_row_of_the_table(self):
+        table = (rig.ROOT / "lib/client/term_table.cc").read_text()
+        rows = re.findall(r'\.name = "--([a-z-]+)"', table)
+        self.assertEqual(len(rows), table.count(".write ="))
+        fields = dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
+                                 (rig.ROOT / "lib/api/arguments.cc").read_text()))
+        self.assertEqual(fields, {row: row.replace("-", "_") for row in rows})
+        options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__}
+        self.assertEqual(options - {"python", "after", "after_any", "after_each"},
+                         set({**fields, "timeout": "task_timeout"}.values()))
+
     def test_empty_lists_add_nothing(self):
         spec = batch_spec(SHELL, "bytes", need={}, on=[], not_on=[], after=[], after_any=())
         self.assertFalse(spec.HasField("needs") or spec.HasField("order"))
@@ -38,6 +51,11 @@ class Checks(unittest.TestCase):
                 ("1024T", {"memory": "1025T"}), ("from 1 to 4096", {"cpus": 0}),
                 ("count of gpu", {"need": "gpu=0"}), ("lower-case", {"need": "GPU=1"}),
                 ("reserved", {"need": {"memory": 4}}), ("twice", {"need": ["gpu", "gpu=2"]}),
+                ("expect must be from 0", {"expect": float("nan")}),
+                ("invalid halt", {"halt": "now,fail=101%"}), ("need retries", {"retry_delay": 1}),
+                ("longest delay", {"retries": 1, "retry_delay": (2, 1)}),
+                ("unknown failure '0'", {"retries": 1, "retry_on": 0}),
+                ("from 101", {"task_timeout": "50%"}), ("start_timeout", {"start_timeout": 0}),
                 ("16 kinds", {"need": [f"r{n}" for n in range(17)]}),
                 ("without spaces", {"on": "a b"}), ("invalid not_on", {"not_on": ""}),
                 ("256 tags", {"on": map(str, range(257))}),
@@ -47,7 +65,7 @@ class Checks(unittest.TestCase):
             with self.subTest(options), self.assertRaisesRegex(ValueError, text):
                 batch_spec(SHELL, "bytes", **options)
         for options in ({"memory": 8}, {"cpus": 1.5}, {"need": 1}, {"after": "12"},
-                        {"after": b"12"},
+                        {"after": b"12"}, {"expect": "50ms"},
                         {"after_each": [1]}):
             with self.subTest(options), self.assertRaisesRegex(TypeError, next(iter(options))):
                 batch_spec(SHELL, "bytes", **options)
@@ -64,6 +82,43 @@ class Terms(rig.LocalTest):
         rig.until(lambda: batch.report().efficiency is not None)
         printed = json.loads(self.command("report", "--json", str(batch.id)).stdout)
         self.assertAlmostEqual(batch.report().efficiency, printed["efficiency"], 2)
+
+    def test_status_prints_the_same_terms_for_python_the_command_and_a_retry(self):
+        typed = ("--timeout 200% --grace 1s --expect 50ms --start-timeout 1m --retries 2 "
+                 "--retry-on 75,100-110,timeout,signal:9,not-started --retry-delay 2s,1m "
+                 "--halt now,fail=10% --min-workers 9")
+        own = self.cluster.submit(
+            SHELL, ["true"], task_timeout="200%", grace=1, expect=0.05, start_timeout=60, retries=2,
+            retry_on=[75, "100-110,timeout", "signal:KILL", "not-started"], retry_delay=(2, 60),
+            halt="now,fail=10%", min_workers=9)
+        own.cancel()
+        self.assertIn(f"limits:    {typed}\n", self.command("status", str(own.id)).stdout)
+        for line, limits in (
+                (f"submit {typed} true ::: a", typed), (f"retry --cancelled {own.id}", typed),
+                (f"retry --cancelled --timeout 1h --grace 5s --no-rerun --retry-on any "
+                 f"--retry-delay 3 --halt never {own.id}",
+                 "--timeout 1h --expect 50ms --start-timeout 1m --retry-delay 3s --no-rerun "
+                 "--min-workers 9")):
+            batch = self.command(*line.split()).stdout.strip()
+            self.assertIn(f"limits:    {limits}\n", self.command("status", batch).stdout)
+            self.command("cancel", batch)
+
+    def test_the_report_has_the_expected_cost(self):
+        for expect, total in (None, None), (0.5, 1.5), (lambda item: item * 2, 12):
+            batch = self.cluster.submit(same, [1, 2, 3], expect=expect)
+            list(batch.results())
+            self.assertEqual(batch.report().expected, total)
+            list(self.cluster.map(same, [1, 2, 3], expect=expect, chunksize=2))
+            rig.until(lambda: self.cluster.batch(batch.id + 1).report().expected == total)
+        with self.assertRaisesRegex(TypeError, "the result of expect must be a number"):
+            self.cluster.submit(same, [1], expect=str)
+
+    def test_a_held_batch_starts_and_halts(self):  # R156
+        batch = self.cluster.submit(SHELL, ["false", "sleep 600"], hold=True, halt="now,fail=1")
+        rig.until(lambda: "held; to start it" in self.command("status", str(batch.id)).stdout)
+        batch.start()
+        with self.assertRaisesRegex(fanmill.Cancelled, "1 task failed"):
+            list(batch.results())
 
     def test_the_report_counts_retries_with_more_memory(self):  # R167
         once = f"mkdir {self.folder}/once && kill -9 $$; true"

@@ -32,7 +32,7 @@ from .snapshots import Freezer, Shared, explain
 T = TypeVar("T")
 
 _OPTIONS = ("cwd", "env", "python", "task_timeout", "grace", "min_workers", "cpus", "memory",
-            "need", "on", "not_on", "priority")
+            "need", "on", "not_on", "priority", "start_timeout")
 
 
 class Executor(concurrent.futures.Executor):
@@ -44,7 +44,7 @@ class Executor(concurrent.futures.Executor):
     that fails runs again, up to `retries` times.
 
     Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
-    task_timeout, grace, min_workers, on, not_on and priority.
+    task_timeout, grace, min_workers, start_timeout, on, not_on and priority.
 
     Results arrive as pickles, so every holder of the cluster's key can run code in this process.
     """

@@ -22,6 +22,7 @@ class PackSource:
         self.is_over = False
         self.has_more = False
         self.last: Item | None = None
+        self.costs_us: list[int] = []  # A pack declares no cost.
         self.store: Store | None = None
         self._backlog = backlog
         self._private_folder = private_folder

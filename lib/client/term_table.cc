@@ -1,0 +1,257 @@
+// The settings of a batch, in the order in which the help and `fanmill status` list them.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/client/batch_terms.h"
+#include "lib/client/term_writer.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/retry_on.h"
+#include "lib/core/size_text.h"
+#include "lib/flags/command_spec.h"
+
+namespace fanmill::client {
+namespace {
+
+constexpr uint32_t kMinWorkersMax = 1'000'000;
+
+std::string TypedTime(uint64_t us) { return FormatDuration(Micros(static_cast<int64_t>(us))); }
+
+std::string TypedTimeout(const pb::Spec& spec) {
+  const uint32_t percent = spec.timeout_percent();
+  return percent > 0 ? absl::StrCat(percent, "%") : TypedTime(spec.timeout_us());
+}
+
+std::string TypedRetryOn(const pb::Spec& spec) {
+  const auto on = RetryOn::Of(spec);
+  std::vector<std::string> words;
+  for (const auto& [begin, end] : on.codes.ranges()) {
+    words.push_back(end == begin + 1 ? absl::StrCat(begin) : absl::StrCat(begin, "-", end - 1));
+  }
+  if (on.timed_out) words.emplace_back("timeout");
+  const bool has_all = on.signals.size() == kSignalNumberMax;
+  if (has_all) words.emplace_back("signal");
+  for (uint32_t signal = 1; !has_all && signal <= kSignalNumberMax; ++signal) {
+    if (on.signals.Contains(signal)) words.push_back(absl::StrCat("signal:", signal));
+  }
+  if (on.not_started) words.emplace_back("not-started");
+  return absl::StrJoin(words, ",");
+}
+
+std::string TypedRetryDelay(const pb::Spec& spec) {
+  const uint64_t first = spec.retry_delay_us(), most = spec.retry_delay_max_us();
+  return TypedTime(first) + (most > first ? "," + TypedTime(most) : "");
+}
+
+std::string TypedHalt(const pb::Spec& spec) {
+  const pb::Halt& halt = spec.halt();
+  return absl::StrCat(halt.now() ? "now," : "soon,", halt.on_ok() ? "success=" : "fail=",
+                      halt.percent() > 0 ? halt.percent() : halt.count(),
+                      halt.percent() > 0 ? "%" : "");
+}
+
+std::string TypedMemory(const pb::Spec& spec) {
+  const uint64_t first = spec.needs().memory_bytes(), most = spec.needs().memory_max_bytes();
+  return FormatSize(first) + (most > first ? "," + FormatSize(most) : "");
+}
+
+std::string TypedItems(const pb::Spec& spec) {
+  return absl::StrJoin(spec.needs().items(), ",", [](std::string* text, const pb::Amount& item) {
+    absl::StrAppend(text, item.name(), "=", item.count());
+  });
+}
+
+std::string TypedOn(const pb::Spec& spec) {
+  return absl::StrJoin(spec.needs().on(), " --on ", [](std::string* text, const pb::Tags& tags) {
+    text->append(absl::StrJoin(tags.any(), ","));
+  });
+}
+
+constexpr Term kTerms[] = {
+    {.name = "--timeout",
+     .value_name = "DURATION",
+     .group = kTimeOptions,
+     .help =
+         "stop an attempt that takes longer, such as 30s or 10m; 200% is twice the median run time",
+     .write = [](auto& in, auto& spec) { in.WriteTimeout(spec); },
+     .print = TypedTimeout},
+    {.name = "--grace",
+     .value_name = "DURATION",
+     .group = kTimeOptions,
+     .help = "time from SIGTERM to SIGKILL when a task is stopped; also how long background "
+             "processes may outlive their task",
+     .default_text = "5s",
+     .write = [](auto& in, auto& spec) { spec.set_grace_us(in.DurationUs()); },
+     .print = [](auto& spec) { return TypedTime(spec.grace_us()); }},
+    {.name = "--expect",
+     .value_name = "DURATION",
+     .group = kTimeOptions,
+     .help = "expected run time of a task, such as 50ms",
+     .write =
+         [](auto& in, auto& spec) {
+           spec.set_expected_us(in.DurationUs());
+           spec.clear_costs_only_rank();
+         },
+     .print = [](auto& spec) { return TypedTime(spec.expected_us()); }},
+    {.name = "--start-timeout",
+     .value_name = "DURATION",
+     .group = kTimeOptions,
+     .help = "after this long, start with as few as one worker",
+     .write = [](auto& in, auto& spec) { spec.set_start_timeout_us(in.LimitUs()); },
+     .print = [](auto& spec) { return TypedTime(spec.start_timeout_us()); }},
+    {.name = "--retries",
+     .value_name = "N",
+     .group = kFailureOptions,
+     .help = "retry a failed task up to N times",
+     .default_text = "0",
+     .most = kRetriesMax,
+     .write =
+         [](auto& in, auto& spec) {
+           spec.set_retries(in.Number());
+           if (spec.retries() > 0) spec.clear_no_rerun();
+         },
+     .print = [](auto& spec) { return absl::StrCat(spec.retries()); }},
+    {.name = "--retry-on",
+     .value_name = "LIST",
+     .group = kFailureOptions,
+     .help = "with --retries, retry only these failures: exit codes such as 75,100-110, timeout, "
+             "signal or signal:9, not-started",
+     .default_text = "any",
+     .needs = "--retries",
+     .write = [](auto& in, auto& spec) { in.WriteRetryOn(spec); },
+     .print = TypedRetryOn},
+    {.name = "--retry-delay",
+     .value_name = "DURATION[,MAX]",
+     .group = kFailureOptions,
+     .help = "with --retries, wait before a retry; with MAX, twice as long each time, up to MAX. A "
+             "random part of up to 50% is added",
+     .default_text = "100ms,10s",
+     .needs = "--retries",
+     .write = [](auto& in, auto& spec) { in.WriteRetryDelay(spec); },
+     .print = TypedRetryDelay},
+    {.name = "--no-rerun",
+     .group = kFailureOptions,
+     .help = "never start a task twice: if its worker dies, is stopped or stays silent, the task "
+             "ends as lost",
+     .excludes = "--retries",
+     .write =
+         [](auto& in, auto& spec) {
+           spec.set_no_rerun(true);
+           spec.clear_retries();
+         },
+     .print = [](auto& spec) { return std::to_string(spec.no_rerun()); }},
+    {.name = "--halt",
+     .value_name = "WHEN,WHY=N",
+     .group = kFailureOptions,
+     .help = "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
+             "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work too",
+     .scope = Term::Scope::kManyTasks,
+     .revision = kRevisionSteering,
+     .write = [](auto& in, auto& spec) { in.WriteHalt(spec); },
+     .print = TypedHalt},
+    {.name = "--cwd",
+     .value_name = "DIR",
+     .group = kExecutionOptions,
+     .help = "run the tasks in DIR",
+     .default_text = "this directory",
+     .write = [](auto& in, auto& spec) { in.WriteDirectory(spec); }},
+    {.name = "--env",
+     .value_name = "NAME[=VALUE]",
+     .group = kExecutionOptions,
+     .help = "set a variable for the tasks; NAME alone copies its current value",
+     .is_list = true,
+     .write = [](auto& in, auto& spec) { in.WriteVariables(spec); }},
+    {.name = "--hold",
+     .group = kExecutionOptions,
+     .help = "do not start the batch before: fanmill start BATCH",
+     .write = [](auto& in, auto& spec) { spec.set_hold(true); }},
+    {.name = "--min-workers",
+     .value_name = "N",
+     .group = kExecutionOptions,
+     .help = "start when N workers are ready",
+     .default_text = "1",
+     .least = 1,
+     .most = kMinWorkersMax,
+     .write = [](auto& in, auto& spec) { spec.set_min_workers(in.Number()); },
+     .print = [](auto& spec) { return absl::StrCat(std::max(spec.min_workers(), 1U)); }},
+    {.name = "--name",
+     .value_name = "NAME",
+     .group = kExecutionOptions,
+     .help = "name of the batch in lists and reports",
+     .default_text = "the name of the program",
+     .may_be_empty = true,
+     .write = [](auto& in, auto& spec) { in.WriteName(spec); }},
+    {.name = "--cpus",
+     .value_name = "N",
+     .group = kResourceOptions,
+     .help = "give each task N slots of one worker, and set OMP_NUM_THREADS to N",
+     .least = 1,
+     .most = kSlotsPerWorkerMax,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { spec.mutable_needs()->set_cpus(in.Number()); },
+     .print = [](auto& spec) { return absl::StrCat(spec.needs().cpus()); }},
+    {.name = "--memory",
+     .value_name = "SIZE[,LARGEST]",
+     .group = kResourceOptions,
+     .help = "reserve this much memory for each task, such as 8G, and kill a task that uses more; "
+             "with LARGEST, that task runs again with twice as much, up to LARGEST",
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { in.WriteMemory(*spec.mutable_needs()); },
+     .print = TypedMemory},
+    {.name = "--need",
+     .value_name = "NAME[=COUNT]",
+     .group = kResourceOptions,
+     .help = "give each task its own items of a resource, such as gpu or gpu=2; it finds them in "
+             "FANMILL_RESOURCE_NAME, and GPUs also in CUDA_VISIBLE_DEVICES",
+     .is_list = true,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { in.WriteItems(*spec.mutable_needs()); },
+     .print = TypedItems},
+    {.name = "--max-running",
+     .value_name = "N",
+     .group = kResourceOptions,
+     .help = "run at most N tasks of the batch at once",
+     .least = 1,
+     .most = UINT32_MAX,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { spec.set_max_running(in.Number()); },
+     .print = [](auto& spec) { return absl::StrCat(spec.max_running()); }},
+    {.name = "--on",
+     .value_name = "TAGS",
+     .group = kResourceOptions,
+     .help = "use only workers with one of these tags, hosts or names, such as ssd,node7; a worker "
+             "has to match each --on",
+     .is_list = true,
+     .scope = Term::Scope::kCluster,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { in.WriteOn(*spec.mutable_needs()); },
+     .print = TypedOn},
+    {.name = "--not-on",
+     .value_name = "TAGS",
+     .group = kResourceOptions,
+     .help = "use no worker with one of these tags, hosts or names",
+     .is_list = true,
+     .scope = Term::Scope::kCluster,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { in.WriteNotOn(*spec.mutable_needs()); },
+     .print = [](auto& spec) { return absl::StrJoin(spec.needs().not_on(), ","); }},
+    {.name = "--priority",
+     .value_name = "N",
+     .group = kOrderOptions,
+     .help = "run before your batches with a lower priority; a batch below 0 gets only slots that "
+             "no other batch can use",
+     .default_text = "0",
+     .least = -kPriorityMax,
+     .most = kPriorityMax,
+     .scope = Term::Scope::kCluster,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { spec.set_priority(in.Number()); },
+     .print = [](auto& spec) { return absl::StrCat(spec.priority()); }},
+};
+
+}  // namespace
+
+std::span<const Term> AllTerms() { return kTerms; }
+
+}  // namespace fanmill::client

@@ -1,0 +1,249 @@
+#include "lib/client/term_writer.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/handlers.h"
+#include "lib/core/limits.h"
+#include "lib/core/needs.h"
+#include "lib/core/printable.h"
+#include "lib/core/retry_on.h"
+#include "lib/core/size_text.h"
+
+namespace fanmill::client {
+namespace {
+
+std::vector<std::string> AtCommas(const std::string& text) { return absl::StrSplit(text, ','); }
+
+}  // namespace
+
+template <typename... Parts>
+void TermWriter::Fail(const Parts&... parts) {
+  if (error_.empty()) error_ = absl::StrCat(parts...);
+}
+
+int64_t TermWriter::Number() {
+  std::string digits = value();
+  const std::string why = term_.CheckRange(digits);
+  if (why.empty()) return std::stoll(digits);
+  Fail(name_(term_.name), ": ", why);
+  return 0;
+}
+
+uint64_t TermWriter::DurationUs() {
+  if (const std::optional<Duration> duration = ParseDuration(value())) return duration->count();
+  Fail(Shown(value()),
+       " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h, up to 10 years)");
+  return 0;
+}
+
+uint64_t TermWriter::LimitUs() {
+  const uint64_t limit = DurationUs();
+  if (limit == 0) Fail(Shown(value()), " is not possible; omit the option for no limit");
+  return limit;
+}
+
+void TermWriter::WriteTimeout(pb::Spec& spec) {
+  absl::string_view digits = value();
+  const bool is_percent = absl::ConsumeSuffix(&digits, "%");
+  spec.set_timeout_us(is_percent ? 0 : LimitUs());
+  spec.clear_timeout_percent();
+  if (!is_percent) return;
+  uint32_t percent = 0;
+  if (!absl::SimpleAtoi(digits, &percent) || percent <= 100 || percent > kTimeoutPercentMax) {
+    Fail(Shown(value()), ": a percentage of the median run time must be above 100% and at most ",
+         kTimeoutPercentMax, "%, such as 200%");
+  } else if (IsTool(spec.handler())) {
+    Fail(Shown(value()), ": a tool needs a duration, such as 30s");
+  } else if (spec.handler() != "exec") {
+    Fail(Shown(value()), " works only with COMMAND: ", name_("--handler"), " ", spec.handler(),
+         " takes a duration");
+  }
+  spec.set_timeout_percent(percent);
+}
+
+void TermWriter::WriteRetryOn(pb::Spec& spec) {
+  std::string why;
+  const auto on = RetryOn::Parse(value(), &why);
+  if (!on) return Fail(Shown(value()), ": ", why);
+  on->PackInto(spec);
+}
+
+void TermWriter::WriteRetryDelay(pb::Spec& spec) {
+  const std::vector<std::string> parts = AtCommas(value());
+  const std::optional<Duration> first = ParseDuration(parts.front());
+  const std::optional<Duration> most = ParseDuration(parts.back());
+  if (parts.size() > 2 || !first || !most) {
+    return Fail(Shown(value()),
+                " is not a duration: write 2s to wait 2 s each time, or 100ms,10s to double the "
+                "wait each time, up to 10 s");
+  }
+  if (*most < *first) Fail(Shown(value()), ": the longest delay must come last, as in 100ms,10s");
+  spec.set_retry_delay_us(first->count());
+  spec.set_retry_delay_max_us(most->count());
+}
+
+void TermWriter::WriteHalt(pb::Spec& spec) {
+  spec.clear_halt();
+  if (value() == "never") return;
+  pb::Halt& halt = *spec.mutable_halt();
+  absl::string_view rest = value();
+  halt.set_now(absl::ConsumePrefix(&rest, "now,"));
+  const bool has_when = halt.now() || absl::ConsumePrefix(&rest, "soon,");
+  halt.set_on_ok(absl::ConsumePrefix(&rest, "success="));
+  const bool has_why = halt.on_ok() || absl::ConsumePrefix(&rest, "fail=");
+  const bool is_percent = absl::ConsumeSuffix(&rest, "%");
+  uint64_t number = 0;
+  const bool has_number = rest.find_first_not_of("0123456789") == absl::string_view::npos &&
+                          absl::SimpleAtoi(rest, &number) && number > 0 &&
+                          !(is_percent && number > 100);
+  if (!has_when || !has_why || !has_number) {
+    return Fail(Shown(value()),
+                " is not WHEN,WHY=N: write soon,fail=1 to start no more tasks after the first "
+                "failure, now,fail=10% to kill the running tasks when 10% have failed, "
+                "now,success=1 to stop at the first success, or never");
+  }
+  is_percent ? halt.set_percent(static_cast<uint32_t>(number)) : halt.set_count(number);
+}
+
+// The spec has no directory if the current one is gone.
+void TermWriter::WriteDirectory(pb::Spec& spec) {
+  if (!HasCommand(spec.handler())) return;
+  std::error_code error;
+  spec.set_cwd(std::filesystem::absolute(value(), error).lexically_normal().string());
+}
+
+// The spec keeps its variables with other names.
+void TermWriter::WriteVariables(pb::Spec& spec) {
+  const auto name_of = [](std::string_view entry) { return entry.substr(0, entry.find('=')); };
+  for (const std::string& old : std::exchange(*spec.mutable_env(), {})) {
+    if (std::ranges::count(values_, name_of(old), name_of) == 0) spec.add_env(old);
+  }
+  for (const std::string& variable : values_) {
+    if (variable.find('=') != std::string::npos && variable[0] != '=') {
+      spec.add_env(variable);
+    } else if (const char* current = std::getenv(variable.c_str())) {
+      spec.add_env(absl::StrCat(variable, "=", current));
+    } else {
+      Fail(Shown(variable), ": the variable is not set; set it, or use --env NAME=VALUE");
+    }
+  }
+}
+
+void TermWriter::WriteName(pb::Spec& spec) {
+  if (value().size() > kNameBytesMax) {
+    Fail(name_(term_.name), ": the name must have at most ", kNameBytesMax, " bytes");
+  }
+  if (!IsUtf8(value())) {
+    Fail(name_(term_.name), ": the name '", Printable(value(), kTypedBytesShown),
+         "' is not UTF-8 text");
+  }
+  if (!value().empty()) spec.set_name(value());
+}
+
+void TermWriter::WriteMemory(pb::Needs& needs) {
+  const std::vector<std::string> parts = AtCommas(value());
+  for (const std::string& part : parts) {
+    if (ParseSize(part + "G").has_value()) {
+      return Fail(Shown(value()), ": a size needs a unit (K, M, G or T), such as ", part, "M or ",
+                  part, "G");
+    }
+  }
+  const std::optional<uint64_t> first = ParseSize(parts.front());
+  const std::optional<uint64_t> largest = ParseSize(parts.back());
+  if (parts.size() > 2 || !first.has_value() || !largest.has_value()) {
+    return Fail("invalid ", Shown(value()), " (expected a size from 1K to ",
+                FormatSize(kMemoryBytesMax),
+                " such as 8G, or a first and a largest size such as 8G,32G)");
+  }
+  if (*largest < *first) {
+    return Fail(Shown(value()), ": the largest size must come last, as in ", FormatSize(*largest),
+                ",", FormatSize(*first));
+  }
+  needs.set_memory_bytes(*first);
+  needs.set_memory_max_bytes(*largest > *first ? *largest : 0);
+}
+
+void TermWriter::WriteItems(pb::Needs& needs) {
+  needs.clear_items();
+  for (const std::string& list : values_) {
+    for (const std::string& item : AtCommas(list)) {
+      if (const std::string why = AddItem(item, needs); !why.empty()) Fail(Shown(list), ": ", why);
+    }
+  }
+}
+
+std::string TermWriter::AddItem(const std::string& text, pb::Needs& needs) const {
+  const size_t equals = text.find('=');
+  const std::string name = text.substr(0, equals);
+  const std::string digits = equals == std::string::npos ? "1" : text.substr(equals + 1);
+  if (!IsResourceName(name)) return WhyNoResource(name);
+  uint32_t count = 0;
+  if (!absl::SimpleAtoi(digits, &count) || count == 0 || count > kItemsMax) {
+    return absl::StrCat("the count must be a number from 1 to ", kItemsMax, ", as in ", name, "=2");
+  }
+  if (std::ranges::count(needs.items(), name, &pb::Amount::name) > 0) {
+    return absl::StrCat(name, " is named twice; name it once, with a count such as ", name, "=2");
+  }
+  if (static_cast<size_t>(needs.items_size()) == kResourcesMax) {
+    return absl::StrCat("a task can need at most ", kResourcesMax, " kinds of resources");
+  }
+  pb::Amount& amount = *needs.add_items();
+  amount.set_name(name);
+  amount.set_count(count);
+  return "";
+}
+
+std::string TermWriter::WhyNoResource(const std::string& name) const {
+  const std::string lower = absl::AsciiStrToLower(name);
+  for (const auto& [reserved, option] : {std::pair<const char*, const char*>(kScarceCpus, "--cpus"),
+                                         {kScarceMemory, "--memory"},
+                                         {kScarceTime, "--expect"},
+                                         {kScarceTags, "--on"}}) {
+    if (lower != reserved) continue;
+    return absl::StrCat("the name ", lower, " is reserved; use ", name_(option), " instead");
+  }
+  if (IsResourceName(lower)) return "the name must be in lower case: write " + lower;
+  return absl::StrCat("expected NAME or NAME=COUNT, such as gpu=2; a name starts with a letter, ",
+                      "and has at most ", kResourceNameBytesMax,
+                      " lower-case letters, digits and '_'");
+}
+
+void TermWriter::WriteOn(pb::Needs& needs) {
+  needs.clear_on();
+  for (const std::string& list : values_) AddTags(list, *needs.add_on()->mutable_any());
+}
+
+void TermWriter::WriteNotOn(pb::Needs& needs) {
+  needs.clear_not_on();
+  for (const std::string& list : values_) AddTags(list, *needs.mutable_not_on());
+}
+
+void TermWriter::AddTags(const std::string& list,
+                         google::protobuf::RepeatedPtrField<std::string>& tags) {
+  for (const std::string& tag : AtCommas(list)) {
+    if (!IsTag(tag) || !IsUtf8(tag)) {
+      return Fail("invalid ", Shown(list),
+                  " (expected tags, hosts or names of workers such as ssd,node7, each of at most ",
+                  kNameBytesMax, " bytes of UTF-8, without spaces)");
+    }
+    *tags.Add() = tag;
+  }
+}
+
+std::string TermWriter::Shown(const std::string& text) const {
+  return absl::StrCat(name_(term_.name), " '", Printable(text, kTypedBytesShown), "'");
+}
+
+}  // namespace fanmill::client
