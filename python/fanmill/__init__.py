@@ -42,6 +42,7 @@ else:
             _require("fanmill.Executor", "zmq", "google.protobuf", "cloudpickle")
             from ._futures.executor import Executor
             return Executor
+        _require(f"fanmill.{name}", "zmq", "google.protobuf")
         from . import _batch, _cluster, _result, _spec, _store
         return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec) | vars(_store))[name]
 
@@ -93,3 +94,4 @@ def _require(user: str, *modules: str) -> None:
             f"Use /usr/bin/python3 with Debian's python3-{' and python3-'.join(names)}, "
             f"or run: {sys.executable} -m pip install {' '.join(packages)}",
             name=missing.name) from None
+    from . import _protobuf  # noqa: F401

@@ -46,6 +46,12 @@ class Plugin:
         for item in items:
             item.module.check_subprocess_call = run_script
 
+    @pytest.fixture(autouse=True)
+    def default_backend(self, request, monkeypatch):
+        """This test ignores its parameter, and would otherwise test loky."""
+        if request.node.originalname == "test_background_thread_parallelism":
+            monkeypatch.setattr(joblib.parallel, "DEFAULT_BACKEND", "fanmill")
+
     def pytest_runtest_logreport(self, report):
         self.passed += report.when == "call" and report.passed
 

@@ -67,6 +67,14 @@ class Process(rig.LocalTest):
                            env=os.environ | {"PYTHONPATH": os.environ["PYTHONPATH"] + variable})
             self.assertEqual(done.stdout, zmq.__file__ + "\n")
 
+    def test_a_program_may_treat_warnings_as_errors(self):
+        done = rig.run(*self.script("""
+            import fanmill
+            with fanmill.Executor(1) as pool:
+                print(pool.submit(abs, -1).result())
+        """), env=os.environ | {"PYTHONWARNINGS": "error"})
+        self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
+
     def test_an_old_python_is_named(self):
         for minor, use in ((9, "fanmill.local()"), (9, "fanmill.Tool"), (7, "")):
             text = f"import sys; sys.version_info = (3, {minor}); import fanmill; {use}"
