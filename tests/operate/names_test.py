@@ -20,7 +20,7 @@ class NamesTest(rig.ClusterTest):
     def test_last_and_ranges_skip_the_batches_of_other_owners(self):
         self.assertIn("no batch of", self.fanmill("status", "last", code=2).stderr)
         self.submit("sleep", ":::", "600")
-        self.python("fanmill._spec._owner = lambda: 'alice'\n"
+        self.python("fanmill._spec._owner = lambda: 'another-owner'\n"
                     "for _ in range(2): cluster.submit(fanmill.Command('sleep'), ['600'])")
         self.until(lambda: self.phases() == ["running"] * 3)
         self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 1)
@@ -28,7 +28,7 @@ class NamesTest(rig.ClusterTest):
         self.assertIn("other owners", self.fanmill("wait", "2-3", code=2).stderr)
         self.assertIn("skipping 2 batches", self.fanmill("cancel", "1-3").stderr)
         self.assertEqual(self.phases(), ["cancelled", "running", "running"])
-        self.assertIn("batch 2 belongs to alice", self.fanmill("cancel", "2").stderr)
+        self.assertIn("batch 2 belongs to another-owner", self.fanmill("cancel", "2").stderr)
         self.fanmill("cancel", "--others", "1-3")
         self.assertEqual(self.phases(), ["cancelled"] * 3)
 
