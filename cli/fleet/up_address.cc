@@ -7,6 +7,7 @@
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/net/address.h"
+#include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -43,7 +44,7 @@ bool CanListenAgain(const Address& last) {
   if (!last.tcp()) return true;
   const bool is_own = fleet::IsOwnHost(last.host);
   for (const Instant deadline = Now() + kPortPatience; is_own && Now() < deadline;) {
-    if (fleet::CanListen(last.host, last.port)) return true;
+    if (CanListen(last.host, last.port, kPortsOfController)) return true;
     WaitFor(kPortRetry);
   }
   Say(absl::StrCat("the cluster's last address, ", last.ForPeople(), ", is no longer available: ",

@@ -17,6 +17,7 @@
 #include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
 #include "lib/journal/durable_journal.h"
+#include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
@@ -164,6 +165,10 @@ absl::StatusOr<Daemon::Addresses> Daemon::Resolve(const DaemonFlags& flags,
                                                         : ParseAddress(flags.listen, flags.port);
   if (!listen.ok()) return listen.status();
   if (absl::Status allowed = sockets.Allow(*listen); !allowed.ok()) return allowed;
+  // The other servers may move at a restart, because the controller announces their addresses.
+  if (addresses.controller.empty() && listen->tcp() && listen->port == 0) {
+    listen->port = RandomControllerPort(listen->host);
+  }
   addresses.listen = *std::move(listen);
   absl::StatusOr<std::string> host = AdvertisedHost(flags.advertise, addresses.listen);
   if (!host.ok()) return host.status();

@@ -1,5 +1,5 @@
-# Addresses and key files, which need no socket.
-add_library(fanmill_address STATIC address.cc key_file.cc keys.cc)
+# Addresses, ports and key files, which need no ZeroMQ socket.
+add_library(fanmill_address STATIC address.cc free_ports.cc key_file.cc keys.cc)
 target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq absl::statusor)
 
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,21 @@ TEST(Daemon, WritesTheControlAddressAsPeopleGiveItToOthers) {
   ASSERT_TRUE(daemon->Bind(Channel::kSignal, 1).ok());
   EXPECT_EQ(RunAtOnce(*daemon), 0);
   EXPECT_EQ("tcp://" + ReadFile(dir / "address"), control + "\n");
+}
+
+TEST(Daemon, GivesAControllerRandomPortsThatItCanReturnTo) {
+  const TempDir dir;
+  DaemonFlags flags = FlagsIn(dir);
+  flags.common.controller = "";
+  const auto daemon = *Daemon::Start(flags);
+  const int control = ParseAddress(*daemon->Bind(Channel::kControl, 0), 0)->port;
+  const int signal = ParseAddress(*daemon->Bind(Channel::kSignal, 1), 0)->port;
+  EXPECT_EQ(signal, control + 1);
+  int first = 0;
+  int last = 0;
+  ASSERT_TRUE(std::ifstream("/proc/sys/net/ipv4/ip_local_port_range") >> first >> last);
+  if (first < 12000 && last > 61000) GTEST_SKIP() << "the kernel's range has nearly all ports";
+  EXPECT_TRUE(signal < first || control > last) << control;
 }
 
 TEST(Daemon, TellsOthersTheHostThatIsAdvertised) {

@@ -13,9 +13,6 @@ namespace fanmill::fleet {
 // firewall, and room for another cluster beside it.
 inline constexpr uint16_t kPortsOfCluster = 1000;
 
-// Returns true if the port is free at this numeric address of this machine.
-bool CanListen(const std::string& host, uint16_t port);
-
 // Whether the numeric address belongs to this machine.
 bool IsOwnHost(const std::string& host);
 
