@@ -136,3 +136,23 @@ prepare_product() {
   # The archive exists only where Abseil has static libraries.
   if grep -qs fanmill_archive "$dir/build.ninja" "$dir/Makefile"; then product="$product fanmill_archive"; fi
 }
+
+# prepare_tests release|asan|tsan: installs the packages of that build, and configures it with the tests.
+# shellcheck disable=SC2086  # the words are packages
+prepare_tests() {
+  need $build_packages $test_packages
+  case $1 in
+    release)
+      configure release -DFANMILL_BUILD_TESTS=ON -DFANMILL_BUILD_BENCH=ON
+      turn_on FANMILL_BUILD_TESTS FANMILL_BUILD_BENCH
+      ;;
+    asan)
+      need $fuzz_packages
+      # A folder with the flags of an earlier preset cannot fuzz.
+      grep -qs fuzzer "$root/build-asan/CMakeCache.txt" || rm -f "$root/build-asan/build.ninja"
+      configure asan -DFANMILL_BUILD_TESTS=ON "-DCMAKE_CXX_COMPILER=clang++$clang_suffix" \
+        "-DCMAKE_C_COMPILER=clang$clang_suffix"
+      ;;
+    tsan) configure tsan -DFANMILL_BUILD_TESTS=ON ;;
+  esac
+}

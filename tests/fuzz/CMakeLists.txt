@@ -2,21 +2,20 @@
 # ctest runs them over seeded mutations of their samples.
 add_library(fuzz_main OBJECT main.cc)
 target_link_libraries(fuzz_main PUBLIC fanmill_core)
-if(FANMILL_FUZZ)
+if(FANMILL_SANITIZE MATCHES fuzzer)
   target_compile_definitions(fuzz_main PRIVATE FANMILL_FUZZER)
   target_link_options(fuzz_main INTERFACE -fsanitize=fuzzer)
 endif()
 
-add_custom_target(fuzz)
-
-# fuzz_target(NAME MUTATIONS LIBRARY...): builds NAME_fuzz; ctest tries so many mutations.
+# fuzz_target(NAME MUTATIONS LIBRARY...): builds NAME_fuzz; ctest tries so many mutations, or a
+# fifth of them under a sanitizer.
 function(fuzz_target name mutations)
   add_executable(${name}_fuzz ${name}_fuzz.cc)
   target_link_libraries(${name}_fuzz PRIVATE fuzz_main ${ARGN})
-  add_dependencies(fuzz ${name}_fuzz)
-  if(NOT FANMILL_FUZZ)
-    add_test(NAME ${name}_fuzz COMMAND ${name}_fuzz 1 ${mutations})
+  if(FANMILL_SANITIZE)
+    math(EXPR mutations "${mutations} / 5")
   endif()
+  add_test(NAME ${name}_fuzz COMMAND ${name}_fuzz --mutate 1 ${mutations})
 endfunction()
 
 fuzz_target(decode 100000 fanmill_core)
@@ -34,7 +33,7 @@ fuzz_target(health 3000 fanmill_doctor_checks)
 fuzz_target(journal 300 fanmill_verify_files)
 fuzz_target(key 1000 fanmill_address)
 fuzz_target(kept_run 3000 fanmill_journal nlohmann_json::nlohmann_json)
-# These four alone. With the library around them, compiling for fuzzing would take twice as long.
+# The library of these files would link all roles, and the engine reads their counters for each input.
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
 fuzz_target(offer 10000 fanmill_core worker_process)

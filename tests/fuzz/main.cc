@@ -1,5 +1,5 @@
-// The main function of every fuzz target. With a fuzzing engine, the engine has its own main and
-// calls the two functions below.
+// The main function of every fuzz target. `--mutate SEED RUNS` tries seeded mutations of the
+// samples. Other arguments go to clang's fuzzing engine, in a build that has it.
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -8,26 +8,6 @@
 
 #include "lib/core/random.h"
 #include "tests/fuzz/target.h"
-
-#ifdef FANMILL_FUZZER
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  fanmill::fuzz::Holds({reinterpret_cast<const char*>(data), size});
-  return 0;
-}
-
-// Adds the samples to the corpus, which is the last argument if it is a folder.
-extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
-  const std::filesystem::path corpus = (*argv)[*argc - 1];
-  if (!std::filesystem::is_directory(corpus)) return 0;
-  int number = 0;
-  for (const std::string& sample : fanmill::fuzz::Samples()) {
-    std::ofstream(corpus / ("sample-" + std::to_string(++number))) << sample;
-  }
-  return 0;
-}
-
-#else
 
 namespace fanmill::fuzz {
 namespace {
@@ -74,13 +54,40 @@ int Run(uint64_t seed, uint64_t runs) {
   return accepted > 0 && accepted < runs ? 0 : 1;
 }
 
+// Runs the mutations and exits, if the arguments ask for them.
+void MutateIfAsked(int argc, char** argv) {
+  if (argc != 4 || std::string_view(argv[1]) != "--mutate") return;
+  std::exit(Run(std::strtoull(argv[2], nullptr, 10), std::strtoull(argv[3], nullptr, 10)));
+}
+
 }  // namespace
 }  // namespace fanmill::fuzz
 
+#ifdef FANMILL_FUZZER
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  fanmill::fuzz::Holds({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
+
+// Adds the samples to the corpus, which is the last argument if it is a folder.
+extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
+  fanmill::fuzz::MutateIfAsked(*argc, *argv);
+  const std::filesystem::path corpus = (*argv)[*argc - 1];
+  if (!std::filesystem::is_directory(corpus)) return 0;
+  int number = 0;
+  for (const std::string& sample : fanmill::fuzz::Samples()) {
+    std::ofstream(corpus / ("sample-" + std::to_string(++number))) << sample;
+  }
+  return 0;
+}
+
+#else
+
 int main(int argc, char** argv) {
-  const uint64_t seed = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 1;
-  const uint64_t runs = argc > 2 ? std::strtoull(argv[2], nullptr, 10) : 10'000;
-  return fanmill::fuzz::Run(seed, runs);
+  fanmill::fuzz::MutateIfAsked(argc, argv);
+  std::fprintf(stderr, "Usage: %s --mutate SEED RUNS\n", argv[0]);
+  return 2;
 }
 
 #endif  // FANMILL_FUZZER

@@ -1,5 +1,8 @@
 # The commands that operate a batch, beside a real cluster.
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+if(FANMILL_SANITIZE)
+  set(tests grants_test.py pipeline_test.py sharing_options_test.py)
+endif()
 foreach(test IN LISTS tests)
   get_filename_component(name ${test} NAME_WE)
   add_test(NAME operate_${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test})

@@ -26,7 +26,8 @@ class ClusterTest(unittest.TestCase):
         self.head = "127.{}.{}.{}".format(random.randrange(192, 255),
                                           *random.sample(range(1, 255), 2))
         self.env = {"PATH": f"{BUILD}/bin:{os.environ['PATH']}", "HOME": str(self.folder),
-                    "FANMILL_KEY": str(self.folder / "key"), "FANMILL_CONTROLLER": self.head}
+                    "FANMILL_KEY": str(self.folder / "key"), "FANMILL_CONTROLLER": self.head,
+                    "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "")}
         self.parts = {}
         self.addCleanup(lambda: [self.kill(name) for name in list(self.parts)])
         self.fanmill("keygen", self.folder / "key")

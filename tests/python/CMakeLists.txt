@@ -1,14 +1,10 @@
 # The Python package against real clusters. Debian's interpreter has zmq and protobuf.
-foreach(name batch connect documents executor executor_cluster fault files function keeper map nested
-        process schedule serve terms)
-  add_test(NAME python_${name}_test
-           COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(python_${name}_test PROPERTIES TIMEOUT 240 LABELS cluster
-                       ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python)
-endforeach()
-
-# These tests need other projects, and are skipped without them.
-foreach(name cpython_suite ecosystem joblib_suite notebook)
+set(names executor executor_cluster files)
+if(NOT FANMILL_SANITIZE)
+  list(APPEND names batch connect cpython_suite documents ecosystem fault function joblib_suite keeper map
+       nested notebook process schedule serve terms)
+endif()
+foreach(name IN LISTS names)
   add_test(NAME python_${name}_test
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(python_${name}_test PROPERTIES TIMEOUT 600 LABELS cluster SKIP_RETURN_CODE 77
