@@ -47,6 +47,7 @@ endif()
 option(FANMILL_BUILD_TESTS "Build the tests (default: if GoogleTest is installed)" ${can_test})
 option(FANMILL_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 set(FANMILL_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefined | thread)")
+option(FANMILL_FUZZ "Build the fuzz targets with clang's engine" OFF)
 
 # Messages name files as they stand in this tree, whatever folder it lies in.
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)

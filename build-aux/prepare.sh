@@ -148,10 +148,9 @@ prepare_tests() {
       ;;
     asan)
       need $fuzz_packages
-      # A folder with the flags of an earlier preset cannot fuzz.
-      grep -qs fuzzer "$root/build-asan/CMakeCache.txt" || rm -f "$root/build-asan/build.ninja"
       configure asan -DFANMILL_BUILD_TESTS=ON "-DCMAKE_CXX_COMPILER=clang++$clang_suffix" \
         "-DCMAKE_C_COMPILER=clang$clang_suffix"
+      turn_on FANMILL_FUZZ
       ;;
     tsan) configure tsan -DFANMILL_BUILD_TESTS=ON ;;
   esac

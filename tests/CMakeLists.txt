@@ -60,6 +60,11 @@ if(NOT FANMILL_SANITIZE)
   endif()
 endif()
 
+if(NOT real_clusters)
+  # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.
+  fanmill_cold(fanmill_cli_input fanmill_cli_output fanmill_client fanmill_net fanmill_transfer fanmill-relay
+               worker_exec worker_files)
+endif()
 if(FANMILL_SANITIZE)
   # Only the tests of tests/api use this library.
   set_target_properties(fanmill_api PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -9,6 +9,7 @@
 #include "lib/core/random.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
+#include "tests/core/rounds.h"
 
 namespace fanmill {
 namespace {
@@ -54,7 +55,7 @@ TEST(RangeSet, DoesWhatAPlainSetDoesWhateverTheOrder) {
   Random random(11);
   RangeSet set;
   std::set<uint64_t> plain;
-  for (int step = 0; step < 20'000; ++step) {
+  for (int step = 0; step < Rounds(20'000); ++step) {
     const uint64_t begin = random.Uniform(200);
     const uint64_t end = begin + random.Uniform(12);
     const bool add = random.Uniform(2) == 0;

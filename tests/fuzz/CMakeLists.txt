@@ -2,16 +2,39 @@
 # ctest runs them over seeded mutations of their samples.
 add_library(fuzz_main OBJECT main.cc)
 target_link_libraries(fuzz_main PUBLIC fanmill_core)
-if(FANMILL_SANITIZE MATCHES fuzzer)
+if(FANMILL_FUZZ)
   target_compile_definitions(fuzz_main PRIVATE FANMILL_FUZZER)
   target_link_options(fuzz_main INTERFACE -fsanitize=fuzzer)
 endif()
+
+# Adds the engine's counters to the target, and to all of Fanmill's libraries below it.
+function(add_fuzz_counters target)
+  get_target_property(type ${target} TYPE)
+  get_target_property(options ${target} COMPILE_OPTIONS)
+  if(type STREQUAL INTERFACE_LIBRARY OR options MATCHES sanitize-coverage)
+    return()
+  endif()
+  target_compile_options(${target} PRIVATE -fsanitize-coverage=inline-8bit-counters,pc-table)
+  # Tracing each comparison would slow down the simulator, which spends its time in these.
+  if(NOT target MATCHES "_(core|proto)$")
+    target_compile_options(${target} PRIVATE -fsanitize-coverage=trace-cmp)
+  endif()
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  foreach(library IN LISTS libraries)
+    if(TARGET ${library} AND NOT library MATCHES "::")
+      add_fuzz_counters(${library})
+    endif()
+  endforeach()
+endfunction()
 
 # fuzz_target(NAME MUTATIONS LIBRARY...): builds NAME_fuzz; ctest tries so many mutations, or a
 # fifth of them under a sanitizer.
 function(fuzz_target name mutations)
   add_executable(${name}_fuzz ${name}_fuzz.cc)
   target_link_libraries(${name}_fuzz PRIVATE fuzz_main ${ARGN})
+  if(FANMILL_FUZZ)
+    add_fuzz_counters(${name}_fuzz)
+  endif()
   if(FANMILL_SANITIZE)
     math(EXPR mutations "${mutations} / 5")
   endif()

@@ -20,10 +20,13 @@ add_test(NAME sim_test COMMAND sim_test)
 # Thousands of clusters; fails too when a fault or a rule in required.txt was never met.
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   # Each takes many times as long. Fewer may not meet all of required.txt.
-  add_test(NAME sim_seeds COMMAND fanmill-sim --seeds 200)
-  set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1400)
+  # Threads would compete for the counters of the fuzzers, so these are processes.
+  foreach(first 1 51 101 151)
+    add_test(NAME sim_seeds_${first} COMMAND fanmill-sim --seeds 50 --from ${first} --threads 1)
+    set_tests_properties(sim_seeds_${first} PROPERTIES TIMEOUT 1400 COST 100)
+  endforeach()
 else()
   add_test(NAME sim_seeds COMMAND fanmill-sim --seeds 2000
            --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
-  set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400)
+  set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
 endif()

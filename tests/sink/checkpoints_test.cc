@@ -4,6 +4,7 @@
 
 #include "lib/core/random.h"
 #include "lib/core/wire.h"
+#include "tests/core/rounds.h"
 #include "tests/core/schema.h"
 #include "tests/sink/rig.h"
 
@@ -151,7 +152,7 @@ std::string Known(const BatchFold& fold, uint64_t rows, Instant now) {
 }
 
 TEST(FoldCheckpoint, WhatIsLoadedKnowsAllThatWasSavedAndGoesOnAlike) {  // R106
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(60u); ++seed) {
     RandomRows rows(seed);
     BatchFold saved(kBatch);
     std::vector<std::unique_ptr<BatchFold>> loaded;
@@ -215,7 +216,7 @@ SparseBitmap Reloaded(const SparseBitmap& bits, uint64_t* bytes) {
 
 TEST(BitmapCheckpoint, HasEachBitInABitAtMost) {
   Random random(1);
-  constexpr uint64_t kBits = 1'000'000;
+  constexpr uint64_t kBits = Rounds(1'000'000);
   for (const uint64_t one_in : {1u, 2u, 50u, 10'000u}) {
     SparseBitmap bits;
     for (uint64_t bit = 0; bit < kBits; ++bit) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "lib/core/random.h"
+#include "tests/core/rounds.h"
 
 namespace fanmill {
 namespace {
@@ -14,7 +15,7 @@ TEST(SparseBitmap, DoesWhatASetDoes) {
   Random random(1);
   SparseBitmap bits;
   std::set<uint64_t> set;
-  for (int step = 0; step < 3000; ++step) {
+  for (int step = 0; step < Rounds(3000); ++step) {
     const uint64_t begin = random.Uniform(20'000);
     const uint64_t end = begin + random.Uniform(step % 10 == 0 ? 9000 : 70);
     if (step % 3 == 0) {
