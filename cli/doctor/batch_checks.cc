@@ -131,8 +131,9 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
           true};
 }
 
-// The protocol has no field for this, so the ventilator must keep these words.
 bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
+  if (batch.has_no_host_left()) return batch.no_host_left();
+  // These are the words of versions without the field.
   return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
 }
 

@@ -312,6 +312,7 @@ TEST_F(Hosts, ThatJoinLaterGetTheTasksOfABadOne) {  // R114
   EXPECT_EQ(Finalised(batch), 0);
   EXPECT_EQ(rig.Progress(batch).set_aside(0),
             "h3: tool: command not found; 2 tasks wait for other hosts");
+  EXPECT_TRUE(rig.Progress(batch).no_host_left());
   Add(1, "h1", 2);
   std::set<uint64_t> started;
   for (const pb::TaskChunk& chunk : rig.Chunks()) {
@@ -347,6 +348,8 @@ TEST_F(Hosts, ThatCannotStartATaskGetNoMoreOfItsBatch) {  // R116
   EXPECT_TRUE(rig.Chunks().empty());
   EXPECT_EQ(rig.Progress(batch).set_aside(0),
             "h3: tool: command not found; 2 tasks go to other hosts");
+  EXPECT_TRUE(rig.Progress(batch).has_no_host_left());
+  EXPECT_FALSE(rig.Progress(batch).no_host_left());
   rig.Batch(1, "exec");
   EXPECT_EQ(rig.Chunks().size(), 1u) << "another batch may need something else";
 }

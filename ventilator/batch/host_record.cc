@@ -265,10 +265,11 @@ std::vector<std::string> HostRecord::Describe(Instant now) const {
     const std::string tasks = host.refused > 0 ? CountText(host.refused, "task") : "its tasks";
     const char* const go = is_one ? " goes to other hosts" : " go to other hosts";
     const char* const wait = is_one ? " waits for other hosts" : " wait for other hosts";
-    texts.push_back(Reason(name, host) + "; " + tasks +
-                    (CountSetAside() < ready.size() ? go : wait));
+    texts.push_back(Reason(name, host) + "; " + tasks + (HasHostLeft() ? go : wait));
   }
   return texts;
 }
+
+bool HostRecord::HasHostLeft() const { return CountSetAside() < ready_.Of(needs_).size(); }
 
 }  // namespace fanmill::ventilator

@@ -69,6 +69,7 @@ class HostRecord {
   std::vector<std::string> TakeNotices() { return std::exchange(notices_, {}); }
   // A sentence for each host that is set aside.
   std::vector<std::string> Describe(Instant now) const;
+  bool HasHostLeft() const;
 
  private:
   struct Host {
