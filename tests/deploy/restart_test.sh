@@ -164,6 +164,14 @@ check "up reports an address that is gone" code_of 5 fanmill up
 check "by name" says 'address 192.0.2.1 is gone'
 check "down stops such a cluster" code_of 0 fanmill down
 
+starts=()
+for name in a b c; do
+  fanmill up --state "$work/$name" --address "$own" >"$name.said" 2>&1 &
+  starts+=($!)
+done
+for pid in "${starts[@]}"; do check "clusters that start at once find different ports" wait "$pid"; done
+for name in a b c; do check "and each stops" code_of 0 fanmill down --state "$work/$name"; done
+
 # The directory is on NFS. That library cannot be loaded beside a sanitizer.
 if [ -e "$bin/libdiskfault.so" ] && ! ldd "$bin/fanmill" | grep -q 'lib[at]san'; then
   mkdir nfs

@@ -17,6 +17,7 @@ inline constexpr uint16_t kPortsOfCluster = 1000;
 bool IsOwnHost(const std::string& host);
 
 // Returns the first free port of a cluster at this numeric address: 21000, 22000 and so on.
+// Processes that ask at the same time get different ports.
 absl::StatusOr<uint16_t> FreePort(const std::string& host);
 
 // Returns whether a cluster with its controller at `port` uses only the thousand from there on.
