@@ -14,15 +14,16 @@ if(fanmill_has_mold)
 endif()
 
 # Tests with real clusters mostly wait, so each is a test of its own, and they run side by side.
+# They are short, so their COST starts them after all scripts, also in a new build folder.
 # MEASURES: filters for those that measure time, which run alone.
 function(add_cluster_test target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" MEASURES)
   list(JOIN arg_MEASURES ":" measures)
   gtest_discover_tests(${target} TEST_FILTER "-${measures}" NO_PRETTY_VALUES
-                       PROPERTIES TIMEOUT 180 LABELS cluster)
+                       PROPERTIES TIMEOUT 180 LABELS cluster COST -1)
   if(measures)
     gtest_discover_tests(${target} TEST_FILTER "${measures}" NO_PRETTY_VALUES
-                         PROPERTIES TIMEOUT 180 LABELS cluster RUN_SERIAL TRUE)
+                         PROPERTIES TIMEOUT 180 LABELS cluster COST -2 RUN_SERIAL TRUE)
   endif()
 endfunction()
 
@@ -49,21 +50,22 @@ set(programs fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-
 set_property(DIRECTORY PROPERTY FANMILL_HEAT test)
 add_parts(sim command controller core daemon details flags fleet fuzz journal net process report sink
           ventilator worker)
-add_parts(cli dashboard doctor os page relay tools verify NEEDS ${programs})
-if(real_clusters)
-  add_parts(cluster files operate python NEEDS ${programs})
-endif()
 if(NOT FANMILL_SANITIZE)
   add_parts(api chaos deploy manual NEEDS ${programs})
   if(TARGET fanmill_archive)
     add_dependencies(part-deploy fanmill_archive)
   endif()
 endif()
+if(real_clusters)
+  add_parts(cluster files operate python NEEDS ${programs})
+endif()
+add_parts(cli dashboard doctor os page relay tools verify NEEDS ${programs})
 
 if(NOT real_clusters)
   # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.
   fanmill_cold(fanmill_cli_input fanmill_cli_output fanmill_client fanmill_net fanmill_transfer fanmill-relay
                worker_exec worker_files)
+  set_target_properties(controller_core PROPERTIES FANMILL_HEAT hot)
 endif()
 if(FANMILL_SANITIZE)
   # Only the tests of tests/api use this library.

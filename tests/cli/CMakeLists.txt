@@ -71,5 +71,4 @@ add_cluster_test(commands_test)
 # What is promised to those who come from xargs and GNU parallel.
 add_test(NAME from_parallel_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/from_parallel_test.py
          ${PROJECT_BINARY_DIR})
-# COST starts it early in a new build folder too, where it would otherwise run last and alone.
-set_tests_properties(from_parallel_test PROPERTIES TIMEOUT 600 LABELS cluster COST 60)
+set_tests_properties(from_parallel_test PROPERTIES TIMEOUT 600 LABELS cluster)
