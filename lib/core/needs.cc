@@ -83,18 +83,4 @@ const char* WhyInvalid(const v1::Order& order) {
   return zeros == 0 ? nullptr : "missing batch id";
 }
 
-const char* SharingOption(const v1::Spec& spec) {
-  const v1::Needs& needs = spec.needs();
-  if (needs.cpus() != 0) return "--cpus";
-  if (needs.memory_bytes() != 0) return "--memory";
-  if (!needs.items().empty()) return "--need";
-  if (!needs.on().empty()) return "--on";
-  if (!needs.not_on().empty()) return "--not-on";
-  if (spec.priority() != 0) return "--priority";
-  if (spec.max_running() != 0) return "--max-running";
-  if (!spec.order().after().empty()) return "--after";
-  if (!spec.order().after_any().empty()) return "--after-any";
-  return spec.order().after_each() != 0 ? "--after-each" : nullptr;
-}
-
 }  // namespace fanmill

@@ -34,10 +34,6 @@ inline bool NeedsGrant(const v1::Needs& needs) {
   return needs.cpus() != 0 || needs.memory_bytes() != 0 || !needs.items().empty();
 }
 
-// Returns the first option of the spec that needs kRevisionSharing from the servers, such as
-// "--cpus", or null. R153
-const char* SharingOption(const v1::Spec& spec);
-
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_NEEDS_H_
