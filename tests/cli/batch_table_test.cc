@@ -10,6 +10,7 @@
 #include "cli/batch/overview.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
+#include "lib/client/batch_writer.h"
 
 namespace fanmill::cli {
 namespace {
