@@ -27,6 +27,13 @@ function(add_cluster_test target)
   endif()
 endfunction()
 
+# add_pure_test(NAME TARGET [ARGUMENT...]): adds a test that depends on no clock and no other program, so that
+# .ci/run need not repeat it. Each file that it reads must be an argument, or be compiled into the target.
+function(add_pure_test name target)
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/build-aux/once.sh $<TARGET_FILE:${target}> ${ARGN})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+endfunction()
+
 # Under a sanitizer most real clusters are slower than their own leases. ThreadSanitizer gets some,
 # because only whole processes have all threads.
 if(NOT FANMILL_SANITIZE OR FANMILL_SANITIZE STREQUAL "thread")

@@ -36,6 +36,8 @@ set_tests_properties(units_test PROPERTIES TIMEOUT 180 LABELS cluster)
 add_test(NAME version_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh)
 set_tests_properties(version_test PROPERTIES SKIP_RETURN_CODE 77)
 
+add_test(NAME scripts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${PROJECT_BINARY_DIR})
+
 # The C++ library and its examples, in the projects of a user.
 if(PROJECT_IS_TOP_LEVEL)
   add_test(NAME library_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/library_test.sh ${PROJECT_BINARY_DIR})

@@ -38,7 +38,7 @@ function(fuzz_target name mutations)
   if(FANMILL_SANITIZE)
     math(EXPR mutations "${mutations} / 5")
   endif()
-  add_test(NAME ${name}_fuzz COMMAND ${name}_fuzz --mutate 1 ${mutations})
+  add_pure_test(${name}_fuzz ${name}_fuzz --mutate 1 ${mutations})
 endfunction()
 
 fuzz_target(decode 100000 fanmill_core)

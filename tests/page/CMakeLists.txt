@@ -5,7 +5,7 @@ target_link_libraries(made_batch PUBLIC fanmill_page)
 add_executable(page_test html_test.cc order_advice_test.cc replay_test.cc report_page_test.cc
                sharing_page_test.cc)
 target_link_libraries(page_test PRIVATE made_batch GTest::gmock GTest::gtest_main)
-add_test(NAME page_test COMMAND page_test)
+add_pure_test(page_test page_test)
 
 add_executable(sample_pages sample_pages.cc)
 target_link_libraries(sample_pages PRIVATE made_batch)

@@ -15,18 +15,17 @@ set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
 
 add_executable(sim_test sharing_test.cc sim_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
-add_test(NAME sim_test COMMAND sim_test)
+add_pure_test(sim_test sim_test)
 
 # Thousands of clusters; fails too when a fault or a rule in required.txt was never met.
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   # Each takes many times as long. Fewer may not meet all of required.txt.
   # Threads would compete for the counters of the fuzzers, so these are processes.
   foreach(first 1 51 101 151)
-    add_test(NAME sim_seeds_${first} COMMAND fanmill-sim --seeds 50 --from ${first} --threads 1)
+    add_pure_test(sim_seeds_${first} fanmill-sim --seeds 50 --from ${first} --threads 1)
     set_tests_properties(sim_seeds_${first} PROPERTIES TIMEOUT 1400 COST 100)
   endforeach()
 else()
-  add_test(NAME sim_seeds COMMAND fanmill-sim --seeds 2000
-           --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
+  add_pure_test(sim_seeds fanmill-sim --seeds 2000 --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
 endif()

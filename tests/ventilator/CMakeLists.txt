@@ -6,4 +6,4 @@ add_executable(dispatcher_test activity_test.cc back_off_test.cc batch_life_test
   after_each_test.cc more_memory_test.cc
   retries_test.cc needs_test.cc schedule_test.cc starvation_test.cc turns_test.cc values_test.cc)
 target_link_libraries(dispatcher_test PRIVATE ventilator_core GTest::gtest_main)
-add_test(NAME dispatcher_test COMMAND dispatcher_test)
+add_pure_test(dispatcher_test dispatcher_test)

@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""The scripts of the quick loop: ./test, .ci/run and once.sh. Usage: scripts_test.py BUILD."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(sys.argv.pop(1))
+
+
+def run(*command, **variables):
+    return subprocess.run(command, capture_output=True, text=True, env=os.environ | variables)
+
+
+class Scripts(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_wrong_names_get_the_list_of_right_ones(self):
+        for script, word, listed in (("test", "sinks", "ventilator"), ("test", "../cli", "sink"),
+                                     (".ci/run", "lin", "debian-13")):
+            done = run(ROOT / script, word)
+            self.assertEqual(done.returncode, 2)
+            self.assertRegex(done.stderr, f"(?s)unknown .*'{word}'.*{listed}")
+
+    def test_each_folder_is_a_part_with_all_of_its_tests(self):
+        # In the build folder itself, ctest would replace the log of the running tests.
+        (self.folder / "CTestTestfile.cmake").write_text(f"subdirs([[{BUILD}/tests]])")
+        listing = run("ctest", "--test-dir", self.folder, "--show-only=json-v1").stdout
+        parts = set()
+        for test in json.loads(listing)["tests"]:
+            properties = {each["name"]: each["value"] for each in test["properties"]}
+            part = pathlib.Path(properties["WORKING_DIRECTORY"]).name
+            if part != "tests":
+                self.assertIn(f"part-{part}", properties["LABELS"], test["name"])
+                parts.add(part)
+        self.assertEqual(parts, {file.parent.name for file in ROOT.glob("tests/*/CMakeLists.txt")})
+
+    def test_only_an_unchanged_test_that_has_passed_is_skipped(self):
+        test, data = self.folder / "test", self.folder / "data"
+
+        def twice(word="a", skip="1"):
+            return [run(ROOT / "build-aux/once.sh", test, word, data, FANMILL_SKIP_PASSED=skip,
+                        XDG_CACHE_HOME=str(self.folder)).returncode for _ in range(2)]
+
+        test.write_text('#!/bin/sh\ngrep -q "$@"\n')
+        test.chmod(0o755)
+        data.write_text("a")
+        self.assertEqual(twice(), [0, 77])
+        self.assertEqual(twice(skip=""), [0, 0])
+        self.assertEqual(twice("b"), [1, 1])
+        data.write_text("ab")
+        self.assertEqual(twice(), [0, 77])
+        test.write_text("#!/bin/sh\nexit 3\n")
+        self.assertEqual(twice(), [3, 3])
+
+
+if __name__ == "__main__":
+    unittest.main()
