@@ -122,6 +122,7 @@ void TermWriter::WriteDirectory(pb::Spec& spec) {
   if (!HasCommand(spec.handler())) return;
   std::error_code error;
   spec.set_cwd(std::filesystem::absolute(value(), error).lexically_normal().string());
+  if (error) spec.clear_cwd();  // The current directory is gone, and the caller reports that.
 }
 
 // The spec keeps its variables with other names.
