@@ -72,6 +72,7 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
   if (absl::Status found = FindCluster(client.controller, client.key_file); !found.ok())
     return found;
   client.insecure_network = options.insecure_network;
+  client.is_temporary = !has_lasting_cluster;
   client.interrupted = [stops = on_signal == OnSignal::kStopWaiting, over = std::move(over)] {
     return (stops && SignalSeen() != 0) || (over && over());
   };

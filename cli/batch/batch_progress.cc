@@ -13,7 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/progress.h"
 #include "cli/batch/outlook.h"
+#include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::cli {
@@ -94,7 +96,9 @@ class BatchProgressLine::Shown {
         FactsOfBatch(*batch, forecasts_.Update(cluster, status, {batch_}).Of(batch_));
     facts.label = label_;
     if (!batch->passing() || facts.running == 0) {
-      facts.waiting = Printable(WaitingInFleet(options_.controller, *batch), kLineReasonBytesMax);
+      const std::string why = HasLastingCluster() ? WaitingInFleet(options_.controller, *batch)
+                                                  : WaitingWithoutAdvice(status);
+      facts.waiting = Printable(why, kLineReasonBytesMax);
     }
     const std::lock_guard lock(mutex_);
     facts_ = std::move(facts);
@@ -118,6 +122,21 @@ Option* AddProgressFlag(CommandSpec& command, bool& progress) {
                "show progress even where it is off by default: if stdout is a pipe, or as a line "
                "every 10 s if stderr is no terminal")
       ->Group(kOutputOptions);
+}
+
+std::string WaitingWithoutAdvice(const pb::CommandReply& status) {
+  if (status.batches().empty()) return "";
+  const pb::BatchProgress& batch = status.batches(0);
+  if (batch.wait_kind() == pb::WAIT_SERVER) return "no contact with the ventilator or the sink";
+  if (batch.wait_kind() == pb::WAIT_SINK_FULL) {
+    return "no space left for results; the tasks continue when $TMPDIR or /var/tmp has free space";
+  }
+  const auto joining = std::ranges::count_if(status.members(), client::IsJoiningWorker);
+  if (joining == 0 || batch.started() || !client::LacksWorkers(batch.wait_kind()))
+    return batch.waiting();
+  const std::string unmet = ReadyOffers(status).WhyNoneSuits(batch);
+  return absl::StrCat(unmet.empty() ? "waiting for workers" : unmet, "; ",
+                      CountText(joining, "worker"), " still joining");
 }
 
 BatchProgressLine::BatchProgressLine(const ClusterOptions& options, uint32_t batch, bool always,

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "cli/base/command.h"
 
@@ -13,6 +14,10 @@ namespace fanmill::cli {
 
 // Adds --progress.
 Option* AddProgressFlag(CommandSpec& command, bool& progress);
+
+// Returns why the first batch of the status waits. Where the sentence of the servers would advise
+// commands that need a lasting cluster, the text comes from the fields instead.
+std::string WaitingWithoutAdvice(const pb::CommandReply& status);
 
 // Only one may exist at a time. Destroy it before the command prints its summary.
 class BatchProgressLine {

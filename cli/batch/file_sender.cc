@@ -248,7 +248,8 @@ absl::Status FileSender::OnNews(const TransferNews& news) {
     // The figures in the reason change all the time, so only its start counts.
     const std::string_view kind = news.no_room.substr(0, news.no_room.find_first_of("(."));
     if (std::exchange(printed_full_, kind) != kind) {
-      SayAbout(writer_.batch(), "cannot send more files yet: " + std::string(news.no_room));
+      const std::string why(HasLastingCluster() ? news.no_room : "$TMPDIR or /var/tmp lacks space");
+      SayAbout(writer_.batch(), "cannot send more files yet: " + why);
     }
   }
   if (Now() < poll_at_) return absl::OkStatus();

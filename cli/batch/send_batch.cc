@@ -139,21 +139,13 @@ absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
   return added.ok() ? writer.Seal() : added;
 }
 
-// For two kinds of wait, the sentences of the servers advise commands that need a lasting cluster.
-std::string WhyBatchWaits(const std::string& controller, const pb::BatchProgress& batch) {
-  if (HasLastingCluster()) return WaitingInFleet(controller, batch);
-  if (batch.wait_kind() == pb::WAIT_SERVER) return "no contact with the ventilator or the sink";
-  if (batch.wait_kind() != pb::WAIT_SINK_FULL) return batch.waiting();
-  return "no space left for results; the tasks continue when $TMPDIR or /var/tmp has free space";
-}
-
 Watch WatchOfNewBatch(const ClusterOptions& options) {
   const auto stop = [slurm = std::make_shared<SlurmNotices>(options.controller)] {
     slurm->Update();
     return SignalSeen() != 0;
   };
   return {
-      .stop = stop, .reword = std::bind_front(WhyBatchWaits, options.controller), .is_new = true};
+      .stop = stop, .reword = std::bind_front(WaitingInFleet, options.controller), .is_new = true};
 }
 
 }  // namespace
@@ -254,6 +246,11 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     auto second = Connect(options);
     if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
     hosts.Use(**second, batch);
+    if (!HasLastingCluster()) {
+      watch.reword = [&reader = **second, batch](const pb::BatchProgress&) {
+        return WaitingWithoutAdvice(reader.Status(batch).value_or(pb::CommandReply()));
+      };
+    }
     follow.emplace(*std::move(second), batch, **output, std::move(watch));
     if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
   }

@@ -139,8 +139,7 @@ std::string CalendarTime(std::time_t time) {
 
 std::string StateOf(const pb::Member& member) {
   if (member.gone()) return "gone";
-  if (member.role() == pb::WORKER && !member.ready()) return "joining";
-  return "ready";
+  return client::IsJoiningWorker(member) ? "joining" : "ready";
 }
 
 std::string ShownNameOf(const pb::Member& member) {

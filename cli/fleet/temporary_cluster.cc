@@ -60,7 +60,7 @@ void DeleteKilledRuns(const std::string& parent, const std::string& prefix) {
 
 absl::StatusOr<ClusterOptions> TemporaryCluster::Start(const std::vector<fleet::Host>& hosts,
                                                        const std::string& ssh) {
-  if (absl::Status made = MakeDirectory(); !made.ok()) return made;
+  if (absl::Status made = MakeDirectory("hosts"); !made.ok()) return made;
   plan_.ssh = SshOf(record_->state(), ssh);
   if (absl::Status usable = fleet::CheckSsh(plan_.ssh); !usable.ok()) return usable;
   absl::StatusOr<std::string> own = AddressByRoutes(hosts, plan_.ssh);
@@ -77,7 +77,7 @@ absl::StatusOr<ClusterOptions> TemporaryCluster::Start(const std::vector<fleet::
 }
 
 absl::StatusOr<ClusterOptions> TemporaryCluster::StartHere(uint32_t workers, uint32_t slots) {
-  if (absl::Status made = MakeDirectory(); !made.ok()) return made;
+  if (absl::Status made = MakeDirectory("demo"); !made.ok()) return made;
   fleet::Plan plan;
   plan.listen = "127.0.0.1:0";
   plan.workers = workers;
@@ -88,6 +88,7 @@ absl::StatusOr<ClusterOptions> TemporaryCluster::StartHere(uint32_t workers, uin
 
 absl::Status TemporaryCluster::StartParts(fleet::Plan plan) {
   UseTemporaryCluster();
+  plan.is_temporary = true;
   plan.state = record_->state();
   plan.key_file = record_->KeyFile();
   plan_.start = fleet::TiedStart(children_);
@@ -100,11 +101,11 @@ absl::Status TemporaryCluster::StartParts(fleet::Plan plan) {
 }
 
 // The name has that of the machine, because locks may not work between machines.
-absl::Status TemporaryCluster::MakeDirectory() {
+absl::Status TemporaryCluster::MakeDirectory(const char* purpose) {
   const char* const variable = std::getenv("TMPDIR");
   const std::string parent =
       variable != nullptr && variable[0] == '/' ? variable : TemporaryDirectory();
-  const std::string prefix = absl::StrCat("fanmill-hosts-", getuid(), "@", HostName(), ".");
+  const std::string prefix = absl::StrCat("fanmill-", purpose, "-", getuid(), "@", HostName(), ".");
   DeleteKilledRuns(parent, prefix);
   std::string state = absl::StrCat(parent, "/", prefix, "XXXXXX");
   if (mkdtemp(state.data()) == nullptr) {

@@ -41,7 +41,7 @@ class TemporaryCluster {
   std::vector<fleet::RecordedProcess> Running() const { return record_->Running(); }
 
  private:
-  absl::Status MakeDirectory();
+  absl::Status MakeDirectory(const char* purpose);
   absl::Status StartParts(fleet::Plan plan);
   absl::Status StartWorkers(const std::vector<fleet::Host>& hosts);
   void Watch(const std::future<void>& end);

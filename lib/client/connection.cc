@@ -191,6 +191,7 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
     }
   }
   absl::StrAppend(&text, OtherOwner(conversation.endpoint));
+  if (options_.is_temporary) return text;
   if (channel == Channel::kControl) {
     absl::StrAppend(&text,
                     " Start a cluster with: fanmill up; or pass the address of a running one with"

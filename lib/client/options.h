@@ -23,6 +23,8 @@ struct Options {
   std::function<bool()> interrupted;
   // Nobody else reads results, nor does this client a second time: what was read may go.
   bool only_reader = false;
+  // The cluster ends with this process, so errors do not advise other commands.
+  bool is_temporary = false;
   // For a cluster inside this process: where its parts are. `controller` says nothing then.
   Hub* inside = nullptr;
 };

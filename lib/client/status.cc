@@ -74,7 +74,7 @@ pb::WaitKind WaitKindOf(const pb::BatchProgress& batch) {
 }
 
 Problem WhyJoining(const pb::CommandReply& status, const pb::Member& member) {
-  if (member.role() != pb::WORKER || member.ready() || member.gone()) return {};
+  if (!IsJoiningWorker(member)) return {};
   const auto ventilator = ParseEndpoint(status.state().ventilator().lease());
   const auto sink = ParseEndpoint(status.state().sink().results());
   std::string why = Obstacle(status, member, pb::VENTILATOR, ventilator);

@@ -53,6 +53,9 @@ inline bool LacksWorkers(pb::WaitKind kind) {
 inline bool IsReadyWorker(const pb::Member& member) {
   return member.role() == pb::WORKER && member.ready() && !member.gone() && !member.draining();
 }
+inline bool IsJoiningWorker(const pb::Member& member) {
+  return member.role() == pb::WORKER && !member.ready() && !member.gone();
+}
 // The cause is "server" if the ventilator or the sink is at fault, and otherwise "connecting". The
 // result is empty if `member` is no worker, is ready or is gone.
 Problem WhyJoining(const pb::CommandReply& status, const pb::Member& member);

@@ -56,9 +56,9 @@ absl::Status Store::OnNews(const TransferNews& news) {
   }
   const Duration patience = connection.options().patience;
   if (news.silence > patience && !on_outage_) {
-    return absl::UnavailableError(
-        absl::StrCat("the sink did not answer a transfer of files within ",
-                     FormatDuration(patience), ". To find the cause: fanmill doctor"));
+    return absl::UnavailableError(absl::StrCat(
+        "the sink did not answer a transfer of files within ", FormatDuration(patience),
+        connection.options().is_temporary ? "" : ". To find the cause: fanmill doctor"));
   }
   if (news.silence > patience && !std::exchange(is_silent_, true)) on_outage_(true);
   if (Now() < next_look_up_) return absl::OkStatus();

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/batch/batch_progress.h"
 #include "cli/batch/batch_settings.h"
 #include "cli/batch/outlook.h"
 #include "cli/batch/overview.h"
@@ -148,6 +149,17 @@ TEST(WaitingReasons, ReportAWaitForATurnOnce) {
   EXPECT_FALSE(reasons.IsNew(batch));
   batch.set_wait_kind(pb::WAIT_NO_WORKER);
   EXPECT_TRUE(reasons.IsNew(batch));
+}
+
+TEST(WaitingWithoutAdvice, CountsTheJoiningWorkersAndKeepsOtherReasons) {
+  pb::CommandReply status;
+  EXPECT_EQ(WaitingWithoutAdvice(status), "");
+  pb::BatchProgress& batch = *status.add_batches();
+  batch.set_wait_kind(pb::WAIT_NO_WORKER);
+  batch.set_waiting("the controller's sentence");
+  EXPECT_EQ(WaitingWithoutAdvice(status), batch.waiting());
+  status.add_members()->set_role(pb::WORKER);
+  EXPECT_EQ(WaitingWithoutAdvice(status), "waiting for workers; 1 worker still joining");
 }
 
 TEST(SettingsLines, ShowTheCommandAsItWasTyped) {

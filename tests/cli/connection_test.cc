@@ -250,5 +250,14 @@ TEST(Connection, SaysThatAnAddressIsNone) {
               HasSubstr("could not read the key file /no/such/key"));
 }
 
+TEST(TemporaryCluster, GetsNoAdviceForOtherCommandsAfterATimeout) {
+  const FakeController silent([](const v1::Envelope&) { return std::vector<v1::Envelope>(); });
+  Options options = silent.ClientOptions(Millis(50));
+  options.is_temporary = true;
+  const std::string error((*Cluster::Connect(options))->Status().status().message());
+  EXPECT_THAT(error,
+              AllOf(HasSubstr("no controller answered"), testing::Not(HasSubstr("fanmill"))));
+}
+
 }  // namespace
 }  // namespace fanmill::client

@@ -176,6 +176,7 @@ absl::Status Launch::Connect() {
   client::Options options;
   options.controller = controller_;
   options.key_file = plan_.key_file;
+  options.is_temporary = plan_.is_temporary;
   options.interrupted = hooks_.interrupted;
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = client::Cluster::Connect(options);
   if (!cluster.ok()) return cluster.status();

@@ -27,6 +27,7 @@ struct Plan {
   bool allocates = false;  // workers run as Slurm jobs too
   WorkerSettings worker = {};
   std::string journals = {};  // the directory of the servers' journals; empty: `state`
+  bool is_temporary = false;  // as in client::Options
 };
 
 struct Part {
