@@ -211,6 +211,7 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
   spec.clear_hold();
+  if (settings.terms.contains("--name")) spec.clear_name();  // The new one may be empty.
   const pb::Needs before = spec.needs();
   client::BatchTerms variables;  // They come last, so that none of them is dropped.
   variables.insert(settings.terms.extract("--env"));

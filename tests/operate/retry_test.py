@@ -62,6 +62,13 @@ class RetryTest(rig.ClusterTest):
         logged = (self.folder / "log").read_text().splitlines()[1].split("\t")
         self.assertEqual((logged[0], logged[-1]), ("2", "sh -c 'echo 2 a,b; exit 1'"))
 
+    def test_an_empty_name_replaces_the_old_one(self):
+        self.fanmill("submit", "--wait", "--name=old", "true", ":::", "a")
+        self.fanmill("retry", "1.1")
+        self.fanmill("retry", "--name", "", "1.1")
+        names = {batch["batch"]: batch["name"] for batch in self.objects("list", "--json")}
+        self.assertEqual(names, {1: "old", 2: "old", 3: ""})
+
     def test_named_tasks_of_an_array_run_however_they_ended(self):
         self.fanmill("submit", "--wait", "--array", "10-100:10", self.mark_bad("a", ["30", "90"]),
                      "--shell", REPORT, code=1)
