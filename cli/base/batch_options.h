@@ -63,8 +63,8 @@ struct BatchOptions {
   // Checks them and makes the batch of it; an error names the option.
   absl::StatusOr<pb::Spec> ToSpec() const;
   // Checks the settings and writes them to a new spec that has its handler. The order between
-  // batches needs a cluster: see SharingOptions::Resolve.
-  absl::Status WriteSettings(pb::Spec& spec) const;
+  // batches needs a cluster: see SharingOptions::Resolve. `expects_by_task` skips --expect.
+  absl::Status WriteSettings(pb::Spec& spec, bool expects_by_task = false) const;
   // Returns the value of a term, or `absent` if its option was not given.
   std::string ValueOf(const char* option, const char* absent = "") const;
   // What stands between the braces, where --expect names one of a task's values.

@@ -92,14 +92,6 @@ void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spe
   }
 }
 
-absl::Status AddSettings(const BatchOptions& options, bool expects_by_task, pb::Spec& spec) {
-  client::BatchTerms terms = options.terms;
-  terms.insert({"--cwd", {"."}});
-  if (expects_by_task) terms.erase("--expect");
-  const absl::Status written = client::WriteTerms(terms, spec);
-  return written.ok() ? AddArrayLimit(options, spec) : written;
-}
-
 }  // namespace
 
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
@@ -118,7 +110,7 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (!words->command.empty()) spec.set_name(Printable(words->command[0], kTypedBytesShown));
   spec.set_costs_only_rank(ExpectsSize());
   const bool expects_by_task = ExpectColumn().has_value() || ExpectsSize();
-  const absl::Status settings = AddSettings(*this, expects_by_task, spec);
+  const absl::Status settings = WriteSettings(spec, expects_by_task);
   if (!settings.ok()) return settings;
   if (absl::Status replaced = AddReplace(*this, spec); !replaced.ok()) return replaced;
   if (absl::Status fits = CheckPipe(*this); !fits.ok()) return fits;
@@ -134,8 +126,12 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   return spec;
 }
 
-absl::Status BatchOptions::WriteSettings(pb::Spec& spec) const {
-  return AddSettings(*this, /*expects_by_task=*/false, spec);
+absl::Status BatchOptions::WriteSettings(pb::Spec& spec, bool expects_by_task) const {
+  client::BatchTerms all = terms;
+  all.insert({"--cwd", {"."}});
+  if (expects_by_task) all.erase("--expect");
+  const absl::Status written = client::WriteTerms(all, spec);
+  return written.ok() ? AddArrayLimit(*this, spec) : written;
 }
 
 }  // namespace fanmill::cli

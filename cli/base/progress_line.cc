@@ -19,11 +19,6 @@ constexpr char kPlain[] = "\033[0m";
 constexpr size_t kGap = 2;             // between two parts
 constexpr double kBandDeviations = 2;  // of a normal distribution 95 % are within
 
-Duration FromSeconds(double seconds) {
-  constexpr double kMost = 1e12;  // seconds; more is no time that anybody waits for
-  return Micros(static_cast<int64_t>(std::clamp(seconds, 0.0, kMost) * 1e6));
-}
-
 std::string RateText(const ProgressFacts& facts) {
   const double seconds = InSeconds(facts.elapsed);
   const double rate =
@@ -65,6 +60,11 @@ std::string PercentText(const ProgressFacts& facts) {
 }
 
 }  // namespace
+
+Duration FromSeconds(double seconds) {
+  constexpr double kMost = 1e12;  // seconds; more is no time that anybody waits for
+  return Micros(static_cast<int64_t>(std::clamp(seconds, 0.0, kMost) * 1e6));
+}
 
 void Moments::Add(double value) {
   ++count_;

@@ -34,6 +34,8 @@ struct Eta {
   Duration most{0};
 };
 
+Duration FromSeconds(double seconds);  // for an Eta; it is never negative
+
 struct ProgressFacts {
   uint64_t done = 0;    // ended, in whatever way
   uint64_t before = 0;  // of these: in an earlier part of the run, so they tell nothing of the pace

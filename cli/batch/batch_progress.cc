@@ -24,11 +24,6 @@ namespace {
 constexpr auto kLineSampleEvery = std::chrono::seconds(1);
 constexpr size_t kLineReasonBytesMax = 400;
 
-Duration DurationOfLeft(double seconds) {
-  constexpr double kSecondsMax = 1e12;
-  return Micros(static_cast<int64_t>(std::min(seconds, kSecondsMax) * 1e6));
-}
-
 ProgressFacts FactsOfBatch(const pb::BatchProgress& batch, const Outlook& outlook) {
   ProgressFacts facts;
   facts.failed = std::max(batch.failed(), outlook.failed);
@@ -37,8 +32,7 @@ ProgressFacts FactsOfBatch(const pb::BatchProgress& batch, const Outlook& outloo
   facts.running = static_cast<uint32_t>(outlook.running.value_or(0));
   facts.tasks_per_s = outlook.tasks_per_s;
   if (const auto& left = outlook.left; left.has_value()) {
-    facts.eta = {DurationOfLeft(left->likely), DurationOfLeft(left->least),
-                 DurationOfLeft(left->most)};
+    facts.eta = {FromSeconds(left->likely), FromSeconds(left->least), FromSeconds(left->most)};
   }
   return facts;
 }

@@ -168,7 +168,7 @@ void PrintRetryNotice(const EarlierBatch& earlier, const NamedBatch& named,
                           options.cancelled ? " or was cancelled" : "", notice.empty() ? "" : "; ",
                           notice);
   }
-  if (!notice.empty()) Say(absl::StrCat("batch ", earlier.batch, ": ", notice));
+  if (!notice.empty()) SayAbout(earlier.batch, notice);
 }
 
 // A task whose earlier task has failed would otherwise run without its input, and without a sign.
@@ -184,24 +184,15 @@ void PrintOrderNotice(const EarlierBatch& earlier, const pb::Spec& spec) {
 
 // The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
 // values that the worker sets for a new need.
-void DropCallerVariables(const pb::Needs& before, pb::Spec& spec) {
-  const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
-  if (!is_exec) return;
-  auto& all = *spec.mutable_env();
-  const auto is_replaced = [&](const std::string& each) {
-    return IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before);
-  };
-  all.erase(std::remove_if(all.begin(), all.end(), is_replaced), all.end());
-}
-
+//
 // The Python package ties a batch to one version of its function's file. A retry often follows a
 // correction of that file.
-void DropFunctionChecksum(pb::Spec& spec) {
-  auto& all = *spec.mutable_env();
-  const auto is_checksum = [](const std::string& each) {
-    return each.starts_with("FANMILL_FUNCTION_FILE=");
-  };
-  all.erase(std::remove_if(all.begin(), all.end(), is_checksum), all.end());
+void DropStaleVariables(const pb::Needs& before, pb::Spec& spec) {
+  const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
+  for (const std::string& each : std::exchange(*spec.mutable_env(), {})) {
+    if (is_exec && IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before)) continue;
+    if (!each.starts_with("FANMILL_FUNCTION_FILE=")) spec.add_env(each);
+  }
 }
 
 // Replaces the settings whose options were typed.
@@ -216,8 +207,7 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   client::BatchTerms variables;  // They come last, so that none of them is dropped.
   variables.insert(settings.terms.extract("--env"));
   if (absl::Status fits = client::WriteTerms(settings.terms, spec); !fits.ok()) return fits;
-  DropCallerVariables(before, spec);
-  DropFunctionChecksum(spec);
+  DropStaleVariables(before, spec);
   if (absl::Status fits = client::WriteTerms(variables, spec); !fits.ok()) return fits;
   return settings.terms.contains("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
 }

@@ -46,18 +46,18 @@ absl::Status Steering::Request() {
   request_.set_request(connection.NextRequest());
   pb::Envelope envelope;
   *envelope.mutable_steer() = request_;
-  const auto is_reply = [this](const pb::Envelope& reply) {
-    return reply.has_steered() && reply.steered().request() == request_.request();
+  const auto ask = [&] {
+    return connection.Ask(Channel::kIntake, envelope, &pb::Envelope::steered, request_.request());
   };
   const Instant begun = Now();
   client::Outage outage("the ventilator", std::bind_front(SayOutage, batch()));
   outage.OnSilence(begun);
-  absl::StatusOr<pb::Envelope> reply = connection.Ask(Channel::kIntake, envelope, is_reply);
+  absl::StatusOr<pb::Envelope> reply = ask();
   for (client::EverLonger pause; absl::IsUnavailable(reply.status());) {
     if (Now() - begun >= kSteerPatience) break;
     outage.OnSilence(Now());
     WaitFor(pause.Next());
-    reply = connection.Ask(Channel::kIntake, envelope, is_reply);
+    reply = ask();
   }
   if (!reply.ok()) return reply.status();
   outage.OnAnswer();

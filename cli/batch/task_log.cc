@@ -124,9 +124,7 @@ class TaskLog {
     request.set_stdout_offset(out_.size());
     request.set_stderr_offset(err_.size());
     absl::StatusOr<pb::Envelope> reply =
-        cluster_.connection().Ask(Channel::kIntake, envelope, [this](const pb::Envelope& each) {
-          return each.has_output_reply() && each.output_reply().request() == asked_;
-        });
+        cluster_.connection().Ask(Channel::kIntake, envelope, &pb::Envelope::output_reply, asked_);
     if (follow_ && absl::IsUnavailable(reply.status())) outage_.OnSilence(Now());
     if (!reply.ok()) return reply.status();
     outage_.OnAnswer();
@@ -229,7 +227,7 @@ class TaskLog {
     if (result.ok()) return kExitOk;
     Failures failures;
     failures.Add(result, "", task_.numbers.NumberOf(position_), WorkerHosts().Of(result));
-    Say(absl::StrCat("batch ", task_.batch(), ": ", failures.Groups().front().text));
+    SayAbout(task_.batch(), failures.Groups().front().text);
     return kExitTaskFailed;
   }
 

@@ -100,10 +100,6 @@ absl::StatusOr<std::optional<fleet::ClusterRecord>> RecordOf(const std::string& 
   return *std::move(record);
 }
 
-bool HasHost(const fleet::ClusterRecord& record, const std::string& name) {
-  return std::ranges::count(record.hosts(), name, &fleet::Host::name) > 0;
-}
-
 // A cluster for this machine alone keeps its number of workers, for the next `fanmill up`.
 absl::Status StrikeOffWorkersHere(const fleet::ClusterRecord& record, const Members& workers) {
   fleet::Request request = RememberedRequest(record.state());
@@ -128,7 +124,8 @@ absl::Status StrikeOff(const std::string& controller, const Members& workers) {
   if (!record.has_value()) return absl::OkStatus();
   absl::Status recorded = StrikeOffWorkersHere(*record, workers);
   for (const pb::Member& worker : workers) {
-    if (HasHost(*record, worker.name())) recorded.Update(record->DropHost(worker.name()));
+    if (fleet::FindHost(record->hosts(), worker.name()) == nullptr) continue;
+    recorded.Update(record->DropHost(worker.name()));
   }
   return recorded;
 }
@@ -147,7 +144,7 @@ absl::Status StrikeOffHostsWithoutWorker(const std::string& controller,
   };
   if (!record.has_value()) return no_worker(names.front());
   for (const std::string& name : names) {
-    if (!HasHost(*record, name)) return no_worker(name);
+    if (fleet::FindHost(record->hosts(), name) == nullptr) return no_worker(name);
   }
   for (const std::string& name : names) {
     if (absl::Status dropped = record->DropHost(name); !dropped.ok()) return dropped;

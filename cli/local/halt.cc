@@ -1,17 +1,8 @@
 #include "cli/local/halt.h"
 
-#include "lib/client/batch_terms.h"
 #include "lib/core/halt.h"
 
 namespace fanmill::cli {
-
-absl::StatusOr<Halt> Halt::Parse(const std::string& text) {
-  v1::Spec spec;
-  if (absl::Status read = client::WriteTerms({{"--halt", {text}}}, spec); !read.ok()) return read;
-  Halt halt;
-  halt.rule_ = spec.halt();
-  return halt;
-}
 
 Halt::How Halt::OnEnd(bool ok) {
   ++(ok ? ok_ : failed_);

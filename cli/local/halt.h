@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "proto/fanmill.pb.h"
@@ -15,10 +16,8 @@ class Halt {
  public:
   enum class How { kNever, kSoon, kNow };  // kSoon: what runs may end
 
-  // Never.
-  Halt() = default;
-  // Takes the value of --halt.
-  static absl::StatusOr<Halt> Parse(const std::string& text);
+  // An empty rule is never due.
+  explicit Halt(v1::Halt rule = {}) : rule_(std::move(rule)) {}
 
   // A task ended. What to do from now on: once it is not kNever it stays.
   How OnEnd(bool ok);

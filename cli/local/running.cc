@@ -121,6 +121,7 @@ absl::Status Running::LookAtInput() {
         "one, or choose one with --cwd");
   }
   spec_ = *std::move(spec);
+  halt_ = spec_.halt();
   spec_.clear_halt();         // Tally halts the worker instead, so that the batch can be resumed.
   spec_.clear_max_running();  // The worker has no slots for more tasks.
   absl::StatusOr<RunInput> input = goes_on()
@@ -294,8 +295,8 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
                               !spec_.files().scratch() &&
                               spec_.needs().memory_max_bytes() <= spec_.needs().memory_bytes();
   tally_.emplace(
-      *Halt::Parse(options_.batch.ValueOf("--halt", "never")), ends_are_final, cluster.epoch(),
-      [this] { events_.Tell(Events::kHalted); }, cluster, order_.worker.places);
+      Halt(halt_), ends_are_final, cluster.epoch(), [this] { events_.Tell(Events::kHalted); },
+      cluster, order_.worker.places);
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
   const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;
   resumed_ = goes_on() && !is_new_round;

@@ -95,6 +95,7 @@ class Running {
   std::optional<FailedTasksFile> failed_;
   std::optional<OutputRoom> output_room_;
   pb::Spec spec_;
+  pb::Halt halt_;
   RunFiles files_{order_.worker.places};
   std::optional<RunInput> input_;
   Events events_;

@@ -159,8 +159,7 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   const std::string text =
       CauseText(WhyFailed(StatusName(result.status), result.code), result.status, result.code,
                 result.attempt, LastErrorLine(result.err));
-  auto cause = std::find_if(causes_.begin(), causes_.end(),
-                            [&text](const Cause& known) { return known.text == text; });
+  auto cause = std::ranges::find(causes_, text, &Cause::text);
   if (cause == causes_.end())
     cause = causes_.insert(cause, Cause{text, {}, {}, ToolLinesIn(result.err)});
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);

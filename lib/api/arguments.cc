@@ -23,23 +23,13 @@ std::string OrVariable(const std::string& given, const char* variable) {
   return given.empty() && value != nullptr ? value : given;
 }
 
-Duration CheckedDuration(const char* field, std::chrono::milliseconds duration, int least_ms) {
-  if (duration.count() >= least_ms && duration <= kLongestDuration) return duration;
-  ThrowInvalid(absl::StrCat(field, " must be between ", least_ms, " ms and 10 years"));
-}
-
-std::string CheckedName(const char* field, const std::string& name) {
-  if (name.size() <= kNameBytesMax && IsUtf8(name)) return name;
-  ThrowInvalid(absl::StrCat(field, " must be UTF-8 text of at most ", kNameBytesMax, " bytes"));
-}
-
 void RefuseNul(const std::string& text) {
   if (text.find('\0') == std::string::npos) return;
   ThrowInvalid(absl::StrCat("'", Printable(text, kTypedBytesShown),
                             "' in the Job contains a NUL byte, which a program cannot receive"));
 }
 
-void SetHandler(const Job& job, pb::Spec& spec) {
+void CheckHandler(const Job& job) {
   if (job.handler == "exec" || job.handler == "tool") {
     ThrowInvalid(absl::StrCat("the handler '", job.handler,
                               "' needs a program; set Job::command or Job::tool instead"));
@@ -47,7 +37,10 @@ void SetHandler(const Job& job, pb::Spec& spec) {
   if (!job.cwd.empty() || !job.env.empty()) {
     ThrowInvalid("Job::cwd and Job::env need a tool or a command; a handler uses the worker's");
   }
-  spec.set_handler(CheckedName("Job::handler", job.handler));
+  if (job.handler.size() > kNameBytesMax || !IsUtf8(job.handler)) {
+    ThrowInvalid(
+        absl::StrCat("Job::handler must be UTF-8 text of at most ", kNameBytesMax, " bytes"));
+  }
 }
 
 void SetProgram(const Job& job, pb::Spec& spec) {
@@ -142,7 +135,10 @@ Options OptionsOf(const ClusterOptions& given) {
   options.controller = OrVariable(given.controller, "FANMILL_CONTROLLER");
   options.key_file = OrVariable(given.key_file, "FANMILL_KEY");
   options.insecure_network = given.insecure_network;
-  options.patience = CheckedDuration("ClusterOptions::patience", given.patience, 1);
+  if (given.patience.count() < 1 || given.patience > kLongestDuration) {
+    ThrowInvalid("ClusterOptions::patience must be between 1 ms and 10 years");
+  }
+  options.patience = given.patience;
   OrThrow(FindCluster(options.controller, options.key_file));
   return options;
 }
@@ -156,7 +152,7 @@ pb::Spec SpecOf(const Job& job) {
     SetProgram(job, spec);
     CheckEnvironment(job);
   } else {
-    SetHandler(job, spec);
+    CheckHandler(job);
   }
   SetTerms(job, spec);
   return spec;

@@ -13,9 +13,7 @@ absl::StatusOr<pb::ActivityReply> ReadActivity(Cluster& cluster, pb::ActivityReq
   pb::Envelope envelope;
   *envelope.mutable_activity_request() = std::move(request);
   absl::StatusOr<pb::Envelope> reply =
-      cluster.connection().Ask(Channel::kIntake, envelope, [id](const pb::Envelope& each) {
-        return each.has_activity_reply() && each.activity_reply().request() == id;
-      });
+      cluster.connection().Ask(Channel::kIntake, envelope, &pb::Envelope::activity_reply, id);
   if (!reply.ok()) return reply.status();
   if (cluster_id != nullptr) *cluster_id = reply->cluster();
   return std::move(*reply->mutable_activity_reply());

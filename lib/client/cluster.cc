@@ -93,9 +93,7 @@ absl::StatusOr<uint64_t> Cluster::Prune(uint32_t batch) {
   envelope.mutable_prune_request()->set_batch(batch);
   envelope.mutable_prune_request()->set_request(request);
   absl::StatusOr<v1::Envelope> answer =
-      connection_->Ask(Channel::kFacts, envelope, [request](const v1::Envelope& reply) {
-        return reply.has_prune_reply() && reply.prune_reply().request() == request;
-      });
+      connection_->Ask(Channel::kFacts, envelope, &v1::Envelope::prune_reply, request);
   if (!answer.ok()) return answer.status();
   const v1::PruneReply& reply = answer->prune_reply();
   if (reply.error().empty()) return reply.bytes();

@@ -34,6 +34,12 @@ class Connection {
   // over (kUnavailable, naming who did not answer). Answers not accepted are dropped.
   using Accept = std::function<bool(const v1::Envelope&)>;
   absl::StatusOr<v1::Envelope> Ask(Channel channel, v1::Envelope& request, const Accept& accept);
+  // Accepts the reply of this kind that has the request's `id`, which is never 0.
+  template <typename Reply>
+  absl::StatusOr<v1::Envelope> Ask(Channel channel, v1::Envelope& request,
+                                   const Reply& (v1::Envelope::*kind)() const, uint64_t id) {
+    return Ask(channel, request, [=](const auto& each) { return (each.*kind)().request() == id; });
+  }
   // One command to the controller; its error text becomes kNotFound when there is no such batch,
   // else kFailedPrecondition.
   absl::StatusOr<v1::CommandReply> Command(v1::Command::Verb verb, uint32_t batch);

@@ -17,9 +17,7 @@ absl::StatusOr<v1::BatchDetails> ReadDetails(Cluster& cluster, uint32_t batch,
   read.mutable_details()->set_batch(batch);
   read.mutable_details()->set_extent(extent);
   const absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kFacts, envelope, [request](const v1::Envelope& reply) {
-        return reply.has_read_reply() && reply.read_reply().request() == request;
-      });
+      connection.Ask(Channel::kFacts, envelope, &v1::Envelope::read_reply, request);
   if (!answer.ok()) return answer.status();
   const v1::ReadReply& reply = answer->read_reply();
   if (reply.batch() != batch) {

@@ -42,13 +42,6 @@ BatchEnd ToBatchEnd(const v1::BatchClosed& closed) {
   return {closed.cancelled(), closed.ok(), closed.failed(), closed.cancelled_tasks()};
 }
 
-absl::StatusOr<v1::Envelope> AskSink(Connection& connection, v1::Envelope& read) {
-  const uint64_t request = read.read_request().request();
-  return connection.Ask(Channel::kFacts, read, [request](const v1::Envelope& reply) {
-    return reply.has_read_reply() && reply.read_reply().request() == request;
-  });
-}
-
 void AddRanges(const v1::Ranges& packed, RangeSet& to) {
   RangeSet page;
   RangeSet::Unpack(packed, kTasksPerBatchMax, &page);
@@ -108,7 +101,8 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_release(connection.options().only_reader && may_go_);
   read.set_failed(only_failed_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
-  absl::StatusOr<v1::Envelope> answer = AskSink(connection, envelope);
+  absl::StatusOr<v1::Envelope> answer =
+      connection.Ask(Channel::kFacts, envelope, &v1::Envelope::read_reply, asked_);
   if (!answer.ok()) return answer.status();
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();
@@ -138,7 +132,8 @@ absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeS
   if (only != nullptr) *read.mutable_tasks() = only->Pack();
   while (read.cursor() < kTasksPerBatchMax) {
     read.set_request(cluster.connection().NextRequest());
-    const absl::StatusOr<v1::Envelope> answer = AskSink(cluster.connection(), envelope);
+    const absl::StatusOr<v1::Envelope> answer = cluster.connection().Ask(
+        Channel::kFacts, envelope, &v1::Envelope::read_reply, read.request());
     if (!answer.ok()) return answer.status();
     const v1::ReadReply& reply = answer->read_reply();
     if (!reply.error().empty()) return absl::NotFoundError(reply.error());

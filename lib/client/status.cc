@@ -15,9 +15,7 @@ namespace {
 std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, pb::Role role,
                      const absl::StatusOr<Address>& address) {
   const std::string name(RoleName(role));
-  const auto found =
-      std::find_if(status.members().begin(), status.members().end(),
-                   [role](const pb::Member& member) { return member.role() == role; });
+  const auto found = std::ranges::find(status.members(), role, &pb::Member::role);
   if (found == status.members().end()) {
     return absl::StrCat("there is no ", name, "; start one with fanmill-", name);
   }

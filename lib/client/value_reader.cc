@@ -98,9 +98,7 @@ absl::Status ValueReader::Fetch() {
   envelope.mutable_values_request()->set_cursor(cursor_);
   envelope.mutable_values_request()->set_request(asked_);
   absl::StatusOr<v1::Envelope> answer =
-      connection.Ask(Channel::kIntake, envelope, [this](const v1::Envelope& reply) {
-        return reply.has_values_reply() && reply.values_reply().request() == asked_;
-      });
+      connection.Ask(Channel::kIntake, envelope, &v1::Envelope::values_reply, asked_);
   if (!answer.ok()) return answer.status();
   asked_ = 0;
   v1::ValuesReply& reply = *answer->mutable_values_reply();

@@ -119,10 +119,8 @@ void ClusterRecord::AllowInterruption() const {
 }
 
 std::vector<RecordedProcess> ClusterRecord::Running() const {
-  std::vector<RecordedProcess> running;
-  for (const RecordedProcess& process : processes_) {
-    if (process.Runs()) running.push_back(process);
-  }
+  std::vector<RecordedProcess> running = processes_;
+  std::erase_if(running, std::not_fn(&RecordedProcess::Runs));
   return running;
 }
 
