@@ -27,15 +27,15 @@ function(add_fuzz_counters target)
   endforeach()
 endfunction()
 
-# fuzz_target(NAME MUTATIONS LIBRARY...): builds NAME_fuzz; ctest tries so many mutations, or a
-# fifth of them under a sanitizer.
+# fuzz_target(NAME MUTATIONS LIBRARY...): builds NAME_fuzz; ctest tries so many mutations. Under a
+# sanitizer, it tries a fifth of a large count.
 function(fuzz_target name mutations)
   add_executable(${name}_fuzz ${name}_fuzz.cc)
   target_link_libraries(${name}_fuzz PRIVATE fuzz_main ${ARGN})
   if(FANMILL_FUZZ)
     add_fuzz_counters(${name}_fuzz)
   endif()
-  if(FANMILL_SANITIZE)
+  if(FANMILL_SANITIZE AND mutations GREATER 1000)
     math(EXPR mutations "${mutations} / 5")
   endif()
   add_pure_test(${name}_fuzz ${name}_fuzz --mutate 1 ${mutations})
