@@ -15,9 +15,10 @@ from ._writer import iterate
 def expect_chunks(expect: float | Callable[[Any], float]) -> Callable[[list[Any]], float]:
     """Turns the expected seconds of an item into a function for those of a chunk."""
     if callable(expect):
-        return lambda chunk: sum(micros("the result of expect", expect(x)) for x in chunk) / 1e6
-    micros("expect", expect)
-    return lambda chunk: expect * len(chunk)
+        cost_of = expect
+        return lambda chunk: sum(micros("the result of expect", cost_of(x)) for x in chunk) / 1e6
+    each_us = micros("expect", expect)
+    return lambda chunk: each_us * len(chunk) / 1e6
 
 
 class Chunks:
