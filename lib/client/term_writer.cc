@@ -112,7 +112,8 @@ void TermWriter::WriteHalt(pb::Spec& spec) {
     return Fail(Shown(value()),
                 " is not WHEN,WHY=N: write soon,fail=1 to start no more tasks after the first "
                 "failure, now,fail=10% to kill the running tasks when 10% have failed, "
-                "now,success=1 to stop at the first success, or never");
+                "now,success=1 to stop at the first success, or never. N is at least 1, and at "
+                "most 100 before a %");
   }
   is_percent ? halt.set_percent(static_cast<uint32_t>(number)) : halt.set_count(number);
 }
