@@ -9,8 +9,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
 . build-aux/prepare.sh
 since=f03827e
-# If this script has become slow, move this commit forward to one at which --all passes.
-passed=fadef6ed
+# If this script has become slow, move this commit forward to one at which it passes.
+passed=816795e3
 build="build-lint"
 
 case $* in
