@@ -54,6 +54,19 @@ TEST_F(ClearSlotTest, StopsOneTaskAndLeavesNoneOfItsProcesses) {  // R154
   EXPECT_TRUE(rig_.stopped.empty());
 }
 
+TEST_F(ClearSlotTest, KillsWhatAProcessOutsideTheGroupStartsDuringTheGrace) {  // R154
+  grace_us_ = 100'000'000;
+  Run(0,
+      {"trap ': > go; until [ -e forked ]; do sleep 0.01; done; exit' TERM; setsid env -i " +
+       mark_.entry() + " sh -c '" + kWaits + "; sleep 1000 & : > forked; wait' & wait"},
+      mark_);
+  ASSERT_TRUE(Appears("waits"));
+  rig_.Clear(0, {0});
+  ASSERT_TRUE(rig_.AwaitIdle());
+  EXPECT_TRUE(std::filesystem::exists(folder_ / "forked"));
+  EXPECT_TRUE(mark_.Bearers().empty());
+}
+
 TEST_F(ClearSlotTest, GivesBackQueuedTasksWhileTheRunningOneGoesOn) {  // R154, R155
   Run(0, {kWaits, "true", "true"}, mark_);
   ASSERT_TRUE(Appears("waits"));

@@ -90,18 +90,24 @@ void HeldProcesses::AddDescendants(pid_t root) {
   WalkKin(root, [this](const Kin& kin) {
     if (processes_.size() >= kHeldMax) return;
     if (auto held = HeldProcess::IfChildOf(kin.pid, kin.parent)) {
-      processes_.push_back(*std::move(held));
+      processes_.emplace_back(kin.pid, *std::move(held));
     }
   });
 }
 
 void HeldProcesses::Add(HeldProcesses other) {
-  for (HeldProcess& process : other.processes_) processes_.push_back(std::move(process));
+  for (auto& process : other.processes_) processes_.push_back(std::move(process));
 }
 
-int HeldProcesses::KillLiving() {
-  std::erase_if(processes_, [](const HeldProcess& process) { return process.HasEnded(); });
-  for (const HeldProcess& process : processes_) process.Signal(SIGKILL);
+int HeldProcesses::KillLiving(std::set<pid_t>& groups) {
+  std::erase_if(processes_, [&groups](const auto& entry) {
+    const pid_t group =
+        getpgid(entry.first);  // It counts only if the process still lives afterwards.
+    if (entry.second.HasEnded()) return true;
+    if (group != getpgrp()) groups.insert(group);
+    entry.second.Signal(SIGKILL);
+    return false;
+  });
   return static_cast<int>(processes_.size());
 }
 
@@ -128,10 +134,15 @@ bool Sweep::PassAll() {
 
 bool Sweep::PassMarked() {
   int unclear = 0;
-  left_ = held_.KillLiving();
+  left_ = held_.KillLiving(groups_);
   if (!HasChildren()) return left_ == 0;  // then /proc need not be read
+  const std::set<pid_t> groups =
+      std::exchange(groups_, {});  // The id of an empty group may be reused.
   WalkKin(getpid(), [&](const Kin& kin) {
-    const Marked marked = HasMark(kin.pid, mark_);
+    const pid_t group = groups.empty() ? 0 : getpgid(kin.pid);
+    if (groups.contains(group)) groups_.insert(group);
+    const bool is_member = groups.contains(group) && !StatOf(kin.pid).IsDead();
+    const Marked marked = is_member ? Marked::kYes : HasMark(kin.pid, mark_);
     if (marked == Marked::kUnclear) ++unclear;
     if (marked != Marked::kYes) return;
     ++left_;

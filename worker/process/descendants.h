@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,12 +49,13 @@ class HeldProcesses {
   // or has an environment of its own.
   void AddDescendants(pid_t root);
   void Add(HeldProcesses other);
-  int KillLiving();  // how many were alive
+  // Returns how many were alive, and adds their process groups to `groups`.
+  int KillLiving(std::set<pid_t>& groups);
 
   static constexpr size_t kHeldMax = 256;
 
  private:
-  std::vector<HeldProcess> processes_;
+  std::vector<std::pair<pid_t, HeldProcess>> processes_;
 };
 
 // SIGKILLs descendants pass by pass, a millisecond or so apart, for who must not wait meanwhile.
@@ -62,7 +64,7 @@ class Sweep {
   // Kills those with an environment entry that starts with the mark, and reaps none. With an empty
   // mark, it kills and reaps all descendants, as KillAllDescendants does.
   explicit Sweep(std::string mark);
-  // These too, whatever their environment.
+  // Kills these too, whatever their environment, and the process groups of those that still live.
   void Add(HeldProcesses held) { held_.Add(std::move(held)); }
   // One pass. True when it is over: none is left, or kKillTimeMax has passed since the first pass.
   bool Pass();
@@ -76,6 +78,7 @@ class Sweep {
 
   std::string mark_;
   HeldProcesses held_;
+  std::set<pid_t> groups_;  // A held process may have started children since it was found.
   std::chrono::steady_clock::time_point give_up_{};
   int left_ = 0;
   int unclear_looks_ = 0;
