@@ -58,7 +58,21 @@ TEST_F(ClearSlotTest, KillsWhatAProcessOutsideTheGroupStartsDuringTheGrace) {  /
   grace_us_ = 100'000'000;
   Run(0,
       {"trap ': > go; until [ -e forked ]; do sleep 0.01; done; exit' TERM; setsid env -i " +
-       mark_.entry() + " sh -c '" + kWaits + "; sleep 1000 & : > forked; wait' & wait"},
+       mark_.entry() + " sh -c '" + kWaits +
+       "; sleep 1000 & setsid sh -c \": > forked; sleep 1000\"' & wait"},
+      mark_);
+  ASSERT_TRUE(Appears("waits"));
+  rig_.Clear(0, {0});
+  ASSERT_TRUE(rig_.AwaitIdle());
+  EXPECT_TRUE(std::filesystem::exists(folder_ / "forked"));
+  EXPECT_TRUE(mark_.Bearers().empty());
+}
+
+TEST_F(ClearSlotTest, KillsTheSessionOfAProcessThatEndsDuringTheGrace) {  // R154
+  grace_us_ = 100'000'000;
+  Run(0,
+      {"trap ': > go; wait; exit' TERM; setsid env -i " + mark_.entry() + " bash -c '" + kWaits +
+       "; sleep 1000 & set -m; sleep 1000 & : > forked' & wait"},
       mark_);
   ASSERT_TRUE(Appears("waits"));
   rig_.Clear(0, {0});

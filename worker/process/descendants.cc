@@ -48,6 +48,18 @@ Marked HasMark(pid_t pid, const std::string& mark) {
   return has_mark ? Marked::kYes : Marked::kNo;
 }
 
+// Returns the id among `ids` of the process, its parent, its group or its session; 0: none.
+pid_t LeaderOf(const Kin& kin, const std::set<pid_t>& ids) {
+  if (ids.empty()) return 0;
+  for (const pid_t id : {getsid(kin.pid), getpgid(kin.pid), kin.parent, kin.pid}) {
+    if (!ids.contains(id)) continue;
+    // The id of an ended process may have passed to another task, which has this variable.
+    const bool is_other_task = HasMark(kin.pid, "FANMILL_SLOT=") == Marked::kYes;
+    return is_other_task || StatOf(kin.pid).IsDead() ? 0 : id;
+  }
+  return 0;
+}
+
 // How often in a row the unclear are looked at again, a millisecond apart, before they are taken
 // for processes that really have no environment.
 constexpr int kUnclearLooksMax = 20;
@@ -99,15 +111,17 @@ void HeldProcesses::Add(HeldProcesses other) {
   for (auto& process : other.processes_) processes_.push_back(std::move(process));
 }
 
-int HeldProcesses::KillLiving(std::set<pid_t>& groups) {
-  std::erase_if(processes_, [&groups](const auto& entry) {
-    const pid_t group =
-        getpgid(entry.first);  // It counts only if the process still lives afterwards.
-    if (entry.second.HasEnded()) return true;
-    if (group != getpgrp()) groups.insert(group);
-    entry.second.Signal(SIGKILL);
-    return false;
-  });
+std::set<pid_t> HeldProcesses::Ids() const {
+  std::set<pid_t> ids;
+  for (const auto& [pid, process] : processes_) {
+    if (!process.HasEnded() || StatOf(pid).IsDead()) ids.insert(pid);
+  }
+  return ids;
+}
+
+int HeldProcesses::KillLiving() {
+  std::erase_if(processes_, [](const auto& entry) { return entry.second.HasEnded(); });
+  for (const auto& [pid, process] : processes_) process.Signal(SIGKILL);
   return static_cast<int>(processes_.size());
 }
 
@@ -134,20 +148,21 @@ bool Sweep::PassAll() {
 
 bool Sweep::PassMarked() {
   int unclear = 0;
-  left_ = held_.KillLiving(groups_);
-  if (!HasChildren()) return left_ == 0;  // then /proc need not be read
-  const std::set<pid_t> groups =
-      std::exchange(groups_, {});  // The id of an empty group may be reused.
-  WalkKin(getpid(), [&](const Kin& kin) {
-    const pid_t group = groups.empty() ? 0 : getpgid(kin.pid);
-    if (groups.contains(group)) groups_.insert(group);
-    const bool is_member = groups.contains(group) && !StatOf(kin.pid).IsDead();
-    const Marked marked = is_member ? Marked::kYes : HasMark(kin.pid, mark_);
+  left_ = 0;
+  std::set<pid_t> marked_ids = held_.Ids();
+  marked_ids.merge(std::exchange(leaders_, {}));
+  const auto visit = [&](const Kin& kin) {
+    const Marked marked = HasMark(kin.pid, mark_);
+    const pid_t leader = marked == Marked::kYes ? kin.pid : LeaderOf(kin, marked_ids);
     if (marked == Marked::kUnclear) ++unclear;
-    if (marked != Marked::kYes) return;
+    if (leader == 0) return;
+    marked_ids.insert(kin.pid);
+    leaders_.insert({kin.pid, leader});
     ++left_;
     KillKin(kin);
-  });
+  };
+  if (HasChildren()) WalkKin(getpid(), visit);  // Otherwise /proc need not be read.
+  left_ = std::max(left_, held_.KillLiving());  // after the walk, which needs the parents
   unclear_looks_ = left_ == 0 && unclear > 0 ? unclear_looks_ + 1 : 0;
   return left_ == 0 && (unclear == 0 || unclear_looks_ > kUnclearLooksMax);
 }

@@ -49,8 +49,9 @@ class HeldProcesses {
   // or has an environment of its own.
   void AddDescendants(pid_t root);
   void Add(HeldProcesses other);
-  // Returns how many were alive, and adds their process groups to `groups`.
-  int KillLiving(std::set<pid_t>& groups);
+  // Returns their pids, also those of ended processes, unless a later process has that pid.
+  std::set<pid_t> Ids() const;
+  int KillLiving();  // Returns how many were alive.
 
   static constexpr size_t kHeldMax = 256;
 
@@ -61,10 +62,11 @@ class HeldProcesses {
 // SIGKILLs descendants pass by pass, a millisecond or so apart, for who must not wait meanwhile.
 class Sweep {
  public:
-  // Kills those with an environment entry that starts with the mark, and reaps none. With an empty
-  // mark, it kills and reaps all descendants, as KillAllDescendants does.
+  // Kills those with an environment entry that starts with the mark, and reaps none. Their children
+  // end too, as do the process groups and sessions that they lead. With an empty mark, it kills and
+  // reaps all descendants, as KillAllDescendants does.
   explicit Sweep(std::string mark);
-  // Kills these too, whatever their environment, and the process groups of those that still live.
+  // Treats these as marked, even if they have ended since.
   void Add(HeldProcesses held) { held_.Add(std::move(held)); }
   // One pass. True when it is over: none is left, or kKillTimeMax has passed since the first pass.
   bool Pass();
@@ -78,7 +80,8 @@ class Sweep {
 
   std::string mark_;
   HeldProcesses held_;
-  std::set<pid_t> groups_;  // A held process may have started children since it was found.
+  // The last pass has killed these processes, or members of their groups.
+  std::set<pid_t> leaders_;
   std::chrono::steady_clock::time_point give_up_{};
   int left_ = 0;
   int unclear_looks_ = 0;
