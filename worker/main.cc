@@ -312,6 +312,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
     code = loop.Run(node);
   }
   if (code == 0 && signals.size() >= 2) code = 128 + signals[1];
+  if (session.is_cut_off()) spdlog::info("event=cut_off");
   spdlog::info("event=left code={}", code);
   ExitWatchdog watchdog(code);
   sockets->reset();

@@ -39,6 +39,7 @@ class Session final : public Node {
   int ExitCode() const override;
   void CheckInvariants() const override;
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
+  bool is_cut_off() const { return departure_.is_lost(); }  // for the whole controller timeout
   std::vector<std::string> TakeNotices() override { return std::exchange(notices_, {}); }
 
   // For whoever must know it from outside, such as the guardian.

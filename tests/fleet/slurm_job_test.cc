@@ -49,6 +49,7 @@ TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
   const Problem idle = failure("COMPLETED", {"/l", true, "level=info event=left code=0"});
   EXPECT_THAT(idle.text, HasSubstr("head:21000"));
   EXPECT_THAT(idle.advice, HasSubstr("--address"));
+  EXPECT_EQ(failure("FAILED", {"/l", true, "level=info event=cut_off"}).cause, "slurm_unreachable");
   EXPECT_THAT(failure("FAILED", {"/l"}).advice, HasSubstr("--shared"));
   EXPECT_EQ(failure("CANCELLED", {"/l"}).text, "it was cancelled");
   EXPECT_THAT(failure("BOOT_FAIL", {"/l"}).text, HasSubstr("BOOT_FAIL"));

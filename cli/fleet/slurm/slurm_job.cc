@@ -121,7 +121,8 @@ Problem FailureOf(const Job& job, const JobLog& log, const std::string& controll
     return {kFailed, absl::StrCat("Slurm held it after a failure: ", job.reason), kAvoidNode};
   }
   // A worker that gets no reply leaves without an error after its idle time or its lifetime.
-  if (job.phase() == JobPhase::kRunning || (job.state == "COMPLETED" && HasEvent(log, "left"))) {
+  if (job.phase() == JobPhase::kRunning || HasEvent(log, "cut_off") ||
+      (job.state == "COMPLETED" && HasEvent(log, "left"))) {
     return {"slurm_unreachable", absl::StrCat("its worker got no reply from ", controller),
             "name an address of this machine that the nodes reach: fanmill down, then fanmill up "
             "--slurm with --address HOST. If the address is right, open its ports in the firewall"};
