@@ -106,11 +106,17 @@ absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name
 }
 
 absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName name) {
+  absl::Status knows;
+  const auto require = [&](uint32_t revision, const std::string& what) {
+    if (knows.ok()) knows = cluster.Require(revision, what);
+  };
   for (const Term& term : AllTerms()) {
-    if (term.revision == 0 || TypedTerm(term, spec).empty()) continue;
-    absl::Status knows = cluster.Require(term.revision, name(term.name));
-    if (!knows.ok()) return knows;
+    if (term.revision != 0 && !TypedTerm(term, spec).empty())
+      require(term.revision, name(term.name));
   }
+  if (spec.costs_only_rank()) require(kRevisionSteering, "--expect size");
+  if (spec.has_files()) require(kRevisionFiles, "sending files, stdin or large values");
+  if (!knows.ok()) return knows;
   const pb::Order& order = spec.order();
   const int earlier = order.after_size() + order.after_any_size();
   if (static_cast<size_t>(earlier) > kEarlierBatchesMax) {

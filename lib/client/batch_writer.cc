@@ -232,14 +232,7 @@ std::string OwnName() {
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec,
                                                                OptionName name) {
-  absl::Status knows = RequireTerms(cluster, spec, name);
-  if (knows.ok() && spec.costs_only_rank()) {
-    knows = cluster.Require(kRevisionSteering, "--expect size");
-  }
-  if (knows.ok() && spec.has_files()) {
-    knows = cluster.Require(kRevisionFiles, "sending files, stdin or large values");
-  }
-  if (!knows.ok()) return knows;
+  if (absl::Status knows = RequireTerms(cluster, spec, name); !knows.ok()) return knows;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   spec.set_owner(OwnName());
   spec.set_submitted_unix_us(std::chrono::duration_cast<Duration>(now).count());
