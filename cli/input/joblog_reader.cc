@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -146,7 +145,7 @@ void TakeQuoted(std::string_view& rest, char quote, bool has_escapes, std::strin
   while (!rest.empty() && rest[0] != quote) {
     if (has_escapes && rest.starts_with("\\x") && rest.size() >= 4 && is_hex(rest[2]) &&
         is_hex(rest[3])) {
-      word += absl::HexStringToBytes({rest.data() + 2, 2});
+      word += static_cast<char>(std::stoi(std::string(rest.substr(2, 2)), nullptr, 16));
       rest.remove_prefix(4);
       continue;
     }

@@ -91,16 +91,6 @@ Option* CommandSpec::AddOption(std::string_view names, std::vector<std::string>&
   return option;
 }
 
-Option* CommandSpec::AddOption(std::string_view names, std::vector<uint32_t>& to,
-                               std::string text) {
-  Option* option = Add(names, Option::Takes::kManyValues, std::move(text));
-  option->store = [&to](const Option::Values& values) {
-    to.clear();
-    for (const std::string& value : values) to.push_back(std::stoull(value));
-  };
-  return option;
-}
-
 Option* CommandSpec::AddFlag(std::string_view names, bool& to, std::string text) {
   Option* option = Add(names, Option::Takes::kNothing, std::move(text));
   option->store = [&to](const Option::Values& values) { to = true; };

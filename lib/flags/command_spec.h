@@ -92,7 +92,6 @@ struct CommandSpec {
   Option* AddOption(std::string_view names, std::string& to, std::string text = "");
   Option* AddOption(std::string_view names, std::vector<std::string>& to, std::string text = "");
   // REQUIRES: an option with numbers gets a Range, or a check that is as strict.
-  Option* AddOption(std::string_view names, std::vector<uint32_t>& to, std::string text = "");
   template <typename Number>  // an unsigned integer, or an optional one
   Option* AddOption(std::string_view names, Number& to, std::string text = "") {
     Option* option = Add(names, Option::Takes::kOneValue, std::move(text));

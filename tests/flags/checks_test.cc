@@ -19,9 +19,13 @@ using ::testing::HasSubstr;
 
 TEST(Number, IsDecimalWithZerosInFrontToo) {
   CommandSpec app{"test", ""};
+  uint32_t number = 1;
+  app.AddOption("N", number)->Range(0, 100);
   std::vector<uint32_t> numbers;
-  app.AddOption("N", numbers)->Range(0, 100);
-  EXPECT_EQ(Parse(app, {"010", "08", "0", "100"}).error, "");
+  for (const char* text : {"010", "08", "0", "100"}) {
+    EXPECT_EQ(Parse(app, {text}).error, "");
+    numbers.push_back(number);
+  }
   EXPECT_THAT(numbers, ElementsAre(10, 8, 0, 100));
   for (const char* wrong : {"0x10", "101", "-1", "1.5", "x", "99999999999999999999"}) {
     EXPECT_THAT(Parse(app, {wrong}).error, HasSubstr("is not a number from 0 to 100")) << wrong;
