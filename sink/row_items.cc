@@ -63,6 +63,7 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   if (!chunk.attachment().empty()) {
     end.set_attachment(chunk.attachment(static_cast<int>(item.index)));
   }
+  if (!chunk.note().empty()) end.set_note(chunk.note(static_cast<int>(item.index)));
   uint64_t dropped = 0;
   for (const pb::LargeOutput& large : chunk.large()) {
     if (large.task() == item.task) dropped += large.dropped();
@@ -73,7 +74,7 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
 bool IsPlain(const pb::TerminalRow& end) {
   return !end.part() && end.status() == pb::OK && end.value().empty() &&
          end.stdout_bytes().empty() && end.stderr_bytes().empty() && end.dropped() == 0 &&
-         end.attachment().empty();
+         end.attachment().empty() && end.note() == pb::NO_NOTE;
 }
 
 }  // namespace
@@ -91,7 +92,7 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
   const TaskUsage usage = UsageOf(chunk, start);
   if (usage.cpu_us != last.cpu_us() || usage.peak_kib != last.peak_kib()) return false;
   return StatusAt(chunk, i) == pb::OK && chunk.large_size() == 0 && chunk.attachment().empty() &&
-         row.bytes->IsEmpty(i) && AttemptAt(chunk, i) == last.attempt() &&
+         chunk.note().empty() && row.bytes->IsEmpty(i) && AttemptAt(chunk, i) == last.attempt() &&
          RunAt(chunk, i) == last.run_us() && start.cost_us == last.cost_us() &&
          CodeAt(chunk, i) == last.code() && chunk.worker() == last.worker() &&
          ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host();

@@ -159,7 +159,7 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
   pb::ResultChunk& results = Open();
   std::vector<uint32_t> indexes;
   bool status = false, code = false, host_error = false, value = false, out = false, err = false;
-  bool line = false, attachment = false;
+  bool line = false, attachment = false, note = false;
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     indexes.push_back(outcome->index);
     status |= outcome->status != pb::OK;
@@ -169,13 +169,16 @@ void Packer::PackColumns(const SlotOutcome* begin, const SlotOutcome* end) {
     out |= !outcome->out.empty();
     err |= !outcome->err.empty();
     line |= !outcome->error_line.empty();
+    note |= outcome->note != pb::NO_NOTE;
     attachment |= !outcome->attachment.empty();
   }
   SetTasks(indexes, results);
   std::string& bytes = *results.mutable_bytes();
   for (const SlotOutcome* outcome = begin; outcome != end; ++outcome) {
     if (status) results.add_status(outcome->status);
-    if (line) results.add_error_line(outcome->error_line);
+    // Without this column, the sink would take a note for the error line.
+    if (line || note) results.add_error_line(outcome->error_line);
+    if (note) results.add_note(outcome->note);
     if (attachment) results.add_attachment(outcome->attachment);
     if (code) results.add_code(CodeIn(outcome->code));
     if (host_error) results.add_host_error(HostErrorIn(outcome->code));
@@ -230,7 +233,7 @@ uint64_t ResultPacket::SpoolBytes() const {
 
 std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
                         std::string_view host) {
-  const std::string& err = outcome.err.empty() ? outcome.err_tail : outcome.err;
+  const std::string& err = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
   if (err.empty()) return "";
   std::vector<OwnValue> values = OwnValuesOf(spec, payload);
   values.push_back({"host", std::string(host)});

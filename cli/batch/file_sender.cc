@@ -245,12 +245,8 @@ absl::Status FileSender::OnNews(const TransferNews& news) {
   if (news.moved > 0) full_since_.reset();
   if (!news.no_room.empty() &&
       Now() - full_since_.emplace(full_since_.value_or(Now())) >= kPrintFullAfter) {
-    // The figures in the reason change all the time, so only its start counts.
-    const std::string_view kind = news.no_room.substr(0, news.no_room.find_first_of("(."));
-    if (std::exchange(printed_full_, kind) != kind) {
-      const std::string why(HasLastingCluster() ? news.no_room : "$TMPDIR or /var/tmp lacks space");
-      SayAbout(writer_.batch(), "cannot send more files yet: " + why);
-    }
+    const std::string why(HasLastingCluster() ? news.no_room : "$TMPDIR or /var/tmp lacks space");
+    if (printed_full_.IsNew(why)) SayAbout(writer_.batch(), "cannot send more files yet: " + why);
   }
   if (Now() < poll_at_) return absl::OkStatus();
   poll_at_ = Now() + kGroupWait;

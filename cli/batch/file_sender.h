@@ -14,6 +14,7 @@
 #include "cli/base/transfer_line.h"
 #include "cli/input/task_source.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/status.h"
 #include "lib/client/store.h"
 
 namespace fanmill::cli {
@@ -83,7 +84,7 @@ class FileSender {
   Instant poll_at_{};
   std::optional<TransferLine> line_;
   std::optional<Instant> full_since_;
-  std::string printed_full_;
+  client::WaitingReasons printed_full_;
 };
 
 }  // namespace fanmill::cli

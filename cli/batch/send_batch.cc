@@ -22,7 +22,6 @@
 #include "lib/client/connection.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/core/notes.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::cli {
@@ -202,10 +201,7 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
 }
 
 bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
-  if (result.status != pb::NOT_STARTED || spec.files().scratch()) return false;
-  const bool lacks_program = absl::StrContains(result.err, ": " + JoinPath(spec.cwd(), "")) &&
-                             absl::StrContains(result.err, kNoProgramNote);
-  return lacks_program || absl::StrContains(result.err, kNoDirectoryNote);
+  return result.note == pb::LACKS_FILES && !spec.files().scratch();
 }
 
 void SayHowToCopy(const std::string& options) { Say("to copy the files there, add: " + options); }

@@ -12,7 +12,6 @@
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/names.h"
-#include "lib/core/notes.h"
 #include "lib/core/printable.h"
 #include "lib/details/error_line.h"
 #include "lib/details/limits.h"
@@ -63,17 +62,21 @@ bool IsMeantForBash(std::string_view said) {
 }
 
 // `attempt`: of all these tasks; 0: they differ.
-std::string CauseText(std::string text, pb::Status status, int32_t code, uint32_t attempt,
+std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
-  // The worker's own line replaces the guess.
-  if (said.starts_with(kKilledNote)) text = WhyFailed(StatusName(status), code, false);
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
   if (IsMeantForBash(said)) {
     absl::StrAppend(&text, " (/bin/sh is not bash here; to use bash: bash -c '...' bash)");
   }
   return text;
+}
+
+std::string OwnError(const client::Result& result) {
+  const bool ends_with_error = !result.err.empty() && result.note != pb::LEFT_PROCESSES;
+  return ends_with_error ? std::string(LastErrorLine(result.err))
+                         : LinePattern(result.error_line).Text();
 }
 
 std::string ExampleKey(const client::Result& result) {
@@ -134,13 +137,8 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
   const uint32_t attempt = cause.attempt_min == cause.attempt_max ? cause.attempt_min : 0;
   const bool differ = cause.lines_differ && cause.status != pb::OK;
   return absl::StrCat(TasksText(cause, words), ": ",
-                      CauseText(cause.why, cause.status, cause.code, attempt, cause.line),
+                      CauseText(cause.why, cause.status, attempt, cause.line),
                       differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
-}
-
-bool LeftProcesses(const client::Result& result) {
-  std::string_view err = result.err;
-  return TakeLastLine(err).starts_with(kLeftProcessesNote);
 }
 
 bool Failures::Wants(const client::Result& result) const {
@@ -156,9 +154,9 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   if (!command.empty()) example.push_back(Shown(command));
   if (shown_ >= kFailuresShownMax) return;
   ++shown_;
-  const std::string text =
-      CauseText(WhyFailed(StatusName(result.status), result.code), result.status, result.code,
-                result.attempt, LastErrorLine(result.err));
+  const bool guesses = result.note != pb::OVER_MEMORY;
+  const std::string text = CauseText(WhyFailed(StatusName(result.status), result.code, guesses),
+                                     result.status, result.attempt, OwnError(result));
   auto cause = std::ranges::find(causes_, text, &Cause::text);
   if (cause == causes_.end())
     cause = causes_.insert(cause, Cause{text, {}, {}, ToolLinesIn(result.err)});

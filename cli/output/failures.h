@@ -19,9 +19,6 @@ namespace fanmill::cli {
 
 inline constexpr size_t kFailuresShownMax = 10;
 
-// Whether processes that the task had left in the background were killed.
-bool LeftProcesses(const client::Result& result);
-
 // Tasks that failed for the same reason.
 struct FailureGroup {
   std::string text;  // "tasks 3, 5-7: exit code 1: No such file"

@@ -150,7 +150,7 @@ class Follower {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
                             output_.HostOf(result));
     }
-    if (LeftProcesses(result)) followed.failures.AddLeft(output_.NumberOf(result.task));
+    if (result.note == pb::LEFT_PROCESSES) followed.failures.AddLeft(output_.NumberOf(result.task));
     return output_.Take(result);
   }
 

@@ -18,6 +18,7 @@ Result ToResult(v1::TerminalRow& row) {
   result.text = std::move(*row.mutable_bytes());
   result.status = row.status();
   result.code = row.code();
+  result.note = row.note();
   result.epoch = row.epoch();
   result.attempt = row.attempt();
   result.worker = row.worker();

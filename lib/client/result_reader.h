@@ -20,6 +20,7 @@ struct ResultHead {
   bool part = false;  // only task, is_stderr and text hold: more of this task follows
   bool is_stderr = false;
   pb::Status status = pb::OK;
+  pb::Note note = pb::NO_NOTE;
   int32_t code = 0;      // exit code or signal
   uint64_t epoch = 0;    // of the ventilator that made the attempt
   uint32_t attempt = 0;  // 1: the first

@@ -159,7 +159,7 @@ struct JournalReadAll {};
 struct TaskToRun {
   uint64_t chunk;
   uint32_t index;  // in the chunk
-  uint64_t task;
+  uint64_t task = 0;
   uint32_t attempt;
   std::string_view payload;
   uint64_t number = task + 1;        // as users see it. R158
@@ -215,11 +215,12 @@ struct TaskOutcome {
   SpilledOutput out_spill;
   SpilledOutput err_spill;
   Instant began{};
-  std::string err_tail{};  // of a failed task whose stderr is spilled: its last bytes
+  std::string err_tail{};  // If it is set, it has the error line in place of `err`. R141
   Duration cpu{0};         // 0: not known. R160
   uint64_t peak_kib = 0;   // of its memory; 0: not known
   uint64_t upload = 0;     // The result waits for the Uploaded with this handle; 0: it does not.
   std::string attachment{};
+  pb::Note note = pb::NO_NOTE;
 };
 // Executor -> session: the slot's tasks ended, or some of them (`idle` false: the rest goes on).
 // Plain successes without a byte of output are told as a run: `ok_first`, `ok_count` indexes of

@@ -1,4 +1,4 @@
-// What a worker adds to the stderr of a task, and other parts look for there.
+// Adds a note of the worker to the stderr of a task that has ended.
 #ifndef FANMILL_LIB_CORE_NOTES_H_
 #define FANMILL_LIB_CORE_NOTES_H_
 
@@ -10,13 +10,6 @@
 
 namespace fanmill {
 
-// How the note begins that is the last line of a task whose background processes were killed.
-inline constexpr char kLeftProcessesNote[] = "fanmill: this task left processes in the background";
-// A stored result has no field for these three causes, so their words must not change.
-inline constexpr char kKilledNote[] = "fanmill: killed: ";
-inline constexpr char kNoDirectoryNote[] = "the working directory ";
-inline constexpr char kNoProgramNote[] = ": command not found";
-
 // Adds the note as the last line of the task's stderr. It replaces the end of a full stderr.
 inline void AddNote(std::string note, TaskOutcome& outcome) {
   note.resize(std::min(note.size(), kErrorLineBytesMax));
@@ -24,6 +17,7 @@ inline void AddNote(std::string note, TaskOutcome& outcome) {
   err.resize(std::min(err.size(), kInlineOutputBytesMax - note.size() - 2));
   if (!err.empty() && !err.ends_with('\n')) err += '\n';
   err += note + '\n';
+  outcome.err_tail.clear();
 }
 
 }  // namespace fanmill

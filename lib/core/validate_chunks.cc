@@ -149,7 +149,7 @@ const char* WhyInvalid(const v1::ResultChunk& chunk) {
   if (!Fits(chunk.attempt(), count) || !Fits(chunk.status(), count) || !Fits(chunk.code(), count) ||
       !Fits(chunk.value_size(), count) || !Fits(chunk.stdout_size(), count) ||
       !Fits(chunk.stderr_size(), count) || !Fits(chunk.host_error(), count) ||
-      !Fits(chunk.error_line(), count)) {
+      !Fits(chunk.error_line(), count) || !Fits(chunk.note(), count)) {
     return "column length differs from the number of tasks";
   }
   if (!AreAttachments(chunk.attachment(), count)) return "invalid attachments";

@@ -7,7 +7,6 @@
 #include "lib/command/values.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/core/notes.h"
 
 namespace fanmill {
 namespace {
@@ -132,8 +131,7 @@ size_t FindToolLines(std::string_view err) {
 
 std::string_view LastErrorLine(std::string_view err) {
   err = err.substr(0, FindToolLines(err));
-  const std::string_view line = TakeLastLine(err);
-  return line.starts_with(kLeftProcessesNote) ? TakeLastLine(err) : line;
+  return TakeLastLine(err);
 }
 
 }  // namespace fanmill

@@ -39,7 +39,7 @@ std::string MarkErrorLine(std::string_view err, const std::vector<OwnValue>& val
 std::string_view TakeLastLine(std::string_view& text);
 // Returns where the worker's quote of a tool's last lines begins, or npos.
 size_t FindToolLines(std::string_view err);
-// Returns the last line of a task's stderr, without the quotes and notes that the worker adds.
+// Returns the last line of a task's stderr, without such a quote.
 std::string_view LastErrorLine(std::string_view err);
 
 }  // namespace fanmill

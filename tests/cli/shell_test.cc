@@ -82,6 +82,20 @@ TEST_F(Shells, CountsTasksWhoseBackgroundProcessesWereKilled) {
                              Not(HasSubstr("had left running"))));
 }
 
+TEST_F(Shells, KeepsTheErrorOfATaskApartFromTheNoteOnItsProcesses) {  // R141
+  const Finished run = Of(
+      {"--grace", "50ms", "--shell", "seq {} >&2; sleep 1000 & exit 3", ":::", "0", "7", "200000"});
+  EXPECT_THAT(
+      run.err,
+      AllOf(HasSubstr("task 1: exit code 3\n"), HasSubstr("task 2: exit code 3: 7\n"),
+            HasSubstr("task 3: exit code 3: 200000\n"), HasSubstr("3 tasks left processes")));
+}
+
+TEST_F(Shells, DoesNotTakeTheOutputOfATaskForANote) {  // R141
+  const std::string words = "fanmill: this task left processes in the background";
+  EXPECT_EQ(Of({"--shell", "echo {} >&2", ":::", words}).err, words + "\n");
+}
+
 TEST_F(Shells, RefusesARedirectionThatShTakesForAnAmpersand) {
   if (!ShIsDash()) GTEST_SKIP() << "/bin/sh may be a bash";
   const std::string why =

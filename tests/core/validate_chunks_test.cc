@@ -107,6 +107,7 @@ TEST(ResultChunkDecoding, NeedsColumnsAsLongAsItsTasks) {
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_attempt(1); }));
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_status(v1::OK); }));
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_code(1); }));
+  EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_note(v1::OVER_MEMORY); }));
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_value_size(0); }));
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_stdout_size(0); }));
   EXPECT_FALSE(TakesResults([](auto& chunk) { chunk.add_stderr_size(0); }));

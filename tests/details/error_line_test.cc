@@ -6,7 +6,6 @@
 #include "lib/command/values.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/core/notes.h"
 #include "lib/core/printable.h"
 #include "lib/details/line_pattern.h"
 
@@ -20,7 +19,6 @@ std::string WithPlaceholders(std::string_view err, std::string_view value) {
 TEST(ErrorLine, IsTheLastLineThatTheTaskWrote) {
   EXPECT_EQ(MarkErrorLine("warning\nno space \r\n\n"), "no space");
   EXPECT_EQ(MarkErrorLine("10%\r20%\rbroken pipe\n"), "broken pipe");
-  EXPECT_EQ(MarkErrorLine(std::string("bad\n") + kLeftProcessesNote + "\n"), "bad");
   EXPECT_EQ(MarkErrorLine(std::string("it died") + kToolLinesHead + kToolLineMark + "x\n"),
             "it died");
   EXPECT_EQ(MarkErrorLine("\n\n"), "");

@@ -27,7 +27,7 @@ std::string EndText(const pb::AttemptFailure& failure) {
 // Of "h3: mytool: command not found; install it": without the host, and without the advice.
 std::string WithoutHostAndAdvice(const std::string& host, const std::string& text) {
   const size_t begin = text.starts_with(host + ": ") ? host.size() + 2 : 0;
-  return text.substr(begin, text.find(';', begin) - begin);
+  return text.substr(begin, text.find("; ", begin) - begin);
 }
 
 bool Has(const std::vector<std::string>& hosts, const std::string& host) {

@@ -62,6 +62,8 @@ TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended)
   } else {
     outcome.status = ending.code == 0 ? pb::OK : pb::FAILED;
   }
+  outcome.note = slot.rest.note;
+  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail = "\n";  // That note is no error line.
   if (slot.capture) {
     TakeOutput(slot, outcome);
   } else {

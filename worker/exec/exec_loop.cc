@@ -194,7 +194,7 @@ void ExecLoop::Advance(uint32_t slot_number) {
 TaskOutcome ExecLoop::NotStartedFor(const TaskToRun& task, const SpawnFailure& failure) const {
   const bool is_tasks_fault = failure.error == EINVAL || failure.error == E2BIG;
   if (is_tasks_fault || tools_.host.empty()) return NotStarted(task, failure.text);
-  return NotStarted(task, tools_.host + ": " + failure.text, failure.error);
+  return NotStarted(task, tools_.host + ": " + failure.text, failure.error, failure.lacks_files);
 }
 
 void ExecLoop::TryAgain(uint32_t slot_number) {

@@ -102,6 +102,7 @@ class ExecLoop {
     Ending first{};    // how the first process ended,
     Instant since;     // and when
     std::string text;  // for a person, if it had to be killed
+    pb::Note note = pb::NO_NOTE;
   };
   struct Slot {
     Phase phase = Phase::kIdle;

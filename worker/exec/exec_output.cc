@@ -129,14 +129,18 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
                                  tools_.host.empty() ? 0 : ENOSPC);
     output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
   }
-  if (slot.used_too_much && !slot.rest.text.empty()) {  // R166
+  const auto tail = [&err = output.err] {
+    const uint64_t size = std::min<uint64_t>(err.size(), kErrorTailBytes);
+    return err.Read(err.size() - size, size).value_or("");
+  };
+  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail += tail() + loss;
+  if (outcome.note == pb::OVER_MEMORY) {  // R166
     output.err.AddLastLine(loss + slot.rest.text, tools_.output_bytes_max, tools_.spill_dir);
   } else {
     output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
   }
-  if (outcome.status != pb::OK && output.err.spilled()) {  // R141
-    const uint64_t tail = std::min<uint64_t>(output.err.size(), kErrorTailBytes);
-    outcome.err_tail = output.err.Read(output.err.size() - tail, tail).value_or("");
+  if (outcome.status != pb::OK && output.err.spilled() && outcome.err_tail.empty()) {  // R141
+    outcome.err_tail = tail();
   }
   const auto take = [&](CapturedStream& stream, std::string* text, SpilledOutput* spill) {
     *spill = {.handle = 0, .size = 0, .dropped = stream.dropped()};

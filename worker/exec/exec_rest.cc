@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "lib/core/notes.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 #include "worker/exec/grant.h"
@@ -21,10 +20,11 @@ constexpr Duration kLookAgainMin = Millis(1);
 constexpr Duration kLookAgainMax = Millis(50);
 
 std::string NoteOf(const std::vector<Leftover>& killed) {
-  return absl::StrCat(kLeftProcessesNote, ", which were killed after --grace",
-                      killed.empty() ? "" : ": ", CommandsOf(killed),
-                      ". Let the task wait for them; setsid keeps them only until fanmill run, or "
-                      "the worker, ends\n");
+  return absl::StrCat(
+      "fanmill: this task left processes in the background, which were killed after --grace",
+      killed.empty() ? "" : ": ", CommandsOf(killed),
+      ". Let the task wait for them; setsid keeps them only until fanmill run, or "
+      "the worker, ends\n");
 }
 
 }  // namespace
@@ -43,6 +43,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   // The task may have ended by itself just before the kill. R166
   if (slot.used_too_much && ending->signaled && ending->code == SIGKILL) {
     slot.rest.text = MemoryNote(*slot.work.grant);
+    slot.rest.note = pb::OVER_MEMORY;
   }
   ReleaseHolder(slot);
   if (trails) {  // The id of a group names no other process while the group has members.
@@ -65,6 +66,7 @@ void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
   Slot& slot = slots_[slot_number];
   KillRest(slot);
   slot.rest.text = MemoryNote(*slot.work.grant);
+  slot.rest.note = pb::OVER_MEMORY;
   slot.rest.first.signaled = true;
   slot.rest.first.code = SIGKILL;
   OnEnded(slot_number, slot.rest.first);
@@ -88,6 +90,7 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   }
   if (GraceOf(*slot.work.spec) > Duration{0} && IsLeftOf(group)) {
     slot.rest.text = NoteOf(FindLeftovers(group));
+    slot.rest.note = pb::LEFT_PROCESSES;
     KillRest(slot);
   }
   OnEnded(slot_number, slot.rest.first);

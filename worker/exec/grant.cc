@@ -3,7 +3,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
-#include "lib/core/notes.h"
 #include "lib/core/size_text.h"
 #include "worker/process/gpus.h"
 
@@ -40,7 +39,7 @@ std::string MemoryExcessText(const Grant& grant) {
 }
 
 std::string MemoryNote(const Grant& grant) {
-  return std::string(kKilledNote) + "it " + MemoryExcessText(grant) + "\n";
+  return "fanmill: killed: it " + MemoryExcessText(grant) + "\n";
 }
 
 }  // namespace fanmill

@@ -84,8 +84,10 @@ TaskOutcome NeverBegun(const TaskToRun& task) {
   return outcome;
 }
 
-TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error) {
+TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error,
+                       bool lacks_files) {
   TaskOutcome outcome = EndedAs(task, pb::NOT_STARTED, WithHostError(0, host_error), Duration(0));
+  if (lacks_files) outcome.note = pb::LACKS_FILES;
   outcome.err = std::move(reason);
   return outcome;
 }

@@ -44,7 +44,8 @@ TaskOutcome EndedAs(const TaskToRun& task, pb::Status status, int code, Duration
 TaskOutcome NeverBegun(const TaskToRun& task);
 // How a task ended that never began, for this reason. `host_error`: the errno if the host lacks
 // something that others may have, else 0. R114
-TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error = 0);
+TaskOutcome NotStarted(const TaskToRun& task, std::string reason, int host_error = 0,
+                       bool lacks_files = false);
 
 }  // namespace fanmill
 

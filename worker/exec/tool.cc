@@ -70,6 +70,7 @@ std::unique_ptr<ToolProcess> Tool::Start(Instant now, const RunTasks& work,
   if (failure.error == 0) {
     failure = process->Start(now, WithGrant(maker_.command(), work, tools_.environment), watch);
   }
+  lacks_files_ = failure.lacks_files;
   if (failure.error == 0) return process;
   const std::string what = "cannot start: " + failure.text;
   log(what, false);
@@ -95,7 +96,7 @@ bool Tool::IsGivenUp() const { return failures_ >= kFailedStartsMax && ready_ ==
 
 TaskOutcome Tool::Refusal(const TaskToRun& task) const {
   if (tools_.host.empty()) return NotStarted(task, failure_);
-  return NotStarted(task, tools_.host + ": " + failure_, ENOEXEC);
+  return NotStarted(task, tools_.host + ": " + failure_, ENOEXEC, lacks_files_);
 }
 
 }  // namespace fanmill

@@ -55,6 +55,7 @@ class Tool {
   int ready_ = 0;     // processes
   int failures_ = 0;  // in a row
   std::string failure_;
+  bool lacks_files_ = false;  // as in the SpawnFailure of the last start
   Instant next_start_{};
   Duration start_cost_ = Seconds(86400);  // the least one; the first task may load a model too
 };

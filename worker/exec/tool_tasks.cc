@@ -82,7 +82,10 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
       outcome.status = pb::SIGNALLED;
     }
     outcome.err = tool_.Sentence(end.text);
-    if (end.cause == Cause::kTooMuchMemory) outcome.err += MemoryNote(*work_.grant);  // R166
+    if (end.cause == Cause::kTooMuchMemory) {  // R166
+      outcome.err += MemoryNote(*work_.grant);
+      outcome.note = pb::OVER_MEMORY;
+    }
     tally_.Add(std::move(outcome), now);
   } else {
     suspected_ = std::max(suspected_, sent_);

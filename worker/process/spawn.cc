@@ -16,7 +16,6 @@
 
 #include "absl/strings/str_split.h"
 #include "lib/core/check.h"
-#include "lib/core/notes.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
 #include "lib/os/subprocess.h"
@@ -304,7 +303,7 @@ Resolved SearchPath(std::string_view program, std::string_view search_path,
     if (found == Found::kNotExecutable && refused.empty()) refused = path;
   }
   if (!refused.empty()) return {"", NotExecutable(refused)};
-  return {"", {ENOENT, std::string(program) + kNoProgramNote}};
+  return {"", {ENOENT, std::string(program) + ": command not found"}};
 }
 
 }  // namespace
@@ -313,9 +312,11 @@ Resolved Resolve(std::string_view program, std::string_view search_path, const s
   struct stat folder {};
   if (!cwd.empty() && (stat(cwd.c_str(), &folder) != 0 || !S_ISDIR(folder.st_mode))) {
     return {"",
-            {ENOTDIR, kNoDirectoryNote + cwd +
-                          " does not exist or is not a directory; create it or choose another "
-                          "with --cwd"}};
+            {ENOTDIR,
+             "the working directory " + cwd +
+                 " does not exist or is not a directory; create it or choose another "
+                 "with --cwd",
+             true}};
   }
   if (program.empty()) return {"", {EINVAL, "the command is empty: no program to run"}};
   if (program.find('/') == std::string_view::npos) return SearchPath(program, search_path, cwd);
@@ -328,7 +329,7 @@ Resolved Resolve(std::string_view program, std::string_view search_path, const s
     case Found::kNothing:
       break;
   }
-  return {"", {ENOENT, path + kNoProgramNote}};
+  return {"", {ENOENT, path + ": command not found", path.starts_with(Below(cwd, ""))}};
 }
 
 std::string BashFunctionAdvice(const std::string& program,

@@ -30,6 +30,7 @@ struct Command {
 struct SpawnFailure {
   int error = 0;  // 0: no failure
   std::string text;
+  bool lacks_files = false;  // The working directory is missing, or the program in it.
 };
 
 struct Resolved {

@@ -141,15 +141,16 @@ TEST(Failures, SayWhenAShellIsNoBash) {
 
 TEST(Failures, CountTasksWhoseBackgroundProcessesWereKilled) {
   const std::string note = "fanmill: this task left processes in the background, which ...\n";
-  EXPECT_TRUE(LeftProcesses(Failed(0, 0, "words\n" + note, pb::OK)));
-  EXPECT_FALSE(LeftProcesses(Failed(0, 0, note + "words\n", pb::OK)));
   Failures failures;
   EXPECT_EQ(failures.LeftText(), "");
   for (uint64_t number = 1; number <= 12; ++number) failures.AddLeft(number);
   EXPECT_EQ(failures.LeftText(),
             "12 tasks left processes in the background, which were killed after --grace: tasks "
             "1-10 and 2 more");
-  failures.Add(Failed(0, 1, "why\n" + note));
+  client::Result result = Failed(0, 1, "why\n" + note);
+  result.note = pb::LEFT_PROCESSES;
+  result.error_line = "why";
+  failures.Add(result);
   EXPECT_THAT(Texts(failures), ElementsAre("task 1: exit code 1: why")) << "not the note";
 }
 
