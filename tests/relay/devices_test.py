@@ -20,7 +20,8 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/ZEROMQ.md"
 class Queue(RelayTest):
     def test_answers_the_client_that_asked(self):
         self.start_all()
-        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        # ThreadSanitizer stalls the I/O thread of each command while it reads the debug symbols.
+        with concurrent.futures.ThreadPoolExecutor(4 if self.env["TSAN_OPTIONS"] else 20) as pool:
             outputs = pool.map(
                 lambda n: self.fanmill("submit", "--wait", "echo", "{}", given=f"{n}\n"), range(20))
         self.assertEqual(list(map(int, outputs)), list(range(20)))
