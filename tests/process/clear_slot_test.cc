@@ -81,6 +81,21 @@ TEST_F(ClearSlotTest, KillsTheSessionOfAProcessThatEndsDuringTheGrace) {  // R15
   EXPECT_TRUE(mark_.Bearers().empty());
 }
 
+TEST_F(ClearSlotTest, KillsADaemonWithoutAnEnvironmentAndSparesThatOfAnotherTask) {  // R154
+  const auto daemon = [](const Mark& mark, const std::string& file) {
+    return "env -i " + mark.entry() + " setsid -f sh -c 'sleep 1000 & : > " + file +
+           "; wait'; : > " + file + ".left; exec sleep 1000";
+  };
+  Run(0, {daemon(mark_, "first")}, mark_);
+  Run(1, {daemon(other_, "second")}, other_);
+  for (const char* file : {"first", "first.left", "second", "second.left"})
+    ASSERT_TRUE(Appears(file));
+  rig_.Clear(0, {0});
+  ASSERT_TRUE(rig_.Await([&] { return rig_.busy == 1; }));
+  EXPECT_TRUE(mark_.Bearers().empty());
+  EXPECT_TRUE(WaitUntil([&] { return other_.Bearers().size() == 3; }));
+}
+
 TEST_F(ClearSlotTest, GivesBackQueuedTasksWhileTheRunningOneGoesOn) {  // R154, R155
   Run(0, {kWaits, "true", "true"}, mark_);
   ASSERT_TRUE(Appears("waits"));

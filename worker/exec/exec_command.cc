@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
+#include "worker/process/descendants.h"
 
 namespace fanmill {
 namespace {
@@ -168,6 +169,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   command_.env[task_variables_ + 1] = AttemptEntry(task);
   command_.env[task_variables_ + 2] = SlotVariable(slot);
   command_.env[task_variables_ + 3] = AttemptMark(batch_, task);
+  command_.tag = TagOf(command_.env[task_variables_ + 3]);
   return {};
 }
 
@@ -183,6 +185,7 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   command_.env[task_variables_ + 1] = mark;
   command_.env[task_variables_ + 2] = SlotVariable(slot);
   command_.env[task_variables_ + 3] = BatchMark(batch_);
+  command_.tag = TagOf(mark);
   return FindProgram(command_.argv[0]);
 }
 

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -36,8 +37,16 @@ void WaitAMillisecond() { poll(nullptr, 0, 1); }
 
 enum class Marked { kNo, kYes, kUnclear };
 
+bool HasTag(pid_t pid, uint64_t tag) {
+  rlimit limit{};
+  if (prlimit(pid, RLIMIT_LOCKS, nullptr, &limit) != 0) return false;
+  const uint64_t own = limit.rlim_cur;
+  return (own == tag || (own >> 32 << 32) == tag) && !StatOf(pid).IsDead();
+}
+
 // Unclear: alive, and without any environment. It may be in the middle of an exec.
 Marked HasMark(pid_t pid, const std::string& mark) {
+  if (HasTag(pid, TagOf(mark))) return Marked::kYes;
   const auto environment = EnvironmentOf(pid);
   if (!environment) return Marked::kNo;
   if (environment->empty()) {
@@ -46,18 +55,6 @@ Marked HasMark(pid_t pid, const std::string& mark) {
   const bool has_mark =
       environment->starts_with(mark) || environment->find('\0' + mark) != std::string::npos;
   return has_mark ? Marked::kYes : Marked::kNo;
-}
-
-// Returns the id among `ids` of the process, its parent, its group or its session; 0: none.
-pid_t LeaderOf(const Kin& kin, const std::set<pid_t>& ids) {
-  if (ids.empty()) return 0;
-  for (const pid_t id : {getsid(kin.pid), getpgid(kin.pid), kin.parent, kin.pid}) {
-    if (!ids.contains(id)) continue;
-    // The id of an ended process may have passed to another task, which has this variable.
-    const bool is_other_task = HasMark(kin.pid, "FANMILL_SLOT=") == Marked::kYes;
-    return is_other_task || StatOf(kin.pid).IsDead() ? 0 : id;
-  }
-  return 0;
 }
 
 // How often in a row the unclear are looked at again, a millisecond apart, before they are taken
@@ -98,30 +95,30 @@ int KillAllDescendants(const std::function<void(pid_t, int)>& reaped,
   return 0;
 }
 
+uint64_t TagOf(std::string_view mark) {
+  const auto half = [](std::string_view text) -> uint64_t {
+    return text.empty() ? 0 : std::hash<std::string_view>{}(text) % INT32_MAX + 1;
+  };
+  const size_t rest = std::min(mark.find('.'), mark.size() - 1) + 1;
+  return half(mark.substr(0, rest)) << 32 | half(mark.substr(rest));
+}
+
 void HeldProcesses::AddDescendants(pid_t root) {
   WalkKin(root, [this](const Kin& kin) {
     if (processes_.size() >= kHeldMax) return;
     if (auto held = HeldProcess::IfChildOf(kin.pid, kin.parent)) {
-      processes_.emplace_back(kin.pid, *std::move(held));
+      processes_.push_back(*std::move(held));
     }
   });
 }
 
 void HeldProcesses::Add(HeldProcesses other) {
-  for (auto& process : other.processes_) processes_.push_back(std::move(process));
-}
-
-std::set<pid_t> HeldProcesses::Ids() const {
-  std::set<pid_t> ids;
-  for (const auto& [pid, process] : processes_) {
-    if (!process.HasEnded() || StatOf(pid).IsDead()) ids.insert(pid);
-  }
-  return ids;
+  for (HeldProcess& process : other.processes_) processes_.push_back(std::move(process));
 }
 
 int HeldProcesses::KillLiving() {
-  std::erase_if(processes_, [](const auto& entry) { return entry.second.HasEnded(); });
-  for (const auto& [pid, process] : processes_) process.Signal(SIGKILL);
+  std::erase_if(processes_, [](const HeldProcess& process) { return process.HasEnded(); });
+  for (const HeldProcess& process : processes_) process.Signal(SIGKILL);
   return static_cast<int>(processes_.size());
 }
 
@@ -148,21 +145,15 @@ bool Sweep::PassAll() {
 
 bool Sweep::PassMarked() {
   int unclear = 0;
-  left_ = 0;
-  std::set<pid_t> marked_ids = held_.Ids();
-  marked_ids.merge(std::exchange(leaders_, {}));
-  const auto visit = [&](const Kin& kin) {
+  left_ = held_.KillLiving();
+  if (!HasChildren()) return left_ == 0;  // then /proc need not be read
+  WalkKin(getpid(), [&](const Kin& kin) {
     const Marked marked = HasMark(kin.pid, mark_);
-    const pid_t leader = marked == Marked::kYes ? kin.pid : LeaderOf(kin, marked_ids);
     if (marked == Marked::kUnclear) ++unclear;
-    if (leader == 0) return;
-    marked_ids.insert(kin.pid);
-    leaders_.insert({kin.pid, leader});
+    if (marked != Marked::kYes) return;
     ++left_;
     KillKin(kin);
-  };
-  if (HasChildren()) WalkKin(getpid(), visit);  // Otherwise /proc need not be read.
-  left_ = std::max(left_, held_.KillLiving());  // after the walk, which needs the parents
+  });
   unclear_looks_ = left_ == 0 && unclear > 0 ? unclear_looks_ + 1 : 0;
   return left_ == 0 && (unclear == 0 || unclear_looks_ > kUnclearLooksMax);
 }

@@ -7,9 +7,10 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
-#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -39,6 +40,10 @@ int KillAllDescendants(const std::function<void(pid_t, int status)>& reaped = {}
                        const std::function<void()>& before = {},
                        const std::vector<pid_t>& spared = {});
 
+// Returns the mark as a number, for Command::tag. A process keeps its tag if it replaces its
+// environment. The upper half stands for the mark up to its first dot, and the lower for the rest.
+uint64_t TagOf(std::string_view mark);
+
 // A set of processes to kill. A later process with the pid of one of them is never killed.
 class HeldProcesses {
  public:
@@ -49,24 +54,22 @@ class HeldProcesses {
   // or has an environment of its own.
   void AddDescendants(pid_t root);
   void Add(HeldProcesses other);
-  // Returns their pids, also those of ended processes, unless a later process has that pid.
-  std::set<pid_t> Ids() const;
-  int KillLiving();  // Returns how many were alive.
+  int KillLiving();  // how many were alive
 
   static constexpr size_t kHeldMax = 256;
 
  private:
-  std::vector<std::pair<pid_t, HeldProcess>> processes_;
+  std::vector<HeldProcess> processes_;
 };
 
 // SIGKILLs descendants pass by pass, a millisecond or so apart, for who must not wait meanwhile.
 class Sweep {
  public:
-  // Kills those with an environment entry that starts with the mark, and reaps none. Their children
-  // end too, as do the process groups and sessions that they lead. With an empty mark, it kills and
-  // reaps all descendants, as KillAllDescendants does.
+  // Kills those with an environment entry that starts with the mark, or with the tag of such an
+  // entry, and reaps none. With an empty mark, it kills and reaps all descendants, as
+  // KillAllDescendants does.
   explicit Sweep(std::string mark);
-  // Treats these as marked, even if they have ended since.
+  // These too, whatever their environment.
   void Add(HeldProcesses held) { held_.Add(std::move(held)); }
   // One pass. True when it is over: none is left, or kKillTimeMax has passed since the first pass.
   bool Pass();
@@ -80,8 +83,6 @@ class Sweep {
 
   std::string mark_;
   HeldProcesses held_;
-  // The last pass has killed these processes, or members of their groups.
-  std::set<pid_t> leaders_;
   std::chrono::steady_clock::time_point give_up_{};
   int left_ = 0;
   int unclear_looks_ = 0;

@@ -44,6 +44,7 @@ struct Plan {
   uint64_t changed_signals;
   pid_t group;               // to join; 0: a new one
   const rlimit* file_limit;  // nullptr: as it is
+  rlimit64 tag;
   Step failed_step;
   int error;
 };
@@ -123,6 +124,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   if (plan->file_limit != nullptr) {
     syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, plan->file_limit, nullptr);
   }
+  if (plan->tag.rlim_cur != 0) syscall(SYS_prlimit64, 0, RLIMIT_LOCKS, &plan->tag, nullptr);
   syscall(SYS_execve, plan->program, plan->argv, plan->env);
   Fail(plan, Step::kExec);
 }
@@ -386,6 +388,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .changed_signals = changed,
             .group = 0,
             .file_limit = command.file_limit.has_value() ? &*command.file_limit : nullptr,
+            .tag = {command.tag, RLIM64_INFINITY},
             .failed_step = Step::kNone,
             .error = 0};
   Spawned spawned;

@@ -23,6 +23,8 @@ struct Command {
   // Of open files; nullopt: the worker's own.
   std::optional<rlimit> file_limit = std::nullopt;
   int stdin_fd = -1;  // above 2, and still the caller's; -1: /dev/null
+  // It becomes the soft RLIMIT_LOCKS, which Linux ignores and all descendants inherit; 0: none.
+  uint64_t tag = 0;
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;
