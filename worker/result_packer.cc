@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/core/task_set.h"
@@ -233,11 +234,12 @@ uint64_t ResultPacket::SpoolBytes() const {
 
 std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
                         std::string_view host) {
-  const std::string& err = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
+  std::string_view err = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
   if (err.empty()) return "";
   std::vector<OwnValue> values = OwnValuesOf(spec, payload);
   values.push_back({"host", std::string(host)});
-  return MarkErrorLine(err, values);
+  // The worker quotes only the lines of a tool.
+  return MarkErrorLine(IsTool(spec.handler()) ? err : TakeLastLine(err), values);
 }
 
 std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome) {

@@ -185,14 +185,16 @@ class BatchInquiry {
   Outlooks outlooks_;
 };
 
-void AddCauseLines(uint32_t batch, const std::vector<FailureCause>& causes,
+void AddCauseLines(const pb::BatchProgress& batch, const std::vector<FailureCause>& causes,
                    std::vector<std::string>& lines) {
   WorkerHosts hosts;
+  TaskWords words = HostWords(hosts);
+  words.limits_memory = batch.needs().memory_bytes() > 0;
   const size_t shown = std::min(causes.size(), kFailuresShownMax);
-  for (size_t i = 0; i < shown; ++i) lines.push_back(CauseLine(causes[i], HostWords(hosts)));
+  for (size_t i = 0; i < shown; ++i) lines.push_back(CauseLine(causes[i], words));
   if (shown == causes.size()) return;
-  lines.push_back(
-      absl::StrCat("to see all ", causes.size(), " causes: fanmill status ", batch, " --json"));
+  lines.push_back(absl::StrCat("to see all ", causes.size(), " causes: fanmill status ",
+                               batch.batch(), " --json"));
 }
 
 int ShowBatch(const ClusterOptions& options, client::Cluster& cluster,
@@ -206,7 +208,7 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster,
         BatchLines({status}, inquiry.outlooks(), causes.has_value() ? &*causes : nullptr));
   }
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
-  if (causes.has_value()) AddCauseLines(batch.batch(), *causes, lines);
+  if (causes.has_value()) AddCauseLines(batch, *causes, lines);
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
   if (status.ended()) lines.push_back(OptionsLine(batch));
   std::string text = BatchTableFor(options, {status}, inquiry.outlooks(), format);

@@ -40,6 +40,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
   TaskWords words = HostWords(hosts);
+  words.limits_memory = batch.needs().memory_bytes() > 0;
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, batch);
   if (numbers.ok()) words.number = [&numbers](uint64_t task) { return numbers->NumberOf(task); };
   if (outcome.deleted || !numbers.ok()) {

@@ -160,6 +160,7 @@ int Running::BeginIn(EmbeddedCluster& cluster) {
               std::bind_front(&TaskWords::NumberOf, &words_)});
   if (!has_files.ok()) return Complain(has_files);
   words_ = WordsOf(RecipeOf(spec_), &values_);
+  words_.limits_memory = spec_.needs().memory_bytes() > 0;
   absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
   if (!output.ok()) return Complain(output.status());
   if (absl::Status opened = OpenReportFile(); !opened.ok()) return Complain(opened);

@@ -74,9 +74,10 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
 }
 
 std::string OwnError(const client::Result& result) {
-  const bool ends_with_error = !result.err.empty() && result.note != pb::LEFT_PROCESSES;
-  return ends_with_error ? std::string(LastErrorLine(result.err))
-                         : LinePattern(result.error_line).Text();
+  // An older sink sends no error line.
+  if (result.error_line.empty() && result.note == pb::NO_NOTE)
+    return std::string(LastErrorLine(result.err));
+  return LinePattern(result.error_line).Text();
 }
 
 std::string ExampleKey(const client::Result& result) {
@@ -136,8 +137,13 @@ std::string HostsText(const FailureCause& cause) {
 std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
   const uint32_t attempt = cause.attempt_min == cause.attempt_max ? cause.attempt_min : 0;
   const bool differ = cause.lines_differ && cause.status != pb::OK;
+  // The worker's own line replaces the guess about memory.
+  const bool is_explained =
+      words.limits_memory && cause.status == pb::SIGNALLED && !cause.line.empty();
+  const std::string why =
+      is_explained ? WhyFailed(StatusName(cause.status), cause.code, false) : cause.why;
   return absl::StrCat(TasksText(cause, words), ": ",
-                      CauseText(cause.why, cause.status, attempt, cause.line),
+                      CauseText(why, cause.status, attempt, cause.line),
                       differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
 }
 

@@ -38,6 +38,7 @@ TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads) {
 
 TaskWords WordsOf(const pb::Spec& spec, TaskValues* payloads) {
   TaskWords words = WordsOf(RecipeOf(spec), payloads);
+  words.limits_memory = spec.needs().memory_bytes() > 0;
   if (!spec.has_numbers()) return words;
   const auto numbers = std::make_shared<const TaskNumbers>(spec.numbers());
   words.number = [numbers](uint64_t task) { return numbers->NumberOf(task); };

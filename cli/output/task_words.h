@@ -28,6 +28,7 @@ struct TaskWords {
   std::function<std::vector<std::string>(std::string_view payload)> split;
   std::vector<std::string> names;  // of those values, as far as they have any
   bool is_tool = false;            // a result is a value, which is printed as a line
+  bool limits_memory = false;      // The batch has --memory.
   // The command of a task as a line for a shell, or the quoted value for a tool.
   std::function<std::string(uint64_t task, uint32_t slot, std::string_view payload)> command;
   // What people call the task. None: by its place in the batch, from 1.

@@ -83,17 +83,20 @@ TEST_F(Shells, CountsTasksWhoseBackgroundProcessesWereKilled) {
 }
 
 TEST_F(Shells, KeepsTheErrorOfATaskApartFromTheNoteOnItsProcesses) {  // R141
-  const Finished run = Of(
-      {"--grace", "50ms", "--shell", "seq {} >&2; sleep 1000 & exit 3", ":::", "0", "7", "200000"});
-  EXPECT_THAT(
-      run.err,
-      AllOf(HasSubstr("task 1: exit code 3\n"), HasSubstr("task 2: exit code 3: 7\n"),
-            HasSubstr("task 3: exit code 3: 200000\n"), HasSubstr("3 tasks left processes")));
+  const Finished run =
+      Of({"--grace", "50ms", "--shell", "seq {} | head -c -1 >&2; sleep 1000 & exit 3", ":::", "0",
+          "7", "200000"});
+  EXPECT_THAT(run.err,
+              AllOf(HasSubstr("task 1: exit code 3\n"), HasSubstr("task 2: exit code 3: 7\n"),
+                    HasSubstr("task 3: exit code 3: 200000\n"),
+                    HasSubstr("\n7\nfanmill: this task"), HasSubstr("3 tasks left processes")));
 }
 
 TEST_F(Shells, DoesNotTakeTheOutputOfATaskForANote) {  // R141
   const std::string words = "fanmill: this task left processes in the background";
   EXPECT_EQ(Of({"--shell", "echo {} >&2", ":::", words}).err, words + "\n");
+  EXPECT_THAT(Of({"--shell", "echo {} >&2; false", ":::", "x; its last lines:\n  | a\nbad"}).err,
+              HasSubstr("exit code 1: bad\n"));
 }
 
 TEST_F(Shells, RefusesARedirectionThatShTakesForAnAmpersand) {

@@ -35,7 +35,7 @@ class Cases:
         done = self.batch("--memory", "50M,80M", "--array", "10", "python3", "-S", "grow.py",
                           code=1)
         self.assertIn("fanmill: killed: it used more than --memory 80M\n", done.stderr)
-        self.assertNotIn("probably", done.stderr)
+        self.assertNotIn("probably", done.stderr + self.fanmill("status", "last").stdout)
 
     def test_no_gpu_is_in_two_tasks_at_once(self):  # R165
         used = self.batch("--need", "gpu=1", "--array", "1-20", "--shell", USE_GPU).stdout.split()

@@ -134,7 +134,7 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
     return err.Read(err.size() - size, size).value_or("");
   };
   if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail += tail() + loss;
-  if (outcome.note == pb::OVER_MEMORY) {  // R166
+  if (outcome.note == pb::OVER_MEMORY || (outcome.note == pb::LEFT_PROCESSES && loss.empty())) {
     output.err.AddLastLine(loss + slot.rest.text, tools_.output_bytes_max, tools_.spill_dir);
   } else {
     output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
