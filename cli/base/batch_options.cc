@@ -87,7 +87,7 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
                         ->Default("stdin");
   auto* nul_ended = app.AddFlag("-0,--null", nul, "values end in NUL, as from find -print0");
   app.AddFlag("-r,--no-run-if-empty", skip_blank, "skip blank lines");
-  auto* comma = app.AddFlag("--csv", csv, "lines are rows of CSV, with the columns {1}, {2} ...");
+  auto* comma = app.AddFlag("--csv", csv, "lines are rows of CSV; {1} is the first column");
   auto* separated =
       app.AddOption("-C,--colsep", colsep, "split lines into columns at TEXT, such as ';' or '\\t'")
           ->Check(NotEmpty)

@@ -198,6 +198,11 @@ std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
   const Recipe recipe = RecipeOf(spec);
   std::vector<std::string> words = WordsOfCommand(spec);
   if (Template(recipe).appends() && !IsTool(spec.handler())) words.emplace_back("{}");
+  const bool has_program =
+      !words.empty() && words[0].starts_with("./") && !HasPlaceholder(words[0], recipe);
+  std::error_code error;
+  if (!std::filesystem::exists(JoinPath(spec.cwd(), has_program ? words[0] : "."), error))
+    return "";
   std::vector<std::string> options;
   for (size_t i = 0; i < words.size(); ++i) {
     google::protobuf::RepeatedPtrField<std::string> word;

@@ -43,7 +43,8 @@ absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program);
 // Adds --return-to.
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);
 
-// Returns the options that bring the files of this task to a host that lacks them.
+// Returns the options that bring the files of this task to a host that lacks them. Returns an empty
+// text if this machine lacks the directory or the program too.
 std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload);
 
 }  // namespace fanmill::cli

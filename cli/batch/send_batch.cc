@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
@@ -204,7 +203,9 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
   return result.note == pb::LACKS_FILES && !spec.files().scratch();
 }
 
-void SayHowToCopy(const std::string& options) { Say("to copy the files there, add: " + options); }
+void SayHowToCopy(const std::string& options) {
+  if (!options.empty()) Say("to copy the files there, add: " + options);
+}
 
 int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
               const WaitOptions& wanted) {
@@ -261,7 +262,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     follow->Result().IgnoreError();
     line.reset();
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
-    if (!cure.empty()) SayHowToCopy(cure);
+    SayHowToCopy(cure);
     return code;
   }
   // The next command may name the batch as `last`.

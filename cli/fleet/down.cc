@@ -193,7 +193,7 @@ void AddDown(CommandSpec& app, CommandLine& line) {
       "Stop all that fanmill up started; --now sends the kill signal.\n\n"
       "Running tasks finish first. Batches that have tasks left continue at the next fanmill up; "
       "the command lists them. That start uses the same hosts and options. Workers on other hosts "
-      "that do not hear of it are stopped over ssh. "
+      "that miss the signal are stopped over ssh. "
       "If a host cannot be reached, run the command again later.");
   down->option_group = kExecutionOptions;
   down->AddFlag("--now", options->now, "also stop the running tasks");

@@ -28,6 +28,7 @@ class SendTest(rig.FilesTest):
         self.assertIn("to copy the files there, add: --send {} --return .\n", failed)
         self.wait(*shlex.split(failed.rpartition("add: ")[2]), *command)
         self.assertEqual(self.tree()["a.out"], b"5\n")
+        self.assertNotIn("to copy", self.wait("./typo.sh", ":::", "a.txt", code=1).stderr)
 
     def test_any_name_travels_both_ways(self):
         self.start_host("node1", slots=3)
