@@ -82,10 +82,12 @@ std::vector<std::string> SshCommand(const SshOptions& options, const std::string
   return command;
 }
 
+// Below the level INFO, OpenSSH 10 omits the line by which ExplainSshError knows a jump host's
+// error.
 std::vector<std::string> SshFlags(const std::vector<std::string>& settings) {
   std::vector<std::string> flags = {"-T", "-x"};
-  for (const char* const setting :
-       {"BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "PermitLocalCommand=no"}) {
+  for (const char* const setting : {"BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5",
+                                    "PermitLocalCommand=no", "LogLevel=INFO"}) {
     flags.insert(flags.end(), {"-o", setting});
   }
   for (const std::string& setting : settings) flags.insert(flags.end(), {"-o", setting});
