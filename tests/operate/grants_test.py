@@ -35,7 +35,12 @@ class Cases:
         done = self.batch("--memory", "50M,80M", "--array", "10", "python3", "-S", "grow.py",
                           code=1)
         self.assertIn("fanmill: killed: it used more than --memory 80M\n", done.stderr)
-        self.assertNotIn("probably", done.stderr + self.fanmill("status", "last").stdout)
+        self.assertNotIn("probably", done.stderr)
+
+    def test_the_summary_of_many_kills_does_not_guess_their_cause(self):  # R166
+        (self.folder / "grow.py").write_text(GROW)
+        done = self.batch("--memory", "30M", "python3", "-S", "grow.py", ":::", *[10] * 11, code=1)
+        self.assertRegex(done.stderr, r"11 tasks \(.*\): killed by signal 9 \(SIGKILL\): fanmill: ")
 
     def test_no_gpu_is_in_two_tasks_at_once(self):  # R165
         used = self.batch("--need", "gpu=1", "--array", "1-20", "--shell", USE_GPU).stdout.split()

@@ -61,7 +61,7 @@ TEST(ExecRest, IsSpokenOfBehindALongStderrToo) {
       rig.RunOne(Graced(ScriptSpec("sleep 1000 & head -c 100000 /dev/zero >&2"), 50'000));
   const std::string err = rig.ReadAll(outcome.err_spill, 65536);
   EXPECT_EQ(err.substr(0, 100'000), std::string(100'000, '\0'));
-  EXPECT_EQ(err.substr(100'000).find("fanmill: this task left processes in the background"), 0u);
+  EXPECT_EQ(err.substr(100'000).find("\nfanmill: this task left processes in the background"), 0u);
 }
 
 TEST(ExecRest, IsNotSpokenOfWhereStderrIsFull) {
