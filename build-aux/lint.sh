@@ -72,7 +72,8 @@ if [ -n "$cc" ]; then
   # The analyzer would take as long again.
   # shellcheck disable=SC2086  # the words are files
   units $cc | lint clang-tidy build-aux/tidy.sh -p "$build" --quiet --checks='-clang-analyzer-*' \
-    --extra-arg="-I$root/include" --warnings-as-errors='*' --header-filter='.*' --line-filter="[${lines%,}]"
+    --extra-arg="-I$root/include" --extra-arg="-I$root/$build" \
+    --warnings-as-errors='*' --header-filter='.*' --line-filter="[${lines%,}]"
 fi
 
 py=$(new '*.py')

@@ -111,7 +111,8 @@ def faults_of(text, patience_s=10, **variables):
         try:
             outputs = in_terminal(script, home, {
                 "PATH": f"{BUILD}/bin:{home}/.mocks:/usr/bin:/bin", "PYTHONPATH": f"{BUILD}/python",
-                "HOME": home, "LC_ALL": "C.UTF-8", "TERM": "dumb", "FANMILL_CACHE": f"{home}/.files",
+                "HOME": home, "LC_ALL": "C.UTF-8", "TERM": "dumb",
+                "FANMILL_CACHE": f"{home}/.files",
                 "MOCK_HOMES": home, "MOCK_CLIENT": "127.0.0.1", **variables}).split("<end>\n")
         finally:
             left = kill_leftovers(f"MOCK_HOMES={home}", patience_s)
