@@ -14,7 +14,8 @@ inline constexpr uint32_t kProtocolVersion = 1;
 inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
 inline constexpr uint32_t kRevisionSharing = 2;   // R162 to R174
 inline constexpr uint32_t kRevisionFiles = 3;     // R175 to R183
-inline constexpr uint32_t kRevision = kRevisionFiles;
+inline constexpr uint32_t kRevisionRepeats = 4;   // R184 and later
+inline constexpr uint32_t kRevision = kRevisionRepeats;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
