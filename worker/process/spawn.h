@@ -25,6 +25,8 @@ struct Command {
   int stdin_fd = -1;  // above 2, and still the caller's; -1: /dev/null
   // It becomes the soft RLIMIT_LOCKS, which Linux ignores and all descendants inherit; 0: none.
   uint64_t tag = 0;
+  // It lowers the soft RLIMIT_RSS, which Linux ignores and programs such as sort obey; 0: none.
+  uint64_t memory_bytes = 0;
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;
