@@ -30,6 +30,17 @@ ssize_t MoveBytes(int file, const BlockRange& range, int pipe) {
   return read <= 0 ? read : write(pipe, bytes.data(), static_cast<size_t>(read));
 }
 
+FileDescriptor OpenPartFile(const pb::Files& files) {
+  return FileDescriptor(open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+}
+
+// One host may see a coarser time than another: sshfs has whole seconds, and SMB has 100 ns.
+bool IsSameFileTime(int64_t one_ns, int64_t other_ns) {
+  const bool is_coarse = one_ns % 1'000'000'000 == 0 || other_ns % 1'000'000'000 == 0;
+  const int64_t step_ns = is_coarse ? 1'000'000'000 : 1000;
+  return one_ns / step_ns == other_ns / step_ns;
+}
+
 }  // namespace
 
 absl::StatusOr<Feed> Feed::OfWhole(std::shared_ptr<const FileDescriptor> file) {
@@ -40,14 +51,17 @@ absl::StatusOr<Feed> Feed::OfWhole(std::shared_ptr<const FileDescriptor> file) {
 absl::StatusOr<Feed> Feed::OfPart(const pb::Files& files, std::string_view payload) {
   const std::optional<BlockRange> range = ParseBlock(payload);
   if (!range.has_value()) return absl::InvalidArgumentError("the task names no part of a file");
-  auto file = std::make_shared<const FileDescriptor>(
-      open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  const std::string why = file->get() < 0 ? ErrorText(errno) : "it is shorter than at the submit";
-  if (file->get() < 0 || Stamp::Of(file->get()).size < files.part_file_bytes()) {
+  auto file = std::make_shared<const FileDescriptor>(OpenPartFile(files));
+  if (file->get() < 0) {
+    const std::string why = ErrorText(errno);
     return absl::NotFoundError(absl::StrCat("cannot read ", PathText(files.part_file()), ": ", why,
                                             "; to send the blocks to the tasks, use --pipe"));
   }
-  return Open(std::move(file), {{0, files.header_bytes()}, *range});
+  absl::StatusOr<Feed> feed = Open(std::move(file), {{0, files.header_bytes()}, *range});
+  if (!feed.ok()) return feed;
+  feed->part_of_ = &files;
+  if (absl::Status same = feed->CheckUnchanged(); !same.ok()) return same;
+  return feed;
 }
 
 absl::StatusOr<Feed> Feed::Open(std::shared_ptr<const FileDescriptor> file,
@@ -79,12 +93,27 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
         pollfd room{pipe.get(), POLLOUT, 0};
         poll(&room, 1, kFeedWaitMs);
       } else {
+        if (absl::Status same = moved == 0 ? CheckUnchanged() : absl::OkStatus(); !same.ok())
+          return same;
         return absl::DataLossError("the task has received only a part of its block: " +
                                    (moved == 0 ? "the file has become shorter" : ErrorText(errno)));
       }
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status Feed::CheckUnchanged() const {
+  if (part_of_ == nullptr) return absl::OkStatus();
+  OpenPartFile(*part_of_);  // NFS refreshes its cached size and time when a file is opened.
+  const Stamp now = Stamp::Of(file_->get());
+  const bool has_size = now.size == part_of_->part_file_bytes();
+  const int64_t then_ns = part_of_->part_modified_ns();
+  if (has_size && (then_ns == 0 || IsSameFileTime(now.modified_ns, then_ns)))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      PathText(part_of_->part_file()), " has changed since --pipe-part cut it (its ",
+      has_size ? "time" : "size", " differs); run the whole command again, or use --pipe"));
 }
 
 }  // namespace fanmill

@@ -17,7 +17,8 @@ namespace fanmill {
 class Feed {
  public:
   static absl::StatusOr<Feed> OfWhole(std::shared_ptr<const FileDescriptor> file);
-  // Feeds the header and the part of `files.part_file` that the payload names.
+  // Feeds the header and the part of `files.part_file` that the payload names. Fails if the file
+  // has changed since it was cut. `files` outlives the feed.
   static absl::StatusOr<Feed> OfPart(const pb::Files& files, std::string_view payload);
 
   // The caller closes it when the task has ended, which ends Run at once.
@@ -25,12 +26,16 @@ class Feed {
   // Writes until all is written or the task has ended, and closes the pipe. Returns an error if
   // the task has received only a part of its input. REQUIRES: the thread blocks SIGPIPE.
   absl::Status Run(const std::atomic<bool>& has_ended);
+  // Returns an error if the file of a part has changed. The pipe refers to the file's pages instead
+  // of copying them, so the caller checks this after the task has ended. R197
+  absl::Status CheckUnchanged() const;
 
  private:
   static absl::StatusOr<Feed> Open(std::shared_ptr<const FileDescriptor> file,
                                    std::vector<BlockRange> ranges);
 
   std::shared_ptr<const FileDescriptor> file_;
+  const pb::Files* part_of_ = nullptr;
   std::vector<BlockRange> ranges_;
   FileDescriptor read_end_;
   FileDescriptor write_end_;
