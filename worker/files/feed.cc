@@ -34,13 +34,6 @@ FileDescriptor OpenPartFile(const pb::Files& files) {
   return FileDescriptor(open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
 }
 
-// One host may see a coarser time than another: sshfs has whole seconds, and SMB has 100 ns.
-bool IsSameFileTime(int64_t one_ns, int64_t other_ns) {
-  const bool is_coarse = one_ns % 1'000'000'000 == 0 || other_ns % 1'000'000'000 == 0;
-  const int64_t step_ns = is_coarse ? 1'000'000'000 : 1000;
-  return one_ns / step_ns == other_ns / step_ns;
-}
-
 }  // namespace
 
 absl::StatusOr<Feed> Feed::OfWhole(std::shared_ptr<const FileDescriptor> file) {
@@ -92,9 +85,9 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
       } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
         pollfd room{pipe.get(), POLLOUT, 0};
         poll(&room, 1, kFeedWaitMs);
+      } else if (moved == 0 && !CheckUnchanged().ok()) {
+        return CheckUnchanged();
       } else {
-        if (absl::Status same = moved == 0 ? CheckUnchanged() : absl::OkStatus(); !same.ok())
-          return same;
         return absl::DataLossError("the task has received only a part of its block: " +
                                    (moved == 0 ? "the file has become shorter" : ErrorText(errno)));
       }
@@ -107,13 +100,7 @@ absl::Status Feed::CheckUnchanged() const {
   if (part_of_ == nullptr) return absl::OkStatus();
   OpenPartFile(*part_of_);  // NFS refreshes its cached size and time when a file is opened.
   const Stamp now = Stamp::Of(file_->get());
-  const bool has_size = now.size == part_of_->part_file_bytes();
-  const int64_t then_ns = part_of_->part_modified_ns();
-  if (has_size && (then_ns == 0 || IsSameFileTime(now.modified_ns, then_ns)))
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      PathText(part_of_->part_file()), " has changed since --pipe-part cut it (its ",
-      has_size ? "time" : "size", " differs); run the whole command again, or use --pipe"));
+  return CheckPartFile(*part_of_, now.size, now.modified_ns);
 }
 
 }  // namespace fanmill
