@@ -79,6 +79,7 @@ inline constexpr size_t kResourcesMax = 16;  // kinds of items, of a worker or a
 inline constexpr uint32_t kItemsMax = 4096;  // of one kind
 inline constexpr size_t kResourceNameBytesMax = 32;
 inline constexpr size_t kItemBytesMax = 64;
+inline constexpr size_t kItemsTextBytesMax = 512;  // It names the items of one attempt. R201
 inline constexpr size_t kTagsMax = 256;             // of a worker, or in all of --on and --not-on
 inline constexpr size_t kTagsBytesMax = 4096;       // likewise, in sum
 inline constexpr int32_t kPriorityMax = 1'000'000;  // and its negative
