@@ -111,6 +111,8 @@ void BatchEnds::ApplyKill(const pb::BatchWish& wish, Batch& batch, Outbox& outbo
 // A killed batch ends with the last receipt of those who are there; who lacks is named. R92
 void BatchEnds::TryEnd(Instant now, Batch& batch, Outbox& outbox) {
   if (IsEnd(batch.phase) || batch.end_asked) return;
+  // After a restart, only the ventilator knows the owner, the order and a halt. R97
+  if (!batch.listed && batch.unlisted == kNever) return;
   // A batch that its ventilator has forgotten for good cannot be closed: only its kill ends it.
   const bool orphan = batch.phase == pb::DRAINING && batch.unlisted != kNever &&
                       now >= After(batch.unlisted, state_.options.lease);

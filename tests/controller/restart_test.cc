@@ -105,6 +105,18 @@ TEST_F(RestartTest, WhenRunningItLearnsFromTheSinkWhenItStarted) {
   EXPECT_EQ(Wait(Seconds(1)), Lines{"signal all ASK 0"}) << "answered, it asks the sink no more";
 }
 
+TEST_F(RestartTest, KeepsTheOwnerOfABatchThatClosedMeanwhile) {  // R97
+  RunBatch(1);
+  Boot();
+  EXPECT_EQ(Summary(Closed(1, 3)), Lines{});
+  pb::BatchProgress progress = Progress(1);
+  progress.set_owner("alice");
+  Tell(progress);
+  Restart();
+  EXPECT_EQ(PhaseOf(1), "done");
+  EXPECT_EQ(Ask(pb::Command::STATUS, 1).batches(0).owner(), "alice");
+}
+
 TEST_F(RestartTest, WhenRunningItKnowsWhenItStartedWhileTheMachineIsUp) {
   options_.boot = 7;
   Boot();
