@@ -357,6 +357,7 @@ std::string Describe(const Message& message) {
             return line.Number("outcomes", m.outcomes.size()).Flag("idle", m.idle).Take();
           },
           [](const FetchAhead& m) { return Line("FetchAhead").Number("batch", m.batch).Take(); },
+          [](const TasksBegan& m) { return Line("TasksBegan").Number("slot", m.slot).Take(); },
           [](const Uploaded& m) { return Line("Uploaded").Number("bytes", m.bytes).Take(); },
           [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
           [](const ClearSlot& m) {

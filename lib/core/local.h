@@ -189,6 +189,11 @@ struct RunTasks {
   std::shared_ptr<const void> owner;
   std::shared_ptr<const Grant> grant = {};          // null: the batch has no needs
   std::shared_ptr<const Workplace> workplace = {};  // The session leaves it null.
+  bool reports_begin = false;
+};
+// Executor -> session, for `reports_begin`: a process has a task of the slot. R149
+struct TasksBegan {
+  uint32_t slot;
 };
 // Session -> executor: these tasks wait for a slot, so their files may be fetched now. R181
 struct FetchAhead {

@@ -28,7 +28,7 @@ using Message =
                  JournalCheckpoint, JournalRecovered, JournalRead, JournalRows, JournalRoom,
                  JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, StopAttempt,
                  ClearSlot, PeekOutput, OutputPeeked, DrainSlots, TasksStopped, ReadOutput,
-                 OutputRead, OutputDone, FetchAhead, Uploaded>;
+                 OutputRead, OutputDone, FetchAhead, Uploaded, TasksBegan>;
 
 struct Outgoing {
   PeerId to;
