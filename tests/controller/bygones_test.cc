@@ -46,6 +46,7 @@ TEST_F(BygonesTest, RowsOfWhoServedALiveBatchStay) {  // R92
   Boot();
   EXPECT_EQ(Counted("members_forgotten"), 0u);
   Give(101, WorkerHello(101, 1));
+  VentilatorBeats();
   Ask(pb::Command::CANCEL, 1);
   Give(101, Receipt(101, 1, State().batches(0).generation()));
   pb::BatchSummary summary = Closed(1, 1);

@@ -108,7 +108,7 @@ TEST_F(RestartTest, WhenRunningItLearnsFromTheSinkWhenItStarted) {
 TEST_F(RestartTest, KeepsTheOwnerOfABatchThatClosedMeanwhile) {  // R97
   RunBatch(1);
   Boot();
-  EXPECT_EQ(Summary(Closed(1, 3)), Lines{});
+  EXPECT_EQ(Summary(Closed(1, 3)), Lines{"signal all ASK 0"});
   pb::BatchProgress progress = Progress(1);
   progress.set_owner("alice");
   Tell(progress);
@@ -135,6 +135,7 @@ TEST_F(RestartTest, WhenDrainingItStillWaitsForThoseWhoOweReceipts) {  // R92
   RunBatch(2);
   Ask(pb::Command::CANCEL, 1);
   Restart();
+  VentilatorBeats();
   EXPECT_EQ(State().batches(0).generation(), 1u);
   pb::BatchSummary summary = Closed(1, 4);
   summary.set_cancelled(true);
@@ -229,6 +230,7 @@ TEST_F(RestartTest, AnEndThatWasNotDurableWasNotToldEither) {  // R97
   EXPECT_EQ(Ask(pb::Command::STATUS, 1).states(0).phase(), pb::RUNNING);
   slow_disk_ = false;
   Restart();
+  VentilatorBeats();
   EXPECT_EQ(PhaseOf(1), "running");
   Summary(Closed(1, 10));
   EXPECT_EQ(PhaseOf(1), "done");
