@@ -3,6 +3,7 @@
 #ifndef FANMILL_SINK_BATCHES_H_
 #define FANMILL_SINK_BATCHES_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,14 +28,24 @@ struct Batch {
   // Ended, and its rows were dropped to make room: the row that says so. 0: they were not. R68
   uint64_t forgotten_row = 0;
   bool forgotten() const { return forgotten_row != 0; }
-  uint64_t bytes = 0;  // of its durable rows in the journal
+  uint64_t bytes = 0;  // of its durable rows, also the released ones
   bool read = false;   // a client has read its results to the end
   // Its tasks have returned files, which the store counts. R180
   bool has_files = false;
   bool are_files_delivered = false;  // since the start of this process
   uint64_t file_bytes = 0;
   std::optional<Instant> files_read_at;
-  uint64_t AllBytes() const { return bytes + file_bytes; }
+  Instant upload_waits_until{};  // R188
+  // A reader has used the results in the rows below the first number, as it reported last at that
+  // time. The sweep has searched the rows below the second number. R189
+  uint64_t used_below = 0;
+  std::optional<Instant> used_at;
+  uint64_t swept_below = 1;
+  uint64_t released_bytes = 0;
+  uint64_t RowBytes() const { return bytes - std::min(bytes, released_bytes); }
+  uint64_t AllBytes() const { return RowBytes() + file_bytes; }
+  bool IsRead() const { return read && (!has_files || are_files_delivered); }  // R180
+  bool MayBeRetried() const { return fold.cancelled() || fold.failed().count() > 0; }
   // R105: of the record that stands for rows that were let go of; 0: there is none.
   uint64_t released_row = 0;
   // Written, not durable yet.

@@ -18,6 +18,8 @@ pb::FoldHead HeadOf(const Batch& batch, Instant now) {
   head.set_bytes(batch.bytes);
   head.set_forgotten_row(batch.forgotten_row);
   head.set_read(batch.read);
+  head.set_released_bytes(batch.released_bytes);
+  head.set_released_row(batch.released_row);
   batch.end_rows.Save(head);
   return head;
 }
@@ -104,6 +106,8 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   batch->bytes = saved.head().bytes();
   batch->forgotten_row = saved.head().forgotten_row();
   batch->read = saved.head().read();
+  batch->released_bytes = saved.head().released_bytes();
+  batch->released_row = saved.head().released_row();
   if (saved.head().begun()) Begin(*batch);
   if (batch->forgotten()) return batch;
   batch->end_rows.Load(saved.head());

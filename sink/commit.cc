@@ -93,6 +93,7 @@ uint64_t Commit::WriteRecord(uint32_t batch, pb::LedgerRecord record, Instant no
 
 uint64_t Commit::WriteBytes(uint32_t batch, std::string bytes, Outbox& outbox) {
   waiting_.push_back({++written_, batch, {}, nullptr, nullptr, bytes.size() + kJournalRowBytes});
+  store_bytes_ += waiting_.back().bytes;
   held_bytes_ += HeldBytes(waiting_.back());
   outbox.Send(PeerId{Channel::kJournal}, JournalWrite{written_, batch, std::move(bytes), {}});
   return written_;
@@ -115,6 +116,7 @@ std::optional<LedgerRow> Commit::TakeDurable(uint64_t through) {
   waiting_.pop_front();
   durable_ = row.sequence;
   held_bytes_ -= HeldBytes(row);
+  if (row.envelope == nullptr && row.record == nullptr) store_bytes_ -= row.bytes;
   return row;
 }
 

@@ -53,12 +53,14 @@ class Commit {
   uint64_t written() const { return written_; }
   uint64_t durable() const { return durable_; }  // and taken
   uint64_t held_bytes() const { return held_bytes_; }
+  uint64_t store_bytes() const { return store_bytes_; }  // of the store's rows that wait
 
  private:
   std::deque<LedgerRow> waiting_;
   uint64_t written_ = 0;
   uint64_t durable_ = 0;
   uint64_t held_bytes_ = 0;
+  uint64_t store_bytes_ = 0;
 };
 
 }  // namespace fanmill

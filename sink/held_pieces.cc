@@ -1,6 +1,7 @@
 #include "sink/held_pieces.h"
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 #include "lib/files/content.h"
@@ -12,7 +13,7 @@ constexpr uint64_t kHoldIndexBytes = 200;
 
 // The names are hashes themselves, so a few of their bytes tell holds apart.
 uint64_t HashOfHold(const pb::Hold& hold) {
-  uint64_t hash = hold.task();
+  uint64_t hash = 0;
   for (size_t i = 0; i < hold.names().size(); i += kPieceNameBytes / 4) {
     hash = hash * 257 + static_cast<uint8_t>(hold.names()[i]);
   }
@@ -34,19 +35,41 @@ const HeldPieces::Entry* HeldPieces::Find(std::string_view name) const {
   return found == pieces_.end() ? nullptr : &found->second;
 }
 
-bool HeldPieces::Has(uint32_t batch, const pb::Hold& hold) const {
+bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold) {
   const uint64_t hash = HashOfHold(hold);
-  return std::any_of(keys_.lower_bound({batch, hash, 0}),
-                     keys_.upper_bound({batch, hash, UINT64_MAX}), [&](const Key& key) {
-                       const pb::Hold& has = holds_.at(std::get<2>(key)).hold;
-                       return has.kind() == hold.kind() && has.task() == hold.task() &&
-                              has.names() == hold.names();
-                     });
+  const auto end = keys_.upper_bound({batch, hold.task(), hash, UINT64_MAX});
+  for (auto key = keys_.lower_bound({batch, hold.task(), hash, 0}); key != end; ++key) {
+    Held& has = holds_.at(std::get<3>(*key));
+    if (has.hold.kind() == hold.kind() && has.hold.is_delivered() == hold.is_delivered() &&
+        has.hold.is_task_known() == hold.is_task_known() && has.hold.names() == hold.names()) {
+      has.renewal = ++renewals_;
+      return true;
+    }
+  }
+  return false;
+}
+
+std::vector<uint64_t> HeldPieces::RowsOf(uint32_t batch, uint64_t task) const {
+  std::vector<uint64_t> rows;
+  std::for_each(keys_.lower_bound({batch, task, 0, 0}), keys_.lower_bound({batch, task + 1, 0, 0}),
+                [&rows](const Key& key) { rows.push_back(std::get<3>(key)); });
+  return rows;
 }
 
 void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
-  holds_.emplace(row, Held{batch, hold});
-  keys_.emplace(batch, HashOfHold(hold), row);
+  if (hold.is_delivered()) {  // R187
+    for (const uint64_t earlier : RowsOf(batch, hold.task())) {
+      const pb::Hold& has = holds_.at(earlier).hold;
+      const bool is_of_task = has.is_task_known() || has.task() != 0;
+      if (has.kind() == pb::Hold::RETURNED && !has.is_delivered() && is_of_task) {
+        delivered_rows_.insert(earlier);
+      }
+    }
+  } else if (hold.kind() == pb::Hold::RETURNED && hold.is_task_known()) {
+    upload_rows_.insert(row);
+  }
+  holds_.emplace(row, Held{batch, hold, ++renewals_});
+  keys_.emplace(batch, hold.task(), HashOfHold(hold), row);
   index_bytes_ += kHoldIndexBytes + hold.names().size();
   const bool is_returned = hold.kind() == pb::Hold::RETURNED;
   if (Batch* const owner = is_returned ? batches_.Make(batch) : nullptr) owner->has_files = true;
@@ -55,6 +78,7 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
     Entry& entry = pieces_[NameOf(PieceName(hold.names(), i))];
     Count(entry, -1);
     ++entry.holds;
+    if (hold.kind() == pb::Hold::COMMON) ++entry.common_holds;
     if (is_returned) {
       entry.returned_by = batch;
     } else {
@@ -72,13 +96,54 @@ void HeldPieces::AddPiece(const pb::StoredPiece& piece) {
   Count(entry, 1);
 }
 
+// The hold of an attempt whose worker has died is not renewed, so it loses its protection.
+void HeldPieces::ProtectUpload(uint32_t batch, const pb::Unsent& upload, Instant until) {
+  if (upload.kind() != pb::Hold::RETURNED) return;
+  const std::vector<uint64_t> rows = RowsOf(batch, upload.task());
+  const auto newest =
+      std::ranges::max_element(rows, {}, [this](uint64_t row) { return holds_.at(row).renewal; });
+  if (newest != rows.end()) holds_.at(*newest).protected_until = until;
+}
+
+std::map<uint32_t, HeldPieces::Inputs> HeldPieces::NeededInputs() const {
+  std::map<uint32_t, Inputs> inputs;
+  std::map<uint32_t, std::unordered_set<const Entry*>> counted;
+  for (const pb::Hold::Kind kind : {pb::Hold::COMMON, pb::Hold::OF_TASK}) {
+    for (const uint64_t row : input_rows_) {
+      const Held& held = holds_.at(row);
+      if (held.hold.kind() != kind || NeedOf(held) != Need::kNeeded) continue;
+      for (uint64_t i = 0; i < NamesOfHold(held.hold); ++i) {
+        const Entry* const entry = Find(PieceName(held.hold.names(), i));
+        if (!counted[held.batch].insert(entry).second) continue;
+        inputs[held.batch].all += entry->bytes;
+        if (kind == pb::Hold::COMMON) inputs[held.batch].common += entry->bytes;
+      }
+    }
+  }
+  return inputs;
+}
+
+uint64_t HeldPieces::InputBytesOf(uint32_t batch, uint64_t task) const {
+  uint64_t bytes = 0;
+  std::unordered_set<const Entry*> counted;
+  for (const uint64_t row : RowsOf(batch, task)) {
+    const pb::Hold& hold = holds_.at(row).hold;
+    for (uint64_t i = 0; hold.kind() == pb::Hold::OF_TASK && i < NamesOfHold(hold); ++i) {
+      const Entry* const entry = Find(PieceName(hold.names(), i));
+      if (entry->common_holds == 0 && counted.insert(entry).second) bytes += entry->bytes;
+    }
+  }
+  return bytes;
+}
+
 void HeldPieces::DropBatch(uint32_t batch, Outbox& outbox) {
-  for (auto key = keys_.lower_bound({batch, 0, 0});
-       key != keys_.end() && std::get<0>(*key) == batch; key = keys_.lower_bound({batch, 0, 0})) {
-    DropHold(std::get<2>(*key));
+  for (auto key = keys_.lower_bound({batch, 0, 0, 0});
+       key != keys_.end() && std::get<0>(*key) == batch;
+       key = keys_.lower_bound({batch, 0, 0, 0})) {
+    DropHold(std::get<3>(*key));
   }
   Forget(outbox);
-  if (unowned_bytes_ > 0) FindOwners();
+  if (batches_.Find(batch)->file_bytes > 0) FindOwners();
 }
 
 // A returned piece counts for one batch. When that one goes, it counts for another that has it.
@@ -94,14 +159,51 @@ void HeldPieces::FindOwners() {
   }
 }
 
-void HeldPieces::Evict(Need most, absl::FunctionRef<bool()> is_enough, Outbox& outbox) {
-  for (const Need need : {Need::kCache, Need::kRetry}) {
-    for (auto next = input_rows_.begin();
-         need <= most && next != input_rows_.end() && !is_enough();) {
+void HeldPieces::Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enough,
+                       Outbox& outbox) {
+  if (need == Need::kDelivered) {
+    while (!delivered_rows_.empty() && !is_enough()) DropHold(*delivered_rows_.begin());
+  } else if (need == Need::kUnfinished) {
+    EvictUnfinished(now, is_enough);
+  } else {
+    if (need == Need::kRetry) Evict(Need::kCache, now, is_enough, outbox);
+    for (auto next = input_rows_.begin(); next != input_rows_.end() && !is_enough();) {
       const uint64_t row = *next++;
-      if (NeedOf(holds_.at(row)) > need) continue;
+      if (NeedOf(holds_.at(row)) != need) continue;
       DropHold(row);
       next = input_rows_.upper_bound(row);
+    }
+  }
+  Forget(outbox);
+}
+
+// No result refers to a hold that lacks pieces, and a sender that lives repeats it. R178, R188
+void HeldPieces::EvictUnfinished(Instant now, absl::FunctionRef<bool()> is_enough) {
+  for (uint64_t row = 0; upload_rows_.upper_bound(row) != upload_rows_.end() && !is_enough();) {
+    row = *upload_rows_.upper_bound(row);
+    const Held& held = holds_.at(row);
+    const Batch* const batch = batches_.Find(held.batch);
+    if (batch == nullptr) continue;
+    bool is_whole = true;
+    bool frees_space = false;
+    for (uint64_t i = 0; i < NamesOfHold(held.hold); ++i) {
+      const Entry* const entry = Find(PieceName(held.hold.names(), i));
+      is_whole = is_whole && entry->row != 0;
+      frees_space = frees_space || (entry->row != 0 && entry->holds == 1);
+    }
+    const uint64_t task = held.hold.task();
+    if (batch->fold.ok().Test(task) || (is_whole && batch->fold.IsTerminal(task))) {
+      upload_rows_.erase(row);
+    } else if (batch->fold.closed() || (!is_whole && frees_space && now >= held.protected_until)) {
+      DropHold(row);
+    }
+  }
+}
+
+void HeldPieces::DropDelivered(const pb::StoreRequest& request, Outbox& outbox) {
+  for (const pb::Hold& hold : request.holds()) {
+    for (const uint64_t row : RowsOf(request.batch(), hold.task())) {
+      if (delivered_rows_.contains(row)) DropHold(row);
     }
   }
   Forget(outbox);
@@ -132,25 +234,23 @@ HeldPieces::Need HeldPieces::NeedOf(const Held& held) const {
     return fold.closed() || fold.IsTerminal(held.hold.task()) ? Need::kRetry : Need::kNeeded;
   }
   if (!fold.closed()) return Need::kNeeded;
-  return fold.cancelled() || fold.failed().count() > 0 ? Need::kRetry : Need::kCache;
+  return batch->MayBeRetried() ? Need::kRetry : Need::kCache;
 }
 
 void HeldPieces::DropHold(uint64_t row) {
-  const auto [batch, hold] = std::move(holds_.extract(row).mapped());
-  keys_.erase({batch, HashOfHold(hold), row});
-  input_rows_.erase(row);
+  const Held held = std::move(holds_.extract(row).mapped());
+  const pb::Hold& hold = held.hold;
+  keys_.erase({held.batch, hold.task(), HashOfHold(hold), row});
+  for (auto* rows : {&input_rows_, &delivered_rows_, &upload_rows_}) rows->erase(row);
   index_bytes_ -= kHoldIndexBytes + hold.names().size();
   dropped_holds_.push_back(row);
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
     const auto piece = pieces_.find(NameOf(PieceName(hold.names(), i)));
     Entry& entry = piece->second;
     Count(entry, -1);
-    if (hold.kind() != pb::Hold::RETURNED) {
-      --entry.input_holds;
-    } else if (entry.returned_by == batch) {
-      entry.returned_by = 0;
-    }
-    --entry.holds;
+    if (hold.kind() != pb::Hold::RETURNED) --entry.input_holds;
+    if (hold.kind() == pb::Hold::COMMON) --entry.common_holds;
+    if (--entry.holds == entry.input_holds) entry.returned_by = 0;
     Count(entry, 1);
     if (entry.holds > 0) continue;
     DropBytes(entry);
@@ -169,7 +269,6 @@ void HeldPieces::Count(const Entry& entry, int sign) {
   const auto change = static_cast<uint64_t>(sign * int64_t{entry.bytes});
   bytes_ += change;
   if (entry.input_holds > 0) input_bytes_ += change;
-  if (entry.holds > entry.input_holds && entry.returned_by == 0) unowned_bytes_ += change;
   if (Batch* const batch = batches_.Find(entry.returned_by)) batch->file_bytes += change;
 }
 

@@ -1,11 +1,12 @@
 // HeldPieces: the index of the store. It knows which batches hold which pieces, and which rows of
 // the ledger have them. A piece stays as long as it has a hold. A hold stays until the results of
-// its batch are deleted, or until it is no longer needed and Evict takes it. R178, R180
+// its batch are deleted, or until it is no longer needed and Evict takes it. R178, R180, R187
 #ifndef FANMILL_SINK_HELD_PIECES_H_
 #define FANMILL_SINK_HELD_PIECES_H_
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -27,22 +28,38 @@ class HeldPieces {
     uint32_t bytes = 0;
     uint32_t holds = 0;
     uint32_t input_holds = 0;
+    uint32_t common_holds = 0;
     uint32_t returned_by = 0;  // the batch in whose file_bytes it counts
   };
-  // Why a hold is kept. Evict takes the lower ones first.
-  enum class Need { kCache, kRetry, kNeeded };
+  // Why a hold is kept. kDelivered and kUnfinished are for returned files.
+  enum class Need { kCache, kDelivered, kUnfinished, kRetry, kNeeded };
+  // The stored bytes that the unfinished tasks of a batch need.
+  struct Inputs {
+    uint64_t common = 0;
+    uint64_t all = 0;
+  };
 
   explicit HeldPieces(Batches& batches) : batches_(batches) {}
 
   const Entry* Find(std::string_view name) const;
-  bool Has(uint32_t batch, const pb::Hold& hold) const;
+  // Returns true if the hold exists. Later puts of its task then count for it.
+  bool Renew(uint32_t batch, const pb::Hold& hold);
   void AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold);
   void AddPiece(const pb::StoredPiece& piece);
+  // Evict spares the unfinished hold of this upload until then.
+  void ProtectUpload(uint32_t batch, const pb::Unsent& upload, Instant until);
+
+  std::map<uint32_t, Inputs> NeededInputs() const;
+  // Returns the stored bytes of a task's own inputs.
+  uint64_t InputBytesOf(uint32_t batch, uint64_t task) const;
 
   // Each of these deletes rows of the ledger.
   void DropBatch(uint32_t batch, Outbox& outbox);
-  // Drops the oldest holds with a need up to `most`, until `is_enough` returns true.
-  void Evict(Need most, absl::FunctionRef<bool()> is_enough, Outbox& outbox);
+  // Drops the oldest holds with this need until `is_enough` returns true. The cache goes before
+  // the inputs for a retry.
+  void Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enough, Outbox& outbox);
+  // Drops the files that the request reports as delivered.
+  void DropDelivered(const pb::StoreRequest& request, Outbox& outbox);
   void DropDamaged(std::string_view name, Outbox& outbox);
   // Drops what a crash has left in the middle of a deletion.
   void DropLeftovers(Outbox& outbox);
@@ -54,14 +71,19 @@ class HeldPieces {
 
  private:
   using Name = std::array<char, kPieceNameBytes>;
-  using Key = std::tuple<uint32_t, uint64_t, uint64_t>;  // the batch, a hash of the hold, its row
+  // The batch, the task, a hash of the names, and the row.
+  using Key = std::tuple<uint32_t, uint64_t, uint64_t, uint64_t>;
   struct Held {
     uint32_t batch;
     pb::Hold hold;
+    uint64_t renewal;
+    Instant protected_until{};
   };
 
   static Name NameOf(std::string_view name);
+  std::vector<uint64_t> RowsOf(uint32_t batch, uint64_t task) const;
   Need NeedOf(const Held& held) const;
+  void EvictUnfinished(Instant now, absl::FunctionRef<bool()> is_enough);
   void FindOwners();
   void DropHold(uint64_t row);
   void DropBytes(Entry& entry);
@@ -72,10 +94,13 @@ class HeldPieces {
   absl::btree_map<Name, Entry> pieces_;
   absl::btree_map<uint64_t, Held> holds_;  // by row
   absl::btree_set<Key> keys_;
-  absl::btree_set<uint64_t> input_rows_;  // of the holds that Evict may take
+  // The holds that Evict may take.
+  absl::btree_set<uint64_t> input_rows_;
+  absl::btree_set<uint64_t> delivered_rows_;
+  absl::btree_set<uint64_t> upload_rows_;  // No result is known to need them.
+  uint64_t renewals_ = 0;
   uint64_t bytes_ = 0;
   uint64_t input_bytes_ = 0;
-  uint64_t unowned_bytes_ = 0;  // of returned pieces that count for no batch
   uint64_t index_bytes_ = 0;
   std::vector<uint64_t> dropped_holds_;  // rows that Forget deletes
   std::vector<uint64_t> dropped_pieces_;

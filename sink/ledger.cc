@@ -41,7 +41,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
           [&](const JournalRecovered& page) { OnRecovered(now, page, outbox); },
           [&](const JournalDurable& durable) { OnDurable(now, durable.through, outbox); },
           [&](const JournalRows& rows) { OnRows(now, rows, outbox); },
-          [&](const JournalRoom& room) { OnJournalRoom(room); },
+          [&](const JournalRoom& room) { room_.OnReport(room); },
           [&](const StopAsked&) {
             done_ = true;
             notices_.push_back(
@@ -126,7 +126,7 @@ void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
   if (!echo.timed()) ack_link_.OnProbe(echo.lane(), now, outbox);  // R138
   if (!ack_link_.connected()) return Count("probe_without_ventilator");
   acks_.Probe(echo);
-  acks_.Flush(member_.identity(), commit_.durable(), RoomBytes(), outbox);
+  acks_.Flush(member_.identity(), commit_.durable(), room_.ReportedBytes(), outbox);
 }
 
 void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
@@ -138,7 +138,7 @@ void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Out
   MakeRoomFor(envelope.facts_request(), now, outbox);
   const bool wrote = commit_.written() > written_before;
   if (!wrote && ventilator_epoch_row_ <= commit_.durable()) {
-    return AnswerAsker(from.id, envelope.facts_request(), outbox);
+    return AnswerAsker(now, from.id, envelope.facts_request(), outbox);
   }
   // Told when it is durable; whoever finds no place here asks again.
   if (askers_.size() >= options_.askers_max && !askers_.contains(from.id)) {
@@ -147,25 +147,32 @@ void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Out
   askers_[from.id] = Asker{commit_.written(), envelope.facts_request()};
 }
 
-void Ledger::AnswerAskers(Outbox& outbox) {
+void Ledger::AnswerAskers(Instant now, Outbox& outbox) {
   for (auto asker = askers_.begin(); asker != askers_.end();) {
     if (asker->second.sequence > commit_.durable()) {
       ++asker;
       continue;
     }
-    AnswerAsker(asker->first, asker->second.request, outbox);
+    AnswerAsker(now, asker->first, asker->second.request, outbox);
     asker = askers_.erase(asker);
   }
 }
 
-void Ledger::AnswerAsker(uint64_t connection, const pb::FactsRequest& request,
+void Ledger::AnswerAsker(Instant now, uint64_t connection, const pb::FactsRequest& request,
                          Outbox& outbox) const {
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::FactsReply& reply = *envelope.mutable_facts_reply();
   reply = AnswerFacts(request, batches_, options_.facts);
   reply.set_ledger_sequence(commit_.durable());
-  reply.set_room_bytes(RoomBytes());
-  if (reply.room_bytes() == 0 && !LacksMemoryAlone()) reply.set_full(WhyFull());
+  reply.set_room_bytes(room_.ReportedBytes());
+  for (auto number = begun_.begin(); now < upload_waits_until_ && number != begun_.end();
+       ++number) {
+    const Batch* const batch = batches_.Find(*number);
+    if (batch != nullptr && now < batch->upload_waits_until) reply.add_lack_room(*number);  // R188
+  }
+  if ((reply.room_bytes() == 0 && !room_.LacksMemoryAlone()) || !reply.lack_room().empty()) {
+    reply.set_full(room_.WhyFull());
+  }
   outbox.Send(PeerId{Channel::kFacts, connection}, std::move(envelope));
 }
 
@@ -182,6 +189,7 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
+  if (rows.token == Sweep::kToken) return OnSwept(now, rows, outbox);
   if (!store_.OnRows(rows, StoreScene(now, outbox))) {
     if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
   } else if (const uint64_t damaged = store_.TakeDamaged(); damaged > 0) {
@@ -196,10 +204,19 @@ void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, 
   if (!store_.is_loaded()) return Count("too_early");
   Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
   pb::StoreReply room;
-  const Store::Wanted wanted = store_.WantedBy(request);
-  if (wanted.bytes > 0) room.set_no_room(MakeRoomForPieces(wanted, now, outbox));
-  room.set_input_bytes_max(InputBytesMax());
+  if (pb::Unsent put = store_.WantedBy(request); put.bytes() > 0) {
+    put.set_waited_us(kUploadWaitsAfterUs);  // An older sender does not describe its upload.
+    store_.OnPut(request, now);
+    MakeRoomForUpload(request.batch(), request.has_unsent() ? request.unsent() : put, room, now,
+                      outbox);
+    if (room.no_room().empty() && !room_.HasMemoryFor(put.bytes()))
+      room.set_no_room(kSinkWritesText);
+  }
+  if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) Count("R187");
+  room.set_input_bytes_max(room_.InputBytesMax());
+  const uint64_t piece_bytes = store_.held().bytes();
   store_.Ask(from, request, std::move(room), StoreScene(now, outbox));
+  room_.OnPiecesChanged(piece_bytes);
 }
 
 void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {

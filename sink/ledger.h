@@ -29,11 +29,13 @@
 #include "sink/commit.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
+#include "sink/room.h"
 #include "sink/store.h"
+#include "sink/sweep.h"
 
 namespace fanmill {
 
-struct LedgerOptions {
+struct LedgerOptions : RoomOptions {
   uint64_t epoch = 0;
   uint64_t directory = 0;
   uint64_t seed = 0;
@@ -45,13 +47,6 @@ struct LedgerOptions {
   std::string controller;                              // numeric endpoint of its control ROUTER
   pb::Endpoints endpoints;                             // results and facts, as others reach them
 
-  uint64_t memory_bytes = 256 << 20;  // of rows that wait to be durable
-  std::string folder;                 // that holds the results, for messages
-  // The operator's limit for results; 0: none. With a limit, results that no client has read make
-  // room too. R68
-  uint64_t disk_bytes = 0;
-  // Replaces the message that results fill their disk.
-  std::string full_text;
   uint64_t batches_max = 100'000;      // known at all; then the oldest ends are let go
   uint64_t keep_batches = UINT64_MAX;  // whose results stay once they ended. R109
   uint64_t details_bytes = 32 << 20;   // for the details of ended batches. R142
@@ -69,9 +64,8 @@ struct LedgerOptions {
   CheckpointLimits checkpoints;
 };
 
-// R65: of the most it had this part, up to so much, is kept for results that are under way.
-inline constexpr uint64_t kReserveRoomPart = 16;
-inline constexpr uint64_t kReserveRoomBytesMax = 64 << 20;
+// An upload that has waited so long for space is reported. R188
+inline constexpr uint64_t kUploadWaitsAfterUs = 300'000;
 // The controller keeps as many reports of ended batches.
 inline constexpr size_t kDroppedToldMax = 1000;
 
@@ -110,8 +104,9 @@ class Ledger final : public Node {
   void OnSummary(Instant now, PeerId from, const pb::SummaryRequest& request, Outbox& outbox);
   void OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox);
   void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
-  void AnswerAsker(uint64_t connection, const pb::FactsRequest& request, Outbox& outbox) const;
-  void AnswerAskers(Outbox& outbox);
+  void AnswerAsker(Instant now, uint64_t connection, const pb::FactsRequest& request,
+                   Outbox& outbox) const;
+  void AnswerAskers(Instant now, Outbox& outbox);
   void OnRows(Instant now, const JournalRows& rows, Outbox& outbox);
   void OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox);
   Reads::Scene SceneNow(Instant now, Outbox& outbox);
@@ -130,32 +125,23 @@ class Ledger final : public Node {
   void OnDetails(Instant now, PeerId from, const pb::ReadRequest& request, Outbox& outbox);
   void LimitDetails(const Batch& ended);
 
-  // room.cc: what may still be taken, and how room is made
-  uint64_t FreeBytes() const;
-  uint64_t ReserveBytes() const;
-  uint64_t RoomBytes() const;  // as others are told
+  // deletions.cc: how room is made
   bool HasRoomFor(uint64_t bytes, Instant now, Outbox& outbox);
-  uint64_t InputBytesMax() const {
-    return (journal_room_ / 2) + (result_bytes_ + store_.held().bytes()) / 2;
-  }
-  // Returns why there is no room for the pieces, or "".
-  std::string MakeRoomForPieces(const Store::Wanted& wanted, Instant now, Outbox& outbox);
-  void OnJournalRoom(const JournalRoom& room);
-  void CountFreed(uint64_t bytes);
-  absl::btree_set<uint32_t> BeingRead(Instant now, Outbox& outbox);
-  void WarnIfNearlyFull();
+  // Sets the reply's `no_room` and `shortage` unless the upload fits.
+  void MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb::StoreReply& reply,
+                         Instant now, Outbox& outbox);
   void MakeRoomFor(const pb::FactsRequest& request, Instant now, Outbox& outbox);
   void MakeRoom(uint64_t wanted, Instant now, Outbox& outbox);
-  std::vector<const Batch*> Droppable(Instant now, Outbox& outbox);
+  void Evict(HeldPieces::Need need, absl::FunctionRef<bool(uint64_t)> is_enough, Instant now,
+             Outbox& outbox);
+  bool DropEnded(uint64_t wanted, bool only_read_successes, Instant now, Outbox& outbox);
+  absl::btree_set<uint32_t> BeingRead(Instant now, Outbox& outbox);
+  void OnSwept(Instant now, const JournalRows& rows, Outbox& outbox);
+  void Release(SpentRows spent, Instant now, Outbox& outbox);
   void Drop(uint32_t number, const std::string& why, Instant now, Outbox& outbox);
   void Forget(uint32_t number, Instant now, Outbox& outbox);
   void KeepNewest(Instant now, Outbox& outbox);
   void OnPrune(Instant now, PeerId from, const pb::PruneRequest& request, Outbox& outbox);
-  bool LacksMemoryAlone() const { return FreeBytes() < journal_room_; }
-  bool HasLimit() const { return options_.disk_bytes > 0; }
-  std::string WhyFull() const;
-  std::string FolderText() const;
-  std::string AvailableText() const;
   pb::Ranges Dropped() const;
   void LetGo(Instant now, Outbox& outbox);
   void ForgetReleased(uint64_t row, Outbox& outbox);
@@ -200,6 +186,7 @@ class Ledger final : public Node {
   Acks acks_;
   Reads reads_;
   Store store_{batches_, commit_};
+  Sweep sweep_{batches_, reads_};
   CheckpointPace pace_;
   uint64_t loaded_bytes_ = 0;                // of the checkpoint that is read
   bool refused_checkpoint_ = false;          // and it cannot be
@@ -207,14 +194,8 @@ class Ledger final : public Node {
   bool begins_again_ = false;                // R111
   uint64_t ventilator_epoch_ = 0;            // the newest seen
   uint64_t ventilator_epoch_row_ = 0;        // the row that makes it durable
-  uint64_t journal_room_ = UINT64_MAX;       // as it last said, and what was freed since
-  uint64_t result_bytes_ = 0;                // when the journal last reported its room
-  uint64_t journal_room_max_ = 0;            // the most it ever had
-  uint64_t journal_beyond_ = 0;              // for what comes though there is no room
-  uint64_t dropped_bytes_ = 0;               // freed since the journal last reported its room
-  uint64_t dropped_row_ = 0;                 // a report from before it does not contain them
   Instant readers_return_by_{};              // after a restart: until then, no results are deleted
-  uint64_t lacked_ = 0;                      // bytes of the row that last found no room
+  Instant upload_waits_until_{};             // the latest of all batches
   absl::btree_set<uint32_t> listed_;         // batches in the controller's state
   std::deque<uint32_t> ended_;               // batches that may be forgotten, oldest end first
   std::deque<uint32_t> forgotten_;           // R68; only their ends are known, oldest first
@@ -222,12 +203,11 @@ class Ledger final : public Node {
   absl::btree_set<uint32_t> touched_;        // batches that rows were just applied to
   absl::btree_set<uint32_t> begun_;          // batches that have begun, until they are closed
   uint64_t new_details_bytes_ = 0;           // that LimitDetails has not counted yet
-  bool told_of_full_ = false;
-  bool warned_of_nearly_full_ = false;
   bool told_of_no_place_ = false;
   Instant leave_by_ = kNever;
   bool done_ = false;
   std::vector<std::string> notices_;
+  SinkRoom room_{options_, batches_, commit_, store_.held(), notices_};
 };
 
 }  // namespace fanmill

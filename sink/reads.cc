@@ -80,6 +80,12 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
   const bool of_another = request.epoch() != 0 && request.epoch() != scene.self.epoch;
   const Cursor end{(of_another ? recovered_ : scene.durable) + 1, 0};
   reader.is_lost = reader.at.Pack() > end.Pack();
+  if (Batch* const batch = scene.batches.Find(request.batch());
+      batch != nullptr && request.used() != 0 && !reader.is_lost) {  // R189
+    const uint64_t below = std::min(Cursor::Unpack(request.used()).sequence, reader.at.sequence);
+    batch->used_below = std::max(batch->used_below, below);
+    batch->used_at = scene.now;
+  }
   reader.reply.set_batch(request.batch());
   reader.reply.set_request(request.request());
   if (readers_.size() >= limits_.readers && !readers_.contains(from.id)) {
@@ -101,7 +107,7 @@ void Reads::Remember(PeerId from, const pb::ReadRequest& request, Instant now) {
     places_.erase(std::ranges::min_element(places_, {},
                                            [](const auto& entry) { return entry.second.asked; }));
   }
-  places_[from.id] = {request.batch(), request.request(), request.cursor(), now};
+  places_[from.id] = {request.batch(), request.request(), request.cursor(), request.cursor(), now};
 }
 
 absl::btree_set<uint32_t> Reads::BeingRead(const Scene& scene) {
@@ -137,21 +143,29 @@ bool Reads::Release(PeerId from, const pb::ReadRequest& request, const Scene& sc
   if (!releases.BelongsTo(from.id)) return false;
   releases.AskedFrom(request.cursor());
   if (!request.release()) return true;
-  const std::vector<uint64_t> rows = releases.TakeSpent();
-  if (rows.empty()) return true;
+  SpentRows& spent = spent_.try_emplace(request.batch(), SpentRows{request.batch()}).first->second;
+  const size_t before = spent.rows.size();
+  releases.TakeSpent(spent);
+  if (spent.rows.size() == before) return true;
   scene.Count("R105");
-  scene.Count("released_rows", rows.size());
-  std::vector<uint64_t>& spent = spent_[request.batch()];
-  spent.insert(spent.end(), rows.begin(), rows.end());
+  scene.Count("released_rows", spent.rows.size() - before);
   return true;
 }
 
-std::vector<std::pair<uint32_t, std::vector<uint64_t>>> Reads::TakeSpent(uint64_t rows_min) {
-  std::vector<std::pair<uint32_t, std::vector<uint64_t>>> taken;
-  for (auto& [batch, rows] : spent_) {
-    if (rows.size() >= rows_min) taken.emplace_back(batch, std::exchange(rows, {}));
+std::vector<SpentRows> Reads::TakeSpent(uint64_t rows_min) {
+  std::vector<SpentRows> taken;
+  for (auto& [batch, spent] : spent_) {
+    if (spent.rows.size() >= rows_min) taken.push_back(std::exchange(spent, {batch}));
   }
   return taken;
+}
+
+uint64_t Reads::FirstRowInUse(uint32_t batch) const {
+  uint64_t first = UINT64_MAX;
+  for (const auto& [connection, place] : places_) {
+    if (place.batch == batch) first = std::min(first, Cursor::Unpack(place.cursor).sequence);
+  }
+  return first;
 }
 
 Releases& Reads::ReleasesFor(uint32_t batch) {
@@ -191,6 +205,7 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
   }
   if (batch->forgotten()) return Refuse(reader, pb::DELETED, scene);  // R68
   if (reader.only_ends) {
+    reader.reply.set_is_read(batch->IsRead());  // R109
     AnswerWithEnds(reader, batch->fold, scene);
     return true;
   }
@@ -211,6 +226,8 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
       return false;
     }
   }
+  reader.reply.set_has_gaps(batch->released_row != 0 && !reader.releases);
+  reader.reply.set_lacks_room(scene.now < batch->upload_waits_until);
   reader.reply.set_more(turn == Turn::kFull);
   Answer(reader, scene);
   return true;

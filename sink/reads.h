@@ -83,7 +83,9 @@ class Reads {
   // clients, so that a later call does not count those that are gone.  R68
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
   // R105: rows that are to be let go of since the last call, for each batch that has so many.
-  std::vector<std::pair<uint32_t, std::vector<uint64_t>>> TakeSpent(uint64_t rows_min);
+  std::vector<SpentRows> TakeSpent(uint64_t rows_min);
+  // Returns the lowest row from which a client reads the batch, or UINT64_MAX. R189
+  uint64_t FirstRowInUse(uint32_t batch) const;
   // Goes on with everybody for whom there is news, or whose time is up.
   void Advance(const Scene& scene);
 
@@ -119,6 +121,7 @@ class Reads {
   struct Place {
     uint32_t batch;
     uint64_t request;
+    uint64_t cursor;
     uint64_t next;
     Instant asked;
   };
@@ -147,7 +150,7 @@ class Reads {
   absl::btree_map<uint64_t, Place> places_;       // likewise
   Instant check_at_{};                            // not before
   absl::btree_map<uint32_t, Releases> releases_;  // by batch; of those that have a reader who does
-  absl::btree_map<uint32_t, std::vector<uint64_t>> spent_;  // their rows
+  absl::btree_map<uint32_t, SpentRows> spent_;    // their rows
 };
 
 }  // namespace fanmill

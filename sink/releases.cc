@@ -17,17 +17,18 @@ void Releases::Passed(const LedgerRow& row, const BatchFold& fold) {
     ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t task) {
       if (StatusAt(chunk, index) == pb::OK || fold.ok().Test(task)) return;
       if (fold.IsFirst(row.sequence, index)) {
-        steps_.push_back({Step::kAttemptFailed, row.sequence, task});
+        steps_.push_back({Step::kAttemptFailed, row.sequence, row.bytes, task});
       }
     });
   } else if (row.record != nullptr && row.record->has_final_failed()) {
-    steps_.push_back({Step::kTaskFailed, row.sequence, row.record->final_failed().task()});
+    steps_.push_back(
+        {Step::kTaskFailed, row.sequence, row.bytes, row.record->final_failed().task()});
   }
-  steps_.push_back({Step::kUsed, row.sequence});
+  steps_.push_back({Step::kUsed, row.sequence, row.bytes});
 }
 
 void Releases::PartUsed(uint64_t row, uint64_t bytes) {
-  if (!Keeps(bytes)) steps_.push_back({Step::kUsed, row});
+  if (!Keeps(bytes)) steps_.push_back({Step::kUsed, row, bytes});
 }
 
 // Once a row goes, all after it go too: what stays is the beginning of what was read.
@@ -37,23 +38,24 @@ bool Releases::Keeps(uint64_t bytes) {
   return keeps;
 }
 
-void Releases::Take(const Step& step, std::vector<uint64_t>& spent) {
+void Releases::Take(const Step& step, SpentRows& spent) {
   switch (step.what) {
     case Step::kAttemptFailed:
-      if (attempts_.emplace(step.task, step.row).second) ++owed_[step.row];
+      if (!attempts_.emplace(step.task, step.row).second) return;
+      ++owed_.try_emplace(step.row, Owed{0, step.bytes}).first->second.verdicts;
       return;
     case Step::kTaskFailed:
       for (auto attempt = attempts_.lower_bound({step.task, 0});
            attempt != attempts_.end() && attempt->first == step.task;
            attempt = attempts_.erase(attempt)) {
         const uint64_t row = attempt->second;
-        if (--owed_[row] > 0) continue;
+        if (--owed_[row].verdicts > 0) continue;
+        spent.Add(row, owed_[row].bytes);
         owed_.erase(row);
-        spent.push_back(row);
       }
       return;
     case Step::kUsed:
-      if (!owed_.contains(step.row)) spent.push_back(step.row);
+      if (!owed_.contains(step.row)) spent.Add(step.row, step.bytes);
       return;
   }
 }
@@ -63,13 +65,11 @@ void Releases::AskedFrom(uint64_t cursor) {
   steps_before_ = steps_.size();
 }
 
-std::vector<uint64_t> Releases::TakeSpent() {
-  std::vector<uint64_t> rows;
-  for (const Step& step : steps_) Take(step, rows);
+void Releases::TakeSpent(SpentRows& spent) {
+  for (const Step& step : steps_) Take(step, spent);
   steps_.clear();
   steps_before_ = 0;
-  for (const uint64_t row : rows) gone_ = std::max(gone_, row);
-  return rows;
+  for (const uint64_t row : spent.rows) gone_ = std::max(gone_, row);
 }
 
 }  // namespace fanmill

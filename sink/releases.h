@@ -21,6 +21,18 @@
 
 namespace fanmill {
 
+// Rows of a batch that can be deleted.
+struct SpentRows {
+  void Add(uint64_t row, uint64_t row_bytes) {
+    rows.push_back(row);
+    bytes += row_bytes;
+  }
+
+  uint32_t batch = 0;
+  std::vector<uint64_t> rows = {};
+  uint64_t bytes = 0;
+};
+
 class Releases {
  public:
   explicit Releases(uint64_t keeps) : keeps_(keeps) {}
@@ -38,8 +50,8 @@ class Releases {
 
   // The reader asks from `cursor` on. From before the end of the answer: it did not get that one.
   void AskedFrom(uint64_t cursor);
-  // It needs nothing of all that before it: the rows to let go now.
-  std::vector<uint64_t> TakeSpent();
+  // It needs nothing of all that before it: adds the rows that can go now.
+  void TakeSpent(SpentRows& spent);
   // The highest row that was let go.
   uint64_t gone() const { return gone_; }
 
@@ -51,10 +63,15 @@ class Releases {
       kUsed,           // the row is spent unless it waits for a verdict
     } what;
     uint64_t row;
+    uint64_t bytes;  // of the row
     uint64_t task = 0;
   };
+  struct Owed {
+    uint32_t verdicts = 0;  // that are still to come
+    uint64_t bytes = 0;
+  };
   bool Keeps(uint64_t bytes);
-  void Take(const Step& step, std::vector<uint64_t>& spent);
+  void Take(const Step& step, SpentRows& spent);
 
   uint64_t keeps_;  // bytes of rows to come that stay though they are spent
   uint64_t connection_ = 0;
@@ -62,7 +79,7 @@ class Releases {
   size_t steps_before_ = 0;  // the last answer
   uint64_t answered_ = 0;
   absl::btree_set<std::pair<uint64_t, uint64_t>> attempts_;  // task and row; they await a verdict
-  absl::btree_map<uint64_t, uint32_t> owed_;  // by row that was passed: verdicts still to come
+  absl::btree_map<uint64_t, Owed> owed_;                     // by row that was passed
   uint64_t gone_ = 0;
 };
 

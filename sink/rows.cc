@@ -181,8 +181,8 @@ void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   CloseComplete(now, outbox);
   KeepNewest(now, outbox);
   reads_.Advance(SceneNow(now, outbox));  // first, for people wait there
-  acks_.Flush(member_.identity(), commit_.durable(), RoomBytes(), outbox);
-  AnswerAskers(outbox);
+  acks_.Flush(member_.identity(), commit_.durable(), room_.ReportedBytes(), outbox);
+  AnswerAskers(now, outbox);
   store_.OnDurable(StoreScene(now, outbox));
   SaveWhenDue(now, outbox);
 }
@@ -239,6 +239,9 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   if (batch == nullptr) return Count("stray_batch");
   if (batch->forgotten()) return;
   batch->released_row = row.sequence;
+  if (released.bytes() > 0) {  // A checkpoint may have counted the deleted rows.
+    batch->released_bytes = batch->bytes - std::min(batch->bytes, released.bytes());
+  }
   batch->fold.ApplyReleased(released, row.arrived);
   touched_.insert(released.batch());
   if (released.opened()) Begin(*batch);

@@ -19,6 +19,7 @@ constexpr uint64_t kGetBytesMax = 3 * kPieceBytesMax;
 constexpr uint64_t kIndexBytesMax = 64 << 20;  // Above it, the cache shrinks.
 constexpr Duration kSearchPause = Millis(100);
 constexpr Duration kSearchPausePerHold = Micros(2);
+constexpr Duration kUploadSilenceMax = Seconds(10);
 
 bool IsWanted(const HeldPieces::Entry* entry) { return entry != nullptr && entry->row == 0; }
 
@@ -57,17 +58,23 @@ void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
   held_.DropLeftovers(outbox);
 }
 
-Store::Wanted Store::WantedBy(const pb::StoreRequest& request) const {
-  Wanted wanted;
+pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
+  pb::Unsent wanted;
+  wanted.set_kind(pb::Hold::RETURNED);
   const Batch* const batch = batches_.Find(request.batch());
   if (batch != nullptr && batch->fold.closed()) return wanted;
   for (const pb::Piece& piece : request.put()) {
     const HeldPieces::Entry* const entry = held_.Find(piece.name());
     if (!IsWanted(entry)) continue;
-    wanted.bytes += piece.ByteSizeLong() + 3 * kJournalRowBytes;  // with its StoredPiece
-    wanted.is_input = wanted.is_input || entry->returned_by == 0;
+    // The piece has a StoredPiece too.
+    wanted.set_bytes(wanted.bytes() + piece.ByteSizeLong() + 3 * kJournalRowBytes);
+    if (entry->returned_by == 0) wanted.set_kind(pb::Hold::OF_TASK);
   }
   return wanted;
+}
+
+void Store::OnPut(const pb::StoreRequest& request, Instant now) {
+  held_.ProtectUpload(request.batch(), request.unsent(), now + kUploadSilenceMax);
 }
 
 void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room,
@@ -83,6 +90,15 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
   }
   if (request.is_delivered()) {
     if (batch != nullptr && batch->fold.closed()) batch->are_files_delivered = true;  // R180
+  } else if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) {         // R187
+    const auto has_ended = [batch](const pb::Hold& hold) {
+      return batch->fold.IsTerminal(hold.task());
+    };
+    if (batch != nullptr && !batch->forgotten() &&
+        std::ranges::all_of(request.holds(), has_ended)) {
+      Hold(request, reply, scene);
+      if (request.release()) held_.DropDelivered(request, scene.outbox);
+    }
   } else if (batch != nullptr && batch->fold.closed()) {
     reply.reply.set_has_ended(true);
   } else if (!request.holds().empty()) {
@@ -90,6 +106,8 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
   } else if (reply.reply.no_room().empty()) {
     Put(request, scene);
     if (commit_.held_bytes() > kUndurableBytesMax) reply.row = commit_.written();
+  } else if (request.unsent().waited_us() > 0) {
+    held_.ProtectUpload(request.batch(), request.unsent(), scene.now);
   }
   if (reply.row <= commit_.durable()) return Send(std::move(reply), scene);
   if (undurable_.size() < kWaitingRequestsMax) undurable_.push_back(std::move(reply));
@@ -98,7 +116,7 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
 void Store::Hold(const pb::StoreRequest& request, Reply& reply, const Scene& scene) {  // R178
   std::string& missing = *reply.reply.mutable_missing();
   for (const pb::Hold& hold : request.holds()) {
-    if (!held_.Has(request.batch(), hold)) {
+    if (!held_.Renew(request.batch(), hold)) {
       pb::StoreRecord record;
       record.set_batch(request.batch());
       *record.mutable_held() = hold;
@@ -178,25 +196,21 @@ void Store::OnPiece(const Read& read, const JournalRows& rows, const Scene& scen
   StartGets(scene);
 }
 
-uint64_t Store::Evict(HeldPieces::Need most, absl::FunctionRef<bool(uint64_t)> is_enough,
-                      const Scene& scene) {
-  if (!is_loaded() || scene.now < next_search_[most]) return 0;
+void Store::Evict(HeldPieces::Need need, absl::FunctionRef<bool(uint64_t)> is_enough,
+                  const Scene& scene) {
+  if (!is_loaded() || scene.now < next_search_[need]) return;
   const uint64_t before = held_.bytes();
   held_.Evict(
-      most, [&] { return is_enough(before - held_.bytes()); }, scene.outbox);
+      need, scene.now, [&] { return is_enough(before - held_.bytes()); }, scene.outbox);
   const uint64_t freed = before - held_.bytes();
-  if (!is_enough(freed) && held_.holds() > 0) {
+  if (!is_enough(freed) && held_.holds() > 0 && need != HeldPieces::Need::kDelivered) {
     const auto holds = static_cast<int64_t>(held_.holds());
-    next_search_[most] = scene.now + kSearchPause + holds * kSearchPausePerHold;
+    next_search_[need] = scene.now + kSearchPause + holds * kSearchPausePerHold;
   }
-  return freed;
 }
 
-uint64_t Store::DropBatch(uint32_t batch, Outbox& outbox) {
-  if (!is_loaded()) return 0;  // The end of Load drops it.
-  const uint64_t before = held_.bytes();
-  held_.DropBatch(batch, outbox);
-  return before - held_.bytes();
+void Store::DropBatch(uint32_t batch, Outbox& outbox) {
+  if (is_loaded()) held_.DropBatch(batch, outbox);  // Otherwise the end of Load drops it.
 }
 
 uint64_t Store::AskJournal(uint32_t batch, uint64_t from, uint64_t bytes, Outbox& outbox) {

@@ -23,11 +23,6 @@ class Store {
     Identity self;
     Outbox& outbox;
   };
-  // The bytes that a request would add.
-  struct Wanted {
-    uint64_t bytes = 0;
-    bool is_input = false;
-  };
 
   Store(Batches& batches, Commit& commit) : batches_(batches), commit_(commit), held_(batches) {}
 
@@ -37,16 +32,18 @@ class Store {
   // Returns false if the rows are for another part.
   bool OnRows(const JournalRows& rows, const Scene& scene);
 
-  Wanted WantedBy(const pb::StoreRequest& request) const;
+  // Returns the kind and the bytes of the pieces that a request would add.
+  pb::Unsent WantedBy(const pb::StoreRequest& request) const;
+  // Protects the upload of this put from eviction, until Ask refuses it.
+  void OnPut(const pb::StoreRequest& request, Instant now);
   // `room` has the reply's fields about space. With `no_room`, the store takes no piece.
   void Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room, const Scene& scene);
   void OnDurable(const Scene& scene);
 
-  // These two return the bytes that they have freed. Evict stops when `is_enough` returns true for
-  // that number.
-  uint64_t Evict(HeldPieces::Need most, absl::FunctionRef<bool(uint64_t)> is_enough,
-                 const Scene& scene);
-  uint64_t DropBatch(uint32_t batch, Outbox& outbox);
+  // Stops when `is_enough` returns true for the bytes that it has freed.
+  void Evict(HeldPieces::Need need, absl::FunctionRef<bool(uint64_t)> is_enough,
+             const Scene& scene);
+  void DropBatch(uint32_t batch, Outbox& outbox);
 
   const HeldPieces& held() const { return held_; }
   uint64_t TakeDamaged() { return std::exchange(damaged_, 0); }

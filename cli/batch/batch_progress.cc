@@ -123,7 +123,8 @@ std::string WaitingWithoutAdvice(const pb::CommandReply& status) {
   const pb::BatchProgress& batch = status.batches(0);
   if (batch.wait_kind() == pb::WAIT_SERVER) return "no contact with the ventilator or the sink";
   if (batch.wait_kind() == pb::WAIT_SINK_FULL) {
-    return "no space left for results; the tasks continue when $TMPDIR or /var/tmp has free space";
+    return "no space left for results; the tasks continue when $TMPDIR or /var/tmp has free space. "
+           "Delete other files there, or run again with TMPDIR on a larger disk";
   }
   const auto joining = std::ranges::count_if(status.members(), client::IsJoiningWorker);
   if (joining == 0 || batch.started() || !client::LacksWorkers(batch.wait_kind()))

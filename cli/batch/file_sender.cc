@@ -50,6 +50,15 @@ void NoteIfLarge(const pb::FileList& list) {
                                             ". --exclude GLOB leaves files out"));
 }
 
+// Adds the path of the largest file to the error that the parcel can never fit.
+absl::Status NameLargest(const Parcel& parcel, const pb::Spec& spec, const absl::Status& why) {
+  if (!absl::IsResourceExhausted(why)) return why;
+  std::string_view path = std::ranges::max_element(parcel.items(), {}, &Parcel::Item::size)->path;
+  if (path.empty()) return why;
+  if (path.starts_with(spec.cwd() + "/")) path.remove_prefix(spec.cwd().size() + 1);
+  return {why.code(), absl::StrCat("cannot send ", PathText(path), ": ", why.message())};
+}
+
 }  // namespace
 
 absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
@@ -83,7 +92,7 @@ FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
 absl::Status FileSender::SendCommon(const Parcel& common) {
   const Shipment shipment{pb::Hold::COMMON, 0, &common};
   absl::Status sent = store_.Connect();
-  if (sent.ok()) sent = Upload({&shipment, 1});
+  if (sent.ok()) sent = NameLargest(common, spec_, Upload({&shipment, 1}));
   return absl::IsAborted(sent) ? absl::InvalidArgumentError(sent.message()) : sent;
 }
 
@@ -178,15 +187,11 @@ absl::Status FileSender::Enqueue(Waiting waiting) {
 }
 
 absl::Status FileSender::Flush() {
-  absl::Status sent = Send(0, waiting_.size());
-  // A file has changed since it was hashed, so each task reads its files once more.
-  for (size_t i = 0, count = absl::IsAborted(sent) ? waiting_.size() : 0; i < count; ++i) {
-    sent = HashOwnFiles(waiting_[i]);
-    if (sent.ok()) sent = Send(i, i + 1);
-    if (absl::IsAborted(sent)) waiting_[i].Refuse(std::exchange(sent, absl::OkStatus()));
-    if (!sent.ok()) break;
-  }
-  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+  const absl::Status together = Send(waiting_);
+  const bool goes_alone = absl::IsAborted(together) || absl::IsResourceExhausted(together);
+  absl::Status sent = goes_alone ? absl::OkStatus() : together;
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    if (sent.ok() && goes_alone) sent = SendAlone(waiting, absl::IsAborted(together));
     if (!sent.ok()) return sent;
     sent = writer_.Add(waiting.task.payload, waiting.task.cost,
                        waiting.attachment.SerializeAsString());
@@ -196,11 +201,22 @@ absl::Status FileSender::Flush() {
   return sent.ok() ? writer_.Flush() : sent;
 }
 
-absl::Status FileSender::Send(size_t begin, size_t end) {
+// A task whose own files keep changing, or can never fit, carries the reason instead.
+absl::Status FileSender::SendAlone(Waiting& waiting, bool may_have_changed) {
+  absl::Status sent = may_have_changed ? HashOwnFiles(waiting) : absl::OkStatus();
+  if (sent.ok()) sent = Send({&waiting, 1});
+  if (!absl::IsAborted(sent) && !absl::IsResourceExhausted(sent)) return sent;
+  if (waiting.files.items().empty()) return sent;
+  waiting.Refuse(NameLargest(waiting.files, spec_, sent));
+  return Send({&waiting, 1});  // A retry needs the task's block.
+}
+
+// REQUIRES: the writer gets these tasks next.
+absl::Status FileSender::Send(std::span<const Waiting> tasks) {
   std::vector<Shipment> shipments;
-  for (size_t i = begin; i < end; ++i) {
-    for (const Parcel* parcel : {&waiting_[i].files, &waiting_[i].rest}) {
-      shipments.push_back({pb::Hold::OF_TASK, writer_.added() + i, parcel});
+  for (size_t i = 0; i < tasks.size(); ++i) {
+    for (const Parcel* parcel : {&tasks[i].files, &tasks[i].rest}) {
+      shipments.push_back({pb::Hold::OF_TASK, writer_.added() + i, parcel, spec_.hold()});
     }
   }
   return Upload(shipments);
@@ -245,7 +261,10 @@ absl::Status FileSender::OnNews(const TransferNews& news) {
   if (news.moved > 0) full_since_.reset();
   if (!news.no_room.empty() &&
       Now() - full_since_.emplace(full_since_.value_or(Now())) >= kPrintFullAfter) {
-    const std::string why(HasLastingCluster() ? news.no_room : "$TMPDIR or /var/tmp lacks space");
+    const std::string why(HasLastingCluster()
+                              ? news.no_room
+                              : "$TMPDIR or /var/tmp lacks space. More are sent when tasks have "
+                                "ended; for more space, set TMPDIR to a larger disk");
     if (printed_full_.IsNew(why)) SayAbout(writer_.batch(), "cannot send more files yet: " + why);
   }
   if (Now() < poll_at_) return absl::OkStatus();

@@ -66,7 +66,8 @@ class FileSender {
 
   absl::Status HashOwnFiles(Waiting& waiting);
   absl::Status Enqueue(Waiting waiting);
-  absl::Status Send(size_t begin, size_t end);
+  absl::Status SendAlone(Waiting& waiting, bool may_have_changed);
+  absl::Status Send(std::span<const Waiting> tasks);
   absl::Status Upload(std::span<const Shipment> shipments);
   absl::Status NameList(const pb::Content& list, Parcel& parcel);
   absl::Status Name(const pb::Content& content, Parcel& parcel);

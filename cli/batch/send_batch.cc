@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/following.h"
@@ -49,6 +50,10 @@ int ConcludeWait(uint32_t batch, Following& follow) {
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
     if (status.ok()) SaySetAside(status->progress);
     return Conclude(batch, *followed);
+  }
+  if (followed->over) {
+    Say("the run has stopped before its end, because files could not be written");
+    return kExitUnable;
   }
   return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
 }
@@ -228,6 +233,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
       cure = OptionsForFiles(spec, values.Of(result.task).value_or(""));
   };
   WatchSignals();
+  std::optional<TemporaryBatch> temporary;
   std::optional<Following> follow;
   const auto over = [&follow] { return follow.has_value() && follow->over(); };
   auto cluster = Connect(options, OnSignal::kStopWaiting, over);
@@ -243,17 +249,13 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     auto second = Connect(options);
     if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
     hosts.Use(**second, batch);
-    if (!HasLastingCluster()) {
-      watch.reword = [&reader = **second, batch](const pb::BatchProgress&) {
-        return WaitingWithoutAdvice(reader.Status(batch).value_or(pb::CommandReply()));
-      };
-    }
+    if (!HasLastingCluster()) temporary.emplace(**second, batch, watch);
     follow.emplace(*std::move(second), batch, **output, std::move(watch));
     if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
   }
   const absl::Status sent = AddAndSeal(tasks, **writer, over, wanted.wait ? &values : nullptr);
   const std::optional<std::string> halted = WhyHalted(options, spec, batch, sent);
-  if (!sent.ok() && !halted.has_value()) {
+  if (!sent.ok() && !halted.has_value() && !(over() && files.has_set_aside())) {
     line.reset();
     return ConcludeUnsent(options, **cluster, batch, sent, follow);
   }
@@ -261,6 +263,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
     if (tasks.are_typed) line.emplace(options, batch, wanted.progress);
     follow->Result().IgnoreError();
     line.reset();
+    if (files.has_set_aside()) (*output)->Finish().IgnoreError();
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
     SayHowToCopy(cure);
     return code;

@@ -115,6 +115,7 @@ class Follower {
  private:
   absl::Status Show() {
     absl::Status shown = output_.Flush();
+    if (shown.ok() && watch_.files != nullptr) results_.reader().SetUsed(watch_.files->Report());
     if (!shown.ok() || !watch_.on_shown) return shown;
     const bool all = !output_.HoldsBack();
     results_.reader().MayGo(all);

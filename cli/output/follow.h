@@ -48,7 +48,8 @@ struct Watch {
   std::function<absl::Status(std::optional<client::ReadPlace>)> on_shown = nullptr;
   // No more is made: what is there is taken, and then it is over, though the batch has not ended.
   std::function<bool()> no_more = nullptr;
-  // It gets each result before the output does. Without it, attachments are ignored.
+  // It gets each result before the output does. Without it, attachments are ignored, and the sink
+  // keeps all outputs.
   ReturnedFiles* files = nullptr;
   std::function<decltype(SayOutage)> on_outage = SayOutage;
   // A read has found neither a result nor the end. An error stops the reading.

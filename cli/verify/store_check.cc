@@ -42,6 +42,7 @@ void StoreCheck::TakeRecord(const Row& row) {
     return findings_.Add({Rule::kUnreadable, File::kLedger, row.sequence, 0, std::nullopt,
                           "the record of the store cannot be decoded"});
   }
+  if (record.held().is_delivered()) delivered_.emplace(record.batch(), record.held().task());
   if (record.has_stored()) pieces_[record.stored().name()].index_row = row.sequence;
   for (size_t i = 0; i < record.held().names().size() / kPieceNameBytes; ++i) {
     pieces_[std::string(PieceName(record.held().names(), i))].is_held = true;
@@ -83,13 +84,14 @@ void StoreCheck::CheckAttachment(const Row& result, uint64_t task, const std::st
   };
   const std::optional<pb::Attachment> attachment = ParseAttachment(bytes);
   if (!attachment.has_value()) return lost("the attachment");
-  if (!Has(attachment->value(), result.sequence, nullptr)) lost("the value");
+  const bool is_delivered = delivered_.contains({result.batch, task});  // Only its list must stay.
+  if (!is_delivered && !Has(attachment->value(), result.sequence, nullptr)) lost("the value");
   std::string text;
   const std::optional<pb::FileList> list =
       Has(attachment->files(), result.sequence, &text) ? ParseFileList(text) : std::nullopt;
   if (!list.has_value()) return lost("the list of returned files");
   for (const pb::FileEntry& file : list->files()) {
-    if (Has(file.content(), result.sequence, nullptr)) continue;
+    if (is_delivered || Has(file.content(), result.sequence, nullptr)) continue;
     lost(absl::StrCat("the returned file '", Printable(file.path(), kPathShownMax), "'"));
   }
 }

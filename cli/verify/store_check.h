@@ -8,7 +8,9 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "cli/verify/findings.h"
@@ -45,9 +47,10 @@ class StoreCheck {
 
   RowFile& ledger_;
   Findings& findings_;
-  std::map<std::string, Piece, std::less<>> pieces_;  // by name
-  uint64_t first_gap_ = 1;                            // All rows before this one are there.
-  absl::Status read_;                                 // the first error of reading a piece again
+  std::map<std::string, Piece, std::less<>> pieces_;   // by name
+  std::set<std::pair<uint32_t, uint64_t>> delivered_;  // batch and task. R187
+  uint64_t first_gap_ = 1;                             // All rows before this one are there.
+  absl::Status read_;                                  // the first error of reading a piece again
 };
 
 }  // namespace fanmill::verify

@@ -62,10 +62,11 @@ pb::Content ContentOf(const Reference& reference) {
   return content;
 }
 
-absl::Status BatchFiles::Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task) {
+absl::Status BatchFiles::Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task,
+                              bool is_held) {
   if (parcel.items().empty()) return absl::OkStatus();
   if (absl::Status connected = Connect(); !connected.ok()) return connected;
-  const Shipment shipment{kind, task, &parcel};
+  const Shipment shipment{kind, task, &parcel, is_held};
   return store_->Upload({&shipment, 1}).status();
 }
 
@@ -80,6 +81,14 @@ std::optional<pb::Content> BatchFiles::OnResult(std::string_view attachment) {
   has_returned_files_ = has_returned_files_ || parsed.has_files();
   has_large_results_ = has_large_results_ || parsed.has_value();
   return parsed.has_value() ? std::optional(parsed.value()) : std::nullopt;
+}
+
+absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task, const pb::Content& value) {
+  absl::StatusOr<std::string> bytes = Get(value, "the result");
+  if (bytes.ok() && !has_returned_files_ && store_->NoteDelivered(task).ok()) {
+    store_->ReportNoted().IgnoreError();  // The next report repeats it.
+  }
+  return bytes;
 }
 
 // Without the report, the sink only keeps the results for longer.

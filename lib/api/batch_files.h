@@ -34,11 +34,15 @@ class BatchFiles {
       : session_(session), batch_(batch), on_waiting_(std::move(on_waiting)) {}
 
   // Returns when the store has the parcel durably.
-  absl::Status Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task = 0);
+  absl::Status Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task = 0,
+                    bool is_held = false);
   absl::StatusOr<std::string> Get(const pb::Content& content, std::string_view label);
 
   // Returns the reference to the value of a result, if the attachment has one.
   std::optional<pb::Content> OnResult(std::string_view attachment);
+  // Returns that value. The sink may then delete it if it needs space.
+  absl::StatusOr<std::string> TakeValue(uint64_t task, const pb::Content& value);
+  bool has_returned_files() const { return has_returned_files_; }
   // Call it after the last result. The sink may then delete the large ones.
   void OnAllRead();
 

@@ -66,7 +66,7 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   pb::Attachment attachment;  // R177
   if (!files.empty()) *attachment.mutable_files() = AddListTo(parcel, files);
   if (is_large) *attachment.mutable_value() = parcel.AddBytes(std::string(value));
-  CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task));
+  CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task, spec_.hold()));
   CheckSent(writer_->Add(is_large ? "" : value, cost, attachment.SerializeAsString()));
   return task;
 }
@@ -174,6 +174,7 @@ bool BatchSession::Read(Duration timeout) {
   }
   if (next_.has_value()) return next_has_input_ = ReadInput(*next_);
   if (!follower_.reader().buffered()) SendBufferedTasks();
+  follower_.reader().SetUsed(!files_.has_returned_files());
   std::optional<Result> row = OrThrow(follower_.Next(timeout));
   if (!row.has_value()) {
     end_ = OrThrow(follower_.CheckEnd());
@@ -188,7 +189,7 @@ bool BatchSession::Read(Duration timeout) {
 
 void BatchSession::ReadLargeValue(const pb::Content& content, api::Result& result) {
   session_->RestorePatience();
-  absl::StatusOr<std::string> value = files_.Get(content, "the result");
+  absl::StatusOr<std::string> value = files_.TakeValue(result.task, content);
   if (absl::IsDataLoss(value.status())) {
     result.status = api::Result::Status::kLost;
     result.error = absl::StrCat("lost: ", value.status().message());

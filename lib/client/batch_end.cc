@@ -17,6 +17,13 @@ std::string CancelText(const pb::BatchProgress& progress, const std::string& whe
 Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
                    const pb::BatchProgress& progress) {
   if (const uint64_t lost = missing + (end.cancelled ? 0 : end.cancelled_tasks); lost > 0) {
+    if (end.has_gaps) {
+      return {"lost",
+              absl::StrCat("the results of ", CountText(lost, "task"), " of batch ", batch,
+                           " are missing: an earlier reader had received them, and the sink has "
+                           "deleted them to make room"),
+              "use the output of that reader, or run those tasks again"};
+    }
     return {"lost",
             absl::StrCat("batch ", batch, " has ended, but the results of ", lost, " of its ",
                          CountText(end.ok + end.failed + end.cancelled_tasks, "task"),

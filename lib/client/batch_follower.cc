@@ -147,7 +147,8 @@ void BatchFollower::SkipSucceeded() {
 BatchEnd BatchFollower::EndOfChosen(bool cancelled) const {
   const uint64_t left = unread_.has_value() ? unread_->size() : 0;
   const uint64_t chosen = options_.only_tasks.has_value() ? options_.only_tasks->size() : 0;
-  return {cancelled && left > 0, chosen - left - failed_, failed_, left};
+  return {cancelled && left > 0, chosen - left - failed_, failed_, left,
+          reader_.end().value_or(BatchEnd()).has_gaps};
 }
 
 }  // namespace fanmill::client

@@ -1,5 +1,6 @@
 #include "lib/client/result_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/client/connection.h"
@@ -99,7 +100,10 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_max_bytes(kPageBytes);
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
   read.set_request(asked_);
-  read.set_release(connection.options().only_reader && may_go_);
+  const bool is_used = is_used_ && !only_failed_ && !tasks_.has_value();
+  const Options& options = connection.options();
+  read.set_release(options.only_reader ? may_go_ : options.is_temporary && is_used);
+  read.set_used(is_used && !read.release() ? std::max<uint64_t>(next_cursor_, 1) : 0);
   read.set_failed(only_failed_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
   absl::StatusOr<v1::Envelope> answer =
@@ -120,7 +124,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   next_cursor_ = reply.next();
   sink_epoch_ = answer->epoch();
   if (fetched_.empty()) place_.cursor = next_cursor_;
-  if (reply.has_closed()) end_ = ToBatchEnd(reply.closed());
+  if (reply.has_closed()) end_.emplace(ToBatchEnd(reply.closed())).has_gaps = reply.has_gaps();
   return reply.more();
 }
 

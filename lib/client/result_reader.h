@@ -54,6 +54,7 @@ struct BatchEnd {
   uint64_t ok = 0;
   uint64_t failed = 0;
   uint64_t cancelled_tasks = 0;
+  bool has_gaps = false;  // The sink has deleted results that another reader had used. R189
 };
 
 inline BatchEnd EndOf(const BatchStatus& batch) {
@@ -79,6 +80,9 @@ class ResultReader {
   // Options::only_reader: whether what was returned so far may go when Next asks the sink, together
   // with all that did not go before. From the beginning it may.
   void MayGo(bool may_go) { may_go_ = may_go; }
+  // Sets whether the caller has passed on all results so far, when Next asks the sink. The sink may
+  // then delete their outputs if it needs space, and a temporary one does so at once. R189
+  void SetUsed(bool is_used) { is_used_ = is_used; }
   // Next returns only tasks that failed. Such a reader does not count as one, so the sink goes on
   // treating the results as unread. R68
   void OnlyFailed() { only_failed_ = true; }
@@ -109,6 +113,7 @@ class ResultReader {
   uint64_t sink_epoch_ = 0;  // of who gave it
   uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
   bool may_go_ = true;
+  bool is_used_ = false;
   bool only_failed_ = false;
   std::optional<pb::Ranges> tasks_;
   std::deque<Fetched> fetched_;

@@ -33,6 +33,33 @@ absl::Status Store::Connect(bool again) {
   return endpoint.status();
 }
 
+absl::Status Store::NoteDelivered(uint64_t task, const pb::Content& list) {
+  absl::StatusOr<std::string> names = downloader().Names(list, "the list of files");
+  if (!names.ok()) return names.status();
+  pb::Hold& hold = noted_.emplace_back();
+  hold.set_kind(pb::Hold::RETURNED);
+  hold.set_task(task);
+  hold.set_names(*std::move(names));
+  hold.set_is_delivered(true);
+  return absl::OkStatus();
+}
+
+absl::Status Store::ReportNoted() {
+  StoreLink::Exchange exchange(link_, batch_, watch_);
+  for (size_t next = 0; next < noted_.size();) {
+    pb::StoreRequest request;
+    request.set_release(cluster_.connection().options().is_temporary);
+    for (size_t names = 0; next < noted_.size() && names < kPiecesPerRequestMax / 2; ++next) {
+      names += 1 + noted_[next].names().size() / kPieceNameBytes;
+      *request.add_holds() = noted_[next];
+    }
+    exchange.Send(std::move(request));
+    if (absl::Status reported = exchange.Receive().status(); !reported.ok()) return reported;
+  }
+  noted_.clear();
+  return absl::OkStatus();
+}
+
 absl::Status Store::ReportDelivered() {
   StoreLink::Exchange exchange(link_, batch_, watch_);
   pb::StoreRequest request;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
@@ -26,6 +27,10 @@ class Store {
     return fanmill::Upload(link_, batch_, shipments, watch_);
   }
   Downloader downloader() { return {link_, batch_, watch_}; }
+  // Records that the caller has the files and the value of a task. The sink keeps their `list`.
+  absl::Status NoteDelivered(uint64_t task, const pb::Content& list = {});
+  // Reports those tasks, so the sink may delete their files. R187
+  absl::Status ReportNoted();
   // Reports that all returned files are written, so the sink may delete them. R180
   absl::Status ReportDelivered();
 
@@ -43,6 +48,7 @@ class Store {
   const std::function<void(bool)> on_outage_;
   const TransferWatch watch_ = [this](const TransferNews& news) { return OnNews(news); };
   StoreLink link_;
+  std::vector<pb::Hold> noted_;
   Instant next_look_up_{};
   bool is_silent_ = false;
 };

@@ -33,6 +33,9 @@ const char* WhyInvalid(const v1::StoreRequest& request) {
     names += std::max<size_t>(hold.names().size() / kPieceNameBytes, 1);
   }
   if (names > kPiecesPerRequestMax) return "too many pieces";
+  if (!v1::Hold_Kind_IsValid(request.unsent().kind())) return "unknown kind of hold";
+  if (request.unsent().task() >= kTasksPerBatchMax) return "task number out of range";
+  if (request.unsent().bytes() > UINT64_MAX / 4) return "upload too large";
   if (!ArePieceNames(request.get())) return "invalid piece names";
   const auto is_empty = [](const v1::Piece& piece) { return piece.bytes().empty(); };
   if (std::ranges::any_of(request.put(), is_empty)) return "empty piece";

@@ -32,15 +32,10 @@ void StoreLink::Exchange::Send(pb::StoreRequest request, uint64_t bytes) {
   *queued->envelope.mutable_store_request() = std::move(request);
   queued->is_large = bytes > kSmallRequestBytesMax;
   queued->owner = this;
-  Queue(std::move(queued));
-}
-
-void StoreLink::Exchange::Queue(std::shared_ptr<Request> request) {
   const Lock lock(link_.mutex_);
-  request->reply.reset();
-  request->envelope.mutable_store_request()->set_request(++link_.last_request_);
-  open_.push_back(request);
-  link_.waiting_.push_back(std::move(request));
+  queued->envelope.mutable_store_request()->set_request(++link_.last_request_);
+  open_.push_back(queued);
+  link_.waiting_.push_back(std::move(queued));
   if (link_.thread_.joinable()) return link_.wake_->Wake();
   try {
     link_.wake_.emplace();
@@ -64,9 +59,9 @@ absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
     lock.lock();
   }
   if (!oldest.reply.has_value()) return link_.trouble_;
-  last_ = std::move(open_.front());
+  pb::StoreReply reply = *std::move(oldest.reply);
   open_.pop_front();
-  return *std::move(oldest.reply);
+  return reply;
 }
 
 StoreLink::~StoreLink() {

@@ -41,18 +41,12 @@ class StoreLink {
     void Send(pb::StoreRequest request, uint64_t bytes = 0);
     // Waits for the reply to the oldest open request. REQUIRES: there is one.
     absl::StatusOr<pb::StoreReply> Receive();
-    // Sends the request whose reply came last once more.
-    void Repeat() { Queue(std::move(last_)); }
-    size_t open() const { return open_.size(); }
 
    private:
-    void Queue(std::shared_ptr<Request> request);
-
     StoreLink& link_;
     const uint32_t batch_;
     const TransferWatch& watch_;
     std::deque<std::shared_ptr<Request>> open_;
-    std::shared_ptr<Request> last_;
   };
 
   // It starts its thread and connects at the first request.

@@ -1,27 +1,36 @@
 #include "lib/transfer/upload.h"
 
+#include <algorithm>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/size_text.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {
 namespace {
 
-constexpr Duration kAskForRoomAfter = Millis(50);
+constexpr Duration kRoomPauseMin = Millis(10);
+constexpr Duration kRoomPauseMax = Millis(200);
 
 // The holds of one request.
 struct HoldGroup {
   struct Place {
     const Parcel::Item* item;
     uint64_t piece;
+    uint64_t bytes = 0;  // that it adds to the store, as far as that is known
+    bool is_missing = true;
+    std::string_view name() const { return PieceName(item->names, piece); }
+    uint64_t plain() const { return item->size == 0 ? 0 : PieceSize(item->size, piece); }
   };
   pb::StoreRequest request;
   std::vector<Place> places;
@@ -44,6 +53,7 @@ std::deque<HoldGroup> GroupsOf(std::span<const Shipment> shipments) {
       hold = groups.back().request.add_holds();
       hold->set_kind(shipment.kind);
       hold->set_task(shipment.task);
+      hold->set_is_task_known(shipment.kind == pb::Hold::RETURNED);
     };
     // Also without a piece, the sink has to know that there are returned files. R180
     if (shipment.kind == pb::Hold::RETURNED && shipment.parcel->items().empty()) take_room();
@@ -58,13 +68,42 @@ std::deque<HoldGroup> GroupsOf(std::span<const Shipment> shipments) {
   return groups;
 }
 
+// It assumes plain sizes until the sink refuses a put, because measuring reads all files again.
 class Uploader {
  public:
-  Uploader(StoreLink& link, uint32_t batch, bool is_input, const TransferWatch& watch)
-      : batch_(batch), is_input_(is_input), watch_(watch), exchange_(link, batch, watch) {}
+  // REQUIRES: there is a shipment.
+  Uploader(StoreLink& link, uint32_t batch, std::span<const Shipment> shipments,
+           const TransferWatch& watch)
+      : batch_(batch), watch_(watch), exchange_(link, batch, watch), groups_(GroupsOf(shipments)) {
+    unsent_.set_kind(shipments.front().kind);
+    unsent_.set_task(shipments.front().task);
+    unsent_.set_is_held(shipments.front().is_held);
+    for (HoldGroup& group : groups_) {
+      for (Place& place : group.places) SetBytes(place, place.plain());
+    }
+  }
 
-  // Returns true if the store has all pieces of the group. Otherwise it sends the missing ones.
-  absl::StatusOr<bool> Complete(HoldGroup& group) {
+  // A group is asked for again after all others, so that its commit does not stall the next one.
+  absl::StatusOr<uint64_t> Run() {
+    while (!groups_.empty()) {
+      HoldGroup& group = groups_.front();
+      absl::Status step = FindMissing(group);
+      if (step.ok()) step = PutMissing(group);
+      const std::optional<pb::StoreReply> refusal = std::exchange(refusal_, std::nullopt);
+      if (step.ok() && refusal.has_value()) step = OnRefusal(*refusal);
+      if (!step.ok()) return step;
+      if (refusal.has_value()) continue;
+      if (std::ranges::any_of(group.places, &Place::is_missing))
+        groups_.push_back(std::move(group));
+      groups_.pop_front();
+    }
+    return input_bytes_max_;
+  }
+
+ private:
+  using Place = HoldGroup::Place;
+
+  absl::Status FindMissing(HoldGroup& group) {
     exchange_.Send(group.request);
     const absl::StatusOr<pb::StoreReply> reply = Receive();
     if (!reply.ok()) return reply.status();
@@ -73,60 +112,100 @@ class Uploader {
       missing.insert(PieceName(reply->missing(), i));
     }
     const bool is_first = !std::exchange(group.was_asked, true);
-    absl::Status sent;
-    for (const auto& [item, piece] : group.places) {
-      if (missing.erase(PieceName(item->names, piece)) > 0) {
-        sent = Put(*item, piece);
-      } else if (is_first && item->size > 0) {
-        sent = watch_({.skipped = PieceSize(item->size, piece)});
-      }
-      if (!sent.ok()) return sent;
-    }
-    sent = Flush(0);
-    return sent.ok() ? absl::StatusOr<bool>(reply->missing().empty()) : sent;
-  }
-
-  uint64_t input_bytes_max() const { return input_bytes_max_; }
-
- private:
-  absl::Status Put(const Parcel::Item& item, uint64_t index) {
-    absl::StatusOr<std::string> bytes = ReadPiece(item, index);
-    if (!bytes.ok()) return bytes.status();
-    const uint64_t plain = bytes->size();
-    if (filled_ + plain > kPieceBytesMax) {
-      if (absl::Status sent = Flush(kStoreRequestsMax); !sent.ok()) return sent;
-    }
-    *filling_.add_put() = PackPiece(PieceName(item.names, index), *std::move(bytes));
-    filled_ += plain;
-    return watch_({.moved = plain});
-  }
-
-  // Sends the request that is being filled, and waits until at most `open` lack a reply.
-  absl::Status Flush(size_t open) {
-    if (std::exchange(filled_, 0) > 0) {
-      const uint64_t bytes = filling_.ByteSizeLong();
-      put_bytes_ += bytes;
-      exchange_.Send(std::exchange(filling_, {}), bytes);
-    }
-    while (exchange_.open() > open) {
-      const absl::StatusOr<pb::StoreReply> reply = Receive();
-      if (!reply.ok()) return reply.status();
-      if (reply->no_room().empty()) continue;
-      if (absl::Status waits = AwaitRoom(reply->no_room()); !waits.ok()) return waits;
-      exchange_.Repeat();
+    for (Place& place : group.places) {
+      place.is_missing = missing.erase(place.name()) > 0;
+      SetBytes(place, place.is_missing ? place.plain() : 0);
+      absl::Status step;
+      if (place.is_missing && measures_) step = Measure(place);
+      if (!place.is_missing && is_first) step = watch_({.skipped = place.plain()});
+      if (!step.ok()) return step;
     }
     return absl::OkStatus();
   }
 
-  absl::Status AwaitRoom(const std::string& why) {
-    if (is_input_ && put_bytes_ > input_bytes_max_) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "the files need more than the ", SizeText(input_bytes_max_),
-          " that the sink has for inputs, which is half of its space. Send less, or give the sink "
-          "a larger disk (--state, --disk)"));
+  absl::Status Measure(Place& place) {
+    auto& [first, bytes] = measured_[place.name()];
+    if (first == nullptr) {
+      absl::StatusOr<std::string> plain = ReadPiece(*place.item, place.piece);
+      if (!plain.ok()) return plain.status();
+      first = &place;
+      bytes = PackPiece(place.name(), *std::move(plain)).ByteSizeLong();
     }
-    WaitFor(kAskForRoomAfter);
-    return watch_({.no_room = why});
+    SetBytes(place, first == &place ? bytes : 0);
+    return watch_({});
+  }
+
+  absl::Status PutMissing(HoldGroup& group) {
+    for (Place& place : group.places) {
+      if (!place.is_missing) continue;
+      if (filled_ + place.plain() > kPieceBytesMax) {
+        absl::Status sent = Flush(refused_at_.has_value() ? 0 : kStoreRequestsMax);
+        if (!sent.ok() || refusal_.has_value()) return sent;
+      }
+      absl::StatusOr<std::string> bytes = ReadPiece(*place.item, place.piece);
+      if (!bytes.ok()) return bytes.status();
+      if (filled_ == 0) {
+        // A put after a refusal travels alone, so its count agrees with the store.
+        unsent_.set_is_exact(refused_at_.has_value());
+        *filling_.mutable_unsent() = unsent_;
+      }
+      *filling_.add_put() = PackPiece(place.name(), *std::move(bytes));
+      filled_ += place.plain();
+      SetBytes(place, 0);
+    }
+    return Flush(0);
+  }
+
+  // Sends the request that is being filled, and waits until at most `open` lack a reply. After a
+  // refusal, it waits for all replies.
+  absl::Status Flush(size_t open) {
+    if (filled_ > 0) {
+      const uint64_t bytes = filling_.ByteSizeLong();
+      open_.emplace_back(std::exchange(filled_, 0), bytes);
+      exchange_.Send(std::exchange(filling_, {}), bytes);
+    }
+    for (; open_.size() > (refusal_.has_value() ? 0 : open); open_.pop_front()) {
+      absl::StatusOr<pb::StoreReply> reply = Receive();
+      if (!reply.ok()) return reply.status();
+      if (!reply->no_room().empty()) {
+        refusal_ = *std::move(reply);
+        continue;
+      }
+      refused_at_.reset();
+      unsent_.clear_waited_us();
+      put_bytes_ += open_.front().second;
+      if (absl::Status goes_on = watch_({.moved = open_.front().first}); !goes_on.ok())
+        return goes_on;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status OnRefusal(const pb::StoreReply& reply) {
+    if (!refused_at_.has_value()) {
+      measures_ = true;
+      for (size_t i = 1; i < groups_.size(); ++i) {
+        if (absl::Status found = FindMissing(groups_[i]); !found.ok()) return found;
+      }
+      refused_at_ = Now();
+      return absl::OkStatus();
+    }
+    if (reply.shortage() == pb::StoreReply::HELD) return absl::OutOfRangeError(reply.no_room());
+    if (reply.shortage() != pb::StoreReply::FOR_NOW)
+      return absl::ResourceExhaustedError(reply.no_room());
+    // A sink below revision 4 leaves this decision to the sender.
+    if (const uint64_t all = put_bytes_ + unsent_.bytes();
+        unsent_.kind() != pb::Hold::RETURNED && all > input_bytes_max_) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the files need ", SizeText(all), ", but the sink has only ", SizeText(input_bytes_max_),
+          " for inputs (half of its space). Send less, or use a larger disk"));
+    }
+    WaitFor(std::clamp((Now() - *refused_at_) / 4, kRoomPauseMin, kRoomPauseMax));
+    unsent_.set_waited_us(static_cast<uint64_t>((Now() - *refused_at_).count()));
+    return watch_({.no_room = reply.no_room()});
+  }
+
+  void SetBytes(Place& place, uint64_t bytes) {
+    unsent_.set_bytes(unsent_.bytes() + bytes - std::exchange(place.bytes, bytes));
   }
 
   absl::StatusOr<pb::StoreReply> Receive() {
@@ -139,28 +218,28 @@ class Uploader {
   }
 
   const uint32_t batch_;
-  const bool is_input_;
   const TransferWatch& watch_;
   StoreLink::Exchange exchange_;
+  std::deque<HoldGroup> groups_;
+  pb::Unsent unsent_;  // Its bytes are the sum over all places.
   pb::StoreRequest filling_;
-  uint64_t filled_ = 0;  // plain bytes
+  uint64_t filled_ = 0;                             // plain bytes
+  std::deque<std::pair<uint64_t, uint64_t>> open_;  // the plain and the packed bytes of each put
+  std::optional<pb::StoreReply> refusal_;
+  std::optional<Instant> refused_at_;  // The sink has taken no put since then.
+  bool measures_ = false;
+  // For each name, the place in which it counts, and its packed size.
+  std::unordered_map<std::string_view, std::pair<const Place*, uint64_t>> measured_;
   uint64_t put_bytes_ = 0;
   uint64_t input_bytes_max_ = UINT64_MAX;
 };
 
 }  // namespace
 
-// A group is asked for again after all others, so that its commit does not stall the next one.
 absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
                                 std::span<const Shipment> shipments, const TransferWatch& watch) {
-  const bool is_input = !shipments.empty() && shipments.front().kind != pb::Hold::RETURNED;
-  Uploader uploader(link, batch, is_input, watch);
-  for (std::deque<HoldGroup> groups = GroupsOf(shipments); !groups.empty(); groups.pop_front()) {
-    const absl::StatusOr<bool> is_complete = uploader.Complete(groups.front());
-    if (!is_complete.ok()) return is_complete.status();
-    if (!*is_complete) groups.push_back(std::move(groups.front()));
-  }
-  return uploader.input_bytes_max();
+  if (shipments.empty()) return UINT64_MAX;
+  return Uploader(link, batch, shipments, watch).Run();
 }
 
 }  // namespace fanmill

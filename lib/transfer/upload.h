@@ -1,4 +1,4 @@
-// Sends the pieces that the store lacks, until it holds all of them durably. R178, R179
+// Sends the pieces that the store lacks, until it holds all of them durably. R178, R179, R188
 #ifndef FANMILL_LIB_TRANSFER_UPLOAD_H_
 #define FANMILL_LIB_TRANSFER_UPLOAD_H_
 
@@ -15,11 +15,13 @@ struct Shipment {
   pb::Hold::Kind kind;
   uint64_t task;
   const Parcel* parcel;
+  bool is_held = false;  // its batch has Spec.hold
 };
 
 // Waits while the sink is silent or full. Returns the most bytes of inputs that the store takes.
 // Errors: those of the watch and of ReadPiece; kFailedPrecondition, the batch has ended;
-// kResourceExhausted, these inputs can never fit.
+// kResourceExhausted, these files can never fit; kOutOfRange, they cannot fit while the batch is
+// held.
 absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
                                 std::span<const Shipment> shipments, const TransferWatch& watch);
 

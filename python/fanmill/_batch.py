@@ -61,7 +61,7 @@ class Batch:
         store = Store(self._connection, watch)
         decoder = ResultDecoder(self._decode, store)
         items = Inputs(self._connection, watch, self._decode)
-        for page in read_pages(self._connection, watch):
+        for page in read_pages(self._connection, watch, store):
             for result in decoder.results(page):
                 if inputs:
                     result.input = items.take(result.task)

@@ -106,7 +106,7 @@ class Cluster:
             kept = submission.source.kept
             with self._writing(submission, timeout) as (writer, watch):
                 decoder = ResultDecoder(decode, writer.store)
-                for page in read_pages(self._connection, watch, writer):
+                for page in read_pages(self._connection, watch, writer.store, writer):
                     for result in decoder.results(page):
                         if kept is not None:
                             result.input = decode(kept.pop(result.task))
@@ -217,7 +217,7 @@ class Cluster:
         large = pb.TerminalRow
         with self._writing(submission, timeout) as (writer, watch):
             decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store)
-            for page in read_pages(self._connection, watch, writer):
+            for page in read_pages(self._connection, watch, writer.store, writer):
                 early.update(decoder.values(page))
                 while turn in early:
                     value = early.pop(turn)
@@ -227,6 +227,9 @@ class Cluster:
                         raise value
                     yield value
                     turn += 1
+                if page.lacks_room:  # the next value may wait for the space of later ones
+                    early.update({task: decoder.fetch(row) for task, row in early.items()
+                                  if type(row) is large})
                 writer.consumed = turn
 
     @contextlib.contextmanager

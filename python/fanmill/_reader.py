@@ -8,6 +8,7 @@ from typing import Iterator
 from . import fanmill_pb2 as pb
 from ._connection import REPEAT_S, Connection, Link, await_message
 from ._errors import Error, printable
+from ._store import Store
 from ._watch import Watch
 from ._writer import Writer
 
@@ -15,7 +16,7 @@ _PAGE_BYTES = 256 << 10
 _WAIT_US = 400_000
 
 
-def read_pages(connection: Connection, watch: Watch,
+def read_pages(connection: Connection, watch: Watch, store: Store,
                writer: Writer | None = None) -> Iterator[pb.ReadReply]:
     """Yields replies until the batch ends, and runs the writer of the batch meanwhile."""
     connection.claim()
@@ -24,8 +25,10 @@ def read_pages(connection: Connection, watch: Watch,
         cursor = Cursor(link, watch.batch, connection.requests)
         links = [link, writer.link] if writer else [link]
         while True:
+            cursor.is_used = not store.has_returned_files
             if page := cursor.next_page(watch):
-                watch.on_progress()  # the caller stops waiting here
+                if page.rows or not page.lacks_room:
+                    watch.on_progress()  # the caller stops waiting here
                 yield page
                 if os.getpid() != pid:
                     raise Error("a forked process cannot continue an iterator of its parent")
@@ -34,7 +37,8 @@ def read_pages(connection: Connection, watch: Watch,
                 if page.HasField("closed"):
                     return
                 connection.claim()
-                watch.on_progress()
+                if page.rows:
+                    watch.on_progress()
             watch.check()
             if not (writer and writer.step()):
                 await_message(*links)
@@ -57,6 +61,7 @@ class Cursor:
     def __init__(self, link: Link, batch: int, requests: Iterator[int],
                  release: bool = False) -> None:
         """With `release`, the sink deletes the results that have arrived here (R105)."""
+        self.is_used = False  # the sink may delete the pages that the caller has passed (R189)
         self._link = link
         self._requests = requests
         self._message = pb.Envelope(read_request=pb.ReadRequest(
@@ -65,11 +70,11 @@ class Cursor:
         self._send()
 
     def next_page(self, watch: Watch) -> pb.ReadReply | None:
-        """Returns the next reply with rows or with the end of the batch, if it has arrived."""
+        """Returns the next reply with rows, the end of the batch or a lack of room, if any."""
         page = self._step()
         if page and page.error:
             _on_error(page, watch)
-        return page if page and (page.rows or page.HasField("closed")) else None
+        return page if page and (page.rows or page.lacks_room or page.HasField("closed")) else None
 
     def _step(self) -> pb.ReadReply | None:
         request = self._message.read_request
@@ -79,6 +84,7 @@ class Cursor:
                 continue
             request.request = next(self._requests)
             if not page.error and not page.HasField("closed"):
+                request.used = max(request.cursor, 1) if self.is_used else 0
                 request.cursor, request.epoch = page.next, message.epoch
                 self._send()
             return page

@@ -108,7 +108,7 @@ class ResultDecoder:
                 self._store.has_returned_files |= attachment.HasField("files")
                 try:
                     if attachment.HasField("value"):
-                        data = self._store.get_result(attachment.value)
+                        data = self._store.take_result(first, attachment.value)
                 except Lost as why:
                     status, err = "lost", b"%b%b\n" % (err, str(why).encode())
             value = self._decode(data) if status == "ok" else None
@@ -120,5 +120,8 @@ class ResultDecoder:
                 self._count += 1
                 yield Result(first + n, *shared, start and start + n * run, None, cpu, peak)
         missing = page.closed.ok + page.closed.failed - self._count
+        if missing > 0 and page.has_gaps:
+            raise Error(f"the sink has deleted {missing} of the results of batch {page.batch} to "
+                        "make room, after an earlier reader had received them")
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")

@@ -29,7 +29,8 @@ _HOLD_PIECES_MAX = 4096
 _FILES_MAX = 100_000
 _WINDOW = 4
 _FIRST_REPEAT_S = 1.0
-_ASK_FOR_ROOM_S = 0.05
+_WARN_OF_NO_ROOM_S = 1.0
+ASK_FOR_ROOM_S = 0.05
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,7 +63,7 @@ class Parcel:
     """Bytes and files that are ready for the store. It keeps no file open."""
 
     def __init__(self) -> None:
-        self.pieces: dict[bytes, tuple[bytes | str, int]] = {}  # the source and the offset
+        self.pieces: dict[bytes, tuple[bytes | str, int, int]] = {}  # the source, offset and size
         self.size = 0  # of the distinct pieces
 
     def add(self, data: Data) -> pb.Content:
@@ -74,7 +75,7 @@ class Parcel:
                     return pb.Content(size=len(piece), name=piece)
                 names.append(hashlib.sha256(piece).digest())
                 self.size += len(piece) * (names[-1] not in self.pieces)
-                self.pieces[names[-1]] = source, size
+                self.pieces[names[-1]] = source, size, len(piece)
                 size += len(piece)
         return pb.Content(size=size, name=self.add(b"".join(names)).name if size else b"")
 
@@ -94,10 +95,13 @@ class Parcel:
                              if isinstance(data, Reference) else self.add(data))
         return self.add(listed.SerializeToString())
 
-    def puts(self, names: bytes) -> Iterator[pb.StoreRequest]:
-        request = pb.StoreRequest()
+    def puts(self, names: bytes, unsent: pb.Unsent) -> Iterator[pb.StoreRequest]:
+        """Only the count of the first put is exact, because the others travel beside it (R188)."""
+        unsent.bytes = sum(self.pieces[name][2] for name in _split(names))
+        request = pb.StoreRequest(unsent=unsent)
+        request.unsent.is_exact = True
         for name in _split(names):
-            source, offset = self.pieces[name]
+            source, offset, _ = self.pieces[name]
             with _open(source) as file:
                 file.seek(offset)
                 piece = file.read(_PIECE_BYTES)
@@ -105,8 +109,9 @@ class Parcel:
                 raise Error(f"{source!r} has changed while it was being sent; send a copy")
             if request.put and request.ByteSize() + len(piece) > _PIECE_BYTES:
                 yield request
-                request = pb.StoreRequest()
+                request = pb.StoreRequest(unsent=unsent)
             request.put.add(name=name, bytes=piece)
+            unsent.bytes -= len(piece)
         yield request
 
 
@@ -118,19 +123,30 @@ class Store:
         self._watch = watch
         self._has_large_results = False
         self.has_returned_files = False  # these wait for `fanmill results`
+        self.releases_results = False  # no other reader needs them
+        self._refused_at = 0.0  # the sink has lacked space for an upload since then
+        self._has_warned = False
 
-    def send(self, parcel: Parcel, task: int | None = None) -> None:
-        """Returns when the pieces are durable. They stay until the task or the batch has ended."""
+    def send(self, parcel: Parcel) -> None:
+        """Returns when the pieces are durable. They stay until the batch has ended."""
+        while not self.try_send(parcel):
+            time.sleep(ASK_FOR_ROOM_S)
+
+    def try_send(self, parcel: Parcel, task: int | None = None, is_held: bool = False) -> bool:
+        """Returns False if the sink lacks space for now. The pieces of a task go at its end."""
         kind = pb.Hold.COMMON if task is None else pb.Hold.OF_TASK
+        waited = self._refused_at and time.monotonic() - self._refused_at
+        unsent = pb.Unsent(kind=kind, task=task or 0, is_held=is_held, waited_us=int(waited * 1e6))
         names = iter(parcel.pieces)
         while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
             hold = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task or 0, names=group)])
-            why = ""
-            while missing := (held := [*self._ask([hold])][0]).missing:
-                for reply in self._ask(parcel.puts(missing)):
+            while missing := [*self._ask([hold])][0].missing:
+                for reply in self._ask(parcel.puts(missing, unsent)):
                     if reply.no_room:
-                        why = self._await_room(parcel, held, reply.no_room, why)
-                        break
+                        self._on_refusal(parcel, reply, waited)
+                        return False
+        self._refused_at, self._has_warned = 0.0, False
+        return True
 
     def get(self, content: pb.Content | Reference) -> bytes:
         if content.size <= _INLINE_BYTES_MAX:
@@ -149,9 +165,15 @@ class Store:
             whole.write(piece)
         return whole.getvalue()
 
-    def get_result(self, content: pb.Content) -> bytes:
+    def take_result(self, task: int, content: pb.Content) -> bytes:
+        """Returns a large value. The sink may then delete it if it needs space (R187)."""
         self._has_large_results = True
-        return self.get(content)
+        value = self.get(content)
+        if not self.has_returned_files:
+            hold = pb.Hold(kind=pb.Hold.RETURNED, task=task, is_delivered=True)
+            with contextlib.suppress(Cancelled):  # an older sink takes no hold after the end
+                [*self._ask([pb.StoreRequest(holds=[hold], release=self.releases_results)])]
+        return value
 
     def on_all_read(self) -> None:
         """Allows the sink to delete the large results. Without this, it keeps them for longer."""
@@ -163,15 +185,17 @@ class Store:
                          lambda reply: reply.store_reply.request == request.request,
                          self._connection.patience)
 
-    def _await_room(self, parcel: Parcel, held: pb.StoreReply, why: str, logged: str) -> str:
-        if parcel.size > held.input_bytes_max:
-            raise Error(f"the files need more than the {held.input_bytes_max} bytes that the sink "
-                        "has for inputs. Send less, or give the sink a larger disk (--disk)")
-        if not logged:
+    def _on_refusal(self, parcel: Parcel, reply: pb.StoreReply, waited: float) -> None:
+        if reply.shortage:
+            raise Error(printable(reply.no_room))
+        if parcel.size > reply.input_bytes_max:  # an older sink does not decide that
+            raise Error(f"the files need {parcel.size} bytes, but the sink has only "
+                        f"{reply.input_bytes_max} for inputs. Send less, or use a larger disk")
+        self._refused_at = self._refused_at or time.monotonic()
+        if waited > _WARN_OF_NO_ROOM_S and not self._has_warned:
+            self._has_warned = True
             log.warning("fanmill: batch %d cannot send files yet: %s", self._watch.batch,
-                        printable(why))
-        time.sleep(_ASK_FOR_ROOM_S)
-        return why
+                        printable(reply.no_room))
 
     def _ask(self, requests: Iterable[pb.StoreRequest]) -> Iterator[pb.StoreReply]:
         """Yields the replies in the order of the requests. It waits for a sink that restarts."""

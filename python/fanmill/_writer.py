@@ -10,7 +10,7 @@ from . import fanmill_pb2 as pb
 from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
 from ._connection import REPEAT_S, Link
 from ._errors import Error, printable
-from ._store import Item, Parcel, Store
+from ._store import ASK_FOR_ROOM_S, Item, Parcel, Store
 
 _APPEND_TASKS_MAX = 8192
 _APPEND_BYTES_AIM = 256 << 10
@@ -110,6 +110,9 @@ class Writer:
         self._room = opened.room_bytes
         self._unsaved: collections.deque[pb.Envelope] = collections.deque()
         self._unsaved_bytes = 0
+        # The next append waits here while the sink lacks space, because reading results frees some.
+        self._next: tuple[pb.Envelope, Parcel | None] | None = None
+        self._ask_for_room_at = 0.0
         self._must_resend = False
         self._is_sealing = False
         self._contact = time.monotonic()
@@ -122,14 +125,14 @@ class Writer:
         if self.is_sealed or self.refusal:
             return False
         quiet = time.monotonic() - self._contact
-        if self._source.is_over and not self._unsaved:
+        if self._source.is_over and not self._unsaved and not self._next:
             if not self._is_sealing or quiet > REPEAT_S:
                 self._is_sealing = True
                 self._send(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=self.durable)))
         elif quiet > (REPEAT_S if self._unsaved or not self._room else _IDLE_S):
             self._must_resend = True  # from the durable count, which an empty append requests
             self._send(self._append(self.durable, []))
-        return self._add()
+        return self._send_next() if self._next else self._add()
 
     def _on_appended(self, reply: pb.Appended) -> None:
         if reply.error:
@@ -156,28 +159,40 @@ class Writer:
                 or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
             return False
         if values := self._source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way):
-            attachment = self._send_files(self._source.taken - 1, values)
-            if not self._unsaved:
-                self._contact = time.monotonic()
+            parcel, attachment = self._pack_last(values)
             message = self._append(first, values)
             message.append.cost_us.extend(self._source.costs_us)
             if attachment:
                 message.append.attachment.extend([b""] * (len(values) - 1) + [attachment])
-            self._unsaved.append(message)
-            self._unsaved_bytes += message.append.ByteSize()
-            self.link.send(message)
+            self._next = message, parcel
+            return self._send_next()
         return True
 
-    def _send_files(self, task: int, values: list[bytes]) -> bytes:
-        """Returns the attachment of the last task, and empties its value if that is large. R177"""
+    def _send_next(self) -> bool:
+        assert self._next
+        message, parcel = self._next
+        if parcel and time.monotonic() < self._ask_for_room_at:
+            return False
+        if parcel and not self.store.try_send(parcel, self._source.taken - 1, self._spec.hold):
+            self._ask_for_room_at = time.monotonic() + ASK_FOR_ROOM_S
+            return False
+        self._next = None
+        if not self._unsaved:
+            self._contact = time.monotonic()
+        self._unsaved.append(message)
+        self._unsaved_bytes += message.append.ByteSize()
+        self.link.send(message)
+        return True
+
+    def _pack_last(self, values: list[bytes]) -> tuple[Parcel | None, bytes]:
+        """Returns the files and the attachment of the last task. It empties a large value. R177"""
         item, self._source.last = self._source.last, None
         if len(values[-1]) <= VALUE_BYTES_MAX and type(item) is not Item:
-            return b""
-        parcel, attachment = pack(f"task {task}", values[-1], item, self._spec)
-        self.store.send(parcel, task)
+            return None, b""
+        parcel, attachment = pack(f"task {self._source.taken - 1}", values[-1], item, self._spec)
         if attachment.HasField("value"):
             values[-1] = b""
-        return bytes(attachment.SerializeToString())
+        return parcel, bytes(attachment.SerializeToString())
 
     def _append(self, first: int, values: list[bytes]) -> pb.Envelope:
         return pb.Envelope(append=pb.AppendTasks(

@@ -32,15 +32,12 @@ TEST(FullSink, IsNamedToWhoeverWaitsAndHasRoomAgainAfterACancel) {
   cluster.StartWorker();
   ASSERT_TRUE(cluster.AwaitReadyWorkers(1));
   const std::string why = "of --disk 16 MiB). Batch 1 uses ";
-  RunningCommand submit = cluster.StartFanmill(
-      {"submit", "--wait", "--array", "1-500", "--shell", "--", ": {}; head -c 60000 /dev/zero"});
-  ASSERT_TRUE(WaitUntil([&] { return submit.Err().find(why) != std::string::npos; }))
-      << submit.Err();
-  EXPECT_THAT(cluster.Fanmill({"status", "1"}).out, HasSubstr(why));
+  ASSERT_EQ(Submit(cluster, {"--array", "1-500", "--shell", "--", ": {}; head -c 60000 /dev/zero"}),
+            "1");
   RunningCommand wait = cluster.StartFanmill({"wait", "1"});
   ASSERT_TRUE(WaitUntil([&] { return wait.Err().find(why) != std::string::npos; })) << wait.Err();
+  EXPECT_THAT(cluster.Fanmill({"status", "1"}).out, HasSubstr(why));
   EXPECT_EQ(cluster.Fanmill({"cancel", "1"}).exit_code, 0);
-  EXPECT_EQ(submit.Wait().exit_code, 3);
   EXPECT_EQ(wait.Wait().exit_code, 3);
   ExpectWork(cluster);
 }

@@ -251,6 +251,36 @@ TEST(Dropping, RemembersSoManyClientsAndForgetsTheQuietestFirst) {  // R68, at t
   EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
 }
 
+TEST(Dropping, TakesTheUsedOutputsOfALiveBatchThatNoReaderStillNeeds) {  // R189
+  Rig rig;
+  rig.Join();
+  GiveRoom(rig, kAll);
+  const auto end_with_output = [&rig](uint64_t task) {
+    rig.Say(Channel::kResults, Part(task, 0, std::string(8000, 'x')));
+    rig.Say(Channel::kResults, WithLarge(task, 1));
+    rig.Sync();
+  };
+  end_with_output(0);
+  rig.Say(Channel::kResults, Failed(1));
+  rig.Say(Channel::kFacts, Facts(Finalise(1)), 1);
+  rig.Sync();
+  const uint64_t used = ReadBatch(rig, kBatch).at(0).next();
+  end_with_output(2);
+  BeginToRead(rig, kBatch, 21);
+  pb::Envelope read = Read(used);
+  read.mutable_read_request()->set_used(used);
+  rig.Say(Channel::kFacts, read, 20);
+  GiveRoom(rig, 0);
+  EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
+  rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, 21}, true});
+  DroppedForAStart(rig);
+  rig.Restart();
+  const pb::ReadReply rest = ReadBatch(rig, kBatch).at(0);
+  EXPECT_THAT(Jot(rest), ElementsAre("task 1 failed 9", StartsWith("part 2 x"), "task 2 ok"));
+  EXPECT_TRUE(rest.has_gaps());
+  EXPECT_EQ(rig.Summary().ok(), 2u);
+}
+
 // ---- What is left, and where it shows -----------------------------------------------------------
 
 TEST(Dropping, KeepsTheSummaryAndTheEndOfTheBatch) {  // R68

@@ -42,11 +42,14 @@ class StoreTest : public testing::Test {
     hold.set_kind(kind);
     hold.set_task(task);
     hold.set_names(Names(letters));
+    hold.set_is_task_known(is_task_known_);
     return Ask(batch, request);
   }
 
-  pb::StoreReply Put(uint32_t batch, std::string_view letters) {
+  pb::StoreReply Put(uint32_t batch, std::string_view letters,
+                     const std::optional<pb::Unsent>& unsent = {}) {
     pb::StoreRequest request;
+    if (unsent.has_value()) *request.mutable_unsent() = *unsent;
     for (const char letter : letters) {
       pb::Piece& piece = *request.add_put();
       piece.set_name(std::string(kPieceNameBytes, letter));
@@ -116,7 +119,32 @@ class StoreTest : public testing::Test {
     EXPECT_TRUE(Ask(batch, request).has_value());
   }
 
+  void DeliverTask(uint32_t batch, uint64_t task, std::string_view list = "",
+                   bool release = false) {
+    pb::StoreRequest request;
+    request.set_release(release);
+    pb::Hold& hold = *request.add_holds();
+    hold.set_kind(pb::Hold::RETURNED);
+    hold.set_task(task);
+    hold.set_names(Names(list));
+    hold.set_is_delivered(true);
+    rig_.Sync();
+    Ask(batch, request);
+    rig_.Sync();
+  }
+
+  static pb::Unsent Rest(pb::Hold::Kind kind, uint64_t task, uint64_t bytes) {
+    pb::Unsent unsent;
+    unsent.set_kind(kind);
+    unsent.set_task(task);
+    unsent.set_bytes(bytes);
+    unsent.set_is_exact(true);
+    unsent.set_waited_us(kUploadWaitsAfterUs);
+    return unsent;
+  }
+
   Rig rig_;
+  bool is_task_known_ = true;
 };
 
 class LimitedStoreTest : public StoreTest {
@@ -274,6 +302,85 @@ TEST_F(LimitedStoreTest, CountsSharedFilesForTheBatchThatIsLeft) {  // R180
   NeedRoom();
   EXPECT_EQ(Stored(), "");
   EXPECT_EQ(rig_.Count("R65"), 0u);
+}
+
+TEST_F(StoreTest, DeletesDeliveredFilesOfALiveBatchForSpaceButKeepsTheirList) {  // R187
+  Keep(1, pb::Hold::RETURNED, "ab", 0);
+  Keep(1, pb::Hold::RETURNED, "c", 1);
+  DeliverTask(1, 1);  // This is too early.
+  SayOks(rig_, 1, 2);
+  DeliverTask(1, 0, "b");
+  rig_.Restart();
+  EXPECT_EQ(Stored(), "abc");
+  NeedRoom();
+  NeedRoom();
+  EXPECT_EQ(Stored(), "bc");
+  DeliverTask(1, 1, "", true);
+  EXPECT_EQ(Stored(), "b");
+}
+
+TEST_F(StoreTest, KeepsTheValuesThatAnOlderWorkerHoldsForTaskZero) {  // R187
+  is_task_known_ = false;
+  Keep(1, pb::Hold::RETURNED, "a");
+  SayOks(rig_, 1, 2);
+  DeliverTask(1, 0, "", true);
+  NeedRoom();
+  EXPECT_EQ(Stored(), "a");
+}
+
+TEST_F(StoreTest, DeletesDeliveredFilesBeforeAnythingThatARetryNeeds) {  // R187
+  Keep(1, pb::Hold::OF_TASK, "a", 1);
+  Keep(1, pb::Hold::RETURNED, "b", 0);
+  RunWithFailure(1);
+  ReadBatch(rig_, 1);
+  DeliverTask(1, 0);
+  Deliver(1);
+  NeedRoom();
+  EXPECT_EQ(Stored(), "a");
+}
+
+TEST_F(StoreTest, TakesAPutOnlyIfTheRestOfItsUploadFitsAndReportsTheWait) {  // R188
+  rig_.Say(Channel::kResults, Opens(1));
+  Keep(1, pb::Hold::RETURNED, "abc", 0);
+  Hold(1, pb::Hold::RETURNED, "d", 1);
+  EXPECT_NE(Put(1, "d", Rest(pb::Hold::RETURNED, 1, 65'000)).no_room(), "");
+  rig_.Say(Channel::kFacts, Facts(About(1)), 1);
+  EXPECT_THAT(rig_.Sent().back(), testing::ContainsRegex("room_bytes: .*full: .*lack_room: 1"));
+  EXPECT_TRUE(ReadBatch(rig_, 1).at(0).lacks_room());
+  EXPECT_EQ(Put(1, "d", Rest(pb::Hold::RETURNED, 1, 55'000)).no_room(), "");
+}
+
+TEST_F(StoreTest, GivesTheSpaceOfASilentUploadToTheNextAttempt) {  // R188
+  const pb::Unsent rest = Rest(pb::Hold::RETURNED, 0, 70'000);
+  Hold(1, pb::Hold::RETURNED, "abcd");
+  EXPECT_EQ(Put(1, "abc", rest).no_room(), "");
+  Hold(1, pb::Hold::RETURNED, "ef");
+  EXPECT_NE(Put(1, "e", rest).no_room(), "");
+  rig_.Tick(Seconds(10));
+  EXPECT_EQ(Put(1, "e", rest).no_room(), "");
+  rig_.Sync();
+  EXPECT_EQ(Stored(), "e");
+}
+
+TEST_F(StoreTest, RefusesInputsForGoodOnlyIfNoEndOfATaskCanHelp) {  // R188
+  Keep(1, pb::Hold::COMMON, "ab");
+  Keep(1, pb::Hold::OF_TASK, "ac", 0);
+  Hold(1, pb::Hold::OF_TASK, "d", 1);
+  EXPECT_EQ(Put(1, "d", Rest(pb::Hold::OF_TASK, 1, 31'000)).shortage(), pb::StoreReply::TOO_LARGE);
+  pb::Unsent rest = Rest(pb::Hold::OF_TASK, 1, 25'000);
+  EXPECT_EQ(Put(1, "d", rest).shortage(), pb::StoreReply::FOR_NOW);
+  rest.set_is_held(true);
+  EXPECT_EQ(Put(1, "d", rest).shortage(), pb::StoreReply::HELD);
+  EXPECT_THAT(Put(2, "d", rest).no_room(), testing::EndsWith("fanmill cancel 1"));
+}
+
+TEST_F(StoreTest, LetsReturnedFilesWaitWhileOtherFilesFillTheDisk) {  // R188
+  GiveRoom(rig_, 64 << 20);
+  GiveRoom(rig_, 1 << 20);
+  Hold(1, pb::Hold::RETURNED, "a");
+  EXPECT_EQ(Put(1, "a", Rest(pb::Hold::RETURNED, 0, 50 << 20)).shortage(), pb::StoreReply::FOR_NOW);
+  EXPECT_THAT(Put(1, "a", Rest(pb::Hold::RETURNED, 0, 60 << 20)).no_room(),
+              testing::HasSubstr("need 60 MiB, but the sink has only 56 MiB"));
 }
 
 }  // namespace

@@ -175,6 +175,7 @@ void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
     if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
     auto returned = std::make_shared<Returned>(tools_.root);
+    returned->task = outcome.task;
     returned->value = std::exchange(outcome.value, {});
     StartUpload(slots_[ran.slot].batch, std::move(returned), outcome);
   }

@@ -99,6 +99,7 @@ class Pump(threading.Thread):
             if self._shared:
                 cleanup.callback(guard.start(connection.access, writer.batch, folder))
             source.store = writer.store
+            writer.store.releases_results = True
             self._count_places(connection)
             self.opened.set_result((writer.batch, blobs))
             try:
@@ -133,7 +134,7 @@ class Pump(threading.Thread):
                 if writer.is_sealed and not source.taken:
                     return
                 is_busy = backlog.is_busy()
-                if page or not (is_busy or backlog.is_closing):
+                if (page and page.rows) or not (is_busy or backlog.is_closing):
                     watch.on_progress()
                 watch.check()
                 if is_busy and time.monotonic() > count_at:

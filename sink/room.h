@@ -1,0 +1,104 @@
+// SinkRoom: counts the sink's space, decides what fits, and chooses the batches whose results go.
+// It deletes nothing and sends nothing. R65, R68, R180, R188
+#ifndef FANMILL_SINK_ROOM_H_
+#define FANMILL_SINK_ROOM_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sink/batches.h"
+#include "sink/commit.h"
+#include "sink/held_pieces.h"
+
+namespace fanmill {
+
+// R65: of the most it had this part, up to so much, is kept for results that are under way.
+inline constexpr uint64_t kReserveRoomPart = 16;
+inline constexpr uint64_t kReserveRoomBytesMax = 64 << 20;
+inline constexpr char kSinkWritesText[] = "the sink is waiting for its disk to write results";
+
+struct RoomOptions {
+  uint64_t memory_bytes = 256 << 20;  // of rows that wait to be durable
+  std::string folder;                 // that holds the results, for messages
+  // The operator's limit for results; 0: none. With a limit, results that no client has read make
+  // room too. R68
+  uint64_t disk_bytes = 0;
+  // Replaces the message that results fill their disk.
+  std::string full_text;
+};
+
+class SinkRoom {
+ public:
+  // All arguments outlive it. It adds its warnings to `notices`.
+  SinkRoom(const RoomOptions& options, const Batches& batches, const Commit& commit,
+           const HeldPieces& held, std::vector<std::string>& notices)
+      : options_(options), batches_(batches), commit_(commit), held_(held), notices_(notices) {}
+
+  void OnReport(const JournalRoom& room);
+  // Call it before writing the record of the deletion.
+  void OnRowsDeleted(uint64_t bytes);
+  // Call it after the store has added or deleted pieces.
+  void OnPiecesChanged(uint64_t bytes_before);
+
+  uint64_t ReserveBytes() const;
+  uint64_t ReportedBytes() const;  // for the ventilator
+  // Returns the bytes that have to be deleted before so many are free.
+  uint64_t Lack(uint64_t wanted) const { return wanted - std::min(wanted, journal_room_); }
+  bool LacksMemoryAlone() const { return FreeBytes() < journal_room_; }
+
+  // These three return how many bytes should be free.
+  uint64_t WantedForRow(uint64_t bytes) const;
+  uint64_t WantedForTasks() const { return std::max({lacked_, ReserveBytes(), uint64_t{1}}); }
+  uint64_t WantedForUpload(uint32_t batch, const pb::Unsent& unsent) const;
+
+  // Returns true if the row fits. Otherwise ReportedBytes is 0 until it would.
+  bool TakesRow(uint64_t bytes);
+  bool HasMemoryFor(uint64_t bytes) const { return FreeBytes() >= bytes; }
+  uint64_t InputBytesMax() const { return SpaceBytes() / 2; }
+  // Returns true, and sets the reply's `no_room` and `shortage`, if waiting cannot help.
+  bool RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& unsent, pb::StoreReply& reply);
+
+  // Returns those of the ended batches whose results have to go until `wanted` bytes are free, or
+  // none if all are too few. REQUIRES: `ended` is in the order of the ends.
+  std::vector<uint32_t> ToDelete(uint64_t wanted, const std::vector<const Batch*>& ended) const;
+
+  std::string WhyFull() const;
+  std::string WhyNoInputs(Instant now, uint32_t batch);
+
+ private:
+  uint64_t FreeBytes() const;
+  uint64_t SpaceBytes() const;  // free or used
+  uint64_t ReturnedBytesMax() const;
+  void OnFreed(uint64_t bytes);
+  void CountInputs(Instant now);
+  void WarnIfNearlyFull(uint64_t used);
+  bool HasLimit() const { return options_.disk_bytes > 0; }
+  std::string FolderText() const;
+  std::string AvailableText() const;
+
+  const RoomOptions& options_;
+  const Batches& batches_;
+  const Commit& commit_;
+  const HeldPieces& held_;
+  std::vector<std::string>& notices_;
+  uint64_t journal_room_ = UINT64_MAX / 4;  // its last report, with the later deletions and pieces
+  uint64_t journal_room_max_ = 0;           // the most it ever had
+  uint64_t journal_beyond_ = 0;             // for what comes though there is no room
+  uint64_t space_max_ = 0;
+  uint64_t result_bytes_ = 0;
+  uint64_t dropped_bytes_ = 0;                     // freed since the journal last reported its room
+  uint64_t dropped_row_ = 0;                       // a report from before it may not contain them
+  uint64_t lacked_ = 0;                            // bytes of the row that last found no room
+  std::map<uint32_t, HeldPieces::Inputs> inputs_;  // by batch; counting them is slow
+  Instant count_inputs_at_{};
+  bool told_of_full_ = false;
+  bool warned_of_nearly_full_ = false;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_SINK_ROOM_H_

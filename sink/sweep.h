@@ -1,0 +1,38 @@
+// Sweep: finds the rows with outputs that a reader has used, when the sink needs their space. It
+// reads the rows again, so a batch costs nothing until then. Rows with a failure stay. R189
+#ifndef FANMILL_SINK_SWEEP_H_
+#define FANMILL_SINK_SWEEP_H_
+
+#include <cstdint>
+
+#include "sink/batches.h"
+#include "sink/reads.h"
+
+namespace fanmill {
+
+class Sweep {
+ public:
+  // Its reads have this token. Those of results count from 1, and those of the store from 2^63.
+  static constexpr uint64_t kToken = uint64_t{1} << 62;
+
+  Sweep(Batches& batches, const Reads& reads) : batches_(batches), reads_(reads) {}
+
+  // Starts a search for so many bytes. Returns false if no row is left to search.
+  // REQUIRES: no search is running.
+  bool Begin(const Batch& batch, uint64_t bytes, Outbox& outbox);
+  bool is_running() const { return batch_ != 0; }
+  // Returns the rows to delete, and asks for the next page unless the search is over.
+  SpentRows OnRows(const JournalRows& page, Instant now, Outbox& outbox);
+
+ private:
+  uint64_t EndOf(const Batch& batch) const;
+
+  Batches& batches_;
+  const Reads& reads_;
+  uint32_t batch_ = 0;
+  uint64_t wanted_bytes_ = 0;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_SINK_SWEEP_H_
