@@ -217,11 +217,11 @@ void TaskFlow::OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox)
   SlotOutcome outcome = std::move(chunk->uploading.extract(uploaded.handle).mapped());
   outcome.upload = 0;
   outcome.attachment = uploaded.attachment;
-  if (!uploaded.error.empty()) {
+  if (!uploaded.error.empty() && outcome.status == pb::OK) {  // R184
     outcome.status = pb::FAILED;
     outcome.code = kOutputLostCode;
-    AddNote(uploaded.error, outcome);
   }
+  if (!uploaded.error.empty()) AddNote(uploaded.error, outcome);
   AddResult(*chunk, std::move(outcome));
   results_.Send(now, *chunk, outbox);
 }

@@ -17,6 +17,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
+#include "lib/files/content.h"
 #include "lib/files/paths.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/option_text.h"
@@ -100,6 +101,16 @@ void FileOptions::AddTo(CommandSpec& app) {
                 "[] and **. A folder, such as '.', stands for its new and changed files")
       ->Check(NotEmpty)
       ->ValueName("PATTERN");
+  app.AddOption("--return-failed", returned_failed,
+                "copy files, such as a log, back after a task has failed or timed out. PATTERN is "
+                "as in --return, but the files may be missing")
+      ->Check(NotEmpty)
+      ->ValueName("PATTERN");
+  app.AddOption("--return-exclude", return_excluded,
+                "leave matching files out of returned folders and wildcards. __pycache__ returns "
+                "only if a pattern names it")
+      ->Check(NotEmpty)
+      ->ValueName("GLOB");
   app.AddFlag(
       "--scratch", scratch,
       "run each task in a private folder, with a private TMPDIR; --send and --return imply it");
@@ -127,7 +138,12 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
         "--exclude",
         "it leaves files out of a folder of --send; to exclude workers, use --not-on TAGS");
   }
-  if (paths.empty() && returned.empty() && !scratch) return absl::OkStatus();
+  const bool returns =
+      !returned.empty() || !returned_with_value_.empty() || !returned_failed.empty();
+  if (!returns && !return_excluded.empty()) {
+    return OfOption("--return-exclude", "it needs --return or --return-failed");
+  }
+  if (paths.empty() && !returns && !scratch) return absl::OkStatus();
   if (!HasCommand(spec.handler())) {
     return absl::InvalidArgumentError("--send, --return and --scratch need COMMAND, not --handler");
   }
@@ -135,12 +151,15 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
   files.set_scratch(true);
   files.mutable_sent()->Assign(paths.begin(), paths.end());
   files.mutable_excluded()->Assign(excluded.begin(), excluded.end());
-  for (const auto* patterns : {&returned, &returned_with_value_}) {
+  files.mutable_return_excluded()->Assign(return_excluded.begin(), return_excluded.end());
+  for (const auto* patterns : {&returned, &returned_with_value_, &returned_failed}) {
+    auto* const list =
+        patterns == &returned_failed ? files.mutable_returned_failed() : files.mutable_returned();
     for (const std::string& pattern : *patterns) {
       // A folder that exists here also exists when the task starts.
       std::error_code error;
       const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error);
-      files.add_returned(is_folder ? pattern + "/" : pattern);
+      *list->Add() = is_folder ? pattern + "/" : pattern;
     }
   }
   return paths.empty() ? absl::OkStatus() : ReadIgnoreFile(spec.cwd(), files);
@@ -157,7 +176,10 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
   for (const std::string& pattern : spec.files().returned()) {
     if (absl::Status fits = CheckPath("--return", pattern, spec); !fits.ok()) return fits;
   }
-  if (IsTool(spec.handler()) && spec.files().sent_size() + spec.files().returned_size() > 0) {
+  for (const std::string& pattern : spec.files().returned_failed()) {
+    if (absl::Status fits = CheckPath("--return-failed", pattern, spec); !fits.ok()) return fits;
+  }
+  if (IsTool(spec.handler()) && (!spec.files().sent().empty() || ReturnsFiles(spec))) {
     return absl::InvalidArgumentError(
         "a tool takes neither --return nor a placeholder in --send; pass its data as values");
   }

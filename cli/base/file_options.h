@@ -16,7 +16,9 @@ class FileOptions {
  public:
   std::vector<std::string> sent;
   std::vector<std::string> returned;
+  std::vector<std::string> returned_failed;
   std::vector<std::string> excluded;
+  std::vector<std::string> return_excluded;
   bool scratch = false;
 
   void AddTo(CommandSpec& app);

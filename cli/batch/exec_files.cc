@@ -46,8 +46,10 @@ void ExecFileOptions::AddTo(CommandSpec& app) {
 
 absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOptions paths,
                                         std::vector<std::string>& words, pb::Spec& spec) {
-  for (std::string& pattern : paths.returned) {
-    pattern = absl::StrReplaceAll(pattern, {{"{", "\\{"}, {"}", "\\}"}});
+  for (auto* patterns : {&paths.returned, &paths.returned_failed, &paths.return_excluded}) {
+    for (std::string& pattern : *patterns) {
+      pattern = absl::StrReplaceAll(pattern, {{"{", "\\{"}, {"}", "\\}"}});
+    }
   }
   if (absl::Status written = paths.WriteTo(spec); !written.ok()) return written;
   std::vector<std::string> common;

@@ -32,7 +32,7 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
     Log(0, conflict);
     Say(conflict);
   });
-  absl::Status opened = target_->Open();
+  absl::Status opened = target_->Open(spec);
   return opened.ok() && !place.kept.empty() ? OpenLog(place.kept + "/returned") : opened;
 }
 
@@ -50,17 +50,26 @@ absl::Status RunFiles::OpenLog(const std::string& path) {
   return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", ErrorText(errno)));
 }
 
-absl::Status RunFiles::Deliver(const pb::FileEntry& file, int fd, uint64_t number,
-                               const TransferWatch& watch) {
-  if (number_of_) number = number_of_(number - 1);
-  absl::Status written = target_->Write(file, number, watch, [&](int to) {
-    if (CopyBytes(fd, to, watch)) return absl::OkStatus();
-    return errno == ECANCELED ? watch({}) : target_->CannotWrite(file.path(), errno);
-  });
-  if (written.ok()) written = target_->Sync();
-  if (written.ok()) Log(number, file.path());
-  if (!written.ok() && !absl::IsCancelled(written)) has_failed_ = true;
-  return written;
+absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& watch) {
+  const uint64_t number = number_of_ ? number_of_(returned.number - 1) : returned.number;
+  target_->WriteFolders(returned.list, number).IgnoreError();  // The second call reports it.
+  absl::Status all;
+  for (int i = 0; i < returned.list.files_size(); ++i) {
+    const pb::FileEntry& file = returned.list.files(i);
+    const absl::Status written = target_->Write(file, number, watch, [&](int to) {
+      const FileDescriptor from(open(returned.PathOf(i).c_str(), O_RDONLY | O_CLOEXEC));
+      if (from.get() < 0) return root_.Error(errno);
+      return CopyBytes(from.get(), to, watch) ? absl::OkStatus()
+                                              : target_->CannotWrite(file.path(), errno);
+    });
+    if (written.ok()) Log(number, file.path());
+    if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
+    all.Update(written);
+  }
+  all.Update(target_->WriteFolders(returned.list, number));
+  all.Update(target_->Sync());
+  if (!all.ok()) has_failed_ = true;
+  return all;
 }
 
 void RunFiles::Log(uint64_t number, const std::string& text) {

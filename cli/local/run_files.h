@@ -37,8 +37,7 @@ class RunFiles {
 
  private:
   absl::Status OpenLog(const std::string& path);
-  absl::Status Deliver(const pb::FileEntry& file, int fd, uint64_t number,
-                       const TransferWatch& watch);
+  absl::Status Deliver(const Returned& returned, const TransferWatch& watch);
   void Log(uint64_t number, const std::string& text);
 
   WorkRoot root_{DefaultCache()};

@@ -18,16 +18,22 @@ bool IsValid(const pb::Content& content, uint64_t bytes_max) {
 std::optional<pb::FileList> ParseFileList(std::string_view bytes) {
   pb::FileList list;
   if (bytes.size() > kFileListBytesMax ||
-      !list.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
-      static_cast<size_t>(list.files_size()) > kFilesPerListMax) {
+      !list.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return std::nullopt;
   }
-  std::string_view before;
-  for (const pb::FileEntry& file : list.files()) {
-    if (file.path() <= before || !IsCleanPath(file.path()) || !IsValid(file.content())) {
-      return std::nullopt;
+  for (const auto* entries : {&list.files(), &list.folders()}) {
+    if (static_cast<size_t>(entries->size()) > kFilesPerListMax) return std::nullopt;
+    std::string_view before;
+    for (const pb::FileEntry& file : *entries) {
+      const pb::Content& content = file.content();
+      const bool is_valid =
+          file.is_link()
+              ? content.size() == 0 && PathBehindLink(file.path(), content.name())  // R185
+              : IsValid(content);
+      if (file.path() <= before || !IsCleanPath(file.path()) || !is_valid || file.mode() > 0777)
+        return std::nullopt;
+      before = file.path();
     }
-    before = file.path();
   }
   return list;
 }

@@ -20,6 +20,10 @@ inline bool IsInline(const pb::Content& content) {
   return content.size() <= kInlineContentBytesMax;
 }
 
+inline bool AreEqual(const pb::Content& one, const pb::Content& other) {
+  return one.size() == other.size() && one.name() == other.name();
+}
+
 // REQUIRES: content of this size is not inline.
 inline uint64_t PieceCount(uint64_t size) { return (size + kPieceBytesMax - 1) / kPieceBytesMax; }
 
@@ -41,6 +45,10 @@ bool IsValid(const pb::Content& content, uint64_t bytes_max = kFileBytesMax);
 // These two return nullopt if the bytes break a rule or a limit.
 std::optional<pb::FileList> ParseFileList(std::string_view bytes);
 std::optional<pb::Attachment> ParseAttachment(std::string_view bytes);
+
+inline bool ReturnsFiles(const pb::Spec& spec) {
+  return !spec.files().returned().empty() || !spec.files().returned_failed().empty();
+}
 
 // Returns the bytes of all files.
 uint64_t BytesOf(const pb::FileList& list);

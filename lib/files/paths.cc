@@ -16,6 +16,7 @@ namespace {
 constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder before it.
 constexpr size_t kPathBytesInMessage = 200;
 constexpr std::string_view kWildcards = "*?[";
+constexpr std::string_view kBytecodeFolder = "__pycache__";
 
 // Returns the parts of the path, without "." and empty ones.
 std::vector<std::string> PartsOfPath(std::string_view path) {
@@ -96,6 +97,30 @@ std::string_view FolderOf(std::string_view path) {
   return path.substr(0, slash == std::string_view::npos ? 0 : slash);
 }
 
+bool IsWithin(std::string_view path, std::string_view folder) {
+  return path.starts_with(folder) &&
+         (folder.empty() || folder.ends_with('/') || path == folder || path[folder.size()] == '/');
+}
+
+std::optional<std::string> PathBehindLink(std::string_view path, std::string_view target) {
+  if (target.empty() || target.starts_with('/') || target.size() > kPathBytesMax ||
+      target.find('\0') != std::string_view::npos) {
+    return std::nullopt;
+  }
+  std::string_view folder = FolderOf(path);
+  std::string below;
+  for (const std::string& part : PartsOfPath(target)) {
+    if (part != "..") {
+      below = JoinPath(below, part);
+    } else if (below.empty() && !folder.empty()) {
+      folder = FolderOf(folder);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return JoinPath(folder, below);
+}
+
 bool HasPlaceholder(std::string_view word, const Recipe& recipe) {
   return std::ranges::any_of(ParseWord(word, recipe), [](const Piece& piece) {
     return std::holds_alternative<Placeholder>(piece);
@@ -173,6 +198,16 @@ PathPattern::Match PathPattern::Matches(std::string_view path) const {
   return is_below ? Match::kFolderAbove : Match::kNo;
 }
 
+bool PathPattern::Excludes(std::string_view path, bool is_folder) const {
+  return (is_folder || !is_folder_) && Matches(path) == Match::kItself;
+}
+
+bool PathPattern::NamesBytecode() const {
+  return std::ranges::any_of(parts_, [](std::string_view part) {
+    return part == kBytecodeFolder || part.ends_with(".pyc");
+  });
+}
+
 std::string PathPattern::Literal() const {
   std::string path;
   for (size_t i = 0; i < literal_parts_; ++i) path = JoinPath(path, WithoutEscapes(parts_[i]));
@@ -182,6 +217,19 @@ std::string PathPattern::Literal() const {
 std::string PathPattern::Folder() const {
   const std::string literal = Literal();
   return has_wildcard() || is_folder_ ? literal : std::string(FolderOf(literal));
+}
+
+bool ReturnPatterns::Selects(const PathPattern& pattern, std::string_view path,
+                             bool is_folder) const {
+  if (pattern.Matches(path) == PathPattern::Match::kNo) return false;
+  for (const size_t named = pattern.Literal().size(); path.size() > named; path = FolderOf(path)) {
+    const auto excludes = [&](const PathPattern& glob) { return glob.Excludes(path, is_folder); };
+    if (std::ranges::any_of(excluded, excludes)) return false;
+    if (path.substr(path.rfind('/') + 1) == kBytecodeFolder && !pattern.NamesBytecode())
+      return false;
+    is_folder = true;
+  }
+  return true;
 }
 
 }  // namespace fanmill

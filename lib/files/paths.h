@@ -4,6 +4,7 @@
 #define FANMILL_LIB_FILES_PATHS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,11 @@ bool IsCleanPath(std::string_view path);
 
 std::string JoinPath(std::string_view folder, std::string_view name);  // Either may be "".
 std::string_view FolderOf(std::string_view path);                      // "" for a single part
+// Returns true if the path is the folder or lies below it. The folder "" contains all paths.
+bool IsWithin(std::string_view path, std::string_view folder);
+// Returns the clean path to which a link at `path` points. Returns nullopt if the target leaves the
+// folder, or has ".." behind a name, which might be a link itself.
+std::optional<std::string> PathBehindLink(std::string_view path, std::string_view target);
 
 bool HasPlaceholder(std::string_view word, const Recipe& recipe);
 
@@ -47,6 +53,10 @@ class PathPattern {
 
   // REQUIRES: the path is clean.
   Match Matches(std::string_view path) const;
+  // Returns true if it matches the path itself. A glob that ends in "/" matches only a folder.
+  bool Excludes(std::string_view path, bool is_folder) const;
+  // Returns true if it asks for Python's compiled files by their name.
+  bool NamesBytecode() const;
   bool has_wildcard() const { return literal_parts_ < parts_.size(); }
   // Returns the parts before the first wildcard as a path.
   std::string Literal() const;
@@ -60,6 +70,16 @@ class PathPattern {
   size_t literal_parts_ = 0;
   bool is_folder_;  // It ends in "/".
   bool matches_dots_;
+};
+
+// The paths that one task returns. R184
+struct ReturnPatterns {
+  // Returns true if the pattern matches the path, and nothing is excluded behind its literal start.
+  bool Selects(const PathPattern& pattern, std::string_view path, bool is_folder) const;
+
+  std::vector<PathPattern> after_success;
+  std::vector<PathPattern> after_failure;
+  std::vector<PathPattern> excluded;
 };
 
 }  // namespace fanmill

@@ -12,8 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
-#include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/transfer/parcel.h"
 
 namespace fanmill {
 namespace {
@@ -27,6 +27,7 @@ class FileLister {
  public:
   explicit FileLister(const pb::Spec& spec) : root_(spec.cwd()) {
     excluded_.push_back(PathPattern::OfExclude(".git"));
+    excluded_.push_back(PathPattern::OfExclude(".fanmill-*-[0-9]*"));  // of TargetFolder
     for (const std::string& glob : spec.files().excluded()) {
       excluded_.push_back(PathPattern::OfExclude(glob));
     }
@@ -47,14 +48,18 @@ class FileLister {
     }
     pb::FileEntry entry;
     entry.mutable_content()->set_size(static_cast<uint64_t>(status.st_size));
-    entry.set_is_executable((status.st_mode & S_IXUSR) != 0);
-    entry.set_modified_ns(ModifiedNs(status));
+    DescribeFile(status, entry);
     return Keep(path, std::move(entry));
   }
 
   pb::FileList Take() {
     pb::FileList list;
     for (auto& [path, entry] : entries_) *list.add_files() = std::move(entry);
+    for (const auto& [path, mode] : private_folders_) {
+      pb::FileEntry& folder = *list.add_folders();
+      folder.set_path(path);
+      folder.set_mode(mode);
+    }
     return list;
   }
 
@@ -83,12 +88,18 @@ class FileLister {
     for (std::filesystem::directory_iterator next(JoinPath(root_, path), error), end;
          !error && next != end; next.increment(error)) {
       std::string below = JoinPath(path, next->path().filename().native());
-      const auto matches = [&below](const PathPattern& pattern) {
-        return pattern.Matches(below) == PathPattern::Match::kItself;
+      std::error_code unknown;  // A link whose folder is missing here stays excluded.
+      const bool is_folder = next->is_directory(unknown) || unknown;
+      const auto matches = [&](const PathPattern& pattern) {
+        return pattern.Excludes(below, is_folder);
       };
       if (std::ranges::none_of(excluded_, matches)) paths.push_back(std::move(below));
     }
     if (error) return Unreadable(path, error.value());
+    if ((status.st_mode & S_IROTH) == 0 && !path.empty() &&
+        private_folders_.size() < kFilesPerListMax) {
+      private_folders_[path] = status.st_mode & ACCESSPERMS;
+    }
     if (paths.empty() && !path.empty()) {
       pb::FileEntry entry;
       entry.set_is_folder(true);
@@ -116,6 +127,7 @@ class FileLister {
   std::vector<PathPattern> excluded_;
   std::vector<std::pair<dev_t, ino_t>> above_;
   std::map<std::string, pb::FileEntry> entries_;
+  std::map<std::string, mode_t> private_folders_;
 };
 
 }  // namespace

@@ -10,7 +10,7 @@
 
 namespace fanmill {
 
-// `paths` are relative to the spec's directory. The entries have sizes, times and executable bits,
+// `paths` are relative to the spec's directory. The entries have sizes, times and modes,
 // but their content has no name. It leaves out `.git` and the spec's excluded globs inside folders.
 // kInvalidArgument names a path that is wrong, missing or unreadable, a device, a FIFO or a loop of
 // links, or the limit that the files exceed.

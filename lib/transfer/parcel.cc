@@ -103,8 +103,7 @@ absl::Status Parcel::AddFile(const std::string& path, const TransferWatch& watch
     if (!is_steady.ok()) return is_steady.status();
     if (!*is_steady) continue;
     *entry.mutable_content() = Add(std::move(item));
-    entry.set_is_executable((status.st_mode & S_IXUSR) != 0);
-    entry.set_modified_ns(ModifiedNs(status));
+    DescribeFile(status, entry);
     return absl::OkStatus();
   }
   return CannotRead(path, "it keeps changing; send it when it is complete, or send a copy");
@@ -133,6 +132,22 @@ pb::Content Parcel::Add(Item item) {
   items_.push_back(std::move(item));
   content.set_name(AddBytes(items_.back().names).name());
   return content;
+}
+
+void DescribeFile(const struct stat& status, pb::FileEntry& entry) {
+  entry.set_is_executable((status.st_mode & S_IXUSR) != 0);
+  entry.set_mode(status.st_mode & ACCESSPERMS);
+  entry.set_modified_ns(ModifiedNs(status));
+  entry.set_is_sparse(S_ISREG(status.st_mode) && status.st_blocks * S_BLKSIZE < status.st_size);
+}
+
+bool HasContent(const std::string& path, const pb::Content& content) {
+  struct stat status = {};
+  pb::FileEntry hashed;
+  const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
+  return stat(path.c_str(), &status) == 0 &&
+         static_cast<uint64_t>(status.st_size) == content.size() &&
+         Parcel().AddFile(path, unwatched, hashed).ok() && AreEqual(hashed.content(), content);
 }
 
 absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece) {

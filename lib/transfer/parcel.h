@@ -3,6 +3,8 @@
 #ifndef FANMILL_LIB_TRANSFER_PARCEL_H_
 #define FANMILL_LIB_TRANSFER_PARCEL_H_
 
+#include <sys/stat.h>
+
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -24,7 +26,7 @@ class Parcel {
   };
 
   pb::Content AddBytes(std::string bytes);
-  // Hashes the regular file, and sets the entry's content, executable bit and time. A file that
+  // Hashes the regular file, and sets the entry's content, mode and time. A file that
   // changes meanwhile is read once more. kInvalidArgument: it is unreadable, too large or changing.
   absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);
   // Adds each file of the list, whose paths are relative to `folder`.
@@ -41,6 +43,12 @@ class Parcel {
   std::vector<Item> items_;
   uint64_t bytes_ = 0;
 };
+
+// Sets the entry's mode and time, and whether it has holes.
+void DescribeFile(const struct stat& status, pb::FileEntry& entry);
+
+// Returns true if the path leads to a readable regular file with these bytes.
+bool HasContent(const std::string& path, const pb::Content& content);
 
 // kAborted: the file has changed since it was hashed. kNotFound: the item has only names.
 absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece);

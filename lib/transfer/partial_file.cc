@@ -7,6 +7,7 @@
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <utility>
@@ -14,7 +15,8 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kCopyStepBytes = 16 << 20;
+constexpr off_t kCopyStepBytes = 16 << 20;
+constexpr size_t kHoleBytesMin = 4096;
 
 bool HasName(int fd, int folder, const std::string& name) {
   struct stat opened = {};
@@ -26,25 +28,26 @@ bool HasName(int fd, int folder, const std::string& name) {
 
 }  // namespace
 
-// NFS grants an exclusive lock only to a descriptor that may write. On other file systems the lock
-// has a descriptor of its own, because a program cannot run while its file is open for writing.
+// One descriptor locks and writes. NFS grants the lock only to a writer, and SMB lets no other
+// descriptor write to a locked file. A file system without locks grants every lock.
 std::unique_ptr<PartialFile> PartialFile::TryCreate(int folder, std::string name, mode_t mode) {
-  constexpr int kFlags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+  const auto open_with = [&](int flags) {
+    return FileDescriptor(
+        openat(folder, name.c_str(), flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, mode));
+  };
   while (true) {
-    FileDescriptor file(openat(folder, name.c_str(), O_RDWR | O_CREAT | O_EXCL | kFlags, mode));
-    if (file.get() < 0 && errno != EEXIST) return nullptr;
-    FileDescriptor lock(openat(folder, name.c_str(), O_RDONLY | kFlags));
-    bool is_locked = lock.get() >= 0 && flock(lock.get(), LOCK_EX | LOCK_NB) == 0;
-    if (!is_locked && errno == EBADF)
-      lock = FileDescriptor(openat(folder, name.c_str(), O_RDWR | kFlags));
-    if (lock.get() < 0 && errno == ENOENT) continue;
-    if (lock.get() < 0 || (!is_locked && !TryLock(lock.get()))) return nullptr;
-    if (!HasName(lock.get(), folder, name)) continue;
-    if (file.get() >= 0 && HasName(file.get(), folder, name)) {
-      std::unique_ptr<PartialFile> made(new PartialFile(folder, std::move(name), std::move(lock)));
-      made->file_ = std::move(file);
-      return made;
-    }
+    FileDescriptor file = open_with(O_RDWR | O_CREAT | O_EXCL);
+    const bool is_new = file.get() >= 0;
+    if (!is_new && errno != EEXIST) return nullptr;
+    if (!is_new) file = open_with(O_RDWR);
+    if (file.get() < 0 && errno == EACCES) file = open_with(O_RDONLY);
+    if (file.get() < 0 && errno == ENOENT) continue;
+    if (file.get() < 0) return nullptr;
+    if (flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return nullptr;
+    if (!HasName(file.get(), folder, name)) continue;
+    if (is_new)
+      return std::unique_ptr<PartialFile>(
+          new PartialFile(folder, std::move(name), std::move(file)));
     if (unlinkat(folder, name.c_str(), 0) != 0) return nullptr;  // Its writer is dead.
   }
 }
@@ -54,24 +57,52 @@ PartialFile::~PartialFile() {
 }
 
 bool PartialFile::Rename(const std::string& name) {
-  file_ = FileDescriptor();
   if (renameat(folder_, name_.c_str(), folder_, name.c_str()) != 0) return false;
   name_.clear();
-  lock_ = FileDescriptor();
+  file_ = FileDescriptor();
   return true;
 }
 
-bool TryLock(int fd) { return flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK; }
-
 bool CopyBytes(int from, int to, const TransferWatch& watch) {
   if (ioctl(to, FICLONE, from) == 0) return true;
+  struct stat status = {};
+  if (fstat(from, &status) != 0) return false;
+  const bool has_holes = status.st_blocks * S_BLKSIZE < status.st_size;
   for (off_t offset = 0; watch({}).ok();) {
-    const ssize_t copied = sendfile(to, from, &offset, kCopyStepBytes);
+    off_t step = kCopyStepBytes;
+    if (has_holes) {
+      const off_t data = lseek(from, offset, SEEK_DATA);
+      if (data < 0 && errno == ENXIO) return ftruncate(to, status.st_size) == 0;
+      if (data > offset) offset = lseek(to, data, SEEK_SET);
+      const off_t hole = lseek(from, offset, SEEK_HOLE);
+      if (hole > offset) step = std::min(step, hole - offset);
+    }
+    const ssize_t copied = sendfile(to, from, &offset, static_cast<size_t>(step));
     if (copied == 0) return true;
     if (copied < 0 && errno != EINTR) return false;
   }
   errno = ECANCELED;
   return false;
+}
+
+bool AppendBytes(int fd, std::string_view bytes, bool is_sparse) {
+  if (!is_sparse) return WriteAll(fd, bytes);
+  const off_t start = lseek(fd, 0, SEEK_END);
+  if (start < 0 || ftruncate(fd, start + std::ssize(bytes)) != 0) return false;
+  const std::string zeros(kHoleBytesMin, '\0');
+  for (size_t at = 0; at < bytes.size(); at += kHoleBytesMin) {
+    const std::string_view block = bytes.substr(at, kHoleBytesMin);
+    if (block != zeros && !WriteAllAt(fd, block, static_cast<uint64_t>(start) + at)) return false;
+  }
+  return true;
+}
+
+bool SetModified(int fd, int64_t modified_ns) {
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  const int64_t rest = (modified_ns % kSecondNs + kSecondNs) % kSecondNs;
+  const int64_t seconds = modified_ns / kSecondNs - (modified_ns % kSecondNs < 0 ? 1 : 0);
+  const timespec times[2] = {{0, UTIME_OMIT}, {seconds, rest}};
+  return modified_ns == 0 || futimens(fd, times) == 0;
 }
 
 }  // namespace fanmill

@@ -5,8 +5,10 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "lib/os/file.h"
 #include "lib/transfer/watch.h"
@@ -27,22 +29,23 @@ class PartialFile {
   bool Rename(const std::string& name);
 
  private:
-  PartialFile(int folder, std::string name, FileDescriptor lock)
-      : folder_(folder), name_(std::move(name)), lock_(std::move(lock)) {}
+  PartialFile(int folder, std::string name, FileDescriptor file)
+      : folder_(folder), name_(std::move(name)), file_(std::move(file)) {}
 
   const int folder_;
   std::string name_;  // empty: renamed
-  FileDescriptor lock_;
   FileDescriptor file_;
 };
 
-// Locks the file or folder without waiting. Returns false if another descriptor has the lock. A
-// file system without locks grants it.
-bool TryLock(int fd);
-
-// Copies all bytes, as a reflink where the file system has them. Returns false with errno set,
-// to ECANCELED if the watch ends the copy.
+// Copies all bytes to an empty file, and keeps the holes. It makes a reflink where the file system
+// has them. Returns false with errno set, to ECANCELED if the watch ends the copy.
 bool CopyBytes(int from, int to, const TransferWatch& watch);
+
+// Appends the bytes. With `is_sparse`, blocks of zeros become holes. Returns false with errno set.
+bool AppendBytes(int fd, std::string_view bytes, bool is_sparse);
+
+// Returns false with errno set. A time of 0 is none, and changes nothing.
+bool SetModified(int fd, int64_t modified_ns);
 
 }  // namespace fanmill
 

@@ -3,7 +3,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <system_error>
@@ -11,9 +13,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/transfer/parcel.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
 
@@ -23,16 +25,20 @@ namespace {
 constexpr Duration kAwaitOtherReader = Millis(10);
 constexpr int kFolderFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 
-bool IsLink(int folder, const std::string& name) {
-  struct stat status = {};
-  return fstatat(folder, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-         S_ISLNK(status.st_mode);
+// Returns the target of the link, or "" if the path is no link.
+std::string LinkTargetAt(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::read_symlink(path, error);
+}
+
+// The next reader uses the same name, and so deletes what a killed one has left.
+std::string TemporaryNameOf(const std::string& name, uint64_t number) {
+  return absl::StrCat(".fanmill-", absl::BytesToHexString(Sha256(name).substr(0, 8)), "-", number);
 }
 
 // Returns true if the named file exists and has other bytes than `fd`.
 bool Differs(int fd, int folder, const std::string& name) {
-  const FileDescriptor other(
-      openat(folder, name.c_str(), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  const FileDescriptor other(openat(folder, name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat own = {};
   struct stat others = {};
   if (other.get() < 0) return errno != ENOENT;
@@ -51,60 +57,151 @@ bool Differs(int fd, int folder, const std::string& name) {
 
 }  // namespace
 
-absl::Status TargetFolder::Open() {
+absl::Status TargetFolder::Open(const pb::Spec& spec) {
   std::error_code error;
   std::filesystem::create_directories(path_, error);
-  if (!error) root_ = FileDescriptor(open(path_.c_str(), kFolderFlags));
-  if (root_.get() >= 0 && access(path_.c_str(), W_OK) == 0) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("cannot write returned files to ", PathText(path_),
-                                                 ": ", ErrorText(error ? error.value() : errno),
-                                                 "; choose another folder with --return-to"));
+  if (!error) real_path_ = std::filesystem::canonical(path_, error);
+  if (error || access(path_.c_str(), R_OK | W_OK) != 0) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "cannot write returned files to ", PathText(path_), ": ",
+        ErrorText(error ? error.value() : errno), "; choose another folder with --return-to"));
+  }
+  is_origin_ = std::filesystem::equivalent(path_, spec.cwd(), error);
+  const Recipe recipe = RecipeOf(spec);
+  for (const auto* words : {&spec.files().returned(), &spec.files().returned_failed()}) {
+    for (const std::string& word : *words) {
+      std::string glob;
+      for (const Piece& piece : ParseWord(word, recipe)) {
+        glob += std::holds_alternative<Placeholder>(piece) ? "*" : std::get<std::string>(piece);
+      }
+      const absl::StatusOr<PathPattern> pattern = PathPattern::Parse(glob);
+      if (!pattern.ok()) continue;
+      pb::FileEntry start;
+      start.set_path(pattern->Literal());
+      named_.push_back({start.path(), HasPlaceholder(word, recipe)});
+      const absl::Status followed = FollowLinks(start, 0).status();
+      if (!followed.ok()) return absl::InvalidArgumentError(followed.message());
+    }
+  }
+  return absl::OkStatus();
+}
+
+// An existing folder keeps its mode. A link in its place stays, and its files report that.
+absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t number) {
+  absl::Status all;
+  for (const pb::FileEntry& entry : list.folders()) {
+    absl::StatusOr<Place> place = FollowLinks(entry, number);
+    all.Update(place.status());
+    if (!place.ok()) continue;
+    const std::string whole = JoinPath(place->base, place->below);
+    const bool is_new = access(whole.c_str(), F_OK) != 0;
+    place->below = JoinPath(place->below, ".");
+    if (const int error = OpenFolderOf(*place); error != 0) {
+      if (error != ELOOP) all.Update(CannotWrite(entry.path(), error));
+      continue;
+    }
+    struct stat status = {};
+    if (is_new && entry.mode() != 0 && fstat(place->folder.get(), &status) == 0) {
+      fchmod(place->folder.get(), entry.mode() | S_IRWXU | (status.st_mode & S_ISGID));
+    }
+    SetModified(place->folder.get(), entry.modified_ns());
+    const std::lock_guard lock(mutex_);
+    if (is_new && is_synced_) unsynced_.emplace(whole + "/..");
+  }
+  return all;
 }
 
 absl::Status TargetFolder::Write(const pb::FileEntry& file, uint64_t number,
                                  const TransferWatch& watch,
                                  absl::FunctionRef<absl::Status(int fd)> fill) {
   const std::string& path = file.path();
-  const absl::StatusOr<FileDescriptor> folder = OpenFolderOf(path);
-  if (!folder.ok()) return folder.status();
-  const std::string name = path.substr(path.rfind('/') + 1);
-  if (IsLink(folder->get(), name)) return CannotWrite(path, ELOOP);
-  // The next reader uses the same temporary name, and so deletes what a killed one has left.
-  const std::string temporary =
-      absl::StrCat(".fanmill-", absl::BytesToHexString(Sha256(name).substr(0, 8)), "-", number);
+  absl::StatusOr<Place> place = FollowLinks(file, number);
+  if (!place.ok()) return place.status();
+  if (const int error = OpenFolderOf(*place); error != 0) return CannotWrite(path, error);
+  const int folder = place->folder.get();
+  const std::string whole = JoinPath(place->base, place->below);
+  // Only a link that a task could have returned is replaced.
+  const std::string link = LinkTargetAt(whole);
+  if (!link.empty() && !PathBehindLink(place->below, link)) return CannotWrite(path, ELOOP);
+  const auto is_edited = [&] {
+    return is_origin_ && file.has_sent() && link.empty() && access(whole.c_str(), F_OK) == 0 &&
+           !HasContent(whole, file.sent());
+  };
+  if (file.is_link()) return WriteLink(file, number, *place, is_edited());
+  if (AreEqual(file.content(), file.sent()) && is_edited()) return absl::OkStatus();
+
+  const mode_t mode = file.mode() != 0 ? 0600 : file.is_executable() ? 0777 : 0666;
   std::unique_ptr<PartialFile> partial;
-  while (!(partial = PartialFile::TryCreate(folder->get(), temporary,
-                                            file.is_executable() ? 0777 : 0666))) {
+  while (!(partial = PartialFile::TryCreate(folder, TemporaryNameOf(place->name, number), mode))) {
     if (errno != EWOULDBLOCK) return CannotWrite(path, errno);
     if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
     WaitFor(kAwaitOtherReader);
   }
   if (absl::Status filled = fill(partial->fd()); !filled.ok()) return filled;
+  // Some file systems refuse modes and times, and the bytes matter more.
+  SetModified(partial->fd(), file.modified_ns());
+  if (file.mode() != 0) fchmod(partial->fd(), file.mode());
   if (is_synced_ && fdatasync(partial->fd()) != 0) return CannotWrite(path, errno);
+  return Publish(
+      path, number, *place, is_edited(),
+      [&] { return Differs(partial->fd(), folder, place->name); },
+      [&](const std::string& name) { return partial->Rename(name); });
+}
 
+absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
+                                     bool is_edited) {
+  const std::string& target = file.content().name();
+  if (!PathBehindLink(place.below, target)) return CannotWrite(file.path(), ELOOP);
+  const auto differs = [&] { return LinkTargetAt(JoinPath(place.base, place.below)) != target; };
+  return Publish(file.path(), number, place, is_edited, differs, [&](const std::string& name) {
+    const int folder = place.folder.get();
+    if (LinkTargetAt(JoinPath(JoinPath(place.base, FolderOf(place.below)), name)) == target)
+      return true;
+    const std::string temporary = TemporaryNameOf(name + "/link", number);
+    unlinkat(folder, temporary.c_str(), 0);
+    if (symlinkat(target.c_str(), folder, temporary.c_str()) != 0) return false;
+    if (renameat(folder, temporary.c_str(), folder, name.c_str()) == 0) return true;
+    unlinkat(folder, temporary.c_str(), 0);
+    return false;
+  });
+}
+
+absl::Status TargetFolder::Publish(const std::string& path, uint64_t number, const Place& place,
+                                   bool is_edited, absl::FunctionRef<bool()> differs,
+                                   absl::FunctionRef<bool(const std::string&)> rename) {
   const std::lock_guard lock(mutex_);
   const auto first = writers_.find(path);
-  std::string suffix;
-  if (first != writers_.end() && first->second != number &&
-      Differs(partial->fd(), folder->get(), name)) {
-    suffix = absl::StrCat(".task-", number);
-  }
-  if (!partial->Rename(name + suffix)) return CannotWrite(path + suffix, errno);
-  if (!suffix.empty()) {
-    on_conflict_(absl::StrCat("tasks ", first->second, " and ", number, " have both returned ",
-                              PathText(path), "; that of task ", number, " is in ",
-                              PathText(path + suffix),
-                              ". Give each task's file a name of its own, such as {#}.out"));
+  const bool has_writer = first != writers_.end();
+  const bool is_conflict = (has_writer ? first->second != number : is_edited) && differs();
+  const std::string suffix = is_conflict ? absl::StrCat(".task-", number) : "";
+  if (!rename(place.name + suffix)) return CannotWrite(path + suffix, errno);
+  if (is_conflict) {
+    const bool is_beside = place.base == real_path_ && place.below == path;
+    const std::string other =
+        PathText((is_beside ? path : JoinPath(place.base, place.below)) + suffix);
+    on_conflict_(
+        has_writer
+            ? absl::StrCat("tasks ", first->second, " and ", number, " have both returned ",
+                           PathText(path), "; that of task ", number, " is in ", other,
+                           ". Give each task's file a name of its own, such as {#}.out")
+            : absl::StrCat(PathText(path), " has changed here since it was sent, and also in task ",
+                           number, ". Your file stays, and the task's is in ", other));
   }
   writers_.emplace(path + suffix, number);
-  if (is_synced_) unsynced_.emplace(FolderOf(path));
+  if (is_synced_) unsynced_.emplace(JoinPath(place.base, FolderOf(place.below)));
   return absl::OkStatus();
+}
+
+absl::Status TargetFolder::Append(const pb::FileEntry& file, int fd, std::string_view bytes) const {
+  return AppendBytes(fd, bytes, file.is_sparse()) ? absl::OkStatus()
+                                                  : CannotWrite(file.path(), errno);
 }
 
 absl::Status TargetFolder::CannotWrite(const std::string& path, int error) const {
   return absl::PermissionDeniedError(absl::StrCat(
       "cannot write ", PathText(JoinPath(path_, path)), ": ",
-      error == ELOOP ? "the path has a symbolic link, which a returned file does not follow"
+      error == ELOOP ? "the path has a symbolic link, which a returned file does not follow; name "
+                       "the link in --return, or choose another folder with --return-to"
                      : ErrorText(error)));
 }
 
@@ -117,26 +214,75 @@ absl::Status TargetFolder::Sync() {
   const std::lock_guard lock(mutex_);
   absl::Status synced;
   for (const std::string& folder : std::exchange(unsynced_, {})) {
-    synced.Update(SyncDirectory(JoinPath(path_, folder)));
+    synced.Update(SyncDirectory(folder));
   }
   return synced;
 }
 
-// Opens each part by itself, so that no link leads out of the target.
-absl::StatusOr<FileDescriptor> TargetFolder::OpenFolderOf(const std::string& path) const {
-  FileDescriptor folder(openat(root_.get(), ".", kFolderFlags));
-  const std::vector<std::string> parts =
-      absl::StrSplit(std::string(FolderOf(path)), '/', absl::SkipEmpty());
-  for (const std::string& part : parts) {
-    if (mkdirat(folder.get(), part.c_str(), 0777) != 0 && errno != EEXIST)
-      return CannotWrite(path, errno);
-    FileDescriptor below(openat(folder.get(), part.c_str(), kFolderFlags | O_NOFOLLOW));
-    if (const int error = errno; below.get() < 0) {
-      return CannotWrite(path, IsLink(folder.get(), part) ? ELOOP : error);
+// A task can return only a link whose text stays inside the base. Any other link is the user's, and
+// only such a link may lead outside.
+absl::StatusOr<TargetFolder::Place> TargetFolder::FollowLinks(const pb::FileEntry& file,
+                                                              uint64_t number) {
+  namespace fs = std::filesystem;
+  Place place{real_path_, ""};
+  std::string start;
+  for (const fs::path& part : fs::path(file.path())) {
+    start = JoinPath(start, part.native());
+    place.below = JoinPath(place.below, part.native());
+    if (!IsNamed(file, start) || (file.is_link() && start == file.path())) continue;
+    const fs::path link = JoinPath(place.base, place.below);
+    const std::string target = LinkTargetAt(link);
+    if (target.empty() || IsOfOtherTask(start, number)) continue;
+    const auto refusal = [&](const char* why) {
+      return absl::PermissionDeniedError(absl::StrCat(
+          "cannot return files through the link ", PathText(JoinPath(path_, start)),
+          ", which leads ", why, "; change the link, or choose another folder with --return-to"));
+    };
+    std::error_code error;
+    const fs::path real = fs::weakly_canonical(link.parent_path() / target, error);
+    if (error || fs::is_other(real, error)) return refusal("neither to a file nor to a folder");
+    if (IsWithin(real.native(), place.base)) {
+      place.below = CleanPath("./" + real.native().substr(place.base.size())).value_or("");
+      continue;
     }
-    folder = std::move(below);
+    if (PathBehindLink(place.below, target)) return refusal("outside through a second link");
+    place = fs::is_directory(real, error) ? Place{real, ""}
+                                          : Place{real.parent_path(), real.filename()};
+    if (!fs::exists(place.base, error)) return refusal("to a missing folder");
   }
-  return folder;
+  return place;
+}
+
+// Opens each part by itself, so that no further link is followed.
+int TargetFolder::OpenFolderOf(Place& place) {
+  if (place.below.empty()) return EISDIR;
+  place.name = place.below.substr(place.below.rfind('/') + 1);
+  place.folder = FileDescriptor(open(place.base.c_str(), kFolderFlags));
+  if (place.folder.get() < 0) return errno;
+  for (const std::filesystem::path& part : std::filesystem::path(FolderOf(place.below))) {
+    if (mkdirat(place.folder.get(), part.c_str(), 0777) != 0 && errno != EEXIST) return errno;
+    FileDescriptor below(openat(place.folder.get(), part.c_str(), kFolderFlags | O_NOFOLLOW));
+    if (const int error = errno; below.get() < 0) {
+      char first = 0;
+      return readlinkat(place.folder.get(), part.c_str(), &first, 1) > 0 ? ELOOP : error;
+    }
+    place.folder = std::move(below);
+  }
+  return 0;
+}
+
+// Only the worker has the task's values, so it reports how far a pattern with placeholders reaches.
+bool TargetFolder::IsNamed(const pb::FileEntry& file, std::string_view start) const {
+  return std::ranges::any_of(named_, [&](const Named& named) {
+    return IsWithin(named.path, start) || (named.has_placeholder && IsWithin(start, named.path) &&
+                                           start.size() <= file.named_bytes());
+  });
+}
+
+bool TargetFolder::IsOfOtherTask(const std::string& path, uint64_t number) {
+  const std::lock_guard lock(mutex_);
+  const auto writer = writers_.find(path);
+  return writer != writers_.end() && writer->second != number;
 }
 
 }  // namespace fanmill

@@ -1,6 +1,6 @@
-// TargetFolder: writes the files that tasks have returned. A file appears whole or not at all, and
-// never outside the folder. If two tasks return one path with different bytes, the first keeps the
-// name. Thread-safe.
+// TargetFolder: writes the files that tasks have returned. A file appears whole or not at all. It
+// leaves the folder only through a link of the user that a pattern names. It replaces neither
+// another task's file nor the user's edit of a sent one. Thread-safe. R185, R186
 #ifndef FANMILL_LIB_TRANSFER_TARGET_FOLDER_H_
 #define FANMILL_LIB_TRANSFER_TARGET_FOLDER_H_
 
@@ -10,6 +10,8 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -27,13 +29,18 @@ class TargetFolder {
                std::function<void(const std::string&)> on_conflict)
       : path_(std::move(path)), is_synced_(is_synced), on_conflict_(std::move(on_conflict)) {}
 
-  // Creates the folder if it is missing, and checks that it is writable.
-  absl::Status Open();
+  // Creates the folder if it is missing. Checks that it is writable, and that the links which the
+  // batch's patterns name can be followed.
+  absl::Status Open(const pb::Spec& spec);
+  // Call it before the list's files, to create the folders, and after them, to set their times.
+  absl::Status WriteFolders(const pb::FileList& list, uint64_t number);
   // `fill` writes the bytes to a descriptor; it may return CannotWrite. `number` is the task's, as
   // users see it. kPermissionDenied: this file cannot be written, but others may.
   // REQUIRES: Open has succeeded, and the path is clean.
   absl::Status Write(const pb::FileEntry& file, uint64_t number, const TransferWatch& watch,
                      absl::FunctionRef<absl::Status(int fd)> fill);
+  // For `fill`.
+  absl::Status Append(const pb::FileEntry& file, int fd, std::string_view bytes) const;
   absl::Status CannotWrite(const std::string& path, int error) const;
   // Records that an earlier process has written the path for this task.
   void NoteWritten(const std::string& path, uint64_t number);
@@ -41,12 +48,37 @@ class TargetFolder {
   absl::Status Sync();
 
  private:
-  absl::StatusOr<FileDescriptor> OpenFolderOf(const std::string& path) const;
+  // The start of a pattern, before its first wildcard or placeholder.
+  struct Named {
+    std::string path;
+    bool has_placeholder;
+  };
+  // The place of a path, behind the links that are followed.
+  struct Place {
+    std::string base;  // the real path of the target, or the one to which a link has left it
+    std::string below;
+    FileDescriptor folder = FileDescriptor();  // has the last part
+    std::string name = {};
+  };
+
+  absl::Status WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
+                         bool is_edited);
+  // Gives the new file its name, or one with a suffix if it differs from a file that has to stay.
+  absl::Status Publish(const std::string& path, uint64_t number, const Place& place, bool is_edited,
+                       absl::FunctionRef<bool()> differs,
+                       absl::FunctionRef<bool(const std::string&)> rename);
+  absl::StatusOr<Place> FollowLinks(const pb::FileEntry& file, uint64_t number);
+  // Creates and opens the folder of the place. Returns 0, or an errno.
+  static int OpenFolderOf(Place& place);
+  bool IsNamed(const pb::FileEntry& file, std::string_view start) const;
+  bool IsOfOtherTask(const std::string& path, uint64_t number);
 
   const std::string path_;
   const bool is_synced_;
   const std::function<void(const std::string&)> on_conflict_;
-  FileDescriptor root_;
+  std::string real_path_;
+  bool is_origin_ = false;  // The batch's files were sent from here.
+  std::vector<Named> named_;
   std::mutex mutex_;
   std::map<std::string, uint64_t> writers_;  // the task that has returned each path
   std::set<std::string> unsynced_;           // folders

@@ -103,20 +103,12 @@ void FileStage::OnStop(uint32_t batch) {
 
 void FileStage::Drive(const std::shared_ptr<StagedRun>& run) {
   StagedRun::End end;
-  do {
-    for (const TaskOutcome& void_outcome : end.ran.outcomes) {
-      Post([this, out = void_outcome.out_spill, err = void_outcome.err_spill](auto&) {
-        for (const SpilledOutput& spill : {out, err}) executor_.Deliver(OutputDone{spill.handle});
-      });
-    }
-    absl::StatusOr<RunTasks> work = run->Prepare();
-    if (!work.ok()) {
-      end = {run->Refusal(work.status())};
-      break;
-    }
+  if (absl::StatusOr<RunTasks> work = run->Prepare(); work.ok()) {
     Post([this, run, work = *std::move(work)](auto&) mutable { Forward(*run, std::move(work)); });
     end = run->Conclude();
-  } while (end.runs_again);
+  } else {
+    end = {run->Refusal(work.status())};
+  }
   Post([this, end = std::move(end)](auto& messages) mutable { Finish(std::move(end), messages); });
 }
 

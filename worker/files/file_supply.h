@@ -18,20 +18,14 @@
 
 namespace fanmill {
 
-// A task gets a copy of a file up to this size, and may get a link to a larger one.
-inline constexpr uint64_t kLinkedBytesMin = 1 << 20;
-
 // A file for a task, and the place on this host that has its bytes.
 struct Source {
-  enum class Kind { kInEntry, kCached, kOriginal };
+  // kOriginal has to have the entry's bytes. A task gets a kLive file as it is at the task's start.
+  enum class Kind { kInEntry, kCached, kOriginal, kLive };
 
   // Links to an entry come and go, so only an original has to keep its whole stamp.
   bool IsUnchanged(const Stamp& now) const {
-    return kind == Kind::kOriginal ? now.mode != 0 && now == stamp : now.HasDataOf(stamp);
-  }
-  bool CanBeLinked() const {
-    return (entry.modified_ns() == 0 || stamp.modified_ns == entry.modified_ns()) &&
-           stamp.IsExecutable() == entry.is_executable();
+    return kind == Kind::kOriginal ? now == stamp : now.HasDataOf(stamp);
   }
 
   pb::FileEntry entry;
@@ -46,6 +40,7 @@ struct Furnishing {
 
   WorkFolder pins;
   std::vector<Source> sources;
+  google::protobuf::RepeatedPtrField<pb::FileEntry> folders;
 };
 
 struct TaskFiles {
@@ -62,7 +57,7 @@ struct Returned {
   uint64_t task = 0;
   uint64_t number = 0;  // as users see it
   WorkFolder folder;
-  pb::FileList list;  // It has only paths and executable bits.
+  pb::FileList list;  // Its files are not hashed yet, and its links have no PathOf.
   std::optional<std::string> value;
 };
 
@@ -89,8 +84,6 @@ class FileSupply {
   virtual void OnSuccess(const TaskToRun& task) {}
   // Returns when the files are safe, with the attachment for the result.
   virtual absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) = 0;
-  // Returns true if a changed original can be replaced by the bytes that were sent.
-  virtual bool HasCopies() const = 0;
 };
 
 }  // namespace fanmill

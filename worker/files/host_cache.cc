@@ -37,14 +37,6 @@ uint64_t FreeBytesAt(const std::string& path) {
   return statvfs(path.c_str(), &disk) == 0 ? uint64_t{disk.f_bavail} * disk.f_frsize : 0;
 }
 
-// Gives the entry the file's time and executable bit, so that a task can have a link to it.
-Stamp Dress(const std::string& path, const pb::FileEntry& file) {
-  const FileDescriptor entry(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  fchmod(entry.get(), file.is_executable() ? 0555 : 0444);
-  SetModified(entry.get(), file.modified_ns());
-  return Stamp::Of(entry.get());
-}
-
 }  // namespace
 
 struct HostCache::Request {
@@ -58,6 +50,7 @@ absl::Status HostCache::Locate(const pb::FileList& list, const std::string& orig
                                const Downloader& store, const Errand& errand, bool is_ahead,
                                Furnishing& found) {
   const Request request{store, errand, is_ahead, found.pins};
+  found.folders = list.folders();
   found.sources.reserve(list.files().size());
   std::vector<Source*> missing;
   for (const pb::FileEntry& entry : list.files()) {
@@ -113,12 +106,6 @@ absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source)
     unlink(source.path.c_str());
     return false;
   }
-  struct stat status = {};
-  const bool is_only_user =
-      is_new_pin && stat(source.path.c_str(), &status) == 0 && status.st_nlink == 2;
-  if (is_only_user && source.stamp.size > kLinkedBytesMin && !source.CanBeLinked()) {
-    source.stamp = Dress(source.path, source.entry);
-  }
   const std::lock_guard lock(mutex_);
   Checked& checked = checked_[key];
   checked = {source.stamp, key, checked.is_unused};
@@ -139,6 +126,7 @@ absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& 
   std::vector<const pb::FileEntry*> files;
   std::vector<std::unique_ptr<PartialFile>> partials;
   uint64_t bytes = 0;
+  uint64_t dense_bytes = 0;
   for (; !missing.empty() && files.size() < kFetchedAtOnceMax; missing.pop_back()) {
     Source& source = *missing.back();
     const absl::StatusOr<bool> is_cached = UseEntry(request, source);
@@ -152,21 +140,26 @@ absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& 
     files.push_back(&source.entry);
     partials.push_back(std::move(partial));
     bytes += source.entry.content().size();
+    if (!source.entry.is_sparse()) dense_bytes += source.entry.content().size();
   }
   missing.insert(missing.end(), later.rbegin(), later.rend());
   if (files.empty()) {
     if (!later.empty()) WaitFor(kAwaitOtherFetch);
     return request.errand.watch({});
   }
-  if (bytes > FreeBytesAt(folder_)) return root_.Error(ENOSPC);
+  if (dense_bytes > FreeBytesAt(folder_)) return root_.Error(ENOSPC);
   absl::Status got = request.store.Files(files, [&](size_t file, std::string_view piece) {
-    return WriteAll(partials[file]->fd(), piece) ? absl::OkStatus() : root_.Error(errno);
+    return AppendBytes(partials[file]->fd(), piece, files[file]->is_sparse()) ? absl::OkStatus()
+                                                                              : root_.Error(errno);
   });
   if (!got.ok()) return got;
   for (size_t i = 0; i < files.size(); ++i) {
     const std::string key = KeyOf(files[i]->content());
     const std::string partial = JoinPath(folder_, partials[i]->name());
-    Remember(key, {Dress(partial, *files[i]), key, true});
+    // A worker of revision 3 may give its tasks a link to the entry.
+    fchmod(partials[i]->fd(), S_IRUSR);
+    SetModified(partials[i]->fd(), files[i]->modified_ns());
+    Remember(key, {Stamp::Of(partials[i]->fd()), key, true});
     if (link(partial.c_str(), JoinPath(request.pins.path(), key).c_str()) != 0 ||
         !partials[i]->Rename(key)) {
       return root_.Error(errno);
@@ -185,6 +178,7 @@ absl::StatusOr<bool> HostCache::Check(const std::string& name, const TransferWat
     const std::lock_guard lock(mutex_);
     const auto known = checked_.find(name);
     if (known != checked_.end() && known->second.key == key &&
+        !(source.kind == Source::Kind::kOriginal && known->second.stamp.is_young) &&
         source.IsUnchanged(known->second.stamp)) {
       return true;
     }

@@ -1,13 +1,33 @@
 #include "worker/files/local_supply.h"
 
-#include <fcntl.h>
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
 
-#include <cerrno>
-
+#include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill {
+namespace {
+
+// It renames the files, because the disk may have no room for copies.
+bool MoveReturned(const Returned& returned, const std::filesystem::path& folder) {
+  std::error_code error;
+  for (const pb::FileEntry& entry : returned.list.folders()) {
+    std::filesystem::create_directories(folder / entry.path(), error);
+  }
+  for (int i = 0; i < returned.list.files_size() && !error; ++i) {
+    const pb::FileEntry& file = returned.list.files(i);
+    std::filesystem::create_directories(folder / FolderOf(file.path()), error);
+    file.is_link()
+        ? std::filesystem::create_symlink(file.content().name(), folder / file.path(), error)
+        : std::filesystem::rename(returned.PathOf(i), folder / file.path(), error);
+  }
+  return !error;
+}
+
+}  // namespace
 
 absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskToRun& task) {
   const pb::Files& wanted = errand.spec.files();
@@ -27,16 +47,16 @@ absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskT
 }
 
 absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& returned) {
-  absl::Status all;
-  for (int i = 0; i < returned.list.files_size(); ++i) {
-    const FileDescriptor file(open(returned.PathOf(i).c_str(), O_RDONLY | O_CLOEXEC));
-    if (file.get() < 0) return root_.Error(errno);
-    if (absl::Status goes_on = errand.watch({}); !goes_on.ok()) return goes_on;
-    all.Update(deliver_(returned.list.files(i), file.get(), returned.number, errand.watch));
-    errand.bytes.set_returned(errand.bytes.returned() + Stamp::Of(file.get()).size);
-  }
-  if (!all.ok()) return all;
-  return "";
+  const absl::Status delivered = deliver_(returned, errand.watch);
+  errand.bytes.set_returned(BytesOf(returned.list));
+  if (delivered.ok()) return "";
+  std::string folder = absl::StrCat(root_.cache(), "/undelivered-", returned.number, "-XXXXXX");
+  if (absl::IsCancelled(delivered) || mkdtemp(folder.data()) == nullptr ||
+      !MoveReturned(returned, folder))
+    return delivered;
+  return absl::Status(
+      delivered.code(),
+      absl::StrCat(delivered.message(), ". The task's files are in ", PathText(folder)));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(
@@ -46,8 +66,9 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(
   auto found = std::make_shared<Furnishing>(root_);
   for (const pb::FileEntry& entry : list->files()) {
     const std::string path = JoinPath(errand.spec.cwd(), entry.path());
-    found->sources.push_back({entry, Source::Kind::kOriginal, path, Stamp::Of(path)});
+    found->sources.push_back({entry, Source::Kind::kLive, path});
   }
+  found->folders = list->folders();
   errand.bytes.set_in_place(errand.bytes.in_place() + BytesOf(*list));
   return found;
 }

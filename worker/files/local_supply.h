@@ -1,5 +1,5 @@
 // LocalSupply: the files of `fanmill run`. Its worker reads the originals, and writes returned
-// files to their target itself, so nothing is hashed or stored.
+// files to their target itself, so nothing is stored.
 #ifndef FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
 #define FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
 
@@ -17,9 +17,8 @@ namespace fanmill {
 
 class LocalSupply final : public FileSupply {
  public:
-  // Writes one returned file, whose bytes are in `fd`, for the task with this number.
-  using Deliver = std::function<absl::Status(const pb::FileEntry& file, int fd, uint64_t number,
-                                             const TransferWatch& watch)>;
+  // Copies the returned files to their target.
+  using Deliver = std::function<absl::Status(const Returned& returned, const TransferWatch& watch)>;
 
   // The root and the shelf outlive it.
   LocalSupply(WorkRoot& root, BlockShelf& shelf, Deliver deliver)
@@ -33,7 +32,6 @@ class LocalSupply final : public FileSupply {
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
   void OnSuccess(const TaskToRun& task) override { shelf_.Remove(task.payload); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
-  bool HasCopies() const override { return false; }
 
  private:
   absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,

@@ -14,37 +14,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
-#include "lib/transfer/partial_file.h"
 
 namespace fanmill {
 namespace {
 
-Stamp StampOfName(int folder, const char* name) {
-  struct stat status = {};
-  return fstatat(folder, name, &status, AT_SYMLINK_NOFOLLOW) == 0 ? Stamp(status) : Stamp();
-}
-
-bool GetsLink(const Source& source) {
-  return source.kind != Source::Kind::kInEntry && source.stamp.size > kLinkedBytesMin &&
-         source.CanBeLinked();
-}
-
-// A chmod in one task reaches the cache's entry through the link. Added rights stay, because a task
-// in another slot may have added them.
-void RestoreRights(const Source& source) {
-  if (source.kind != Source::Kind::kCached) return;
-  const mode_t mode = Stamp::Of(source.path).mode;
-  if ((source.stamp.mode & ~mode) != 0) chmod(source.path.c_str(), mode | source.stamp.mode);
-}
-
-absl::Status SourceHasChanged(const Source& source) {
-  return absl::AbortedError(absl::StrCat(PathText(source.entry.path()),
-                                         " keeps changing while it is being copied for the task"));
-}
-
-absl::Status CannotReturn(const std::string& path, const std::string& why) {
-  return absl::InvalidArgumentError(absl::StrCat("cannot return ", PathText(path), ": ", why));
-}
+constexpr uint64_t kSpareBytesMin = 1 << 20;
+constexpr size_t kSparesMax = 16;
+constexpr size_t kSeenContentsMax = 4096;
 
 bool ForbidsPrograms(const std::string& path) {
   struct statvfs disk = {};
@@ -53,46 +29,75 @@ bool ForbidsPrograms(const std::string& path) {
 
 }  // namespace
 
-absl::Status ScratchFolder::Furnish(const std::shared_ptr<const Furnishing>& common,
-                                    const Furnishing* own, std::span<const PathPattern> patterns,
-                                    const TransferWatch& watch) {
+absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* own,
+                                    const ReturnPatterns& patterns, const TransferWatch& watch) {
+  if (absl::Status made = MakeRoot(); !made.ok()) return made;
+  DropUsedCopies();
+  absl::Status placed = PlaceAll(common, false, watch);
+  if (placed.ok() && own != nullptr) placed = PlaceAll(*own, true, watch);
+  if (!placed.ok()) return placed;
+  for (const auto* list : {&patterns.after_success, &patterns.after_failure}) {
+    for (const PathPattern& pattern : *list) {
+      placed.Update(MakeFolder(pattern.Folder()));
+      const std::string literal = pattern.Literal();
+      for (auto next = copies_.lower_bound(literal); next != copies_.end(); ++next) {
+        auto& [file, copy] = *next;
+        if (!file.starts_with(literal)) break;
+        if (copy.IsHashed() || !patterns.Selects(pattern, file, false)) continue;
+        placed.Update(copy.Hash(JoinPath(path(), file), watch));
+      }
+    }
+  }
+  return placed;
+}
+
+absl::Status ScratchFolder::MakeRoot() {
+  made_folder_.reset();
   if (!folder_.path().empty() && access(path().c_str(), F_OK) != 0) Reset();
   if (absl::Status made = folder_.Make(); !made.ok()) return made;
-  for (const std::string& folder : {path(), temporary()}) {
-    if (mkdir(folder.c_str(), S_IRWXU) != 0 && errno != EEXIST) return Error();
+  if (mkdir(path().c_str(), ACCESSPERMS) == 0) {
+    default_mode_ = Stamp::Of(path()).mode & ACCESSPERMS;  // umask(2) is not thread-safe.
+    chmod(path().c_str(), S_IRWXU);
+  } else if (errno != EEXIST) {
+    return Error();
   }
-  made_folder_.reset();
-  // A tool's folder has had no walk, and the links may lead to sources that have been replaced.
-  const auto remove = [this](const std::string& file) {
-    if (placed_.erase(file) > 0) unlink(JoinPath(path(), file).c_str());
-  };
-  for (const std::string& file : std::exchange(own_paths_, {})) remove(file);
-  const bool has_new_sources = std::exchange(common_, common) != common;
-  for (const Source& source : common->sources) {
-    if (has_new_sources && source.stamp.size > kLinkedBytesMin) remove(source.entry.path());
-    if (GetsLink(source)) RestoreRights(source);
-    if (placed_.contains(source.entry.path())) continue;
-    if (absl::Status placed = Place(source, false, watch); !placed.ok()) return placed;
+  return mkdir(temporary().c_str(), S_IRWXU) == 0 || errno == EEXIST ? absl::OkStatus() : Error();
+}
+
+// A tool's last task has had no Clear, and neither has a task that could not start.
+void ScratchFolder::DropUsedCopies() {
+  for (auto next = copies_.begin(); next != copies_.end();) {
+    const auto entry = next++;
+    SentCopy& copy = entry->second;
+    if (!copy.is_own && (!is_of_tool_ || copy.entry.is_folder())) continue;
+    const std::string whole = JoinPath(path(), entry->first);
+    if (!copy.is_own && copy.KeepsData(whole, Stamp::OfName(AT_FDCWD, whole.c_str()))) continue;
+    is_changed_by_tool_ = is_changed_by_tool_ || !copy.is_own;
+    if (copy.is_own && is_of_tool_) KeepSpare(whole, std::move(copy));
+    unlink(whole.c_str());
+    copies_.erase(entry);
   }
-  if (const Source* changed = ChangedLink()) return SourceHasChanged(*changed);
-  for (const Source& source : own == nullptr ? std::span<const Source>() : own->sources) {
-    remove(source.entry.path());
-    own_paths_.push_back(source.entry.path());
-    if (absl::Status placed = Place(source, true, watch); !placed.ok()) return placed;
+}
+
+absl::Status ScratchFolder::PlaceAll(const Furnishing& files, bool is_own,
+                                     const TransferWatch& watch) {
+  for (const Source& source : files.sources) {
+    const auto kept = copies_.find(source.entry.path());
+    if (!is_own && kept != copies_.end() && !kept->second.IsOutdated(source)) continue;
+    if (kept != copies_.end()) copies_.erase(kept);
+    if (absl::Status placed = Place(source, is_own, watch); !placed.ok()) return placed;
   }
-  for (const PathPattern& pattern : patterns) {
-    if (absl::Status made = MakeFolder(pattern.Folder()); !made.ok()) return made;
+  for (const pb::FileEntry& folder : files.folders) {
+    chmod(JoinPath(path(), folder.path()).c_str(), folder.mode() | S_IRWXU);
   }
   return absl::OkStatus();
 }
 
-// Programs such as gzip refuse both kinds of link, so a command gets links only to large common
-// files.
 absl::Status ScratchFolder::Place(const Source& source, bool is_own, const TransferWatch& watch) {
   if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
   const pb::FileEntry& entry = source.entry;
-  if (entry.is_folder()) return MakeFolder(entry.path());
-  if (absl::Status made = MakeFolder(FolderOf(entry.path())); !made.ok()) return made;
+  const std::string_view folder = entry.is_folder() ? entry.path() : FolderOf(entry.path());
+  if (absl::Status made = MakeFolder(folder); !made.ok()) return made;
   if (entry.is_executable() && ForbidsPrograms(path())) {
     return absl::UnavailableError(absl::StrCat("cannot send the program ", PathText(entry.path()),
                                                " to ", PathText(folder_.root().cache()),
@@ -100,36 +105,46 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own, const Trans
                                                "directory with --cache DIR or $FANMILL_CACHE"));
   }
   const std::string to = JoinPath(path(), entry.path());
-  const bool is_link =
-      GetsLink(source) && (!is_own || (is_of_tool_ && source.kind == Source::Kind::kCached));
-  if (!is_link) {
-    absl::Status copied = Copy(source, to, watch);
+  std::optional<SentCopy> spare = TakeSpare(entry, to);
+  SentCopy copy = spare.value_or(SentCopy{entry});
+  copy.is_own = is_own;
+  if (!entry.is_folder() && !spare.has_value()) {
+    RemoveTree(to);
+    absl::Status copied = copy.Write(source, to, folder_.root(), watch);
     if (!copied.ok()) unlink(to.c_str());
     if (!copied.ok()) return copied;
-  } else if ((source.kind == Source::Kind::kCached ? link : symlink)(source.path.c_str(),
-                                                                     to.c_str()) != 0) {
-    return errno == ENOENT ? SourceHasChanged(source) : Error();
   }
-  placed_[entry.path()] = {StampOfName(AT_FDCWD, to.c_str()), is_link, is_own};
+  copies_.emplace(entry.path(), std::move(copy));
   return absl::OkStatus();
 }
 
-absl::Status ScratchFolder::Copy(const Source& source, const std::string& to,
-                                 const TransferWatch& watch) const {
-  const mode_t mode = source.entry.is_executable() ? 0777 : 0666;
-  const FileDescriptor copy(
-      open(to.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode));
-  if (copy.get() < 0) return Error();
-  if (source.kind == Source::Kind::kInEntry) {
-    if (!WriteAll(copy.get(), source.entry.content().name())) return Error();
-  } else {
-    const FileDescriptor from(open(source.path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-    if (from.get() < 0 && errno != ENOENT && errno != EACCES) return Error();
-    if (!source.IsUnchanged(Stamp::Of(from.get()))) return SourceHasChanged(source);
-    if (!CopyBytes(from.get(), copy.get(), watch)) return errno == ECANCELED ? watch({}) : Error();
-    if (!source.IsUnchanged(Stamp::Of(from.get()))) return SourceHasChanged(source);
-  }
-  return SetModified(copy.get(), source.entry.modified_ns()) ? absl::OkStatus() : Error();
+// Many tasks of a tool may name the same large file, so the slot keeps one that has come twice.
+void ScratchFolder::KeepSpare(const std::string& from, SentCopy copy) {
+  if (seen_contents_.size() == kSeenContentsMax) seen_contents_.clear();
+  if (copy.stamp.size < kSpareBytesMin || !copy.IsHashed() ||
+      seen_contents_.insert(copy.entry.content().name()).second)
+    return;
+  const Stamp now = Stamp::OfName(AT_FDCWD, from.c_str());
+  std::string to = absl::StrCat(folder_.path(), "/spare-", now.inode);
+  if (now != copy.stamp || !copy.KeepsData(from, now) || rename(from.c_str(), to.c_str()) != 0)
+    return;
+  spares_.emplace_back(std::move(to), std::move(copy));
+  if (spares_.size() <= kSparesMax) return;
+  unlink(spares_.front().first.c_str());
+  spares_.pop_front();
+}
+
+std::optional<SentCopy> ScratchFolder::TakeSpare(const pb::FileEntry& entry,
+                                                 const std::string& to) {
+  const auto spare = std::ranges::find_if(spares_, [&entry](const auto& kept) {
+    const pb::FileEntry& had = kept.second.entry;
+    return AreEqual(had.content(), entry.content()) && had.mode() == entry.mode();
+  });
+  if (spare == spares_.end() || rename(spare->first.c_str(), to.c_str()) != 0) return std::nullopt;
+  SentCopy copy = std::move(spare->second);
+  spares_.erase(spare);
+  const Stamp before = std::exchange(copy.stamp, Stamp::Of(to));
+  return copy.stamp.HasDataOf(before) ? std::optional(copy) : std::nullopt;
 }
 
 absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
@@ -145,33 +160,27 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
   return absl::OkStatus();
 }
 
-const Source* ScratchFolder::ChangedLink() const {
-  const auto has_changed = [](const Source& source) {
-    return GetsLink(source) && !Stamp::Of(source.path).HasDataOf(source.stamp);
-  };
-  const auto found = std::ranges::find_if(common_->sources, has_changed);
-  return found == common_->sources.end() ? nullptr : &*found;
-}
-
-absl::Status ScratchFolder::Clear(std::span<const PathPattern> patterns, Returned& returned) {
+absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
+                                  Returned& returned) {
   RemoveTree(temporary());
-  own_paths_.clear();
-  std::vector<Found> found;
+  std::vector<FoundFile> found;
   if (!Walk("", found)) {
     const std::string why = ErrorText(errno);
     Reset();
-    return patterns.empty() ? absl::OkStatus()
-                            : CannotReturn(".", "the task's folder is unreadable: " + why);
+    return !has_succeeded || patterns.after_success.empty()
+               ? absl::OkStatus()
+               : CannotReturn(".", "the task's folder is unreadable: " + why);
   }
-  std::ranges::sort(found, {}, &Found::path);
-  absl::Status taken = Take(found, patterns, returned);
+  std::ranges::sort(found, {}, &FoundFile::path);
+  absl::Status taken =
+      TakeReturned({path(), found, copies_, default_mode_}, patterns, has_succeeded, returned);
   Restore(found);
   return taken;
 }
 
-bool ScratchFolder::Walk(const std::string& folder, std::vector<Found>& found) const {
+bool ScratchFolder::Walk(const std::string& folder, std::vector<FoundFile>& found) const {
   const std::string whole = JoinPath(path(), folder);
-  const mode_t mode = StampOfName(AT_FDCWD, whole.c_str()).mode;
+  const mode_t mode = Stamp::OfName(AT_FDCWD, whole.c_str()).mode;
   if (!S_ISDIR(mode)) return false;
   if ((mode & S_IRWXU) != S_IRWXU) chmod(whole.c_str(), mode | S_IRWXU);
   DIR* const directory = opendir(whole.c_str());
@@ -180,92 +189,35 @@ bool ScratchFolder::Walk(const std::string& folder, std::vector<Found>& found) c
   while (const dirent* const entry = readdir(directory)) {
     const std::string_view name = entry->d_name;
     if (name == "." || name == "..") continue;
-    Found& file = found.emplace_back(
-        Found{JoinPath(folder, name), StampOfName(dirfd(directory), entry->d_name), nullptr});
-    if (S_ISDIR(file.stamp.mode)) folders.push_back(file.path);
-    const auto placed = placed_.find(file.path);
-    if (placed == placed_.end()) continue;
-    const Placed& was = placed->second;
-    if (was.is_link ? file.stamp.HasDataOf(was.stamp) : file.stamp == was.stamp)
-      file.unchanged = &was;
+    found.push_back({JoinPath(folder, name), Stamp::OfName(dirfd(directory), entry->d_name)});
+    if (S_ISDIR(found.back().stamp.mode)) folders.push_back(found.back().path);
   }
   closedir(directory);
   return std::ranges::all_of(folders, [&](const std::string& below) { return Walk(below, found); });
 }
 
-// A sent file that has not changed returns only if a pattern without wildcards names it.
-absl::Status ScratchFolder::Take(std::vector<Found>& found, std::span<const PathPattern> patterns,
-                                 Returned& returned) const {
-  std::vector<bool> is_wanted(found.size());
-  for (const PathPattern& pattern : patterns) {
-    const std::string literal = pattern.Literal();
-    const auto itself = std::ranges::lower_bound(found, literal, {}, &Found::path);
-    if (!pattern.has_wildcard() && !literal.empty()) {
-      if (itself == found.end() || itself->path != literal) {
-        return CannotReturn(literal, "the task has not written it");
-      }
-      is_wanted[itself - found.begin()] = true;
-    }
-    for (auto file = itself; file != found.end() && file->path.starts_with(literal); ++file) {
-      if (file->unchanged != nullptr || pattern.Matches(file->path) == PathPattern::Match::kNo)
-        continue;
-      is_wanted[file - found.begin()] = true;
-    }
-  }
-  for (size_t i = 0; i < found.size(); ++i) {
-    if (!is_wanted[i] || S_ISDIR(found[i].stamp.mode)) continue;
-    if (absl::Status moved = Move(found[i], returned); !moved.ok()) return moved;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ScratchFolder::Move(Found& file, Returned& returned) const {
-  const bool is_our_link = file.unchanged != nullptr && file.unchanged->is_link;
-  if (!is_our_link && !S_ISREG(file.stamp.mode)) {
-    return CannotReturn(file.path,
-                        "it is a link, a device or a FIFO; only files and folders return");
-  }
-  if (!IsCleanPath(file.path)) return CannotReturn(file.path, "its path is too long");
-  if (static_cast<size_t>(returned.list.files_size()) == kFilesPerListMax) {
-    return CannotReturn(file.path, absl::StrCat("a task returns at most ", kFilesPerListMax,
-                                                " files; pack them into an archive"));
-  }
-  if (absl::Status made = returned.folder.Make(); !made.ok()) return made;
-  const std::string from = JoinPath(path(), file.path);
-  const std::string to = returned.PathOf(returned.list.files_size());
-  if (is_our_link) {
-    std::error_code error;
-    if (!std::filesystem::copy_file(from, to, error)) return folder_.root().Error(error.value());
-  } else {
-    if (rename(from.c_str(), to.c_str()) != 0) return Error();
-    if ((file.stamp.mode & S_IRUSR) == 0) chmod(to.c_str(), file.stamp.mode | S_IRUSR);
-    file.unchanged = nullptr;
-  }
-  pb::FileEntry& entry = *returned.list.add_files();
-  entry.set_path(file.path);
-  entry.set_is_executable(Stamp::Of(to).IsExecutable());
-  return absl::OkStatus();
-}
-
 // `found` is sorted, so the files of a folder come after it.
-void ScratchFolder::Restore(const std::vector<Found>& found) {
-  std::unordered_map<std::string, Placed> kept;
-  kept.reserve(placed_.size());
-  for (const Found& file : found | std::views::reverse) {
-    if (file.unchanged != nullptr && !file.unchanged->is_own) {
-      kept.insert(placed_.extract(file.path));
-    } else if (S_ISDIR(file.stamp.mode)) {
-      rmdir(JoinPath(path(), file.path).c_str());  // It stays if it has a common file.
+void ScratchFolder::Restore(const std::vector<FoundFile>& found) {
+  SentCopies kept;
+  for (const FoundFile& file : found | std::views::reverse) {
+    const std::string whole = JoinPath(path(), file.path);
+    auto copy = copies_.extract(file.path);
+    if (S_ISDIR(file.stamp.mode)) {
+      rmdir(whole.c_str());  // It stays if it has a common file.
+    } else if (copy && !copy.mapped().is_own && file.stamp == copy.mapped().stamp &&
+               copy.mapped().KeepsData(whole, file.stamp)) {
+      kept.insert(kept.begin(), std::move(copy));
     } else {
-      unlink(JoinPath(path(), file.path).c_str());
+      unlink(whole.c_str());
     }
   }
-  placed_ = std::move(kept);
+  copies_ = std::move(kept);
 }
 
 void ScratchFolder::Reset() {
   folder_.Remove();
-  placed_.clear();
+  copies_.clear();
+  spares_.clear();
 }
 
 absl::Status ScratchFolder::Error() const { return folder_.root().Error(errno); }

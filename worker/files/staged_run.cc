@@ -9,6 +9,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "worker/exec/tally.h"
+#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 namespace {
@@ -35,6 +36,7 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
   const Instant began = Now();
   const Errand errand{work_.batch, *work_.spec, watch_, bytes_};
   absl::Status gathered = AwaitUploads();
+  if (gathered.ok()) gathered = ExpandPatterns();
   for (int tries = 1; gathered.ok(); ++tries) {
     gathered = Gather(errand);
     if (gathered.ok() || tries == kGatherTriesMax) break;
@@ -57,25 +59,38 @@ absl::Status StagedRun::AwaitUploads() const {
   return watch_({});
 }
 
-absl::Status StagedRun::Gather(const Errand& errand) {
+absl::Status StagedRun::ExpandPatterns() {
+  const pb::Files& files = work_.spec->files();
   const TaskToRun& task = work_.tasks.front();
-  patterns_.clear();
-  const auto& returned = errand.spec.files().returned();
-  const auto texts = returned.empty() ? std::vector<std::string>()
-                                      : ExpandPaths(returned, RecipeOf(errand.spec), task.payload,
-                                                    task.number, ValuesAre::kLiteralInPatterns);
-  for (const std::string& text : texts) {
-    absl::StatusOr<PathPattern> pattern = PathPattern::Parse(text);
-    if (!pattern.ok())
-      return absl::InvalidArgumentError(absl::StrCat("--return: ", pattern.status().message()));
-    patterns_.push_back(*std::move(pattern));
+  const auto expand = [&](const auto& words) {
+    return words.empty() ? std::vector<std::string>()
+                         : ExpandPaths(words, RecipeOf(*work_.spec), task.payload, task.number,
+                                       ValuesAre::kLiteralInPatterns);
+  };
+  for (const bool is_ok : {true, false}) {
+    for (const std::string& text : expand(is_ok ? files.returned() : files.returned_failed())) {
+      absl::StatusOr<PathPattern> pattern = PathPattern::Parse(text);
+      if (!pattern.ok()) {
+        return absl::InvalidArgumentError(
+            absl::StrCat(is_ok ? "--return: " : "--return-failed: ", pattern.status().message()));
+      }
+      (is_ok ? patterns_.after_success : patterns_.after_failure).push_back(*std::move(pattern));
+    }
   }
+  for (const std::string& glob : expand(files.return_excluded())) {
+    patterns_.excluded.push_back(PathPattern::OfExclude(glob));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StagedRun::Gather(const Errand& errand) {
   files_ = {};
-  absl::StatusOr<TaskFiles> files = tools_.supply.FilesOf(errand, task);
+  absl::StatusOr<TaskFiles> files = tools_.supply.FilesOf(errand, work_.tasks.front());
   if (!files.ok()) return files.status();
   files_ = *std::move(files);
   if (HasFolder() && !IsWorkersTool(errand.spec.handler())) return Furnish(errand);
-  if (!HasFolder() && files_.own == nullptr && patterns_.empty()) return absl::OkStatus();
+  if (!HasFolder() && files_.own == nullptr && patterns_.after_success.empty())
+    return absl::OkStatus();
   return absl::InvalidArgumentError(
       "the task has files but no folder for them; a tool of the worker cannot have one");
 }
@@ -83,13 +98,14 @@ absl::Status StagedRun::Gather(const Errand& errand) {
 absl::Status StagedRun::Furnish(const Errand& errand) {
   auto common = CommonFiles(errand);
   if (!common.ok()) return common.status();
-  common_ = *std::move(common);
-  absl::Status furnished = folder_->Furnish(common_, files_.own.get(), patterns_, watch_);
+  absl::Status furnished = folder_->Furnish(**common, files_.own.get(), patterns_, watch_);
   if (furnished.ok()) files_.own.reset();  // The folder has copies.
   if (absl::IsAborted(furnished)) {
     const std::lock_guard lock(batch_->mutex);
-    if (batch_->common == common_) batch_->common.reset();
+    if (batch_->common == *common) batch_->common.reset();
   }
+  // The folder is repaired only between two RunTasks, so such a tool gets its tasks one by one.
+  if (folder_->is_changed_by_tool() && work_.tasks.size() > 1) return absl::OutOfRangeError("");
   return furnished;
 }
 
@@ -106,7 +122,6 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> StagedRun::CommonFiles(const E
 
 absl::Status StagedRun::OpenFeed() {
   const pb::Files& files = work_.spec->files();
-  feed_.reset();
   if (files_.block == nullptr && files.part_file().empty()) return absl::OkStatus();
   absl::StatusOr<Feed> feed = files_.block != nullptr
                                   ? Feed::OfWhole(std::move(files_.block))
@@ -124,7 +139,7 @@ RunTasks StagedRun::WorkInPlace() {
   if (work_.spec->files().scratch()) {
     place->cwd = folder_->path();
     place->env.push_back("PWD=" + folder_->path());
-    place->env.push_back("TMPDIR=" + folder_->temporary());
+    place->env.push_back("TMPDIR=" + tools_.root.ShortPath(folder_->temporary()));
   }
   RunTasks work = work_;
   if (files_.value.has_value()) {
@@ -160,20 +175,18 @@ StagedRun::End StagedRun::Conclude() {
   std::unique_lock lock(mutex_);
   ended_.wait(lock, [this] { return has_ended_.load(); });
   End end{std::move(ran_)};
-  has_ended_ = false;
   lock.unlock();
   if (IsTool(work_.spec->handler())) return end;  // Its process goes on, and so does its folder.
   const TaskToRun& task = work_.tasks.front();
   const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;
   const bool has_run = status != pb::CANCELLED && status != pb::NOT_STARTED;
   if (HasFolder()) {
-    if (has_run) fault.Update(JudgeLinks(end));
-    if (status != pb::OK || !fault.ok()) patterns_.clear();
+    if (!has_run) patterns_ = {};
     auto returned = std::make_shared<Returned>(tools_.root);
     returned->task = task.task;
     returned->number = task.number;
-    fault.Update(folder_->Clear(patterns_, *returned));
-    if (fault.ok() && !returned->list.files().empty()) end.returned = std::move(returned);
+    fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned));
+    if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
   }
   if (fault.ok() && end.returned == nullptr) {
     if (status == pb::OK) tools_.supply.OnSuccess(task);
@@ -189,17 +202,6 @@ StagedRun::End StagedRun::Conclude() {
   return end;
 }
 
-absl::Status StagedRun::JudgeLinks(End& end) {
-  const Source* const changed = folder_->ChangedLink();
-  if (changed == nullptr) return absl::OkStatus();
-  end.runs_again = changed->kind == Source::Kind::kOriginal && tools_.supply.HasCopies() &&
-                   !work_.spec->no_rerun();
-  return absl::AbortedError(absl::StrCat(
-      PathText(changed->entry.path()),
-      " has changed during the task. All tasks share a common file above 1 MiB, so a task that ",
-      "writes to it needs a copy of its own"));
-}
-
 TasksRan StagedRun::Refusal(const absl::Status& why) const {
   TasksRan ran{.slot = work_.slot, .idle = true, .outcomes = {}, .began = Now(), .ended = Now()};
   ran.unix_offset = UnixOffset();
@@ -207,10 +209,12 @@ TasksRan StagedRun::Refusal(const absl::Status& why) const {
       !tools_.host.empty() && !absl::IsInvalidArgument(why) && !absl::IsDataLoss(why);
   const std::string text = absl::StrCat(is_hosts ? tools_.host + ": " : "", why.message());
   const int error = !is_hosts ? 0 : absl::IsResourceExhausted(why) ? ENOSPC : ENOENT;  // R114
+  const bool takes_one = absl::IsOutOfRange(why) && work_.tasks.size() > 1;
   for (const TaskToRun& task : work_.tasks) {
-    ran.outcomes.push_back(absl::IsCancelled(why) ? NeverBegun(task)
-                                                  : NotStarted(task, text, error));
+    ran.outcomes.push_back(absl::IsCancelled(why) || takes_one ? NeverBegun(task)
+                                                               : NotStarted(task, text, error));
     ran.outcomes.back().began = ran.ended;
+    if (takes_one) ran.outcomes.back().code = kTakesOneCode;
   }
   return ran;
 }

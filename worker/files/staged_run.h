@@ -11,7 +11,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "lib/core/local.h"
@@ -39,7 +38,6 @@ class StagedRun {
   struct End {
     TasksRan ran;
     std::shared_ptr<Returned> returned = {};  // of its only outcome; null: nothing
-    bool runs_again = false;                  // An original has changed, so `ran` does not count.
   };
 
   StagedRun(const Tools& tools, RunTasks work, std::shared_ptr<BatchFiles> batch,
@@ -51,7 +49,8 @@ class StagedRun {
 
   absl::StatusOr<RunTasks> Prepare();
   End Conclude();
-  // Returns the end of tasks that cannot start. kCancelled gives them back.
+  // Returns the end of tasks that cannot start. kCancelled gives them back, and kOutOfRange also
+  // asks for one task at a time.
   TasksRan Refusal(const absl::Status& why) const;
 
   // Other threads call the rest.
@@ -64,12 +63,12 @@ class StagedRun {
 
  private:
   absl::Status AwaitUploads() const;
+  absl::Status ExpandPatterns();
   absl::Status Gather(const Errand& errand);
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
   absl::Status OpenFeed();
   RunTasks WorkInPlace();
-  absl::Status JudgeLinks(End& end);
   bool HasFolder() const {
     return work_.spec->files().scratch() || work_.spec->files().has_common();
   }
@@ -83,8 +82,7 @@ class StagedRun {
     return is_stopped_ ? absl::CancelledError("stopped") : absl::OkStatus();
   };
   TaskFiles files_;
-  std::vector<PathPattern> patterns_;
-  std::shared_ptr<const Furnishing> common_;
+  ReturnPatterns patterns_;
   std::optional<Feed> feed_;
   Duration waited_{0};
   pb::FileBytes bytes_;

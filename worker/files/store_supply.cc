@@ -69,11 +69,13 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   pb::Attachment attachment;
   for (int i = 0; i < returned.list.files_size(); ++i) {
     pb::FileEntry& entry = *returned.list.mutable_files(i);
-    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, entry); !read.ok())
+    if (entry.is_link()) continue;
+    pb::FileEntry hashed;
+    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, hashed); !read.ok())
       return read;
-    entry.clear_modified_ns();
+    *entry.mutable_content() = hashed.content();
   }
-  if (!returned.list.files().empty()) {
+  if (returned.list.ByteSizeLong() > 0) {
     *attachment.mutable_files() = parcel.AddBytes(returned.list.SerializeAsString());
   }
   if (returned.value.has_value())

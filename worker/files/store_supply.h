@@ -23,7 +23,6 @@ class StoreSupply final : public FileSupply {
   void FetchAhead(const Errand& errand, const std::string& attachment) override;
   void MakeRoom() override { cache_.Trim(true); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
-  bool HasCopies() const override { return true; }
 
  private:
   absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,

@@ -9,11 +9,13 @@
 #include <filesystem>
 #include <system_error>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "lib/files/paths.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/transfer/pieces.h"
 
 namespace fanmill {
 namespace {
@@ -22,9 +24,29 @@ namespace fs = std::filesystem;
 
 constexpr char kLockSuffix[] = ".lock";
 constexpr char kOtherCache[] = "--cache DIR or $FANMILL_CACHE";
+constexpr size_t kShortPathBytesMax = 59;  // The path of a socket has at most 107.
+
+std::string ShortHashOf(const std::string& text) {
+  return absl::WebSafeBase64Escape(Sha256(text)).substr(0, 7);
+}
 
 // Hosts may share the directory, and their locks may not reach each other.
-std::string OwnPrefix() { return absl::StrReplaceAll(HostName(), {{"/", "_"}}) + "@"; }
+std::string OwnPrefix() { return ShortHashOf(HostName()) + "@"; }
+
+// Workers of revision 3 use the whole name of the host.
+bool IsOfThisHost(const std::string& name) {
+  return name.starts_with(OwnPrefix()) || name.starts_with(HostName() + "@");
+}
+
+std::string UsersFolder() { return absl::StrCat(TemporaryDirectory(), "/fanmill-", geteuid()); }
+
+std::string ShortcutOf(const fs::path& root) { return UsersFolder() / root.filename(); }
+
+void RemoveRoot(const std::string& root) {
+  RemoveTree(root);
+  unlink(ShortcutOf(root).c_str());
+  unlink((root + kLockSuffix).c_str());
+}
 
 void AllowAll(const fs::path& path) {
   std::error_code error;
@@ -41,7 +63,7 @@ void AllowAll(const fs::path& path) {
 std::string DefaultCache() {
   const char* const named = std::getenv("FANMILL_CACHE");
   if (named != nullptr && named[0] != '\0') return named;
-  return absl::StrCat(TemporaryDirectory(), "/fanmill-", geteuid());
+  return UsersFolder();
 }
 
 void RemoveTree(const std::string& path) {
@@ -64,6 +86,15 @@ absl::StatusOr<std::string> WorkRoot::NewFolder() {
   }
 }
 
+std::string WorkRoot::ShortPath(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  if (path.size() <= kShortPathBytesMax || !path.starts_with(path_)) return path;
+  const std::string shortcut = ShortcutOf(path_);
+  const bool exists = MakeOwnDirectory(std::string(FolderOf(shortcut))).ok() &&
+                      (symlink(path_.c_str(), shortcut.c_str()) == 0 || errno == EEXIST);
+  return exists ? shortcut + path.substr(path_.size()) : path;
+}
+
 absl::Status WorkRoot::Open() {
   std::error_code error;
   const std::string work = fs::absolute(cache_, error).string() + "/work";
@@ -74,7 +105,8 @@ absl::Status WorkRoot::Open() {
         made.message(), {{"state directory", "cache"}, {"--state DIR", kOtherCache}}));
   }
   RemoveThoseOfTheDead();
-  const std::string path = absl::StrCat(work, "/", OwnPrefix(), absl::Hex(RandomId()));
+  const std::string path =
+      absl::StrCat(work, "/", OwnPrefix(), ShortHashOf(absl::StrCat(RandomId())));
   const std::string lock_path = path + kLockSuffix;
   lock_ = FileDescriptor(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (lock_.get() < 0) return Error(errno);
@@ -95,20 +127,17 @@ void WorkRoot::RemoveThoseOfTheDead() const {
   for (fs::directory_iterator next(cache_ + "/work", error), end; !error && next != end;
        next.increment(error)) {
     const std::string path = next->path();
-    if (!next->path().filename().native().starts_with(OwnPrefix())) continue;
+    if (!IsOfThisHost(next->path().filename())) continue;
     const std::string lock_path = path + kLockSuffix;
     const FileDescriptor lock(open(lock_path.c_str(), O_RDWR | O_CLOEXEC));
     if (lock.get() < 0 || flock(lock.get(), LOCK_EX | LOCK_NB) != 0) continue;
-    RemoveTree(path);
-    unlink(lock_path.c_str());
+    RemoveRoot(path);
   }
 }
 
 void WorkRoot::Remove() {
   const std::lock_guard lock(mutex_);
-  if (path_.empty()) return;
-  RemoveTree(path_);
-  unlink((std::exchange(path_, "") + kLockSuffix).c_str());
+  if (!path_.empty()) RemoveRoot(std::exchange(path_, ""));
 }
 
 absl::Status WorkRoot::Error(int error) const {

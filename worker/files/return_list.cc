@@ -1,0 +1,188 @@
+#include "worker/files/return_list.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/transfer/parcel.h"
+
+namespace fanmill {
+namespace {
+
+constexpr char kLeaveItOut[] = "; leave it out with --return-exclude";
+
+// Returns true if the map has the path, or one below it.
+bool HasPathWithin(const auto& by_path, const std::string& path) {
+  const auto below = by_path.lower_bound(path + "/");
+  return by_path.contains(path) || (below != by_path.end() && IsWithin(below->first, path));
+}
+
+class ReturnList {
+ public:
+  ReturnList(const EndedFolder& folder, Returned& returned)
+      : folder_(folder), returned_(returned) {}
+
+  absl::Status Require(const PathPattern& pattern) const {
+    const std::string literal = pattern.Literal();
+    if (pattern.has_wildcard() || literal.empty() || Find(literal) != nullptr)
+      return absl::OkStatus();
+    return CannotReturn(literal, "the task has not written it");
+  }
+
+  // A sent file that has not changed returns only if a pattern without wildcards names it.
+  void Choose(const ReturnPatterns& patterns, const PathPattern& pattern) {
+    const std::string literal = pattern.Literal();
+    for (auto file = std::ranges::lower_bound(folder_.found, literal, {}, &FoundFile::path);
+         file != folder_.found.end() && file->path.starts_with(literal); ++file) {
+      const bool is_named = !pattern.has_wildcard() && file->path == literal;
+      if (!is_named &&
+          (IsUntouched(*file) ||
+           !patterns.Selects(pattern, file->path, S_ISDIR(file->stamp.mode)) || IsAsSent(*file)))
+        continue;
+      chosen_[file->path] = std::max(chosen_[file->path], literal.size());
+    }
+  }
+
+  absl::Status TakeAll() {
+    absl::Status all;
+    for (const auto& [path, named_bytes] : chosen_) {
+      pb::FileEntry entry;
+      entry.set_path(path);
+      entry.set_named_bytes(static_cast<uint32_t>(named_bytes));
+      const FoundFile& file = *Find(path);
+      auto& list = *(S_ISDIR(file.stamp.mode) ? returned_.list.mutable_folders()
+                                              : returned_.list.mutable_files());
+      if (static_cast<size_t>(list.size()) == kFilesPerListMax) {
+        returned_.list.Clear();
+        return CannotReturn(path, absl::StrCat("a task returns at most ", kFilesPerListMax,
+                                               " files; pack them into an archive"));
+      }
+      const absl::Status taken = Take(file, entry);
+      if (taken.ok()) list.Add(std::move(entry));
+      all.Update(taken);
+    }
+    for (const pb::FileEntry& file : returned_.list.files()) folder_.copies.erase(file.path());
+    return all;
+  }
+
+ private:
+  absl::Status Take(const FoundFile& file, pb::FileEntry& entry) {
+    if (!IsCleanPath(file.path)) return CannotReturn(file.path, "its path is too long");
+    if (S_ISDIR(file.stamp.mode)) {
+      entry.set_modified_ns(file.stamp.modified_ns);
+      entry.set_mode(ChosenMode(file.stamp.mode));
+      return absl::OkStatus();
+    }
+    if (const SentCopy* copy = CopyOf(file)) *entry.mutable_sent() = copy->entry.content();
+    if (S_ISLNK(file.stamp.mode)) return TakeLink(file, entry);
+    if (S_ISREG(file.stamp.mode)) return TakeFile(file, entry);
+    return CannotReturn(file.path, absl::StrCat("it is a device, a FIFO or a socket", kLeaveItOut));
+  }
+
+  absl::Status TakeLink(const FoundFile& file, pb::FileEntry& entry) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    const fs::path whole = WholePath(file);
+    fs::path target = fs::read_symlink(whole, error);
+    if (!PathBehindLink(file.path, target.native())) {  // It may be an absolute path to the inside.
+      target = fs::relative(whole.parent_path() / target, whole.parent_path(), error);
+    }
+    const std::optional<std::string> path = PathBehindLink(file.path, target.native());
+    if (!path.has_value()) {
+      return CannotReturn(file.path,
+                          absl::StrCat("it is a link that leaves the task's folder", kLeaveItOut));
+    }
+    // A link alone would lose the work behind it.
+    if (const FoundFile* behind = Find(*path);
+        behind != nullptr && !HasPathWithin(chosen_, *path) && !IsAsSent(*behind)) {
+      if (S_ISREG(behind->stamp.mode)) return TakeFile(*behind, entry);
+      return CannotReturn(file.path, absl::StrCat("it is a link to ", PathText(*path),
+                                                  "; name that in --return too"));
+    }
+    entry.set_is_link(true);
+    entry.mutable_content()->set_name(target.native());
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeFile(const FoundFile& file, pb::FileEntry& entry) {
+    if (absl::Status made = returned_.folder.Make(); !made.ok()) return made;
+    const std::string from = WholePath(file);
+    const std::string to = returned_.PathOf(returned_.list.files_size());
+    if ((file.stamp.mode & S_IRUSR) == 0) chmod(from.c_str(), file.stamp.mode | S_IRUSR);
+    if (IsAsSent(file)) *entry.mutable_content() = entry.sent();
+    struct stat status = {};
+    if (stat(from.c_str(), &status) != 0 ||
+        (file.path == entry.path() ? rename : link)(from.c_str(), to.c_str()) != 0) {
+      return returned_.folder.root().Error(errno);
+    }
+    DescribeFile(status, entry);
+    entry.mutable_content()->set_size(file.stamp.size);
+    const SentCopy* const copy = CopyOf(file);
+    const bool has_sent_mode = copy != nullptr && copy->stamp.mode == status.st_mode;
+    entry.set_mode(has_sent_mode ? copy->entry.mode() : ChosenMode(status.st_mode));
+    return absl::OkStatus();
+  }
+
+  // Returns 0 for a public mode that only this host's umask has chosen, so the user's applies.
+  mode_t ChosenMode(mode_t mode) const {
+    const mode_t usual = folder_.default_mode & ((mode & S_IXUSR) != 0 ? 0777 : 0666);
+    return (mode & ACCESSPERMS) == usual && (mode & S_IROTH) != 0 ? 0 : mode & ACCESSPERMS;
+  }
+
+  // This check is cheaper than a match, and settles most files.
+  bool IsUntouched(const FoundFile& file) const {
+    const SentCopy* const copy = CopyOf(file);
+    return copy != nullptr && copy->IsProvenBy(file.stamp);
+  }
+
+  bool IsAsSent(const FoundFile& file) const {
+    const SentCopy* const copy = CopyOf(file);
+    if (copy != nullptr) return copy->HasSentBytes(WholePath(file), file.stamp);
+    return S_ISDIR(file.stamp.mode) && HasPathWithin(folder_.copies, file.path);
+  }
+
+  const SentCopy* CopyOf(const FoundFile& file) const {
+    const auto copy = folder_.copies.find(file.path);
+    return copy == folder_.copies.end() || copy->second.entry.is_folder() ? nullptr : &copy->second;
+  }
+
+  const FoundFile* Find(const std::string& path) const {
+    const auto file = std::ranges::lower_bound(folder_.found, path, {}, &FoundFile::path);
+    return file != folder_.found.end() && file->path == path ? &*file : nullptr;
+  }
+
+  std::string WholePath(const FoundFile& file) const { return JoinPath(folder_.path, file.path); }
+
+  const EndedFolder& folder_;
+  Returned& returned_;
+  std::map<std::string, size_t> chosen_;  // with the length of the start that a pattern names
+};
+
+}  // namespace
+
+absl::Status TakeReturned(const EndedFolder& folder, const ReturnPatterns& patterns,
+                          bool has_succeeded, Returned& returned) {
+  ReturnList list(folder, returned);
+  absl::Status taken;
+  for (const PathPattern& pattern : patterns.after_success) {
+    if (has_succeeded) taken.Update(list.Require(pattern));
+  }
+  for (const PathPattern& pattern :
+       has_succeeded&& taken.ok() ? patterns.after_success : patterns.after_failure) {
+    list.Choose(patterns, pattern);
+  }
+  taken.Update(list.TakeAll());
+  return taken;
+}
+
+absl::Status CannotReturn(const std::string& path, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat("cannot return ", PathText(path), ": ", why));
+}
+
+}  // namespace fanmill
