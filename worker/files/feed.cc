@@ -30,6 +30,10 @@ ssize_t MoveBytes(int file, const BlockRange& range, int pipe) {
   return read <= 0 ? read : write(pipe, bytes.data(), static_cast<size_t>(read));
 }
 
+FileDescriptor OpenPartFile(const pb::Files& files) {
+  return FileDescriptor(open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+}
+
 }  // namespace
 
 absl::StatusOr<Feed> Feed::OfWhole(std::shared_ptr<const FileDescriptor> file) {
@@ -40,14 +44,17 @@ absl::StatusOr<Feed> Feed::OfWhole(std::shared_ptr<const FileDescriptor> file) {
 absl::StatusOr<Feed> Feed::OfPart(const pb::Files& files, std::string_view payload) {
   const std::optional<BlockRange> range = ParseBlock(payload);
   if (!range.has_value()) return absl::InvalidArgumentError("the task names no part of a file");
-  auto file = std::make_shared<const FileDescriptor>(
-      open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  const std::string why = file->get() < 0 ? ErrorText(errno) : "it is shorter than at the submit";
-  if (file->get() < 0 || Stamp::Of(file->get()).size < files.part_file_bytes()) {
+  auto file = std::make_shared<const FileDescriptor>(OpenPartFile(files));
+  if (file->get() < 0) {
+    const std::string why = ErrorText(errno);
     return absl::NotFoundError(absl::StrCat("cannot read ", PathText(files.part_file()), ": ", why,
                                             "; to send the blocks to the tasks, use --pipe"));
   }
-  return Open(std::move(file), {{0, files.header_bytes()}, *range});
+  absl::StatusOr<Feed> feed = Open(std::move(file), {{0, files.header_bytes()}, *range});
+  if (!feed.ok()) return feed;
+  feed->part_of_ = &files;
+  if (absl::Status same = feed->CheckUnchanged(); !same.ok()) return same;
+  return feed;
 }
 
 absl::StatusOr<Feed> Feed::Open(std::shared_ptr<const FileDescriptor> file,
@@ -78,6 +85,8 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
       } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
         pollfd room{pipe.get(), POLLOUT, 0};
         poll(&room, 1, kFeedWaitMs);
+      } else if (moved == 0 && !CheckUnchanged().ok()) {
+        return CheckUnchanged();
       } else {
         return absl::DataLossError("the task has received only a part of its block: " +
                                    (moved == 0 ? "the file has become shorter" : ErrorText(errno)));
@@ -85,6 +94,13 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status Feed::CheckUnchanged() const {
+  if (part_of_ == nullptr) return absl::OkStatus();
+  OpenPartFile(*part_of_);  // NFS refreshes its cached size and time when a file is opened.
+  const Stamp now = Stamp::Of(file_->get());
+  return CheckPartFile(*part_of_, now.size, now.modified_ns);
 }
 
 }  // namespace fanmill
