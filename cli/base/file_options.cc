@@ -238,7 +238,8 @@ std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
     const std::string option = "--send " + (is_plain ? words[i] : ShellQuote(words[i]));
     if (std::ranges::find(options, option) == options.end()) options.push_back(option);
   }
-  options.emplace_back(IsTool(spec.handler()) ? "--scratch" : "--return .");
+  options.emplace_back(IsTool(spec.handler()) || spec.files().has_blocks() ? "--scratch"
+                                                                           : "--return .");
   return absl::StrJoin(options, " ");
 }
 

@@ -197,7 +197,9 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   };
   ReturnedFiles files;
   if (const std::string& folder = wanted.output.return_to; !folder.empty()) {
-    if (absl::Status opened = files.WriteTo(folder); !opened.ok()) return Complain(opened);
+    // Without the spec, the files are still written, but through no link.
+    const pb::Spec spec = client::ValueReader(**cluster, batch).ReadSpec().value_or(pb::Spec());
+    if (absl::Status opened = files.OpenTarget(folder, spec); !opened.ok()) return Complain(opened);
   }
   auto followed = Follow(**cluster, batch, **output,
                          {.stop = [] { return SignalSeen() != 0; },

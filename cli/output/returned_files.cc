@@ -1,6 +1,5 @@
 #include "cli/output/returned_files.h"
 
-#include <cerrno>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -8,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/output/follow.h"
-#include "lib/os/file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -19,27 +17,27 @@ constexpr uint64_t kSmallFilesBytes = 8 << 20;
 }  // namespace
 
 absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to) {
-  if (!spec.files().returned().empty()) return return_to.empty() ? spec.cwd() : return_to;
+  if (ReturnsFiles(spec)) return return_to.empty() ? spec.cwd() : return_to;
   if (return_to.empty()) return "";
   return absl::InvalidArgumentError("--return-to needs --return, which names the files");
 }
 
-absl::Status ReturnedFiles::WriteTo(const std::string& folder) {
+absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec& spec) {
   target_.emplace(folder, true, [this](const std::string& conflict) {
     has_conflict_ = true;
     Say(conflict);
   });
-  return target_->Open();
+  return target_->Open(spec);
 }
 
 absl::Status ReturnedFiles::WriteTo(const std::string& return_to, const pb::Spec& spec) {
   const absl::StatusOr<std::string> folder = TargetOf(spec, return_to);
-  return folder.ok() && !folder->empty() ? WriteTo(*folder) : folder.status();
+  return folder.ok() && !folder->empty() ? OpenTarget(*folder, spec) : folder.status();
 }
 
 absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
                                  client::Result& result) {
-  if (result.attachment.empty() || !result.ok()) return absl::OkStatus();
+  if (result.attachment.empty()) return absl::OkStatus();
   const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
   if (!attachment.has_value())
     return Note(absl::DataLossError("its attachment is invalid"), number);
@@ -69,6 +67,7 @@ absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t numbe
   const absl::StatusOr<pb::FileList> list = store_->downloader().List(content);
   if (!list.ok()) return Note(list.status(), number);
   line_.emplace(TransferLine::Work::kReceiving, BytesOf(*list));
+  target_->WriteFolders(*list, number).IgnoreError();  // The second call reports it.
   std::vector<const pb::FileEntry*> small;
   uint64_t bytes = 0;
   for (const pb::FileEntry& file : list->files()) {
@@ -84,7 +83,8 @@ absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t numbe
     }
     if (!written.ok()) return written;
   }
-  return WriteSmall(small, number);
+  const absl::Status written = WriteSmall(small, number);
+  return written.ok() ? Note(target_->WriteFolders(*list, number), number) : written;
 }
 
 absl::Status ReturnedFiles::WriteSmall(std::span<const pb::FileEntry* const> files,
@@ -97,10 +97,7 @@ absl::Status ReturnedFiles::WriteSmall(std::span<const pb::FileEntry* const> fil
       });
   if (!got.ok() && !absl::IsDataLoss(got)) return got;
   for (size_t i = 0; i < files.size(); ++i) {
-    const auto fill = [&](int fd) {
-      return WriteAll(fd, texts[i]) ? absl::OkStatus()
-                                    : target_->CannotWrite(files[i]->path(), errno);
-    };
+    const auto fill = [&](int fd) { return target_->Append(*files[i], fd, texts[i]); };
     absl::Status written =
         texts[i].size() == files[i]->content().size()
             ? Note(target_->Write(*files[i], number, store_->watch(), fill), number)
@@ -114,7 +111,7 @@ absl::Status ReturnedFiles::WriteOne(const pb::FileEntry& file, uint64_t number)
   const pb::FileEntry* const only = &file;
   const auto fill = [&](int fd) {
     return store_->downloader().Files({&only, 1}, [&](size_t, std::string_view bytes) {
-      return WriteAll(fd, bytes) ? absl::OkStatus() : target_->CannotWrite(file.path(), errno);
+      return target_->Append(file, fd, bytes);
     });
   };
   return Note(target_->Write(file, number, store_->watch(), fill), number);

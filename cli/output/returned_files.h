@@ -21,7 +21,7 @@ namespace fanmill::cli {
 class ReturnedFiles {
  public:
   // Creates the folder. Without this call, no file is written, and a notice names the option.
-  absl::Status WriteTo(const std::string& folder);
+  absl::Status OpenTarget(const std::string& folder, const pb::Spec& spec);
   // Likewise with TargetOf, if the batch returns files.
   absl::Status WriteTo(const std::string& return_to, const pb::Spec& spec);
 

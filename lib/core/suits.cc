@@ -92,6 +92,9 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (spec.files().returned_failed_size() + spec.files().return_excluded_size() > 0) {  // R184
+    return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());
+  }
   if (spec.has_files()) return NeedsIn(spec.handler(), kRevisionFiles, spec.needs());
   const uint32_t older = spec.numbers().step().empty() ? 0 : kRevisionSteering;
   return NeedsIn(spec.handler(), NeedsGrant(spec.needs()) ? kRevisionSharing : older, spec.needs());

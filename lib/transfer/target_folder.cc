@@ -55,6 +55,14 @@ bool Differs(int fd, int folder, const std::string& name) {
   return false;
 }
 
+std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later,
+                         const std::string& other) {
+  return absl::StrCat(
+      first == 0 ? "a task of another batch and task " : absl::StrCat("tasks ", first, " and "),
+      later, " have both returned ", PathText(path), "; that of task ", later, " is in ", other,
+      ". Give each task's file a name of its own, such as {#}.out");
+}
+
 }  // namespace
 
 absl::Status TargetFolder::Open(const pb::Spec& spec) {
@@ -66,7 +74,8 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
         "cannot write returned files to ", PathText(path_), ": ",
         ErrorText(error ? error.value() : errno), "; choose another folder with --return-to"));
   }
-  is_origin_ = std::filesystem::equivalent(path_, spec.cwd(), error);
+  is_origin_ = std::filesystem::equivalent(path_, spec.cwd(), error) ||
+               !std::filesystem::exists(spec.cwd(), error);  // It may have been renamed.
   const Recipe recipe = RecipeOf(spec);
   for (const auto* words : {&spec.files().returned(), &spec.files().returned_failed()}) {
     for (const std::string& word : *words) {
@@ -179,13 +188,11 @@ absl::Status TargetFolder::Publish(const std::string& path, uint64_t number, con
     const bool is_beside = place.base == real_path_ && place.below == path;
     const std::string other =
         PathText((is_beside ? path : JoinPath(place.base, place.below)) + suffix);
-    on_conflict_(
-        has_writer
-            ? absl::StrCat("tasks ", first->second, " and ", number, " have both returned ",
-                           PathText(path), "; that of task ", number, " is in ", other,
-                           ". Give each task's file a name of its own, such as {#}.out")
-            : absl::StrCat(PathText(path), " has changed here since it was sent, and also in task ",
-                           number, ". Your file stays, and the task's is in ", other));
+    on_conflict_(has_writer
+                     ? TwoTasksText(path, first->second, number, other)
+                     : absl::StrCat(PathText(path),
+                                    " has changed here since it was sent, and also in task ",
+                                    number, ". Your file stays, and the task's is in ", other));
   }
   writers_.emplace(path + suffix, number);
   if (is_synced_) unsynced_.emplace(JoinPath(place.base, FolderOf(place.below)));

@@ -42,10 +42,11 @@ class TargetFolder {
   // For `fill`.
   absl::Status Append(const pb::FileEntry& file, int fd, std::string_view bytes) const;
   absl::Status CannotWrite(const std::string& path, int error) const;
-  // Records that an earlier process has written the path for this task.
+  // Records that an earlier process has written the path for this task; 0: for an unknown one.
   void NoteWritten(const std::string& path, uint64_t number);
   // Makes the names of all files so far durable.
   absl::Status Sync();
+  const std::string& path() const { return path_; }
 
  private:
   // The start of a pattern, before its first wildcard or placeholder.
@@ -77,7 +78,7 @@ class TargetFolder {
   const bool is_synced_;
   const std::function<void(const std::string&)> on_conflict_;
   std::string real_path_;
-  bool is_origin_ = false;  // The batch's files were sent from here.
+  bool is_origin_ = false;  // The batch's files may have been sent from here.
   std::vector<Named> named_;
   std::mutex mutex_;
   std::map<std::string, uint64_t> writers_;  // the task that has returned each path

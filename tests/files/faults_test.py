@@ -74,11 +74,11 @@ class ReturnTest(rig.FilesTest):
         super().setUp()
         self.start_host("node1")
 
-    def test_a_missing_file_or_a_link_fails_the_task_but_a_wildcard_may_match_nothing(self):
+    def test_a_missing_file_or_a_bad_link_fails_the_task_but_a_wildcard_may_match_nothing(self):
         for verb in VERBS:
             tasks = self.results(*verb, "--return", "out", "--return", "*.png", "--shell",
                                  "eval {}", ":::", ":", "ln -s /etc/passwd out", "mkfifo out",
-                                 ": > out; ln -s out a.png", ": > out", code=1)
+                                 ": > out; ln -s .. a.png", ": > out", code=1)
             self.assertEqual([task.get("code", 0) for task in tasks], [1, 1, 1, 1, 0])
             for task, path in zip(tasks, ("out", "out", "out", "a.png")):
                 self.assertIn(f"cannot return '{path}'", task["stderr"])
@@ -144,19 +144,11 @@ class DamageTest(rig.FilesTest):
     def write_model(self):
         return self.write("../../true", self.write("model", noise(2 * MIB)))
 
-    def test_a_task_that_changes_a_linked_file_fails_and_the_next_one_gets_the_true_bytes(self):
-        self.start_host("node1")
-        self.write_model()
-        bad, good = self.read_model("chmod u+w model; echo >> model; exit 0", ":", code=1)
-        self.assertEqual((bad.get("code", 0), good.get("code", 0)), (1, 0))
-        self.assertIn("'model' has changed during the task", bad["stderr"])
-
-    def test_a_task_runs_again_with_the_stored_copy_if_the_original_changes(self):
+    def test_tasks_get_the_sent_bytes_if_the_original_changes(self):
         self.start_host("node1", sees_work=True)
         self.write_model()
-        [task] = self.read_model(f"echo run; echo >> {self.work}/model")
-        self.assertEqual(task["stdout"], "run\n")
-        self.assertEqual((self.work / "model").stat().st_size, 2 * MIB + 2)
+        self.read_model(f"echo >> {self.work}/model", "rm model; exit 0", ":")
+        self.assertEqual((self.work / "model").stat().st_size, 2 * MIB + 1)
 
     def test_a_damaged_or_deleted_cache_is_filled_again(self):  # R181
         self.start_host("node1")

@@ -91,7 +91,7 @@ class SendTest(rig.FilesTest):
             self.assertEqual(done.stdout, f"{4 * MIB}\n" * 2)
             self.assertEqual([moved // MIB for moved in self.gate.moved], [4, 4])
 
-    def test_a_host_that_sees_the_original_copies_nothing(self):
+    def test_a_host_that_sees_the_original_fetches_nothing(self):
         self.start_host("node1", sees_work=True)
         self.write("model", noise(2 * MIB))
         self.write("own", noise(2 * MIB))

@@ -64,9 +64,15 @@ class Workers(SharedTest):
         for value in pool.map(own.weigh, [handle, handle, array, array]):
             self.assertTrue(numpy.array_equal(value, 3 * array))
         self.assertEqual(list(pool.map(lambda n: array[n], range(300))), list(range(300)))
-        links = pool.submit(lambda _: [os.stat(each).st_nlink for each in os.scandir(
-            os.environ["FANMILL_FILES"] + "/.fanmill") if each.stat().st_size > 9e6], handle)
-        self.assertGreater(links.result()[0], 1)  # the task has no copy of the shared file
+        copies = set()
+        for _ in range(12):
+            copies.update(pool.submit(lambda _: [
+                (each.path, each.stat().st_mtime_ns) for each in os.scandir(
+                    os.environ["FANMILL_FILES"] + "/.fanmill") if each.stat().st_size > 9e6
+            ], handle).result())
+            pool.submit(abs, 1).result()
+        # A slot keeps its second copy of the shared file.
+        self.assertIn(len(copies), range(1, 2 * len(dict(copies)) + 1))
 
     def test_names_a_missing_module_and_goes_on(self):
         home, own = self.write_package()

@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
 #include "lib/transfer/listing.h"
 
@@ -56,7 +57,8 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
     return delivered;
   return absl::Status(
       delivered.code(),
-      absl::StrCat(delivered.message(), ". The task's files are in ", PathText(folder)));
+      absl::StrCat(delivered.message(), ". The task's files are in ", PathText(folder),
+                   "; to fetch them: cp -r ", ShellQuote(folder + "/."), " DIR"));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(

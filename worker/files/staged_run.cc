@@ -171,11 +171,12 @@ void StagedRun::OnEnded(TasksRan ran) {
 
 StagedRun::End StagedRun::Conclude() {
   absl::Status fault = feed_.has_value() ? feed_->Run(has_ended_) : absl::OkStatus();
-  feed_.reset();
   std::unique_lock lock(mutex_);
   ended_.wait(lock, [this] { return has_ended_.load(); });
   End end{std::move(ran_)};
   lock.unlock();
+  if (feed_.has_value()) fault.Update(feed_->CheckUnchanged());  // R197
+  feed_.reset();
   if (IsTool(work_.spec->handler())) return end;  // Its process goes on, and so does its folder.
   const TaskToRun& task = work_.tasks.front();
   const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;

@@ -3,10 +3,13 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
 #include "lib/transfer/download.h"
 #include "lib/transfer/upload.h"
 
@@ -82,6 +85,16 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
     *attachment.mutable_value() = parcel.AddBytes(*std::move(returned.value));
   const Shipment shipment{pb::Hold::RETURNED, returned.task, &parcel};
   const absl::Status sent = Upload(link_, errand.batch, {&shipment, 1}, errand.watch).status();
+  if (absl::IsResourceExhausted(sent)) {
+    const auto& files = returned.list.files();
+    const auto largest =
+        std::max_element(files.begin(), files.end(), [](const auto& one, const auto& other) {
+          return one.content().size() < other.content().size();
+        });
+    return absl::ResourceExhaustedError(
+        absl::StrCat("cannot return ", files.empty() ? "the result" : PathText(largest->path()),
+                     ": ", sent.message()));
+  }
   if (!sent.ok()) return sent;
   errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
   return attachment.SerializeAsString();

@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""Only --return changes the user's files, and a returned folder equals the task's. R184 to R186"""
+import os
+import re
+import shutil
+import unittest
+
+import rig
+from rig import MIB, noise
+
+TOOL = """#!/bin/sh
+echo ready 1
+while read -r _ task size _; do
+  head -c "$size" > /dev/null
+  seen=$(head -c 3 model); echo bad > model
+  printf 'ok %s 3\\n%s' "$task" "$seen"
+done
+"""
+
+
+class PrivateTest(rig.FilesTest):
+    needs_hiding = False
+
+    def ways(self):
+        """Selects each way to run in turn, with an empty folder."""
+        self.start_host("near", "--tag", "near", sees_work=True)
+        self.start_host("far", "--tag", "far")
+        for self.verb in (("run", "-j1"), ("submit", "--wait", "--on", "near"),
+                          ("submit", "--wait", "--on", "far")):
+            shutil.rmtree(self.work.parent / "outside", ignore_errors=True)
+            shutil.rmtree(self.work)
+            self.work.mkdir()
+            yield
+
+    def shell(self, options, script, *values, code=0):
+        return self.fanmill(*self.verb, "-k", *options.split(), "--shell", ": {}; " + script,
+                            ":::", *values or [1], code=code)
+
+    def test_a_task_changes_only_its_own_regular_copy(self):  # R184
+        for _ in self.ways():
+            sent = {"d/big": self.write("d/big", noise(2 * MIB), 0o400)}
+            done = self.shell("--send d", "find d -type f -printf '%s %n %m %C@\\n'; eval {}",
+                              ":", "echo > d/big", "echo >> d/big", ":").stdout.splitlines()
+            self.assertEqual([line.split()[:3] for line in done], [[str(2 * MIB), "1", "600"]] * 4)
+            self.assertEqual(done[0], done[1])  # The slot has kept its unchanged copy.
+            self.assertEqual(self.tree(), sent)
+            model = self.write("model", "one" * MIB)
+            self.write("tool", TOOL, 0o755)
+            done = self.fanmill(*self.verb, "--send", "model", "--array", "1-9", "--tool", "./tool")
+            self.assertEqual((done.stdout, self.tree()["model"]), ("one\n" * 9, model))
+
+    def test_a_returned_folder_equals_that_of_the_task_also_in_a_second_run(self):  # R185
+        script = ("mkdir -p d/empty; chmod 700 d; cd d; echo {} | tee z key > a; chmod 600 key; "
+                  'touch -d @5 z; touch -d @6 a; ln -sf a last; ln -sf "$PWD/z" whole; '
+                  "echo {} > holes; truncate -s 4M holes; echo x >> holes; truncate -s 8M holes")
+        for _ in self.ways():
+            for value in (1, 2):
+                self.shell("--send . --return .", script, value)
+                d = self.work / "d"
+                self.assertEqual(os.listdir(d / "empty"), [])
+                self.assertEqual([p.stat().st_mode & 0o777 for p in (d, d / "key")], [0o700, 0o600])
+                self.assertEqual([(d / name).stat().st_mtime for name in "za"], [5, 6])
+                self.assertEqual([os.readlink(d / name) for name in ("last", "whole")], ["a", "z"])
+                halves = (text.ljust(4 * MIB, b"\0") for text in (b"%d\n" % value, b"x\n"))
+                self.assertTrue((d / "holes").read_bytes() == b"".join(halves))
+                self.assertLess((d / "holes").stat().st_blocks * 512, MIB)
+            done = self.shell("--send d", "stat -c %a d d/key; du -m d/holes")
+            self.assertEqual(done.stdout.split(), ["700", "600", "1", "d/holes"])
+
+    def test_an_edit_of_the_user_survives(self):  # R186
+        names = ("same", "named", "both", "task")
+        script = (f"chmod +x same named; touch same; echo task | tee both > task; cd {self.folder};"
+                  ": > began; while test -e began; do sleep 0.01; done # {}")
+        for _ in self.ways():
+            for name in names:
+                self.write(name, noise(1000))
+            self.start_command("user", *self.verb, "--send", ".", "--return", ".", "--return",
+                               "named", "--shell", script, ":::", 1)
+            self.until((self.folder / "began").exists)
+            edits = {name: self.write(name, noise(1000)) for name in names[:3]}
+            (self.folder / "began").unlink()
+            self.assertIn("'both' has changed here", self.assert_ends("user", 1))
+            self.assertEqual(self.tree(), edits | {"task": b"task\n", "both.task-1": b"task\n"})
+
+    def test_options_leave_files_out_and_return_those_of_a_failure(self):  # R184
+        for _ in self.ways():
+            self.shell("--return . --return-exclude *.tmp --return-failed logs/{} "
+                       "--return-failed core --return-exclude logs/",
+                       "mkdir __pycache__; echo {} | tee __pycache__/m.pyc a.tmp logs/{} out{}; "
+                       "test {} != 3", 1, 2, 3, code=1)
+            self.assertEqual(self.tree(), {"out1": b"1\n", "out2": b"2\n", "logs/3": b"3\n"})
+
+    def test_a_link_loses_no_work(self):  # R185
+        for _ in self.ways():
+            self.shell("--return best", "echo 1 > e1; ln -s e1 best")
+            done = self.shell("--return .", "echo 2 > e2; ln -s /bin/sh a", code=1)
+            self.assertIn("--return-exclude", done.stderr)
+            self.assertEqual(self.tree(), {"best": b"1\n", "e2": b"2\n"})
+
+    def test_only_a_link_of_the_user_that_a_pattern_names_leads_outside(self):  # R186
+        for _ in self.ways():
+            self.write("../outside/c")
+            for name, target in (("out", ""), ("file", "c"), ("broken", "no/where")):
+                (self.work / name).symlink_to("../outside/" + target)
+            self.shell("--return out/{} --return file", "echo 1 | tee out/{} file", "a")
+            self.shell("--return {}/b", "echo 1 > {}/b", "out")
+            self.shell("--return broken/{}", ":", code=2)
+            self.shell("--return mine", "ln -s out mine")
+            self.shell("--return {}/x", ": > {}/x", "mine", code=5)
+            self.shell("--return out/up", "ln -s .. out/up", code=5)
+            self.assertEqual(self.tree("../outside"), dict.fromkeys("abc", b"1\n"))
+
+    def test_run_keeps_the_files_that_it_cannot_write(self):
+        self.verb = ("run",)
+        self.write("d")
+        failed = self.shell("--return .", "mkdir d; echo 1 > d/a", code=5).stderr
+        self.assertEqual(self.tree(re.search("files are in '(.*?)'", failed)[1]), {"d/a": b"1\n"})
+
+    def test_continue_finds_a_conflict_with_an_earlier_task(self):
+        self.verb = ("run", "--state", "../runs")
+        self.shell("--return out", 'echo {} > out; test {} = 1 -o -e "$HOME/go"', 1, 2, code=1)
+        (self.folder / "go").touch()
+        self.fanmill("continue", "--state", "../runs", "--failed", code=1)
+        self.assertEqual(self.tree(), {"out": b"1\n", "out.task-2": b"2\n"})
+
+    def test_tmpdir_is_short_with_a_long_cache(self):
+        self.verb = ("run",)
+        self.env["FANMILL_CACHE"] += "e" * 100
+        path = self.shell("--scratch", 'mktemp > /dev/null && printf %s "$TMPDIR"').stdout
+        self.assertLess(len(path), 60)
+        self.assertFalse(os.path.lexists(path.rsplit("/", 2)[0]))
+
+
+if __name__ == "__main__":
+    unittest.main()
