@@ -19,6 +19,8 @@ struct DispatcherOptions {
   // Draws a lane's token, which may be its password. Others must not be able to guess it from the
   // tokens that they know, as they could with numbers from the seed. Empty: from the seed.
   std::function<uint64_t()> draw_token;
+  // Changes the spec of each batch that it recovers. REQUIRES: `workers_are_new`.
+  std::function<void(v1::Spec&)> amend_spec;
   std::string version, host, name;
   uint64_t pid = 0;
   v1::Durability durability = v1::DURABILITY_UNKNOWN;  // of the journal
@@ -54,6 +56,7 @@ struct DispatcherOptions {
   uint64_t intake_batch_bytes_min = 128 << 10;           // of one batch, whatever the others hold
   uint64_t intake_client_bytes_max = uint64_t{4} << 20;  // unanswered, of one client
   uint64_t checkpoint_bytes = uint64_t{64} << 20;        // R135
+  size_t spec_bytes_max = kSpecBytesMax;
   uint32_t intake_waiters_max = 1024;
   uint32_t batches_live_max = kBatchesMax;
   uint32_t batches_of_owner_max = kBatchesPerOwnerMax;

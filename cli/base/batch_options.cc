@@ -61,22 +61,26 @@ void BatchOptions::AddClusterOptionsTo(CommandSpec& app) {
 }
 
 void BatchOptions::AddTermsTo(CommandSpec& app, client::Term::Scope scope) {
-  using Takes = Option::Takes;
   for (const client::Term& term : client::AllTerms()) {
-    if (term.scope != scope) continue;
-    const bool is_flag = term.value_name.empty();
-    const Takes takes = term.is_list ? Takes::kManyValues : Takes::kOneValue;
-    Option& option = *app.Add(term.name, is_flag ? Takes::kNothing : takes, term.help);
-    option.Group(term.group)->ValueName(std::string(term.value_name))->Default(term.default_text);
-    option.store = [this, &term](const Option::Values& values) { terms[term.name] = values; };
-    if (term.most != 0) {
-      option.range = absl::StrCat(term.least, " to ", term.most);
-      option.Check([&term](std::string& value) { return term.CheckRange(value); });
-    }
-    if (!is_flag && !term.may_be_empty) option.Check(NotEmpty);
-    if (term.needs != nullptr) option.Needs(app.FindOption(term.needs));
-    if (term.excludes != nullptr) option.Excludes(app.FindOption(term.excludes));
+    if (term.scope == scope) AddTerm(app, term, terms);
   }
+}
+
+Option& AddTerm(CommandSpec& app, const client::Term& term, client::BatchTerms& terms) {
+  using Takes = Option::Takes;
+  const bool is_flag = term.value_name.empty();
+  const Takes takes = term.is_list ? Takes::kManyValues : Takes::kOneValue;
+  Option& option = *app.Add(term.name, is_flag ? Takes::kNothing : takes, term.help);
+  option.Group(term.group)->ValueName(std::string(term.value_name))->Default(term.default_text);
+  option.store = [&terms, &term](const Option::Values& values) { terms[term.name] = values; };
+  if (term.most != 0) {
+    option.range = absl::StrCat(term.least, " to ", term.most);
+    option.Check([&term](std::string& value) { return term.CheckRange(value); });
+  }
+  if (!is_flag && !term.may_be_empty) option.Check(NotEmpty);
+  if (term.needs != nullptr) option.Needs(app.FindOption(term.needs));
+  if (term.excludes != nullptr) option.Excludes(app.FindOption(term.excludes));
+  return option;
 }
 
 void BatchOptions::AddInputTo(CommandSpec& app) {

@@ -79,6 +79,9 @@ struct BatchOptions {
 // Duration::max() when the text is empty; an error that names the option when it is no duration.
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text);
 
+// Adds the option of one term, which stores its values in `terms`.
+Option& AddTerm(CommandSpec& app, const client::Term& term, client::BatchTerms& terms);
+
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BASE_BATCH_OPTIONS_H_

@@ -43,7 +43,9 @@ constexpr struct {
     {"-E -e --eof", "use: sed '/^END$/,$d' list | fanmill run COMMAND"},
     {"-L -l --max-lines",
      "each line is a task, and -n N takes N lines. To make each word an argument, use --colsep ' ' "
-     "if all lines have as many words, or else: sed 's/^/COMMAND /' list | fanmill run"},
+     "if all lines have as many words, or else: sed 's/^/COMMAND /' list | fanmill run. "
+     "With --pipe, give -n a multiple of a record's lines: for FASTQ (-L4), use -n 40000 or "
+     "--recstart @"},
     {"--link --xapply", "write :::+ between lists to pair their values: ::: a b :::+ 1 2"},
     {"--skip-first-line",
      "use: tail -n +2 list | fanmill run COMMAND; or --header to name columns"},

@@ -47,9 +47,11 @@ void AddRecordMark(CommandSpec& app, const char* name, std::optional<std::string
 // Returns why the options do not go together without --pipe, or "".
 std::string WhyNotForValues(const BatchOptions& options) {
   const PipeOptions& pipe = options.pipe;
-  if (pipe.block_bytes || pipe.recend || pipe.recstart) {
-    return absl::StrCat(pipe.block_bytes ? "--block" : (pipe.recend ? "--recend" : "--recstart"),
-                        " needs --pipe or --pipe-part");
+  for (const auto& [is_set, option] : {std::pair(pipe.block_bytes.has_value(), "--block"),
+                                       {pipe.recend.has_value(), "--recend"},
+                                       {pipe.recstart.has_value(), "--recstart"},
+                                       {pipe.header_prefix.has_value(), "--header-prefix"}}) {
+    if (is_set) return absl::StrCat(option, " needs --pipe or --pipe-part");
   }
   if (pipe.records > kValuesPerTaskMax) {
     return absl::StrCat("-n ", pipe.records, ": a task takes at most ", kValuesPerTaskMax,
@@ -91,8 +93,9 @@ std::string WhyNotForBlocks(const BatchOptions& options) {
     return absl::StrCat(options.csv ? "--csv" : "-0", " sets the end of a record itself; remove ",
                         "it, or ", pipe.recend ? "--recend" : "--recstart");
   }
+  if (pipe.header_prefix == "") return "--header-prefix is empty; give a text such as '#' or @";
   if (pipe.recend == "" && pipe.recstart.value_or("").empty() &&
-      (options.header || pipe.records > 0)) {
+      (options.header || pipe.header_prefix || pipe.records > 0)) {
     return "with --recend '', the input has no records for -n or --header; use --block SIZE";
   }
   return "";
@@ -118,7 +121,11 @@ void PipeOptions::AddTo(CommandSpec& app) {
                             ->Default("1M");
   AddRecordMark(app, "--recend", recend,
                 "with --pipe, a record ends with TEXT instead of \\n; '' cuts anywhere");
-  AddRecordMark(app, "--recstart", recstart, "with --pipe, a record starts with TEXT");
+  AddRecordMark(app, "--recstart", recstart,
+                "with --pipe, a record starts with TEXT, such as '>' for FASTA or @ for FASTQ");
+  AddRecordMark(app, "--header-prefix", header_prefix,
+                "with --pipe, repeat the leading lines that start with TEXT in each block, such as "
+                "'#' for VCF or @ for SAM");
   app.AddAlias("--spreadstdin", *whole)->Group(kUnlisted);
   app.AddAlias("--pipepart", *in_place)->Group(kUnlisted);
   app.AddAlias("--block-size,--blocksize", *block)->Group(kUnlisted);

@@ -21,6 +21,7 @@ struct PipeOptions {
   uint64_t records = 0;  // -n; 0: it is not given
   std::optional<std::string> recend;
   std::optional<std::string> recstart;
+  std::optional<std::string> header_prefix;
 
   bool any() const { return stream || part; }
   // REQUIRES: `app` has -n.

@@ -8,11 +8,14 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cli/input/text_check.h"
+#include "lib/core/byte_order_mark.h"
+#include "lib/core/size_text.h"
 #include "lib/files/block.h"
 #include "lib/journal/crc32c.h"
 #include "lib/os/clock.h"
@@ -28,18 +31,29 @@ constexpr size_t kSeekBytesMin = 4 << 10;
 constexpr int kInputPipeBytes = 1 << 20;  // the most that Linux allows by default
 constexpr Duration kWaitForInputMax = Seconds(1);
 constexpr Duration kLookForSignalEvery = Millis(1);
+constexpr Duration kLookAtClockEvery = Millis(20);
 
 }  // namespace
 
-BlockSource::BlockSource(int fd, std::string name, bool has_header, CutRules rules)
-    : fd_(fd), name_(std::move(name)), has_header_(has_header), cutter_(rules) {
-  rules.records = 1;
+BlockSource::BlockSource(int fd, std::string name, const BatchOptions& options,
+                         InputRules input_rules, CutRules rules)
+    : fd_(fd),
+      name_(std::move(name)),
+      has_header_(options.header),
+      header_prefix_(options.pipe.header_prefix.value_or("")),
+      input_rules_(input_rules),
+      cutter_(rules) {
+  CutRules lines;
+  lines.records = rules.records = 1;
+  if (rules.end.ends_with('\0') || rules.end.ends_with('\r')) lines.end = rules.end.back();
+  if (!header_prefix_.empty() || (has_header_ && options.csv)) leading_.emplace(std::move(lines));
   if (!rules.CutsAnywhere()) first_.emplace(std::move(rules));
 }
 
 absl::StatusOr<std::unique_ptr<ValueSource>> BlockSource::Open(const BatchOptions& options, int fd,
                                                                std::string name,
                                                                std::string separators,
+                                                               InputRules input_rules,
                                                                pb::Spec& spec) {
   CutRules rules;
   rules.block_bytes = options.pipe.block_bytes.value_or(rules.block_bytes);
@@ -47,8 +61,9 @@ absl::StatusOr<std::unique_ptr<ValueSource>> BlockSource::Open(const BatchOption
   rules.end = options.pipe.recend.value_or(std::string(1, options.nul ? '\0' : '\n'));
   rules.start = options.pipe.recstart.value_or("");
   rules.separators = std::move(separators);
+  rules.keeps_reads = input_rules >= InputRules::kFourth && rules.start.starts_with('@');
   std::unique_ptr<BlockSource> source(
-      new BlockSource(fd, std::move(name), options.header, std::move(rules)));
+      new BlockSource(fd, std::move(name), options, input_rules, std::move(rules)));
   if (options.pipe.part) {
     if (absl::Status opened = source->OpenPart(*spec.mutable_files()); !opened.ok()) return opened;
   } else if (fcntl(fd, F_GETPIPE_SZ) < kInputPipeBytes) {
@@ -67,6 +82,10 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
         "--pipe-part: ", name_, " is not a regular file with a known size; use --pipe instead"));
   }
   part_bytes_ = status.st_size;
+  // If the file system has whole seconds, the tasks could not notice a change in this second.
+  while (status.st_mtim.tv_nsec == 0 && std::time(nullptr) == status.st_mtim.tv_sec) {
+    WaitFor(kLookAtClockEvery);
+  }
   std::error_code error;
   // A name such as /dev/stdin means another file to each process.
   const bool is_own_name = name_.starts_with("/dev/") || name_.starts_with("/proc/");
@@ -74,9 +93,10 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
                                   : std::filesystem::absolute(name_, error));
   if (error) return Unreadable(error.value());
   while (first_.has_value()) {
-    if (const absl::StatusOr<Got> got = ReadFirstRecord(kNever); !got.ok()) return got.status();
+    if (const absl::StatusOr<Got> got = ReadHeader(kNever); !got.ok()) return got.status();
   }
   files.set_part_file_bytes(*part_bytes_);
+  files.set_part_modified_ns(ModifiedNs(status));
   files.set_header_bytes(header_.size());
   return absl::OkStatus();
 }
@@ -84,7 +104,7 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
 absl::StatusOr<Got> BlockSource::Next(Duration timeout, std::vector<std::string_view>& values) {
   const Instant deadline = After(Now(), timeout);
   if (first_.has_value()) {
-    absl::StatusOr<Got> got = ReadFirstRecord(deadline);
+    absl::StatusOr<Got> got = ReadHeader(deadline);
     if (!got.ok() || *got != Got::kOne) return got;
   }
   absl::StatusOr<size_t> size = SeekBlockEnd();
@@ -100,7 +120,7 @@ absl::StatusOr<Got> BlockSource::Next(Duration timeout, std::vector<std::string_
     block_ = {start, header_.size() + *size};
     absl::StrAppend(&payload_, ":", absl::Hex(Crc32c(block_), absl::kZeroPad8));
   }
-  begin_ = std::min(begin_ + *size, end_);
+  begin_ = std::min(begin_ + *size - std::exchange(dropped_, 0), end_);
   offset_ += *size;
   ++blocks_;
   values.assign(1, payload_);
@@ -109,30 +129,55 @@ absl::StatusOr<Got> BlockSource::Next(Duration timeout, std::vector<std::string_
 
 std::string BlockSource::Where() const { return absl::StrCat("block ", blocks_, " of ", name_); }
 
-// Checks that the input is text, and takes the header from it.
-absl::StatusOr<Got> BlockSource::ReadFirstRecord(Instant deadline) {
-  size_t size = 0;
-  absl::StatusOr<Got> got = Cut(*first_, deadline, size);
+// Takes the leading lines as the header, and with --header also the first record.
+absl::StatusOr<Got> BlockSource::ReadHeader(Instant deadline) {
+  while (first_.has_value()) {
+    std::optional<RecordCutter>& cutter = leading_.has_value() ? leading_ : first_;
+    size_t size = 0;
+    absl::StatusOr<Got> got = CutText(*cutter, deadline, size);
+    if (!got.ok() || *got == Got::kNothingYet) return got;
+    const std::string_view record = text().substr(0, size);
+    const bool is_header = leading_.has_value() ? IsLeadingLine(record) : has_header_;
+    if (!is_header || !leading_.has_value()) cutter.reset();
+    if (!is_header) continue;
+    if (header_.size() + size > kBlockBytesMax) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name_, " has a header of more than ", SizeText(kBlockBytesMax),
+                       "; use a --header-prefix that only its header has"));
+    }
+    header_ += record;
+    begin_ += size;
+    offset_ += size;
+  }
+  return Got::kOne;
+}
+
+bool BlockSource::IsLeadingLine(std::string_view line) const {
+  if (offset_ == 0 && input_rules_ >= InputRules::kFourth && line.starts_with(kByteOrderMark)) {
+    line.remove_prefix(kByteOrderMark.size());
+  }
+  // Excel's line for the separator stands before the header.
+  const bool names_separator = offset_ == 0 && !cutter_.rules().separators.empty() &&
+                               line.starts_with("sep=") && line.size() <= sizeof "sep=;\r\n" - 1;
+  return names_separator || (!header_prefix_.empty() && line.starts_with(header_prefix_));
+}
+
+// Cuts one record, and checks that the input is text.
+absl::StatusOr<Got> BlockSource::CutText(RecordCutter& cutter, Instant deadline, size_t& size) {
+  absl::StatusOr<Got> got = Cut(cutter, deadline, size);
   if (got.ok() && *got == Got::kNothingYet) return got;
   const bool ends_in_nul = cutter_.rules().end.find('\0') != std::string::npos;
-  if (absl::Status is = CheckIsText(text(), name_, ends_in_nul); !is.ok()) return is;
+  if (offset_ == 0) {
+    if (absl::Status is = CheckIsText(text(), name_, ends_in_nul); !is.ok()) return is;
+  }
   if (!got.ok()) return got;
   // The whole input would be one record, or the header.
-  if (cutter_.rules().end == "\n" && size > 0 && size == text().size() && !text().ends_with('\n') &&
-      text().find('\r') < size - 1 && cutter_.rules().start.empty()) {
+  if (cutter.rules().end == "\n" && size > 0 && size == text().size() && !text().ends_with('\n') &&
+      text().find('\r') < size - 1 && cutter.rules().start.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
         name_, " ends its lines with carriage returns only. Use --recend '\\r', or convert it ",
         "first: tr '\\r' '\\n' < ", FileInCommand(name_)));
   }
-  const std::string_view record = text().substr(0, has_header_ ? size : 0);
-  // Excel's line for the separator stands before the header.
-  const bool names_separator = offset_ == 0 && !cutter_.rules().separators.empty() &&
-                               record.starts_with("sep=") && size <= sizeof "sep=;\r\n" - 1;
-  header_ += record;
-  begin_ += record.size();
-  offset_ += record.size();
-  if (names_separator) return ReadFirstRecord(deadline);
-  first_.reset();
   return got;
 }
 
@@ -146,6 +191,11 @@ absl::StatusOr<Got> BlockSource::Cut(RecordCutter& cutter, Instant deadline, siz
     }
     size = *cut;
     if (size > 0 || ended_) return size > 0 ? Got::kOne : Got::kEnd;
+    if (part_bytes_.has_value()) {
+      const size_t whole = cutter.DropRecords();
+      begin_ += whole;
+      dropped_ += whole;
+    }
     const absl::StatusOr<bool> read = Read(deadline);
     if (!read.ok()) return read.status();
     if (!*read) return Got::kNothingYet;
@@ -171,9 +221,9 @@ absl::StatusOr<size_t> BlockSource::SeekBlockEnd() {
 // Reads once. Returns false if nothing has arrived.
 absl::StatusOr<bool> BlockSource::Read(Instant deadline) {
   // Bytes behind the block would have to be moved, so it reads few of them.
-  const size_t had = end_ - begin_;
+  const size_t had = dropped_ + end_ - begin_;
   const size_t needed = cutter_.rules().block_bytes + cutter_.lookahead();
-  const bool fills_block = !first_.has_value() && had < needed;
+  const bool fills_block = !first_.has_value() && !part_bytes_.has_value() && had < needed;
   const size_t wanted = std::max(fills_block ? needed - had : 0, kReadBytesMin);
   MakeRoom(wanted);
   ssize_t got = 0;
@@ -191,6 +241,13 @@ absl::StatusOr<bool> BlockSource::Read(Instant deadline) {
       stop_patience_ -= kLookForSignalEvery;
       WaitFor(kLookForSignalEvery);
       return false;
+    }
+    if (got > 0) read_check_.OnRead({buffer_.get() + end_, static_cast<size_t>(got)});
+    if (got == 0 && !read_check_.IsIntact()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name_,
+                       " has changed while --pipe was reading it, so its blocks may be wrong; run "
+                       "the whole command again"));
     }
   }
   if (got < 0 && (errno == EINTR || errno == EAGAIN)) return false;

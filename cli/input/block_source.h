@@ -1,6 +1,6 @@
 // BlockSource: the tasks of --pipe and --pipe-part. A task's only value is its payload: the
 // BlockText of its bytes, and with --pipe also ":" and the CRC32C of its stdin. It holds about one
-// block in memory.
+// block in memory, and with --pipe-part about one record.
 #ifndef FANMILL_CLI_INPUT_BLOCK_SOURCE_H_
 #define FANMILL_CLI_INPUT_BLOCK_SOURCE_H_
 
@@ -13,6 +13,8 @@
 
 #include "absl/status/statusor.h"
 #include "cli/base/batch_options.h"
+#include "cli/input/input_rules.h"
+#include "cli/input/read_check.h"
 #include "cli/input/value_source.h"
 #include "lib/files/record_cutter.h"
 
@@ -21,21 +23,24 @@ namespace fanmill::cli {
 class BlockSource : public ValueSource {
  public:
   // `fd` outlives the source. `separators`: see CutRules. With --pipe-part, it writes the file's
-  // path, its size and the size of its header to the spec.
+  // path, size and time, and the size of its header to the spec.
   static absl::StatusOr<std::unique_ptr<ValueSource>> Open(const BatchOptions& options, int fd,
                                                            std::string name, std::string separators,
-                                                           pb::Spec& spec);
+                                                           InputRules input_rules, pb::Spec& spec);
 
   absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override;
   std::string Where() const override;
   std::string_view block() const override { return block_; }
 
  private:
-  BlockSource(int fd, std::string name, bool has_header, CutRules rules);
+  BlockSource(int fd, std::string name, const BatchOptions& options, InputRules input_rules,
+              CutRules rules);
   absl::Status OpenPart(v1::Files& files);
-  // These two return kNothingYet if the input has no bytes to read at the deadline.
-  absl::StatusOr<Got> ReadFirstRecord(Instant deadline);
+  // These three return kNothingYet if the input has no bytes to read at the deadline.
+  absl::StatusOr<Got> ReadHeader(Instant deadline);
+  absl::StatusOr<Got> CutText(RecordCutter& cutter, Instant deadline, size_t& size);
   absl::StatusOr<Got> Cut(RecordCutter& cutter, Instant deadline, size_t& size);
+  bool IsLeadingLine(std::string_view line) const;
   absl::StatusOr<size_t> SeekBlockEnd();
   absl::StatusOr<bool> Read(Instant deadline);
   void MakeRoom(size_t bytes);
@@ -45,16 +50,22 @@ class BlockSource : public ValueSource {
   const int fd_;
   const std::string name_;
   const bool has_header_;
+  const std::string header_prefix_;
+  const InputRules input_rules_;
   RecordCutter cutter_;
-  std::optional<RecordCutter> first_;   // finds the first record; none: that is done
+  std::optional<RecordCutter>
+      leading_;                        // finds the lines above the first record; none: that is done
+  std::optional<RecordCutter> first_;  // finds the first record; none: that is done
   std::optional<uint64_t> part_bytes_;  // the size of the file of --pipe-part
+  ReadCheck read_check_{fd_};           // for --pipe
   std::string header_;
   // The bytes from `begin_` to `end_` are in no block yet. The header fits before them.
   std::unique_ptr<char[]> buffer_;
   size_t capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
-  uint64_t offset_ = 0;  // of `begin_` in the input
+  uint64_t offset_ = 0;  // of the next block in the input
+  size_t dropped_ = 0;   // bytes of that block before `begin_`
   bool ended_ = false;
   Duration stop_patience_ = Seconds(2);  // an end waits so long for the signal that caused it
   uint64_t blocks_ = 0;

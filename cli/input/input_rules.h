@@ -17,9 +17,12 @@ enum class InputRules {
   // loses the blanks after its separators if the header has them too. JSON may contain NaN and
   // Infinity, and an input that is one array of objects is refused.
   kThird = 3,
+  // --pipe keeps the reads of FASTQ whole, and finds sep=; behind a byte order mark. A task of
+  // continue --failed keeps its number.
+  kFourth = 4,
 };
 
-inline constexpr InputRules kNewestRules = InputRules::kThird;
+inline constexpr InputRules kNewestRules = InputRules::kFourth;
 
 }  // namespace fanmill::cli
 

@@ -280,12 +280,13 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
 }
 
 absl::StatusOr<std::unique_ptr<ValueSource>> BlocksOf(const BatchOptions& options, int fd,
-                                                      const std::string& name, pb::Spec& spec) {
+                                                      const std::string& name, InputRules rules,
+                                                      pb::Spec& spec) {
   absl::StatusOr<std::string> separators = SeparatorOf(options.colsep);
   if (!separators.ok()) return separators.status();
   if (separators->size() > 1 || *separators == "\"") return absl::InvalidArgumentError(kOneSign);
   if (options.csv && separators->empty()) *separators = ",;\t|";
-  return BlockSource::Open(options, fd, name, *std::move(separators), spec);
+  return BlockSource::Open(options, fd, name, *std::move(separators), rules, spec);
 }
 
 absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<ValueList> lists) {
@@ -316,7 +317,7 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
   }
   const int fd = opened.file.get() < 0 ? STDIN_FILENO : opened.file.get();
   if (options.pipe.any()) {
-    auto blocks = BlocksOf(options, fd, name, spec);
+    auto blocks = BlocksOf(options, fd, name, rules, spec);
     if (!blocks.ok()) return blocks.status();
     opened.source = *std::move(blocks);
     opened.if_empty = name + " has no records";

@@ -1,10 +1,12 @@
 // fanmill continue: a run that did not end well, taken up where it was left.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -41,11 +43,13 @@ constexpr char kContinueExamples[] =
     "  fanmill continue 17 >> results.txt     # adds the remaining outputs\n"
     "  fanmill continue 17 --all-output | sort\n"
     "  seq 1000 | fanmill continue 17         # with the same input again\n"
-    "  fanmill continue 17 --failed\n\n"
+    "  fanmill continue 17 --failed\n"
+    "  fanmill continue 17 --failed --memory 8G\n\n"
     "Exit codes: 0 all tasks succeeded, 1 a task failed, 2 wrong usage or changed input, 3 stopped "
     "by --halt, 5 Fanmill itself failed, 128+N ended by signal N.";
 
 constexpr size_t kWordShownBytesMax = 40;
+constexpr std::string_view kChangeableTerms[] = {"--memory", "--ok-exit", "--timeout"};
 
 struct ContinueOptions {
   std::string run = "last";
@@ -55,6 +59,7 @@ struct ContinueOptions {
   std::string file;                 // -a; empty: as it was
   uint32_t slots = 0;               // 0: as it was
   std::vector<std::string> offers;  // empty: as they were
+  client::BatchTerms terms;
   bool progress = false;
   std::string state;
 };
@@ -86,6 +91,10 @@ absl::Status BeginAgain(RunOrder& order) {
   if (failed->empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("--failed: no task of run ", kept.number(), " failed"));
+  }
+  if (!order.KeepsNumbers() && failed->back().number != failed->size()) {
+    Say("an older version of Fanmill started this run, so {#} and FANMILL_TASK_ID count from 1 "
+        "again");
   }
   ++order.facts.round;
   order.facts.token = client::BatchToken::New();
@@ -122,6 +131,8 @@ absl::StatusOr<RunOrder> OrderOf(const ContinueOptions& options, const std::stri
   order.options.output.spool_directory = kept->path();
   if (options.slots > 0) order.options.slots = options.slots;
   if (!options.offers.empty()) order.options.offers = options.offers;
+  for (const auto& [name, values] : options.terms) facts->terms[name] = values;
+  for (const auto& [name, values] : facts->terms) order.options.batch.terms[name] = values;
   order.options.progress = order.options.progress || options.progress;
   order.facts = *std::move(facts);
   order.kept = *std::move(kept);
@@ -174,6 +185,10 @@ void AddContinue(CommandSpec& app, CommandLine& line) {
                        "run the failed tasks again, once all tasks of the run have ended");
   AddSlots(*command, options->slots, "as before");
   AddOffers(*command, options->offers, "as before");
+  for (const client::Term& term : client::AllTerms()) {
+    if (std::ranges::count(kChangeableTerms, term.name) == 0) continue;
+    AddTerm(*command, term, options->terms).Default("as before");
+  }
   command->option_group = kOutputOptions;
   auto* all = command->AddFlag("--all-output", options->all_output,
                                "print the outputs of all tasks, also those that the run printed "

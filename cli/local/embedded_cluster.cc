@@ -192,7 +192,11 @@ std::unique_ptr<Dispatcher> EmbeddedCluster::MakeVentilator() const {
     options.epoch = options_.state->epoch;
     options.workers_are_new = true;
     options.values_may_change = true;
-    options.keeps_rows = true;  // the next part of the run may need the values again
+    options.keeps_rows = true;          // the next part of the run may need the values again
+    options.spec_bytes_max = SIZE_MAX;  // Any number of failed tasks can keep their numbers.
+    options.amend_spec = [terms = options_.new_terms](pb::Spec& spec) {
+      client::WriteTerms(terms, spec).IgnoreError();  // The command has checked them.
+    };
   }
   return std::make_unique<Dispatcher>(options);
 }

@@ -15,6 +15,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/options.h"
 #include "lib/core/node.h"
 #include "lib/core/resources.h"
@@ -49,8 +50,9 @@ struct EmbeddedOptions {
   ExecutorOptions executor;                 // its spill_dir takes results too
   FileSupply* supply = nullptr;             // with `root`; null: no batch has files
   WorkRoot* root = nullptr;
-  Resources resources = {};  // that the worker offers
-  uint64_t pid = 0;          // who hears signals, for people
+  client::BatchTerms new_terms = {};  // They replace those of the stored batches.
+  Resources resources = {};           // that the worker offers
+  uint64_t pid = 0;                   // who hears signals, for people
   // That nobody has read yet, on disk: with more no task is handed out. With a state, results of
   // those that run are taken all the same, as far as the disk has room.
   uint64_t results_bytes_max = uint64_t{4} << 30;

@@ -6,8 +6,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill::cli {
+
+v1::Ranges PackNumbers(const std::vector<FailedTask>& tasks) {
+  RangeSet numbers;
+  for (const FailedTask& task : tasks) numbers.Add(task.number);
+  return numbers.Pack();
+}
 
 absl::StatusOr<FailedTasksFile> FailedTasksFile::Open(const std::string& path) {
   absl::StatusOr<TextFile> file = TextFile::GoOn(path, [](std::string_view) {});
@@ -36,6 +43,15 @@ absl::StatusOr<std::vector<FailedTask>> FailedTasksFile::Read(const std::string&
   std::vector<FailedTask> list;
   for (auto& [number, payload] : tasks) list.push_back({number, std::move(payload)});
   return list;
+}
+
+std::set<std::string> FailedTasksFile::ReadLimits(const std::string& path) {
+  std::set<std::string> options;
+  const auto on_line = [&options](std::string_view line) {
+    if (line.starts_with("--")) options.emplace(line);
+  };
+  TextFile::GoOn(path, on_line).IgnoreError();
+  return options;
 }
 
 }  // namespace fanmill::cli

@@ -4,6 +4,7 @@
 #define FANMILL_CLI_LOCAL_FAILED_TASKS_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/output/text_file.h"
+#include "proto/fanmill.pb.h"
 
 namespace fanmill::cli {
 
@@ -19,6 +21,9 @@ struct FailedTask {
   std::string payload;
 };
 
+// Returns the numbers of the tasks, for Spec.numbers.
+v1::Ranges PackNumbers(const std::vector<FailedTask>& tasks);
+
 // One of the writers of a run. A line for each task, so that a last one that is torn shows.
 class FailedTasksFile {
  public:
@@ -26,10 +31,13 @@ class FailedTasksFile {
   static absl::StatusOr<FailedTasksFile> Open(const std::string& path);
 
   absl::Status Add(uint64_t number, std::string_view payload);
+  // Notes that the limit of an option such as "--memory" has stopped a task.
+  absl::Status AddLimit(const std::string& option) { return file_.Append(option + "\n"); }
   absl::Status Flush(bool synced) { return synced ? file_.Sync() : file_.Flush(); }
 
   // Each task once, by their numbers.
   static absl::StatusOr<std::vector<FailedTask>> Read(const std::string& path);
+  static std::set<std::string> ReadLimits(const std::string& path);
 
  private:
   explicit FailedTasksFile(TextFile file) : file_(std::move(file)) {}

@@ -2,14 +2,19 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/local/failed_tasks.h"
 #include "cli/local/run_progress.h"
 #include "cli/output/one_line_command.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill::cli {
 namespace {
@@ -17,6 +22,25 @@ namespace {
 RunProgress ProgressOf(const RunOrder& order) {
   const auto progress = ProgressFile::Open(order.kept_run().ProgressOf(order.facts.round), false);
   return progress.ok() ? progress->last() : RunProgress();
+}
+
+// Returns options that double the limits that have stopped tasks, such as " --memory 200M".
+std::string HigherLimits(const RunOrder& order) {
+  const auto reached = FailedTasksFile::ReadLimits(order.kept_run().FailedOf(order.facts.round));
+  client::BatchTerms terms = order.options.batch.terms;
+  std::erase_if(terms, [&reached](const auto& term) { return !reached.contains(term.first); });
+  pb::Spec spec;
+  spec.set_handler(order.options.batch.handler);
+  client::WriteTerms(terms, spec).IgnoreError();  // The run has checked them.
+  const uint64_t had = std::max(spec.needs().memory_bytes(), spec.needs().memory_max_bytes());
+  const uint64_t more = std::min(2 * had, order.worker.resources.memory_bytes >> 20 << 20);
+  std::string options = more > had ? " --memory " + FormatSize(more) : "";
+  if (spec.timeout_percent() > 0) {
+    absl::StrAppend(&options, " --timeout ", 2 * spec.timeout_percent(), "%");
+  } else if (spec.timeout_us() > 0) {
+    options += " --timeout " + FormatDuration(2 * Micros(static_cast<int64_t>(spec.timeout_us())));
+  }
+  return options;
 }
 
 }  // namespace
@@ -56,7 +80,8 @@ std::string HowToContinue(const RunOrder& order, const std::string& option) {
 void SayHowToContinue(const RunOrder& order) {
   const RunProgress shown = ProgressOf(order);
   if (shown.over()) {
-    return Say("to run the failed tasks again: " + HowToContinue(order, " --failed"));
+    return Say("to run the failed tasks again: " +
+               HowToContinue(order, " --failed" + HigherLimits(order)));
   }
   const RunOptions& options = order.options;
   const uint64_t printed = options.output.keep_order ? shown.turn : shown.ended();

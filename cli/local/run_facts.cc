@@ -116,6 +116,7 @@ absl::Status RunFacts::Write(const std::string& to) const {
   json["env"] = ToJson(env);
   json["input_rules"] = static_cast<int>(rules);
   if (!list.empty()) json["list"] = ToJson(list);
+  for (const auto& [name, values] : terms) json["terms"][name] = ToJson(values);
   if (file.has_value()) {
     json["file"] = {{"size", file->size}, {"mtime_ns", file->mtime_ns}};
   }
@@ -148,6 +149,8 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
     if (json.contains("env")) facts.env = ListFromJson(json.at("env"));
     facts.rules = json.value("input_rules", InputRules::kFirst);
     if (json.contains("list")) facts.list = FromJson(json.at("list"));
+    const Json terms = json.value("terms", Json::object());
+    for (const auto& term : terms.items()) facts.terms[term.key()] = ListFromJson(term.value());
     if (json.contains("file")) {
       const Json& kept = json.at("file");
       facts.file = FileFacts{kept.at("size"), kept.at("mtime_ns")};

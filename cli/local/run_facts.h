@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "cli/input/input_rules.h"
 #include "cli/local/stdout_target.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/journal/row_store.h"
 
@@ -40,6 +41,7 @@ struct RunFacts {
   std::vector<std::string> names;
   std::vector<std::string> env;     // NAME=VALUE, as they were
   std::string list;                 // -a of continue; empty: as in `words`
+  client::BatchTerms terms;         // of continue; they replace those in `words`
   std::optional<FileFacts> file;    // -a
   InputRules rules = kNewestRules;  // by which its input is read
   // Where its parts printed to, the last one last. None: not known, as of older versions.

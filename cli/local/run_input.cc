@@ -66,13 +66,6 @@ bool MayDiffer(const RunOrder& order) {
   return is.has_value() && *is != *order.facts.file;
 }
 
-// {#} is the only name that a block has, so a task that runs again keeps it.
-void KeepNumbers(const std::vector<FailedTask>& tasks, pb::Spec& spec) {
-  RangeSet numbers;
-  for (const FailedTask& task : tasks) numbers.Add(task.number);
-  *spec.mutable_numbers() = numbers.Pack();
-}
-
 std::string NameOfInput(const RunOptions& options) {
   return options.ReadsStdin() ? "stdin" : Printable(options.batch.file, kValueShownBytesMax);
 }
@@ -119,7 +112,7 @@ absl::StatusOr<RunInput> RunInput::GoOn(const RunOrder& order, const RunProgress
   if (order.facts.round > 1) {
     auto failed = FailedTasksFile::Read(order.kept->FailedOf(order.facts.round - 1));
     if (!failed.ok()) return failed.status();
-    if (pipe.any()) KeepNumbers(*failed, spec);
+    if (order.KeepsNumbers()) *spec.mutable_numbers() = PackNumbers(*failed);
     input.again_ = *std::move(failed);
   } else if (!input.over_ && !pipe.any()) {
     absl::Status opened = !kept->sealed      ? input.OpenSource(order, spec)

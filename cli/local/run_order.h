@@ -23,6 +23,11 @@ struct RunOrder {
   bool has_new_list = false;    // -a of continue
   StdoutTarget stdout_target = StdoutTarget::Here();
 
+  // Returns false if {#} counts from 1 again in each round, as it did in older versions.
+  bool KeepsNumbers() const {
+    return facts.rules >= InputRules::kFourth || options.batch.pipe.any();
+  }
+
   // REQUIRES: the run is kept.
   const KeptRun& kept_run() const {
     FANMILL_CHECK(kept.has_value());

@@ -23,6 +23,7 @@
 #include "cli/local/running.h"
 #include "lib/core/printable.h"
 #include "lib/core/signal_name.h"
+#include "lib/core/task_numbers.h"
 #include "lib/journal/disk.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -103,12 +104,20 @@ int Leave(RunOrder& order, int code) {
   return code;
 }
 
+// Returns the numbers of the tasks in the current round.
+TaskNumbers NumbersInRound(const RunOrder& order) {
+  if (order.facts.round == 1) return {};
+  const auto failed = FailedTasksFile::Read(order.kept_run().FailedOf(order.facts.round - 1));
+  return failed.ok() ? TaskNumbers(PackNumbers(*failed)) : TaskNumbers();
+}
+
 // A run that ends early also kills the processes of tasks that run. These were not left running,
 // and neither is a process without a task number while it may belong to one of these tasks.
-void SayLeftovers(std::vector<Leftover> leftovers, const SlotTable& table) {
+void SayLeftovers(std::vector<Leftover> leftovers, const SlotTable& table,
+                  const TaskNumbers& numbers) {
   for (const SlotEntry& running : table.Started()) {
-    std::erase_if(leftovers, [&running](const Leftover& each) {
-      return each.task == 0 || each.task == running.task + 1;  // people count from 1
+    std::erase_if(leftovers, [&](const Leftover& each) {
+      return each.task == 0 || each.task == numbers.NumberOf(running.task);
     });
   }
   if (!leftovers.empty()) Say(KilledText(leftovers));
@@ -128,9 +137,9 @@ bool IsCrash(int status) {
 }
 
 // "tasks 2, 7 and 9 more were", from 1.
-std::string Ran(const SlotTable& table) {
+std::string Ran(const SlotTable& table, const TaskNumbers& numbers) {
   std::vector<uint64_t> tasks;
-  for (const SlotEntry& entry : table.Started()) tasks.push_back(entry.task + 1);
+  for (const SlotEntry& entry : table.Started()) tasks.push_back(numbers.NumberOf(entry.task));
   if (tasks.empty()) return "no task was";
   std::sort(tasks.begin(), tasks.end());
   const size_t named = std::min(tasks.size(), kTasksNamedMax);
@@ -145,12 +154,12 @@ std::string Ran(const SlotTable& table) {
 // somebody else, or by the kernel where memory ran out. Who it was nobody can tell.
 // One sentence for a person, with the numbers of the tasks that ran. Empty: it ended by itself, and
 // has said why.
-std::string WordsOfDeath(const Death& death, const SlotTable& table) {
+std::string WordsOfDeath(const Death& death, const SlotTable& table, const RunOrder& order) {
   const bool guardian_died =
       WIFEXITED(death.status) && WEXITSTATUS(death.status) == kGuardianDiedCode;
   if (!WIFSIGNALED(death.status) && !guardian_died) return "";
   return absl::StrCat(
-      CauseOf(death.status), " while ", Ran(table), " running",
+      CauseOf(death.status), " while ", Ran(table, NumbersInRound(order)), " running",
       IsCrash(death.status) ? ""
                             : " (by a task, by another program, or by the out-of-memory killer)",
       "; ",
@@ -221,9 +230,11 @@ int RunKept(RunOrder order) {
   SlotTable table(order.worker.slots);
   const pid_t outermost = getpid();
   GuardianHooks hooks;
-  hooks.on_leftovers = [&](const auto& leftovers) { SayLeftovers(leftovers, table); };
+  hooks.on_leftovers = [&](const auto& leftovers) {
+    SayLeftovers(leftovers, table, order.KeepsNumbers() ? NumbersInRound(order) : TaskNumbers());
+  };
   hooks.on_child_death = [&](const Death& death) {
-    const std::string words = WordsOfDeath(death, table);
+    const std::string words = WordsOfDeath(death, table, order);
     if (words.empty()) return;
     EraseProgress();  // whose line it was is dead
     Say(words);

@@ -159,9 +159,9 @@ int Running::BeginIn(EmbeddedCluster& cluster) {
               order_.facts.durability == Durability::kFull,
               std::bind_front(&TaskWords::NumberOf, &words_)});
   if (!has_files.ok()) return Complain(has_files);
-  words_ = WordsOf(RecipeOf(spec_), &values_);
-  words_.limits_memory = spec_.needs().memory_bytes() > 0;
-  absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput(*input_);
+  words_ = input_->again().has_value() ? WordsOfRound(*input_->again(), values_)
+                                       : WordsOf(spec_, &values_);
+  absl::StatusOr<std::unique_ptr<Output>> output = OpenOutput();
   if (!output.ok()) return Complain(output.status());
   if (absl::Status opened = OpenReportFile(); !opened.ok()) return Complain(opened);
   if (order_.kept.has_value() && !goes_on()) {
@@ -189,19 +189,12 @@ absl::Status Running::OpenKept() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<Output>> Running::OpenOutput(const RunInput& input) {
+absl::StatusOr<std::unique_ptr<Output>> Running::OpenOutput() {
   OutputOptions& options = options_.output;
   options.round = goes_on() ? order_.facts.round : 0;
   if (order_.kept.has_value()) {
     options.turn = progress_->last().turn;
     options.synced = order_.facts.durability == Durability::kFull;
-  }
-  if (input.again().has_value()) {
-    std::vector<uint64_t> numbers;
-    for (const FailedTask& task : *input.again()) numbers.push_back(task.number);
-    words_.number = [numbers](uint64_t task) {
-      return task < numbers.size() ? numbers[task] : task + 1;
-    };
   }
   auto output = Output::Open(options, words_);
   if (absl::IsInvalidArgument(output.status())) return WhoseResults(output.status());
@@ -240,6 +233,7 @@ EmbeddedOptions Running::ClusterOptions() {
   embedded.pid = pid_;
   embedded.supply = &files_.supply();
   embedded.root = &files_.root();
+  embedded.new_terms = order_.facts.terms;
   embedded.start_gap = options_.StartGap();
   embedded.resources = order_.worker.resources;
   embedded.executor.memory_bytes = embedded.resources.memory_bytes;
@@ -465,6 +459,8 @@ void Running::KeepFailed(const client::Result& result, const Output& output) {
   const std::optional<std::string> payload = values_.Of(result.task);
   if (!payload.has_value()) return;
   absl::Status kept = failed_->Add(output.NumberOf(result.task), *payload);
+  if (result.note == pb::OVER_MEMORY) kept.Update(failed_->AddLimit("--memory"));
+  if (result.status == pb::TIMED_OUT) kept.Update(failed_->AddLimit("--timeout"));
   if (!kept.ok()) events_.TellTrouble(kept);
 }
 

@@ -47,7 +47,7 @@ class Running {
   absl::Status NoteFile();
   absl::Status OpenKept();
   int BeginIn(EmbeddedCluster& cluster);
-  absl::StatusOr<std::unique_ptr<Output>> OpenOutput(const RunInput& input);
+  absl::StatusOr<std::unique_ptr<Output>> OpenOutput();
   absl::Status WhoseResults(const absl::Status& refused) const;
   absl::Status OpenReportFile();
   EmbeddedOptions ClusterOptions();
@@ -65,6 +65,7 @@ class Running {
   absl::Status OnShown(std::optional<client::ReadPlace> place, const Output& output);
 
   // running_rounds.cc
+  TaskWords WordsOfRound(const std::vector<FailedTask>& repeated, TaskValues& values) const;
   absl::Status ReadFirstRound();
   absl::Status PrintEarlierRounds(client::Cluster& cluster);
   absl::Status PrintRound(uint32_t round, client::Cluster& cluster);

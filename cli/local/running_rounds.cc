@@ -9,6 +9,15 @@
 
 namespace fanmill::cli {
 
+// The first round has no `repeated` tasks.
+TaskWords Running::WordsOfRound(const std::vector<FailedTask>& repeated, TaskValues& values) const {
+  pb::Spec spec = spec_;
+  *spec.mutable_numbers() = PackNumbers(repeated);
+  TaskWords words = WordsOf(spec, &values);
+  if (!order_.KeepsNumbers()) words.command = WordsOf(RecipeOf(spec)).command;
+  return words;
+}
+
 // Before the ventilator opens the manifest, which has its values.
 absl::Status Running::ReadFirstRound() {
   if (order_.facts.round == 1) return absl::OkStatus();
@@ -36,18 +45,13 @@ absl::Status Running::PrintRound(uint32_t round, client::Cluster& cluster) {
   output_options.round = round;
   output_options.turn = progress->last().turn;
   TaskValues failed_before;
-  TaskWords words = WordsOf(RecipeOf(spec_), round == 1 ? &first_values_ : &failed_before);
+  TaskWords words = WordsOfRound({}, first_values_);
   if (round > 1) {
     auto tasks = FailedTasksFile::Read(order_.kept_run().FailedOf(round - 1));
     if (!tasks.ok()) return tasks.status();
-    std::vector<uint64_t> numbers;
-    for (const FailedTask& task : *tasks) {
-      failed_before.Add(numbers.size(), task.payload);
-      numbers.push_back(task.number);
-    }
-    words.number = [numbers](uint64_t task) {
-      return task < numbers.size() ? numbers[task] : task + 1;
-    };
+    for (size_t task = 0; task < tasks->size(); ++task)
+      failed_before.Add(task, (*tasks)[task].payload);
+    words = WordsOfRound(*tasks, failed_before);
   }
   auto output = Output::Open(output_options, std::move(words));
   if (!output.ok()) return output.status();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
@@ -59,6 +60,14 @@ bool IsMeantForBash(std::string_view said) {
   return std::ranges::any_of(kComplaints, [said](std::string_view complaint) {
     return said.find(complaint) != std::string_view::npos;
   });
+}
+
+// Returns true if the task seems to be a grep that has found nothing.
+bool IsEmptySearch(const client::Result& result, const std::string& command) {
+  if (result.status != pb::FAILED || result.code != 1 || !result.err.empty()) return false;
+  const std::vector<std::string> words = absl::StrSplit(command, absl::ByAnyChar(" '|/"));
+  return std::ranges::any_of(
+      words, [](const std::string& word) { return word.ends_with("grep") || word == "rg"; });
 }
 
 // `attempt`: of all these tasks; 0: they differ.
@@ -155,6 +164,7 @@ bool Failures::Wants(const client::Result& result) const {
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
   if (!Wants(result)) return;
+  has_empty_search_ = has_empty_search_ || IsEmptySearch(result, command);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);
   if (!command.empty()) example.push_back(Shown(command));
@@ -202,7 +212,15 @@ std::string Failures::LeftText() const {
 }
 
 std::vector<FailureGroup> Failures::Groups() const {
-  if (!by_cause_.empty()) return by_cause_;
+  std::vector<FailureGroup> groups = by_cause_.empty() ? FirstGroups() : by_cause_;
+  if (has_empty_search_) {
+    groups.push_back(
+        {"grep exits with 1 if it finds nothing; to count that as a success, add --ok-exit 1", {}});
+  }
+  return groups;
+}
+
+std::vector<FailureGroup> Failures::FirstGroups() const {
   std::vector<FailureGroup> groups;
   for (const Cause& cause : causes_) {
     FailureGroup group;

@@ -45,6 +45,7 @@ class Failures {
   // command of one of its tasks.
   void UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words);
   // The largest cause first, or else in the order of their first tasks to fail. Tasks count from 1.
+  // The last group may be advice.
   std::vector<FailureGroup> Groups() const;
   uint64_t shown() const { return shown_; }  // tasks that Groups covers
 
@@ -60,8 +61,11 @@ class Failures {
     std::set<std::string> hosts;            // where they ran
     std::vector<std::string> tool_lines;    // of the first of them
   };
+  std::vector<FailureGroup> FirstGroups() const;
+
   std::vector<Cause> causes_;
   uint64_t shown_ = 0;
+  bool has_empty_search_ = false;
   std::set<std::string> example_keys_;
   std::map<uint64_t, std::vector<std::string>> examples_;  // FailureGroup::commands, by task
   std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing

@@ -84,6 +84,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--expect", Typed(job.expect.count(), "us")},
                       {"--start-timeout", Typed(job.start_timeout.count(), "ms")},
                       {"--cwd", {job.cwd.empty() ? "." : job.cwd}},
+                      {"--ok-exit", Typed(job.ok_exit)},
                       {"--retries", Typed(job.retries)},
                       {"--retry-on", Typed(job.retry_on)},
                       {"--retry-delay", Typed(job.retry_delay)},

@@ -248,7 +248,9 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   open.set_token_high(token.high);
   open.set_token_low(token.low);
   *open.mutable_spec() = spec;
-  if (const size_t bytes = spec.ByteSizeLong(); bytes > kSpecBytesMax) {
+  // Inside one process, no frame limits the numbers of repeated tasks.
+  const size_t exempt = connection.options().inside != nullptr ? spec.numbers().ByteSizeLong() : 0;
+  if (const size_t bytes = spec.ByteSizeLong() - exempt; bytes > kSpecBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat("the command and its options have ", bytes,
                                                    " bytes; the limit is ", kSpecBytesMax,
                                                    ". Put large data into a file"));

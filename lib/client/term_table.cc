@@ -23,12 +23,19 @@ std::string TypedTimeout(const pb::Spec& spec) {
   return percent > 0 ? absl::StrCat(percent, "%") : TypedTime(spec.timeout_us());
 }
 
-std::string TypedRetryOn(const pb::Spec& spec) {
-  const auto on = RetryOn::Of(spec);
+std::vector<std::string> TypedCodes(const pb::Ranges& packed) {
+  RangeSet codes;
+  RangeSet::Unpack(packed, kExitCodeMax + 1, &codes);
   std::vector<std::string> words;
-  for (const auto& [begin, end] : on.codes.ranges()) {
+  for (const auto& [begin, end] : codes.ranges()) {
     words.push_back(end == begin + 1 ? absl::StrCat(begin) : absl::StrCat(begin, "-", end - 1));
   }
+  return words;
+}
+
+std::string TypedRetryOn(const pb::Spec& spec) {
+  const auto on = RetryOn::Of(spec);
+  std::vector<std::string> words = TypedCodes(spec.retry_on().codes());
   if (on.timed_out) words.emplace_back("timeout");
   const bool has_all = on.signals.size() == kSignalNumberMax;
   if (has_all) words.emplace_back("signal");
@@ -100,6 +107,13 @@ constexpr Term kTerms[] = {
      .help = "after this long, start with as few as one worker",
      .write = [](auto& in, auto& spec) { spec.set_start_timeout_us(in.LimitUs()); },
      .print = [](auto& spec) { return TypedTime(spec.start_timeout_us()); }},
+    {.name = "--ok-exit",
+     .value_name = "CODES",
+     .group = kFailureOptions,
+     .help = "treat these exit codes as 0, such as 1 for grep, or 1,3-5",
+     .revision = kRevisionRepeats,
+     .write = [](auto& in, auto& spec) { in.WriteOkExit(spec); },
+     .print = [](auto& spec) { return absl::StrJoin(TypedCodes(spec.ok_exit()), ","); }},
     {.name = "--retries",
      .value_name = "N",
      .group = kFailureOptions,

@@ -73,6 +73,21 @@ void TermWriter::WriteTimeout(pb::Spec& spec) {
   spec.set_timeout_percent(percent);
 }
 
+void TermWriter::WriteOkExit(pb::Spec& spec) {
+  if (spec.handler() != "exec") {
+    return Fail(Shown(value()), " works only with a command that starts for each task; remove it");
+  }
+  RangeSet codes;
+  for (const std::string& word : AtCommas(value())) {
+    if (AddExitCodes(word, 0, codes)) continue;
+    return Fail(Shown(value()), " is not a list of exit codes from 0 to ", kExitCodeMax,
+                ", such as 1 or 1,3-5");
+  }
+  codes.Remove(0);
+  spec.clear_ok_exit();
+  if (!codes.empty()) *spec.mutable_ok_exit() = codes.Pack();
+}
+
 void TermWriter::WriteRetryOn(pb::Spec& spec) {
   std::string why;
   const auto on = RetryOn::Parse(value(), &why);

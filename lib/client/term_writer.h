@@ -23,6 +23,7 @@ class TermWriter {
   uint64_t LimitUs();  // It refuses 0.
 
   void WriteTimeout(pb::Spec& spec);
+  void WriteOkExit(pb::Spec& spec);
   void WriteRetryOn(pb::Spec& spec);
   void WriteRetryDelay(pb::Spec& spec);
   void WriteHalt(pb::Spec& spec);

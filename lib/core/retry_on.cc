@@ -31,17 +31,6 @@ std::optional<uint32_t> SignalNumber(std::string_view text) {
   return std::nullopt;
 }
 
-// "75" or "100-110".
-bool AddCodes(std::string_view word, RangeSet& codes) {
-  const size_t dash = word.find('-');
-  const std::optional<uint32_t> first = Number(word.substr(0, dash));
-  const std::optional<uint32_t> last =
-      dash == std::string_view::npos ? first : Number(word.substr(dash + 1));
-  if (!first || !last || *first == 0 || *first > *last || *last > kExitCodeMax) return false;
-  codes.Add(*first, uint64_t{*last} + 1);
-  return true;
-}
-
 bool AddWord(std::string_view word, RetryOn& on) {
   constexpr std::string_view kOneSignal = "signal:";
   if (word == "any") {
@@ -57,7 +46,7 @@ bool AddWord(std::string_view word, RetryOn& on) {
     if (!signal || *signal == 0 || *signal > kSignalNumberMax) return false;
     on.signals.Add(*signal);
   } else {
-    return AddCodes(word, on.codes);
+    return AddExitCodes(word, 1, on.codes);
   }
   return true;
 }
@@ -128,6 +117,22 @@ std::optional<RetryOn> RetryOn::Parse(std::string_view text, std::string* why) {
 bool RetryOn::IsValid(const v1::RetryOn& packed) {
   return RangeSet::IsValid(packed.codes(), kExitCodeMax + 1) &&
          RangeSet::IsValid(packed.signals(), kSignalNumberMax + 1);
+}
+
+bool AddExitCodes(std::string_view word, uint32_t least, RangeSet& codes) {
+  const size_t dash = word.find('-');
+  const std::optional<uint32_t> first = Number(word.substr(0, dash));
+  const std::optional<uint32_t> last =
+      dash == std::string_view::npos ? first : Number(word.substr(dash + 1));
+  if (!first || !last || *first < least || *first > *last || *last > kExitCodeMax) return false;
+  codes.Add(*first, uint64_t{*last} + 1);
+  return true;
+}
+
+bool IsOkExit(const v1::Spec& spec, int code) {
+  if (code == 0) return true;
+  RangeSet codes;
+  return RangeSet::Unpack(spec.ok_exit(), kExitCodeMax + 1, &codes) && codes.Contains(code);
 }
 
 }  // namespace fanmill

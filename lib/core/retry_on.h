@@ -34,6 +34,12 @@ struct RetryOn {
   static bool IsValid(const v1::RetryOn& packed);
 };
 
+// Adds the exit codes of a word such as "75" or "100-110". Returns false if it has another form, or
+// a code below `least`.
+bool AddExitCodes(std::string_view word, uint32_t least, RangeSet& codes);
+// Returns true if the spec counts the exit code of a command as a success. R196
+bool IsOkExit(const v1::Spec& spec, int code);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_RETRY_ON_H_

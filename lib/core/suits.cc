@@ -92,6 +92,7 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (spec.has_ok_exit()) return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());  // R196
   if (spec.has_files()) return NeedsIn(spec.handler(), kRevisionFiles, spec.needs());
   const uint32_t older = spec.numbers().step().empty() ? 0 : kRevisionSteering;
   return NeedsIn(spec.handler(), NeedsGrant(spec.needs()) ? kRevisionSharing : older, spec.needs());

@@ -79,6 +79,7 @@ const char* WhyInvalid(const v1::Spec& spec) {
   }
   if (!IsName(spec.replace())) return "placeholder too long";
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
+  if (!RangeSet::IsValid(spec.ok_exit(), kExitCodeMax + 1)) return "invalid exit codes";
   if (!IsName(spec.owner())) return "owner too long";
   if (!RangeSet::IsValid(spec.numbers(), kTasksPerBatchMax + 1) ||
       !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1) ||

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/size_text.h"
@@ -19,12 +20,40 @@ bool OverlapsItself(std::string_view mark) {
   return false;
 }
 
+size_t CountWithoutLineEnds(std::string_view lines) {
+  size_t count = 0;
+  while (!lines.empty()) {
+    const std::string_view line = lines.substr(0, lines.find('\n'));
+    count += line.size() - (line.ends_with('\r') ? 1 : 0);
+    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
+  }
+  return count;
+}
+
+// A FASTQ read has a title, lines of bases, a line that starts with +, and a quality for each base.
+// Returns the number of qualities that the record lacks, or 0 if it is not the start of a read.
+size_t CountMissingQualities(std::string_view record) {
+  const size_t title_end = record.find('\n');
+  const size_t bases_end = record.find("\n+", title_end);
+  if (bases_end == record.npos) return 0;
+  const size_t plus_end = record.find('\n', bases_end + 1);
+  if (plus_end == record.npos) return 0;
+  const std::string_view bases = record.substr(title_end, bases_end - title_end);
+  const size_t needed = CountWithoutLineEnds(bases);
+  const size_t present = CountWithoutLineEnds(record.substr(plus_end));
+  const auto may_be_in_bases = [](char c) {
+    return absl::ascii_isalpha(c) || c == '.' || c == '\n' || c == '\r';
+  };
+  return present < needed && std::ranges::all_of(bases, may_be_in_bases) ? needed - present : 0;
+}
+
 }  // namespace
 
 RecordCutter::RecordCutter(CutRules rules)
     : rules_(std::move(rules)),
       mark_(rules_.end + rules_.start),
-      can_seek_(rules_.records == 0 && rules_.separators.empty() && !OverlapsItself(mark_)) {
+      can_seek_(rules_.records == 0 && rules_.separators.empty() && !rules_.keeps_reads &&
+                !OverlapsItself(mark_)) {
   for (const char separator : rules_.separators) {
     is_separator_[static_cast<uint8_t>(separator)] = true;
   }
@@ -38,8 +67,9 @@ absl::StatusOr<size_t> RecordCutter::Cut(std::string_view text, bool is_all) {
   }
   absl::StatusOr<size_t> size = CutForwards(text, is_all);
   if (!size.ok()) return size;
-  if (*size > rules_.bytes_max || (*size == 0 && text.size() >= rules_.bytes_max + lookahead())) {
-    last_end_ = 0;
+  if (*size > rules_.bytes_max ||
+      (*size == 0 && dropped_ + text.size() >= rules_.bytes_max + lookahead())) {
+    dropped_ = last_end_ = 0;
     return absl::InvalidArgumentError(absl::StrCat(
         "starts a block of more than ", SizeText(rules_.bytes_max), ", which is the maximum; ",
         is_quoted_           ? "is a closing quote missing?"
@@ -47,10 +77,16 @@ absl::StatusOr<size_t> RecordCutter::Cut(std::string_view text, bool is_all) {
                              : "set the end of a record with --recend"));
   }
   if (*size == 0) return 0;
-  scanned_ = last_end_ = records_ = 0;
+  dropped_ = scanned_ = last_end_ = records_ = 0;
   is_quoted_ = false;
   may_open_ = true;
   return size;
+}
+
+size_t RecordCutter::DropRecords() {
+  dropped_ += last_end_;
+  scanned_ -= last_end_;
+  return std::exchange(last_end_, 0);
 }
 
 size_t RecordCutter::LastEnd(std::string_view text, size_t limit) const {
@@ -67,15 +103,19 @@ size_t RecordCutter::LastEnd(std::string_view text, size_t limit) const {
 
 absl::StatusOr<size_t> RecordCutter::CutForwards(std::string_view text, bool is_all) {
   const bool by_size = rules_.records == 0;
-  while (const size_t end = rules_.separators.empty() ? NextEnd(text) : NextRowEnd(text)) {
-    if (by_size && end > rules_.block_bytes) return last_end_ != 0 ? last_end_ : end;
+  while (const size_t end = rules_.keeps_reads          ? NextReadEnd(text)
+                            : rules_.separators.empty() ? NextEnd(text)
+                                                        : NextRowEnd(text)) {
+    const size_t size = dropped_ + end;
+    if (by_size && size > rules_.block_bytes) return records_ != 0 ? record_at() : size;
     last_end_ = end;
-    if (++records_ == rules_.records) return end;
+    if (++records_ == rules_.records) return size;
   }
-  const bool is_full = text.size() >= rules_.block_bytes + (is_all ? 1 : lookahead());
-  if (by_size && is_full && last_end_ != 0) return last_end_;
+  const size_t known = dropped_ + text.size();
+  const bool is_full = known >= rules_.block_bytes + (is_all ? 1 : lookahead());
+  if (by_size && is_full && records_ != 0) return record_at();
   if (!is_all) return 0;
-  if (!is_quoted_) return text.size();
+  if (!is_quoted_) return known;
   return absl::InvalidArgumentError(
       "has a quote that is never closed; close it, or remove --csv to cut at each line end");
 }
@@ -91,6 +131,15 @@ size_t RecordCutter::NextEnd(std::string_view text) {
   }
   scanned_ = static_cast<size_t>(static_cast<const char*>(found) - text.data()) + rules_.end.size();
   return scanned_;
+}
+
+size_t RecordCutter::NextReadEnd(std::string_view text) {
+  while (const size_t end = NextEnd(text)) {
+    const size_t missing = CountMissingQualities(text.substr(last_end_, end - last_end_));
+    if (missing == 0) return end;
+    scanned_ += missing;
+  }
+  return 0;
 }
 
 size_t RecordCutter::NextRowEnd(std::string_view text) {

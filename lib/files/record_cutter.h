@@ -25,6 +25,7 @@ struct CutRules {
   // quote at the start of a cell opens a quoted cell. REQUIRES: `end` and `start` as by default.
   std::string separators;
   size_t bytes_max = kBlockBytesMax;  // of any block
+  bool keeps_reads = false;           // No record ends inside the qualities of a FASTQ read.
 
   bool CutsAnywhere() const { return end.empty() && start.empty(); }
 };
@@ -37,8 +38,11 @@ class RecordCutter {
   // left. After a 0, the next call must get the same text with more behind it. `is_all`: the input
   // ends with `text`. An error continues after the words "the record at byte N".
   absl::StatusOr<size_t> Cut(std::string_view text, bool is_all);
-  // After an error: the position of the record in `text`.
-  size_t record_at() const { return last_end_; }
+  // After an error: the position of the record in its block.
+  size_t record_at() const { return dropped_ + last_end_; }
+  // After a 0: returns the size of the whole records at the start of the text. The next calls get
+  // the text without them, but the size of the block includes them.
+  size_t DropRecords();
 
   // Returns true if the bytes around a position show whether a record ends there.
   bool CanSeek() const { return can_seek_; }
@@ -52,6 +56,7 @@ class RecordCutter {
   absl::StatusOr<size_t> CutForwards(std::string_view text, bool is_all);
   // These return the end of the record that starts at `last_end_`, or 0.
   size_t NextEnd(std::string_view text);
+  size_t NextReadEnd(std::string_view text);
   size_t NextRowEnd(std::string_view text);
 
   CutRules rules_;
@@ -59,6 +64,7 @@ class RecordCutter {
   bool can_seek_;
   std::array<bool, 256> is_separator_{};
   // The progress in the current block:
+  size_t dropped_ = 0;
   size_t scanned_ = 0;
   size_t last_end_ = 0;
   uint64_t records_ = 0;

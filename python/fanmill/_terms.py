@@ -18,6 +18,7 @@ from ._errors import Error
 
 _REVISION_STEERING = 1
 _REVISION = 2
+_REVISION_REPEATS = 4
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -42,6 +43,7 @@ Earlier = Union[int, Batch]
 
 def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
               retry_on: int | str | Iterable[int | str] | None = None,
+              ok_exit: int | str | Iterable[int | str] | None = None,
               retry_delay: float | tuple[float, float] | None = None, halt: str | None = None,
               task_timeout: float | str | None = None, grace: float = 5.0,
               expect: float | None = None, min_workers: int = 1,
@@ -55,6 +57,8 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
     """Writes the terms to a spec that has its handler."""
     spec.MergeFrom(pb.Spec(retries=retries, no_rerun=no_rerun, min_workers=min_workers, hold=hold))
     _add_retries(spec, retry_on, retry_delay)
+    if ok_exit is not None:
+        _add_ok_exit(spec, ok_exit)
     if halt is not None and halt != "never":
         _add_halt(spec.halt, halt)
     if task_timeout is not None:
@@ -104,6 +108,8 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
     used = {option: _REVISION for option, value in values.items() if value}
     if spec.HasField("halt"):
         used["halt"] = _REVISION_STEERING
+    if spec.HasField("ok_exit"):
+        used["ok_exit"] = _REVISION_REPEATS
     revision = connection.revision() if used else 0
     for option, needed in used.items():
         if revision < needed:
@@ -125,8 +131,7 @@ def _add_retries(spec: pb.Spec, on: object, delay: object) -> None:
     if not spec.retries and (on is not None or delay is not None):
         raise ValueError("retry_on and retry_delay need retries, such as retries=3")
     if on is not None:
-        parts = on if isinstance(on, Iterable) and not isinstance(on, (str, bytes)) else [on]
-        _add_retry_on(spec, ",".join(map(str, parts)))
+        _add_retry_on(spec, _words(on))
     delay = (0.1, 10) if delay is None else delay
     pair = delay if isinstance(delay, (tuple, list)) else (delay, delay)
     delays = [micros("retry_delay", each) for each in pair]
@@ -136,16 +141,14 @@ def _add_retries(spec: pb.Spec, on: object, delay: object) -> None:
     spec.retry_delay_us, spec.retry_delay_max_us = delays
 
 
-def _add_retry_on(spec: pb.Spec, text: str) -> None:  # R107
-    words = text.split(",")
+def _add_retry_on(spec: pb.Spec, words: list[str]) -> None:  # R107
     names = {f"signal:{number}": number for number in range(1, _SIGNAL_MAX + 1)}
     for name, number in signal.Signals.__members__.items():
         names[f"signal:{name}"] = names[f"signal:{name[3:]}"] = number
     codes: set[int] = set()
     for word in words:
-        found = re.fullmatch(r"([0-9]{1,9})(?:-([0-9]{1,9}))?", word)
-        if found and 1 <= int(found[1]) <= (last := int(found[2] or found[1])) <= _EXIT_CODE_MAX:
-            codes.update(range(int(found[1]), last + 1))
+        if (found := _exit_codes(word)) and 0 not in found:
+            codes.update(found)
         elif word not in ("any", "timeout", "not-started", "signal", *names):
             raise ValueError(f"retry_on: unknown failure {word!r} (expected exit codes or ranges "
                              f"from 1 to {_EXIT_CODE_MAX}, timeout, signal, signal:N, not-started "
@@ -155,6 +158,31 @@ def _add_retry_on(spec: pb.Spec, text: str) -> None:  # R107
         spec.retry_on.CopyFrom(pb.RetryOn(
             codes=_ranges(codes), signals=_ranges(signals), timed_out="timeout" in words,
             not_started="not-started" in words))
+
+
+def _add_ok_exit(spec: pb.Spec, value: object) -> None:  # R196
+    if spec.handler != "exec":
+        raise ValueError("ok_exit works only for a fanmill.Command")
+    parts = [_exit_codes(word) for word in _words(value)]
+    if not all(parts):
+        raise ValueError(f"invalid ok_exit {value!r} (expected exit codes from 0 to "
+                         f'{_EXIT_CODE_MAX}, such as 1, [1, 3] or "1,3-5")')
+    if codes := {code for part in parts for code in part} - {0}:
+        spec.ok_exit.CopyFrom(_ranges(codes))
+
+
+def _words(value: object) -> list[str]:
+    if isinstance(value, Iterable) and not isinstance(value, (str, bytes)):
+        value = ",".join(map(str, value))
+    return str(value).split(",")
+
+
+def _exit_codes(word: str) -> range:
+    """Returns the codes of a word such as "75" or "100-110", or none if it has another form."""
+    found = re.fullmatch(r"([0-9]{1,9})(?:-([0-9]{1,9}))?", word)
+    if found and (last := int(found[2] or found[1])) <= _EXIT_CODE_MAX:
+        return range(int(found[1]), last + 1)
+    return range(0)
 
 
 def _ranges(numbers: set[int]) -> pb.Ranges:

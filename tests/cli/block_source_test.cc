@@ -58,6 +58,84 @@ TEST(RecordCutter, FindsTheBlocksOfTheRulesInAnyPortions) {
   }
 }
 
+TEST(RecordCutter, KeepsTheReadsOfFastqWhole) {
+  for (uint32_t seed = 0; seed < 1000; ++seed) {
+    std::mt19937 random(seed);
+    const std::string line_end = seed % 2 == 0 ? "\n" : "\r\n";
+    const auto wrapped = [&](const std::string& letters) {
+      const size_t width = 1 + random() % 12;
+      std::string lines = letters.empty() ? line_end : "";
+      for (size_t at = 0; at < letters.size(); at += width)
+        lines += letters.substr(at, width) + line_end;
+      return lines;
+    };
+    std::string text;
+    std::vector<size_t> sizes;
+    while (sizes.size() < 5) {
+      const size_t bases = random() % 9, before = text.size();
+      text.append("@r").append(line_end).append(wrapped(RandomText(random, "ACgN", bases)));
+      text.append("+").append(line_end).append(wrapped(RandomText(random, "@+A", bases)));
+      sizes.push_back(text.size() - before);
+    }
+    CutRules rules;
+    rules.end = seed % 3 == 0 ? "" : "\n";
+    rules.start = "@";
+    rules.keeps_reads = true;
+    rules.block_bytes = 1;
+    ASSERT_EQ(CutInPortions(text, rules, 1 + random() % 20), sizes) << seed;
+  }
+}
+
+TEST(BlockSource, CutsAtEachAtSignOutsideOfARead) {
+  EXPECT_THAT(StdinsOf("@a\nAC\n+\n@I\n@b\n", {"--recstart", "@", "-n1"}),
+              ElementsAre("@a\nAC\n+\n@I\n", "@b\n"));
+  EXPECT_THAT(StdinsOf("@@ 1\n-old\n+new\n@@ 2\n", {"--recstart", "@", "-n1"}),
+              ElementsAre("@@ 1\n-old\n+new\n", "@@ 2\n"));
+}
+
+TEST(BlockSource, RepeatsTheLeadingLines) {
+  for (const std::string mark : {"", "\xef\xbb\xbf"}) {
+    std::string top = mark + "##a,\"\r\n#b\n";
+    EXPECT_THAT(StdinsOf(top + "1\n#2\n", {"--header-prefix", "#", "-n1"}),
+                ElementsAre(top + "1\n", top + "#2\n"));
+    EXPECT_THAT(StdinsOf(top + ">a\nA\n>b", {"--header-prefix=#", "--recstart=>", "-n1"}),
+                ElementsAre(top + ">a\nA\n", top + ">b"));
+    EXPECT_THAT(StdinsOf(top + "h\n1\n2", {"--header-prefix=#", "--csv", "--header", "-n1"}),
+                ElementsAre(top + "h\n1\n", top + "h\n2"));
+    EXPECT_THAT(StdinsOf(top, {"--header-prefix=#"}), IsEmpty());
+    top = mark + "sep=;\r\nh\n";
+    EXPECT_THAT(StdinsOf(top + "1\n2", {"--csv", "--header", "-n1"}),
+                ElementsAre(top + "1\n", top + "2"));
+  }
+  EXPECT_THAT(StdinsOf("1\n2", {"--header-prefix=#", "-n1"}), ElementsAre("1\n", "2"));
+  EXPECT_THAT(MakeOf("#h\ra\r", {"--pipe", "--header-prefix=#", "cat"}).error,
+              HasSubstr("--recend '\\r'"));
+}
+
+TEST(BlockSource, CutsAStoredRunByItsOldRules) {
+  EXPECT_THAT(
+      MakeOf("@a\nA\n+\n@\n", {"--pipe", "--recstart=@", "-n1", "cat"}, InputRules::kThird).blocks,
+      ElementsAre("@a\nA\n+\n", "@\n"));
+  EXPECT_THAT(MakeOf("\xef\xbb\xbfsep=;\nh\n", {"--pipe-part", "--csv", "--header", "cat"},
+                     InputRules::kThird)
+                  .payloads,
+              ElementsAre("9+2"));
+}
+
+TEST(PartFile, MustKeepItsSizeAndItsTimeAsPreciselyAsBothHostsSeeIt) {  // R197
+  v1::Files files;
+  files.set_part_file_bytes(5);
+  EXPECT_TRUE(CheckPartFile(files, 5, 1).ok());
+  EXPECT_FALSE(CheckPartFile(files, 6, 1).ok());
+  files.set_part_modified_ns(7'123'456'789);
+  for (const int64_t same : {7'123'456'789, 7'123'456'700, 7'000'000'000}) {
+    EXPECT_TRUE(CheckPartFile(files, 5, same).ok()) << same;
+  }
+  for (const int64_t other : {7'124'456'789, 8'000'000'000}) {
+    EXPECT_FALSE(CheckPartFile(files, 5, other).ok()) << other;
+  }
+}
+
 TEST(BlockSource, CutsWholeRecordsAndKeepsEveryByte) {
   EXPECT_THAT(StdinsOf("a\r\nb\r\nlong line\r\n\nc", {"--block", "6"}),
               ElementsAre("a\r\nb\r\n", "long line\r\n", "\nc"));
@@ -131,6 +209,8 @@ TEST(BlockSource, RefusesOptionsThatDoNotGoTogether) {
       {{"--pipe", "--shell", "cat > {1.}"}, "COMMAND has a placeholder"},
       {{"--block", "1M", "cat"}, "--block needs --pipe"},
       {{"--recend", "", "cat"}, "--recend needs --pipe"},
+      {{"--header-prefix=#", "cat"}, "--header-prefix needs --pipe"},
+      {{"--pipe", "--header-prefix", "", "cat"}, "--header-prefix is empty"},
       {{"--pipe", "--block", "0", "cat"}, "'0' is not a size"},
       {{"--pipe", "--block", "1025M", "cat"}, "is not a size from 1 byte to 1G"},
       {{"--pipe", "--block", "1G", "-n1", "cat"}, "--block and -n both"},

@@ -114,6 +114,42 @@ class Pipe(unittest.TestCase):
         os.utime(self.input, ns=(time_ns, time_ns))
         self.assertEqual(printed + self.fanmill("continue").stdout, LINES)
 
+    def test_no_task_succeeds_with_a_part_file_that_changes_during_the_run(self):  # R197
+        for change in ("echo >> input", "printf x 1<> input", ": > input"):
+            self.input.write_bytes(LINES)
+            os.utime(self.input, (1, 1))
+            done = self.fanmill("run", "-j1", "--pipe-part", "-a", "input", "--block=60", "--shell",
+                                f"cat; {change}", code=1)
+            self.assertRegex(done.stderr, b"(?s)2 of 2 tasks failed.*input'? has changed")
+
+    def test_a_file_may_grow_while_pipe_reads_it_but_not_change(self):
+        for change, code in ("echo >> input", 0), ("printf x 1<> input", 2), (": > input", 2):
+            self.input.write_bytes(LINES * 200_000)  # The run holds only a part of it in memory.
+            os.utime(self.input, (1, 1))
+            done = self.fanmill("run", "-j1", "--pipe", "-a", "input", "--shell",
+                                f"[ {{#}} != 1 ] || {change}", code=code)
+            self.assertEqual(b"input has changed" in done.stderr, code == 2)
+
+    def test_pipe_part_does_not_hold_a_block_in_memory(self):
+        limited = ["sh", "-c", 'ulimit -d 32768; exec "$@"', "sh", FANMILL]
+        if subprocess.run([*limited, "--version"], capture_output=True).returncode != 0:
+            self.skipTest("a sanitizer needs more memory")
+        self.input.write_bytes((b"x" * 999 + b"\n") * 40_000)
+        for words in ["--block=1G"], ["--block=1G", "--csv"], ["-n40000"]:
+            self.assertEqual(subprocess.check_output(
+                [*limited, "run", "--dry-run", "--pipe-part", "-a", "input", *words, "cat"],
+                **self.place), b"cat\n")
+
+    def test_ok_exit_lets_grep_succeed(self):  # R196
+        words = ("--pipe", "-n2", "-a", "input", "grep")
+        self.assertIn(b"--ok-exit 1", self.fanmill("run", *words, "25", code=1).stderr)
+        self.fanmill("continue", "--failed", "--ok-exit=1")
+        self.assertEqual(self.fanmill("run", "--ok-exit=1", *words, "25").stdout, b"25\n")
+        self.assertNotIn(b"--ok-exit", self.fanmill("run", "--ok-exit=1", *words, "[",
+                                                    code=1).stderr)
+        self.fanmill("run", "--ok-exit=9", "--shell", "kill -9 $$ # {}", ":::", "a", code=1)
+        self.fanmill("run", "--ok-exit=256", *words, "25", code=2)
+
     def fail_even_tasks(self, *words, **more):
         script = "[ -e go ] || [ $(({#} % 2)) = 1 ] && echo {#} >> ran && cat"
         self.fanmill("run", "-kj1", "--header", "-n2", *words, "--shell", script, code=1, **more)

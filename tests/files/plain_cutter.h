@@ -49,22 +49,24 @@ inline BlockSizes CutPlainly(std::string_view text, const CutRules& rules) {
   return sizes;
 }
 
-// The input arrives in portions of `portion` bytes.
+// The input arrives in portions of `portion` bytes. With an odd size, the cutter drops records.
 inline BlockSizes CutInPortions(std::string_view text, const CutRules& rules, size_t portion) {
   RecordCutter cutter(rules);
   std::vector<size_t> sizes;
-  for (size_t known = 0;;) {
+  for (size_t known = 0, dropped = 0;;) {
     const bool is_all = known > text.size();
-    const absl::StatusOr<size_t> size = cutter.Cut(text.substr(0, known), is_all);
+    const absl::StatusOr<size_t> size = cutter.Cut(text.substr(dropped, known - dropped), is_all);
     if (!size.ok()) return std::nullopt;
     if (*size == 0 && is_all) return sizes;
     if (*size == 0) {
+      if (portion % 2 == 1) dropped += cutter.DropRecords();
       known += portion;
       continue;
     }
     sizes.push_back(*size);
     text.remove_prefix(*size);
     known -= *size;
+    dropped = 0;
   }
 }
 

@@ -55,6 +55,7 @@ class Checks(unittest.TestCase):
                 ("invalid halt", {"halt": "now,fail=101%"}), ("need retries", {"retry_delay": 1}),
                 ("longest delay", {"retries": 1, "retry_delay": (2, 1)}),
                 ("unknown failure '0'", {"retries": 1, "retry_on": 0}),
+                ("invalid ok_exit", {"ok_exit": [1, 256]}),
                 ("from 101", {"task_timeout": "50%"}), ("start_timeout", {"start_timeout": 0}),
                 ("16 kinds", {"need": [f"r{n}" for n in range(17)]}),
                 ("without spaces", {"on": "a b"}), ("invalid not_on", {"not_on": ""}),
@@ -102,6 +103,11 @@ class Terms(rig.LocalTest):
             batch = self.command(*line.split()).stdout.strip()
             self.assertIn(f"limits:    {limits}\n", self.command("status", batch).stdout)
             self.command("cancel", batch)
+
+    def test_ok_exit_names_further_successes(self):  # R196
+        batch = self.cluster.submit(SHELL, [f"exit {n}" for n in range(5)], ok_exit=[0, 1, "3-4"])
+        self.assertEqual([result.task for result in batch.results() if not result.ok], [2])
+        self.assertIn("--ok-exit 1,3-4", self.command("status", str(batch.id)).stdout)
 
     def test_the_report_has_the_expected_cost(self):
         for expect, total in (None, None), (0.5, 1.5), (lambda item: item * 2, 12):

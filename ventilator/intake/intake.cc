@@ -45,7 +45,7 @@ std::string TooLong(const std::string& what, uint64_t bytes, uint64_t most) {
   return what + " has " + std::to_string(bytes) + " bytes (maximum " + std::to_string(most) + "); ";
 }
 
-std::string RefusalOf(const pb::Spec& spec) {
+std::string RefusalOf(const pb::Spec& spec, size_t bytes_max) {
   if (spec.handler().empty()) return "it needs a handler, such as exec or sleep";
   if (spec.handler().size() > kNameBytesMax) {
     return TooLong("the name of its handler", spec.handler().size(), kNameBytesMax) +
@@ -54,8 +54,8 @@ std::string RefusalOf(const pb::Spec& spec) {
   if (spec.name().size() > kNameBytesMax) {
     return TooLong("its name", spec.name().size(), kNameBytesMax) + "use a shorter one";
   }
-  if (spec.ByteSizeLong() > kSpecBytesMax) {
-    return TooLong("its command with the environment", spec.ByteSizeLong(), kSpecBytesMax) +
+  if (spec.ByteSizeLong() > bytes_max) {
+    return TooLong("its command with the environment", spec.ByteSizeLong(), bytes_max) +
            "put long content into a file that every worker can read";
   }
   if (spec.retries() > kRetriesMax) {
@@ -91,7 +91,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   if (open.token_high() == 0 && open.token_low() == 0) return "it needs a token";
   if (mill_.IsShuttingDown()) return kShuttingDown;
   if (mill_.journal_room == 0) return mill_.DiskFullText();
-  const std::string spec = RefusalOf(open.spec());
+  const std::string spec = RefusalOf(open.spec(), mill_.options.spec_bytes_max);
   if (!spec.empty()) return spec;
   const pb::Order& order = open.spec().order();
   uint32_t latest = order.after_each();

@@ -63,7 +63,9 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
     if (record.has_forgotten()) {
       forgotten_[id] = row;
     } else {
-      mill_.Add(id, open, now);
+      pb::OpenBatch amended = open;
+      if (mill_.options.amend_spec) mill_.options.amend_spec(*amended.mutable_spec());
+      mill_.Add(id, amended, now);
     }
     return;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/core/outcome_code.h"
+#include "lib/core/retry_on.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
@@ -60,7 +61,8 @@ TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended)
   } else if (ending.signaled) {
     outcome.status = pb::SIGNALLED;
   } else {
-    outcome.status = ending.code == 0 ? pb::OK : pb::FAILED;
+    if (!slot.used_too_much && IsOkExit(*slot.work.spec, ending.code)) outcome.code = 0;  // R196
+    outcome.status = outcome.code == 0 ? pb::OK : pb::FAILED;
   }
   outcome.note = slot.rest.note;
   if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail = "\n";  // That note is no error line.
