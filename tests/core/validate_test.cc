@@ -323,6 +323,8 @@ TEST(IntakeDecoding, TakesRetriesUpToTheLimitsAndNoMore) {
   EXPECT_TRUE(codes({1, kExitCodeMax}));
   EXPECT_FALSE(codes({1, kExitCodeMax + 1}));
   EXPECT_FALSE(codes({1, 0})) << "an empty range";
+  EXPECT_FALSE(
+      takes([](v1::Spec& spec) { spec.mutable_ok_exit()->mutable_step()->Resize(2, 200); }));
   const auto signals = [&takes](uint64_t count) {
     return takes([count](v1::Spec& spec) {
       v1::Ranges& ranges = *spec.mutable_retry_on()->mutable_signals();
