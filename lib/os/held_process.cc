@@ -34,8 +34,7 @@ void HeldProcess::Signal(int number) const {
 
 bool HeldProcess::HasEnded() const {
   const ProcessStat stat = StatIn(folder_.get());
-  // The state is that of the main thread, which may exit before the others.
-  if (stat.state != 'X') return stat.state == 'Z' && stat.threads <= 1;
+  if (stat.state != 'X') return stat.HasEnded();
   // The file is also unreadable if the caller has no free descriptor.
   return syscall(SYS_pidfd_send_signal, folder_.get(), 0, nullptr, 0) != 0 && errno == ESRCH;
 }

@@ -17,6 +17,8 @@ struct ProcessStat {
   uint64_t cpu_ticks = 0;  // includes the children that it has waited for; see _SC_CLK_TCK
 
   bool IsDead() const { return state == 'Z' || state == 'X'; }
+  // The state is that of the main thread. The others may outlive it, and keep all files open.
+  bool HasEnded() const { return IsDead() && threads <= 1; }
   bool IsStopped() const { return state == 'T' || state == 't'; }
 };
 

@@ -253,6 +253,11 @@ class Run:
                 self.wrong.append(f"{batch.name}: its report: exit code {code}: {said.strip()}")
             verdict.judge(batch, work.rows_of(out), json.loads(told) if code == 0 else None, starts)
             self.wrong += sharing.wrong_order(batch, starts)
+            if limit := batch.options.get("--max-running"):
+                most = sharing.most_running(batch, starts)
+                self.figures["limits_reached"] += most == limit
+                if most > limit:
+                    self.wrong.append(f"{batch.name} ran {most} tasks with --max-running {limit}")
             self.wrong += await work.verify_otherwise(self.cluster, batch)
         read = [batch for batch in self.file_batches if batch.is_read]
         self.wrong += await work.verify_otherwise(self.cluster, *read) if read else [
@@ -327,7 +332,7 @@ def summary(run, args):
     for name in ("tasks", "ok", "failed", "attempts", "begun_again", "ended_again", "lost",
                  "doubled", "wrong_values", "given_up", "outputs_lost", "orphans",
                  "receipts_missing", "hung", "submits_failed", "file_batches", "readers_killed",
-                 "settled_s"):
+                 "limits_reached", "settled_s"):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)

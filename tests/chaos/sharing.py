@@ -1,6 +1,9 @@
 """Draws the needs, the turn and the order of a batch, and checks that its tasks obey them."""
+import itertools
 import os
 import random
+
+import work
 
 FIRST_MEMORY, LARGEST_MEMORY, WORKER_MEMORY = "16M", "256M", "300M"
 HUNGRY_SHARE = 0.1
@@ -61,6 +64,19 @@ def wrong_grants(batches, folder):
                 yield f"{name} got '{cpus}' CPUs in spite of {options}"
             if f"gpu={len(set(items.split(',')) - {''})}" != options.get("--need", "gpu=0"):
                 yield f"{name} got the GPUs '{items}' in spite of {options}"
+
+
+def most_running(batch, starts):
+    """Returns the most tasks that ran at once and count for --max-running.
+
+    A worker without a lease may run further tasks (R163). Such a task starts again before any new
+    one, or it is long enough to outlast a restart of the ventilator."""
+    steps = []
+    for task, (_, seconds, _) in enumerate(batch.tasks, 1):
+        key = batch.id, task
+        if starts.began[key] == starts.ended[key] == 1 and seconds < work.LONG_SECONDS:
+            steps += [(starts.first_start[key], 1), (starts.first_end[key], -1)]
+    return max(itertools.accumulate(step for _, step in sorted(steps)), default=0)
 
 
 def wrong_order(batch, starts):

@@ -11,7 +11,7 @@ me="$FANMILL_BATCH_ID $FANMILL_TASK_ID"
 trap 'exit 0' TERM  # as a program does that saves a checkpoint
 echo "$me start" >> "$CHAOS_FOLDER/starts"
 if [ -n "$CHAOS_WORKER" ]; then
-  # The task locks its GPUs. Its parent is the working process of its worker.
+  # All processes of the task hold these locks. Its parent is the working process of its worker.
   clash=
   case $FANMILL_RESOURCE_GPU in *0*) exec 8> "$CHAOS_FOLDER/gpu-$PPID-0"
     flock -n -E 99 8; [ $? != 99 ] || clash=0 ;; esac
@@ -20,11 +20,9 @@ if [ -n "$CHAOS_WORKER" ]; then
   grant="$CHAOS_WORKER;$FANMILL_CPUS;$FANMILL_RESOURCE_GPU;$clash"
   echo "$FANMILL_BATCH_ID;$FANMILL_TASK_ID;$grant" >> "$CHAOS_FOLDER/grants"
 fi
-{
-  [ "$1" != large ] || yes | head -c 200000
-  [ "$1" != hungry ] || dd if=/dev/zero bs=48M count=1 2>/dev/null | sleep 0.6
-  sleep "$2"
-} 8>&- 9>&-  # only the shell holds the locks
+[ "$1" != large ] || yes | head -c 200000
+[ "$1" != hungry ] || dd if=/dev/zero bs=48M count=1 2>/dev/null | sleep 0.6
+sleep "$2"
 case $1 in
   fail) echo "$me end" >> "$CHAOS_FOLDER/starts"; exit 3 ;;
   flaky) if mkdir "$CHAOS_FOLDER/flaky-$FANMILL_BATCH_ID-$FANMILL_TASK_ID" 2>/dev/null; then
@@ -32,7 +30,7 @@ case $1 in
          fi ;;
   self) kill -9 $$ ;;
   parent) case $(cat /proc/$PPID/comm) in fanmill*) kill -9 $PPID; sleep 60 ;; esac ;;
-  daemon) (setsid sh -c 'trap "" TERM HUP; exec sleep 1000' >/dev/null 2>&1 8>&- 9>&- &) ;;
+  daemon) (setsid sh -c 'trap "" TERM HUP; exec sleep 1000' >/dev/null 2>&1 &) ;;
 esac
 echo "$me end" >> "$CHAOS_FOLDER/starts"
 echo "$3 $FANMILL_BATCH_ID.$FANMILL_TASK_ID"

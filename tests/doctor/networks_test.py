@@ -155,6 +155,19 @@ class Mtu(TwoMachines):
         self.await_members(1, "joining")
         self.assertIn("likely cause is a wrong MTU", self.run_doctor("--timeout", "3s").stdout)
 
+    def test_after_a_larger_output_has_blocked_its_own_connection(self):  # R64
+        self.lose_large_packets("in")
+        self.fanmill("submit", "--", "head", "-c", "100000", ":::", "/dev/zero")
+        self.until(self.has_blocked_connection)
+        self.assertEqual(self.fanmill("exec", "echo", "small"), "small\n")
+        self.assertIn("likely cause is a wrong MTU", self.run_doctor().stdout)
+        subprocess.run([*self.machine_of("controller"), "nft", "flush table inet mtu"], check=True)
+        self.assertEqual(self.fanmill("results", "1"), "\0" * 100000)
+
+    def has_blocked_connection(self):
+        lines = subprocess.check_output([*self.machine_of("worker"), "ss", "-Htn"], text=True)
+        return any(int(line.split()[2]) > 10000 for line in lines.splitlines())
+
 
 if __name__ == "__main__":
     if subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True).returncode != 0:

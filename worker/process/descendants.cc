@@ -41,7 +41,7 @@ bool HasTag(pid_t pid, uint64_t tag) {
   rlimit limit{};
   if (prlimit(pid, RLIMIT_LOCKS, nullptr, &limit) != 0) return false;
   const uint64_t own = limit.rlim_cur;
-  return (own == tag || (own >> 32 << 32) == tag) && !StatOf(pid).IsDead();
+  return (own == tag || (own >> 32 << 32) == tag) && !StatOf(pid).HasEnded();
 }
 
 // Unclear: alive, and without any environment. It may be in the middle of an exec.
