@@ -41,6 +41,7 @@ struct Served {
   std::string label;  // MemberLabel
   std::string host;
   uint32_t slots = 0;
+  std::optional<uint32_t> places;  // as in WorkerReport
   Attendance attendance;
   std::optional<pb::SlotAccount> account;
   bool final = false;  // given after the end, or on leaving

@@ -146,6 +146,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
     worker.set_name(served.label);
     worker.set_host(served.host);
     worker.set_slots(served.slots);
+    if (served.places.has_value()) worker.set_places(*served.places);
     served.attendance.Describe(batch.start, end, worker, report);
     if (counts) *worker.mutable_account() = *served.account;
     if (missing) report.add_missing(WorkerName(served.number, served.label));

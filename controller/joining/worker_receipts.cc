@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/suits.h"
 
 namespace fanmill::control {
 
@@ -89,6 +90,12 @@ void WorkerReceipts::OnAccount(Member& worker, const pb::SlotAccount& account, b
   const auto served = found->second.served.find(worker.incarnation);
   if (served == found->second.served.end()) return state_.Count("stray_account");
   served->second.account = account;
+  if (const pb::BatchProgress& batch = found->second.progress; batch.has_needs()) {
+    const Needs needs = NeedsOf(batch);
+    Offer offer = OfferOf(worker.hello);
+    offer.handlers = {needs.handler};  // The stored Hello lacks them.
+    served->second.places = Suits(offer, needs) ? Places(offer.amounts, needs.amounts) : 0;
+  }
   served->second.final = served->second.final || found->second.closed || leaving;
 }
 

@@ -27,6 +27,7 @@ std::optional<double> Ratio(double part, double whole) {
 struct Sources {
   std::string name;
   uint32_t slots = 0;
+  uint32_t places = 0;         // tasks that its memory and its items allow at once
   uint64_t slots_offered = 0;  // by all that had its number
   uint64_t attempts_us = 0;    // slots that ran attempts of the batch
   uint64_t retrying_us = 0;    // part of it: further attempts
@@ -50,6 +51,8 @@ void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources
   const pb::SlotAccount& account = worker.account();
   sources.name = worker.name();
   sources.slots = std::max(sources.slots, account.slots());
+  sources.places =
+      std::max(sources.places, worker.has_places() ? worker.places() : account.slots());
   sources.slots_offered += account.slots();
   sources.attempts_us += account.run_us() + account.retrying_us();
   sources.retrying_us += account.retrying_us();
@@ -163,8 +166,9 @@ std::vector<NamedTime> LargestFirst(const std::map<std::string, uint64_t>& sums)
 }
 
 // Returns the share of a worker's slots that whole tasks can fill.
-double UsableShare(uint32_t slots, uint32_t cpus) {
-  return Ratio(slots - slots % cpus, slots).value_or(1);
+double UsableShare(const Sources& worker, uint32_t cpus) {
+  const uint32_t tasks = std::min(worker.slots / cpus, worker.places);
+  return Ratio(tasks * cpus, worker.slots).value_or(1);
 }
 
 void AddPercentiles(const pb::BatchSummary& summary, TimingReport& timing) {
@@ -225,7 +229,7 @@ void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
     WorkerTiming worker = Time(number, sources, report.summary());
     const uint64_t its_us = std::min(worker.capacity_us, OfferedMost(sources, report.summary()));
     offered_us += its_us;
-    usable_us += static_cast<double>(its_us) * UsableShare(worker.slots, timing.cpus);
+    usable_us += static_cast<double>(its_us) * UsableShare(sources, timing.cpus);
     timing.run_us += worker.run_us;
     timing.capacity_us += worker.capacity_us;
     for (size_t i = 0; i < kCauses; ++i) timing.lost_us[i] += worker.lost_us[i];

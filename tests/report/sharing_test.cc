@@ -70,6 +70,17 @@ TEST(Sharing, AddsUpWithWideTasksAndKeepsItsRatiosTrue) {
   EXPECT_EQ(timing.lower_bound_us, 5'000'000u) << "only two tasks fit into ten slots";
 }
 
+TEST(Sharing, CountsOnlyThePlacesOfWorkersForTheBestTime) {  // R95
+  pb::BatchReport report = WideBatch();
+  report.mutable_workers(0)->set_places(1);
+  pb::WorkerReport& unfit = *report.add_workers();
+  unfit.set_number(2);
+  unfit.set_places(0);
+  unfit.mutable_account()->set_slots(8);
+  unfit.mutable_account()->set_waiting_us(80'000'000);
+  EXPECT_EQ(MakeTimingReport(report).lower_bound_us, 10'000'000u);
+}
+
 TEST(Sharing, NamesEachCauseAndItsCure) {
   const nlohmann::json parsed = Parsed(WideBatch());
   for (const auto& [cause, seconds] :
