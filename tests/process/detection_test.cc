@@ -97,6 +97,8 @@ TEST(Detection, TakesTheLowestLimitOfTheCgroups) {  // R164
   EXPECT_EQ(CgroupMemory("0::/a/b\n", mount / ""), UINT64_MAX);
   std::ofstream(mount / "a/memory.max") << "4096\n";
   EXPECT_EQ(CgroupMemory("0::/a/b\n", mount / ""), 4096u);
+  std::ofstream(mount / "a/b/memory.high") << "2048\n";
+  EXPECT_EQ(CgroupMemory("0::/a/b\n", mount / ""), 2048u);
   std::ofstream(mount / "memory/memory.limit_in_bytes") << "9223372036854771712\n";
   std::ofstream(mount / "memory/job/memory.limit_in_bytes") << "8192\n";
   EXPECT_EQ(CgroupMemory("4:memory:/job\n", mount / ""), 8192u);
@@ -107,9 +109,15 @@ TEST(Detection, TakesTheMemoryOfTheSlurmJob) {  // R164
   setenv("SLURM_MEM_PER_CPU", "5", 1);
   setenv("SLURM_CPUS_ON_NODE", "3", 1);
   EXPECT_EQ(UsableMemory(), 15u << 20);
+  setenv("SLURM_MEM_PER_GPU", "4", 1);
+  setenv("SLURM_JOB_GPUS", "0,2,3", 1);
+  EXPECT_EQ(UsableMemory(), 12u << 20);
+  setenv("SLURM_GPUS_ON_NODE", "2", 1);
+  EXPECT_EQ(UsableMemory(), 8u << 20);
   setenv("SLURM_MEM_PER_NODE", "20", 1);
   EXPECT_EQ(UsableMemory(), 20u << 20);
-  for (const char* name : {"SLURM_MEM_PER_NODE", "SLURM_MEM_PER_CPU", "SLURM_CPUS_ON_NODE"}) {
+  for (const char* name : {"SLURM_MEM_PER_NODE", "SLURM_MEM_PER_CPU", "SLURM_CPUS_ON_NODE",
+                           "SLURM_MEM_PER_GPU", "SLURM_JOB_GPUS", "SLURM_GPUS_ON_NODE"}) {
     unsetenv(name);
   }
   EXPECT_GT(UsableMemory(), 20u << 20);

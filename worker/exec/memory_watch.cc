@@ -8,6 +8,7 @@
 #include <iterator>
 #include <set>
 #include <system_error>
+#include <utility>
 
 #include "lib/os/clock.h"
 
@@ -98,20 +99,22 @@ void MemoryWatch::SampleAll(std::map<uint64_t, Watched>& all) {
   }
 }
 
-// Returns a lower bound of the memory in KiB. It is exact if the memory may be above the limit, or
-// has grown by an eighth.
+// Returns the memory in KiB, or less. It is exact if the memory may be above the limit, or has
+// grown by an eighth. The counters include released pages, so only a walk proves an excess.
 uint64_t MemoryWatch::Sample(Watched& watched, const std::vector<Kin>& processes) {
   const MemoryBounds bounds = BoundMemory(processes);
-  if (bounds.least > watched.limit_kib) return bounds.least;
+  const bool seems_above = bounds.least > watched.limit_kib;
+  const bool has_crossed = !std::exchange(watched.seemed_above, seems_above) && seems_above;
+  const uint64_t counted = seems_above ? 0 : bounds.least;
   const Instant now = Now();
   const uint64_t known = std::max(bounds.least, watched.walked_kib);
   const bool matters = bounds.most > std::min(watched.limit_kib, known + known / 8);
-  if (!matters || now < watched.next_walk) return bounds.least;
+  if (!matters || (now < watched.next_walk && !has_crossed)) return counted;
   watched.walked_kib = bounds.most;
   const Duration cpu = ThreadCpuTime();
   const uint64_t kib = MemoryAbove(processes, watched.peak_kib);
   watched.next_walk = now + (ThreadCpuTime() - cpu) * kWalkGapPerCost;
-  return std::max(kib, bounds.least);
+  return std::max(kib, counted);
 }
 
 }  // namespace fanmill

@@ -61,8 +61,9 @@ class MemoryWatch {
     pid_t group;
     uint64_t limit_kib;
     uint64_t peak_kib = 0;
-    Instant next_walk{};      // of its page tables, at the earliest
-    uint64_t walked_kib = 0;  // the upper bound of its memory at the last walk
+    Instant next_walk{};        // of its page tables, at the earliest
+    uint64_t walked_kib = 0;    // the upper bound of its memory at the last walk
+    bool seemed_above = false;  // by the counters of the last sample
   };
   struct Removed {
     uint64_t id;

@@ -62,16 +62,29 @@ bool HasMemoryOfParent(const Kin& kin) {
   return order >= 0 ? order == 0 : StatOf(kin.parent).state == 'D';
 }
 
-// Returns the part of a process in the memory that counts for --memory. It is 0 if the kernel
-// refuses smaps_rollup: the process may share all its pages.
-uint64_t ShareOfMemoryKib(const Kin& kin) {
-  if (kin.parent != getpid() && HasMemoryOfParent(kin)) return 0;
+// Two lower bounds for the memory that counts for --memory. Only the shares of processes add up.
+struct MemoryPart {
+  uint64_t share_kib = UINT64_MAX;
+  uint64_t anonymous_kib = UINT64_MAX;
+};
+
+MemoryPart MemoryPartOf(const Kin& kin) {
+  if (kin.parent != getpid() && HasMemoryOfParent(kin)) return {0, 0};
   const std::string sums = ReadMemoryFile(kin.pid, "smaps_rollup");
-  if (const std::optional<uint64_t> anonymous = NumberAfter(sums, "\nPss_Anon:")) {
-    return *anonymous + NumberAfter(sums, "\nPss_Shmem:").value_or(0);
-  }
+  // The kernel refuses the file, so the process may share all its pages.
+  if (sums.empty()) return {0, BoundMemory({kin}).least};
+  const auto kib = [&sums](const char* label) { return NumberAfter(sums, label).value_or(0); };
+  const auto in_use = [lazy = kib("\nLazyFree:")](uint64_t all) {
+    return all - std::min(all, lazy);
+  };
   // Older kernels do not divide Pss by the kind of page.
-  return std::min(NumberAfter(sums, "\nPss:").value_or(0), BoundMemory({kin}).most);
+  const std::optional<uint64_t> divided = NumberAfter(sums, "\nPss_Anon:");
+  const uint64_t pss =
+      divided.has_value() ? *divided : std::min(kib("\nPss:"), BoundMemory({kin}).most);
+  const uint64_t anonymous = in_use(kib("\nAnonymous:"));
+  // After a fork, LazyFree has pages in full that Pss has in part. They must not hide written ones.
+  const uint64_t written = std::min({pss, anonymous, kib("\nPrivate_Dirty:")});
+  return {std::max(in_use(pss), written) + kib("\nPss_Shmem:"), anonymous};
 }
 
 }  // namespace
@@ -127,14 +140,19 @@ MemoryBounds BoundMemory(const std::vector<Kin>& processes) {
 // If a process ends during a pass, its shared pages count for it and then again for the others. The
 // second pass removes that: each process counts with the lower of its two figures.
 uint64_t MemoryAbove(const std::vector<Kin>& processes, uint64_t limit_kib) {
-  std::vector<uint64_t> shares(processes.size(), UINT64_MAX);
+  std::vector<MemoryPart> parts(processes.size());
   uint64_t sum = 0;
   for (int pass = 0; pass < 2; ++pass) {
     sum = 0;
+    uint64_t largest = 0;
     for (size_t i = 0; i < processes.size(); ++i) {
-      shares[i] = std::min(shares[i], ShareOfMemoryKib(processes[i]));
-      sum += shares[i];
+      const MemoryPart now = MemoryPartOf(processes[i]);
+      parts[i] = {std::min(parts[i].share_kib, now.share_kib),
+                  std::min(parts[i].anonymous_kib, now.anonymous_kib)};
+      sum += parts[i].share_kib;
+      largest = std::max(largest, parts[i].anonymous_kib);
     }
+    sum = std::max(sum, largest);
     if (sum <= limit_kib) return 0;
   }
   return sum;

@@ -34,12 +34,14 @@ Duration ThreadCpuTime();
 AttemptUsage SampleTree(pid_t child, AttemptUsage before = {});
 
 // The next two functions measure the memory that counts for --memory, in KiB: anonymous and shared
-// memory. The pages of mapped files do not count, because the kernel can drop them. R166
+// memory. The pages of mapped files and those released by MADV_FREE do not count, because the
+// kernel can drop them. R166
 struct MemoryBounds {
   uint64_t least = 0;
   uint64_t most = 0;
 };
-// This call is quick. It reads only the kernel's counters, which do not show shared pages.
+// This call is quick. It reads only the kernel's counters, which do not show shared pages, and
+// which include the released ones.
 MemoryBounds BoundMemory(const std::vector<Kin>& processes);
 // Returns the memory if it is above the limit, or else 0. A page that several of the processes
 // share counts once. The call takes time in proportion to their memory.
