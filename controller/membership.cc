@@ -55,6 +55,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_incarnation(member.incarnation);
   shown.set_name(member.hello.name());
   shown.set_host(member.hello.host());
+  shown.set_user(member.hello.user());
   shown.set_via(member.hello.via());
   shown.set_revision(member.hello.revision());
   shown.set_pid(member.hello.pid());
@@ -76,6 +77,7 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   pb::Hello kept;
   kept.set_version(Printable(hello.version(), kTextBytesMax));
   kept.set_host(Printable(hello.host(), kTextBytesMax));
+  kept.set_user(Printable(hello.user(), kTextBytesMax));
   kept.set_via(Printable(hello.via(), kTextBytesMax));
   kept.set_pid(hello.pid());
   kept.set_revision(hello.revision());

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 #include "lib/core/wrapped_node.h"
 #include "lib/daemon/cluster_key.h"
@@ -36,6 +37,7 @@
 #include "lib/os/person.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"
+#include "lib/os/user.h"
 #include "worker/death_report.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
@@ -189,6 +191,7 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.version = Version();
   options.host = HostName();
   options.name = flags.name;
+  options.user = Printable(LoginName(), kTypedBytesShown);
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
   options.slots = flags.slots;

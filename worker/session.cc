@@ -12,6 +12,7 @@ constexpr int kCouldNotWork = 5;
 
 MemberOptions MemberOptionsOf(const SessionOptions& options) {
   MemberOptions member(pb::WORKER, options.incarnation, options);
+  member.hello.set_user(options.user);
   member.hello.set_slots(options.slots);
   for (const std::string& handler : options.handlers) member.hello.add_handlers(handler);
   *member.hello.mutable_offer() = options.resources.ToOffer();  // R164

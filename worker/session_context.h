@@ -17,7 +17,7 @@ struct SessionOptions {
   uint64_t incarnation = 0;  // random, not 0
   uint64_t directory = 0;
   uint64_t seed = 0;
-  std::string version, host, name;
+  std::string version, host, name, user;
   uint64_t pid = 0;
   std::string controller;  // numeric endpoint of its control ROUTER
   uint32_t slots = 1;

@@ -83,9 +83,11 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(
 
 // Asks for the shutdown until all have left, and shows the receipts. `timeout` empty: no limit.
 // `silent` receives the members that did not confirm, for the caller to show; that caller also
-// waits for the controller's end. `command`: what the user types for a shutdown.
+// waits for the controller's end. `command`: what the user types for a shutdown. `repair`
+// restarts dead servers, and is called several times a second.
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
-             client::Members* silent = nullptr, const std::string& command = "fanmill shutdown");
+             client::Members* silent = nullptr, const std::string& command = "fanmill shutdown",
+             const std::function<void()>& repair = nullptr);
 
 void Say(const std::string& line);  // "fanmill: LINE" to stderr
 // A temporary cluster ends with this command, so no other command can use it or its batch.

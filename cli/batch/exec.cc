@@ -27,6 +27,7 @@
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
@@ -60,7 +61,7 @@ constexpr char kExecFooter[] =
     "  fanmill exec --send data.csv --return model.bin ./fit.py data.csv\n"
     "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
     "  make -j40 CC='fanmill exec cc'\n"
-    "  snakemake -j40 --cluster-sync 'fanmill exec'\n\n"
+    "  snakemake -j40 --cluster-sync 'fanmill exec --script'\n\n"
     "Exit codes: 0 success, 1-255 the exit code of COMMAND, 124 --timeout expired, 125 wrong usage "
     "or Fanmill itself failed, 127 COMMAND could not start, 143 cancelled by another command or by "
     "a failed batch of --after, "
@@ -214,7 +215,8 @@ class Execution {
         Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
-    if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
+    absl::Status found = OutlastOutage(*cluster_, [this] { return cluster_->ConnectServers(); });
+    if (!found.ok()) return found;
     if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
@@ -234,7 +236,8 @@ class Execution {
 
   // The caller may use the number at once, so the controller has to know it first.
   absl::Status PrintNumber() {
-    absl::Status printed = client::AwaitKnown(*cluster_, batch_);
+    absl::Status printed = OutlastOutage(
+        *cluster_, [this] { return client::AwaitKnown(*cluster_, batch_); }, true);
     if (!printed.ok()) return printed;
     PrintObstacle(*cluster_, batch_, spec_);
     printed = WriteStdout(absl::StrCat(batch_, "\n"));
@@ -250,6 +253,11 @@ class Execution {
     if (!followed.ok()) return followed.status();
     if (followed->reader_gone) return NobodyReads();
     if (!followed->ended) return absl::CancelledError("interrupted");
+    if (followed->failures.lacked_access()) {
+      const std::string advice =
+          followed->failures.AdviceAboutUser(cluster_->Status(batch_).value_or(pb::CommandReply()));
+      if (!advice.empty()) Say(advice);
+    }
     if (result_.has_value() && followed->missing == 0) {
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }

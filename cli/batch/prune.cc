@@ -1,5 +1,9 @@
 // fanmill prune: drops the results of batches that have ended.
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdio>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -7,9 +11,13 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/core/count_text.h"
+#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/flags.h"
+#include "lib/flags/checks.h"
 
 namespace fanmill::cli {
 namespace {
@@ -18,23 +26,93 @@ struct PruneOptions {
   std::vector<std::string> batches;
   bool others = false;
   std::optional<uint64_t> keep;
+  std::string owner;  // empty: all
 };
-
-// Those that ended, but for the newest `keep`.
-absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t keep) {
-  absl::StatusOr<pb::CommandReply> status = cluster.Status();
-  if (!status.ok()) return status.status();
-  std::vector<NamedBatch> ended;
-  for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
-    if (batch.ended()) ended.push_back({batch.progress.batch(), std::nullopt, true});
-  }
-  std::ranges::sort(ended, {}, &NamedBatch::batch);
-  ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));
-  return ended;
-}
 
 bool IsPrunable(const client::BatchStatus& batch) {
   return batch.ended() && !batch.progress.results_dropped();
+}
+
+// A batch without an owner counts as the caller's.
+std::string OwnerOrCaller(const client::BatchStatus& batch) {
+  return batch.progress.owner().empty() ? client::OwnName() : batch.progress.owner();
+}
+
+// An older sink reports no batch as read. R109
+absl::StatusOr<bool> HasUnreadResults(client::Connection& connection, uint32_t batch) {
+  pb::Envelope envelope;
+  pb::ReadRequest& read = *envelope.mutable_read_request();
+  read.set_batch(batch);
+  read.set_only_ends(true);
+  read.set_request(connection.NextRequest());
+  const absl::StatusOr<pb::Envelope> reply =
+      connection.Ask(Channel::kFacts, envelope, &pb::Envelope::read_reply, read.request());
+  if (!reply.ok()) return reply.status();
+  return reply->read_reply().error().empty() && !reply->read_reply().is_read();
+}
+
+// Names the other owners that would lose unread results. Returns false if there is none.
+absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
+                                const std::vector<client::BatchStatus>& batches) {
+  std::map<std::string, RangeSet> by_owner;
+  for (const client::BatchStatus& batch : batches) {
+    if (!IsPrunable(batch) || OwnerOrCaller(batch) == client::OwnName()) continue;
+    const uint32_t number = batch.progress.batch();
+    const absl::StatusOr<bool> is_unread = HasUnreadResults(cluster.connection(), number);
+    if (!is_unread.ok()) return is_unread.status();
+    if (*is_unread) by_owner[batch.progress.owner()].Add(number);
+  }
+  for (const auto& [owner, numbers] : by_owner) {
+    Say(absl::StrCat("this deletes unread results of ", Printable(owner, kTypedBytesShown),
+                     numbers.size() == 1 ? ": batch " : ": batches ", NumbersText(numbers)));
+  }
+  return !by_owner.empty();
+}
+
+// Returns true at once unless a user is at the terminal.
+bool ConfirmDeletion() {
+  if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) return true;
+  std::fputs("fanmill: delete them? [y/N] ", stderr);
+  const int letter = std::getchar();
+  return letter == 'y' || letter == 'Y';
+}
+
+// Returns the ended batches except the newest `keep`, or none if the user objects.
+absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t keep,
+                                              const PruneOptions& wanted) {
+  absl::StatusOr<pb::CommandReply> status = cluster.Status();
+  if (!status.ok()) return status.status();
+  std::vector<client::BatchStatus> ended = client::BatchesOf(*status);
+  std::erase_if(ended, [&wanted](const client::BatchStatus& batch) {
+    return !batch.ended() || (!wanted.owner.empty() && OwnerOrCaller(batch) != wanted.owner);
+  });
+  std::ranges::sort(ended, {}, [](const auto& batch) { return batch.progress.batch(); });
+  ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));
+  const absl::StatusOr<bool> has_unread = NameUnread(cluster, ended);
+  if (!has_unread.ok()) return has_unread.status();
+  if (*has_unread && !wanted.others) {
+    if (wanted.owner.empty())
+      Say("to delete only your own results, add: --owner " + client::OwnName());
+    if (!ConfirmDeletion()) ended.clear();
+  }
+  std::vector<NamedBatch> older;
+  older.reserve(ended.size());
+  for (const client::BatchStatus& batch : ended)
+    older.push_back({batch.progress.batch(), std::nullopt, true});
+  return older;
+}
+
+// Returns the batches of the command line. FindBatches names the owner of a single one.
+absl::StatusOr<std::vector<NamedBatch>> TypedBatches(client::Cluster& cluster,
+                                                     const PruneOptions& wanted) {
+  std::vector<client::BatchStatus> in_ranges;
+  auto batches = FindBatches(cluster, wanted.batches, {.others = wanted.others, .changes = true},
+                             [&in_ranges](const client::BatchStatus& batch) {
+                               return IsPrunable(in_ranges.emplace_back(batch));
+                             });
+  if (!batches.ok() || !wanted.others) return batches;
+  if (const auto named = NameUnread(cluster, in_ranges); !named.ok()) return named.status();
+  return batches;
 }
 
 int Prune(const ClusterOptions& options, const PruneOptions& wanted) {
@@ -45,10 +123,8 @@ int Prune(const ClusterOptions& options, const PruneOptions& wanted) {
   }
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const BatchChoice choice = {.others = wanted.others, .changes = true};
-  const auto batches = wanted.keep.has_value()
-                           ? Older(**cluster, *wanted.keep)
-                           : FindBatches(**cluster, wanted.batches, choice, IsPrunable);
+  const auto batches = wanted.keep.has_value() ? Older(**cluster, *wanted.keep, wanted)
+                                               : TypedBatches(**cluster, wanted);
   if (!batches.ok()) return Complain(batches.status());
   uint64_t dropped = 0;
   uint64_t bytes = 0;
@@ -75,10 +151,13 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
       "prune",
       "Delete the results of batches that have ended.\n\n"
       "The reports of the batches stay available. fanmill-sink --keep N deletes old results "
-      "automatically.");
+      "automatically.\n\n"
+      "The command names the other owners whose unread results it deletes. On a terminal, --keep "
+      "asks first, unless you pass --others.");
   prune->footer =
       "  fanmill prune 3 4 10-20\n"
-      "  fanmill prune --keep 10";
+      "  fanmill prune --keep 10\n"
+      "  fanmill prune --keep 0 --owner alice";
   Option* batches = AddBatchNames(*prune, options->batches, {.range = true});
   prune->option_group = kGeneralOptions;
   AddOthersFlag(*prune, options->others);
@@ -87,6 +166,13 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
       ->Range(0, UINT32_MAX)
       ->ValueName("N")
       ->Excludes(batches);
+  prune
+      ->AddOption("--owner", options->owner,
+                  "with --keep: count and delete only the batches of this owner")
+      ->Check(NotEmpty)
+      ->ValueName("NAME")
+      ->Default("all owners")
+      ->Needs(prune->FindOption("--keep"));
   prune->run = [&line, options] { return Prune(line.cluster, *options); };
 }
 

@@ -21,11 +21,13 @@
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
 #include "lib/flags/checks.h"
@@ -226,15 +228,37 @@ const char* WordOf(const client::BatchStatus& status) {
   return is_success ? "success\n" : "failed\n";
 }
 
+absl::StatusOr<client::BatchStatus> StatusOfNamed(client::Cluster& cluster,
+                                                  const std::string& name) {
+  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, name);
+  if (!named.ok()) return named.status();
+  return client::StatusOfNew(cluster, named->batch);
+}
+
+int PrintWord(const ClusterOptions& options, client::Cluster& cluster, const std::string& name) {
+  absl::StatusOr<client::BatchStatus> status;
+  const auto ask = [&]() -> absl::Status {
+    status = StatusOfNamed(cluster, name);
+    if (!absl::IsFailedPrecondition(status.status())) return status.status();
+    // A restarted controller learns of the batches from the ventilator.
+    if (!cluster.BriefStatus().value_or(pb::CommandReply()).knows_all_batches()) {
+      return absl::UnavailableError(status.status().message());
+    }
+    status = StatusOfNamed(cluster, name);
+    return status.status();
+  };
+  const bool has_existed = !options.controller.empty() || cluster.connection().key() != nullptr;
+  const absl::Status known = OutlastOutage(cluster, ask, has_existed);
+  return known.ok() ? PrintOut(WordOf(*status)) : Complain(known);
+}
+
 int StatusOfBatch(const ClusterOptions& options, const std::string& name, bool word,
                   StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, name);
-  if (!named.ok()) return Complain(named.status());
-  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(**cluster, named->batch);
-  if (!status.ok()) return Complain(status.status());
-  return word ? PrintOut(WordOf(*status)) : ShowBatch(options, **cluster, *status, format);
+  if (word) return PrintWord(options, **cluster, name);
+  const absl::StatusOr<client::BatchStatus> status = StatusOfNamed(**cluster, name);
+  return status.ok() ? ShowBatch(options, **cluster, *status, format) : Complain(status.status());
 }
 
 void AddFormatFlags(CommandSpec& command, StatusFormat& format, const char* about_json) {
@@ -269,7 +293,7 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
   status
       ->AddFlag("--word", options->word,
                 "print only running, success or failed for BATCH, as Snakemake expects; a "
-                "cancelled batch has failed")
+                "cancelled batch has failed. The command waits through an outage of the controller")
       ->Needs(batch)
       ->Excludes(status->FindOption("--json"))
       ->Excludes(status->FindOption("--wide"));

@@ -16,7 +16,7 @@ constexpr Duration kQuickHandshake = Millis(300);
 
 constexpr char kCopyKey[] =
     "copy the cluster's key file to this machine, and pass it with --key FILE. Each fanmill up "
-    "creates a new one as cluster.key in its state directory";
+    "creates a new one as cluster.key in its state directory, unless it has --keep-key";
 
 std::optional<Address> CheckAddress(ClusterOptions& options, Findings& findings) {
   constexpr char kPassAddress[] = "pass the controller's address with --controller HOST[:PORT]";

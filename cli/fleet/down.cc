@@ -15,6 +15,7 @@
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/supervisor/supervisor.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/daemon/flags.h"
@@ -72,12 +73,14 @@ bool CanReachController(const fleet::ClusterRecord& record) {
 }
 
 // Asks the processes on this machine to end. Returns the exit code.
-int StopHere(const fleet::ClusterRecord& record, bool now, Ends& ends) {
+int StopHere(fleet::ClusterRecord& record, bool now, Ends& ends) {
   const std::vector<fleet::RecordedProcess> running = record.Running();
   int code = kExitOk;
   if (CanReachController(record)) {
+    Supervisor supervisor(record);
     code = ShutDown(ClusterIn(record.state()), now, "", &ends.silent,
-                    "fanmill down" + StateWords(record.state()));
+                    "fanmill down" + StateWords(record.state()),
+                    [&supervisor] { supervisor.KeepServers(); });
     ends.is_complete = code == kExitOk;
   } else {  // no message reaches the other parts
     for (const fleet::RecordedProcess& process : running) process.Signal(SIGTERM);
@@ -153,7 +156,6 @@ int Down(const DownOptions& options) {
         if (options.now) StopRunningTasks(options.state);
       });
   if (!record.ok()) return Complain(record.status());
-  fleet::StopSupervisor(*record);
   StopSlurmRequests(*record);
   const bool had_cluster = fleet::StateOfCluster(options.state) != fleet::ClusterState::kNone;
   const bool had_key = !ClusterIn(options.state).key.empty();
@@ -164,7 +166,8 @@ int Down(const DownOptions& options) {
     if (fleet::RecordedProcess{.name = restart.name}.IsWorker()) ends.known.push_back(restart.name);
   }
   int code = StopHere(*record, options.now, ends);
-  if (code > kExitSignalBase) return code;  // the shutdown goes on
+  if (code > kExitSignalBase) return code;  // The shutdown goes on, under the supervisor.
+  fleet::StopSupervisor(*record);
   absl::Status stopped =
       StopThere(*record, SshOf(options.state, options.ssh), options.now, ends.known);
   code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins

@@ -19,6 +19,7 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kEndPatience = Seconds(2);
+constexpr Duration kRestartPatience = Seconds(60);  // for a controller that has died or stalled
 constexpr Duration kKnockEvery = Millis(5);
 constexpr size_t kUnfinishedShown = 10;  // batches; more are counted
 
@@ -49,19 +50,24 @@ void AwaitItsEnd(const ClusterOptions& options) {
 }  // namespace
 
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
-             client::Members* silent, const std::string& command) {
+             client::Members* silent, const std::string& command,
+             const std::function<void()>& repair) {
   const absl::StatusOr<Duration> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
   const absl::Status found = FindCluster(options.controller, options.key);
   if (!found.ok()) return Complain(found);
   WatchSignals();
-  auto cluster = Connect(options);
+  auto cluster = Connect(options, OnSignal::kStopWaiting, [&repair] {
+    if (repair) repair();
+    return false;
+  });
   if (!cluster.ok()) return Complain(cluster.status());
   const Instant deadline = After(Now(), *timeout);
   Receipts receipts(now ? "" : command + " --now");
   bool asked = false;
   const auto last = client::ShutDownAndAwait(**cluster, now, [&](const pb::CommandReply& reply) {
     asked = true;
+    if (repair) (*cluster)->SetPatience(kRestartPatience);
     receipts.Show(reply.members(), client::FirstWaiting(reply));
     return Now() < deadline;
   });

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -39,6 +40,8 @@ struct UpOptions {
   bool restart = false;
   bool no_restart = false;
   bool no_key = false;
+  bool keep_key = false;
+  bool new_key = false;
   bool dry_run = false;
   bool json = false;
   std::string timeout = "30s";
@@ -116,24 +119,40 @@ fleet::Plan PlanOf(const UpOptions& options, const fleet::Request& request) {
   return plan;
 }
 
+absl::Status CopyKey(const std::string& from, const std::string& to) {
+  std::error_code error;
+  std::filesystem::copy_file(from, to, std::filesystem::copy_options::overwrite_existing, error);
+  if (!error) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat("cannot copy ", from, " to ", to, ": ", error.message()));
+}
+
 // Only `fanmill down` ends a key, because workers that outlive the servers still have it. Parts
 // that join a running cluster never go without its key.
-absl::Status ChooseKey(const fleet::ClusterRecord& record, bool no_key, std::string& key_file) {
+absl::Status ChooseKey(const fleet::ClusterRecord& record, const UpOptions& options,
+                       std::string& key_file) {
   const std::string file = record.KeyFile();
+  const std::string kept = record.state() + "/kept.key";
+  if (options.new_key || (options.fresh && !options.keep_key)) unlink(kept.c_str());
   if (access(file.c_str(), F_OK) == 0) {
-    if (no_key) Say("ignoring --no-key: the cluster keeps its key until fanmill down");
-  } else if (no_key) {
+    if (options.new_key)
+      Say("the cluster keeps its key until fanmill down, and then gets a new one");
+    if (options.no_key) Say("ignoring --no-key: the cluster keeps its key until fanmill down");
+  } else if (options.no_key) {
     return absl::OkStatus();
   } else if (!record.Running().empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the running cluster has no key in ", file,
                      ". To go on without one: fanmill up --no-key. To get one: fanmill down, then "
                      "fanmill up"));
+  } else if (access(kept.c_str(), F_OK) == 0) {
+    if (absl::Status copied = CopyKey(kept, file); !copied.ok()) return copied;
+    Say("using the key of the last cluster (--keep-key); --new-key ends that");
   } else if (absl::Status made = MakeKeyFile(file); !made.ok()) {
     return made;
   }
   key_file = file;
-  return absl::OkStatus();
+  return options.keep_key ? CopyKey(file, kept) : absl::OkStatus();
 }
 
 // Jobs of a cluster that has moved would hold their nodes, and look for it at its old address.
@@ -163,7 +182,7 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   plan.listen = *std::move(listen);
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
                                       requests.all.settings, plan);
-  if (status.ok()) status = ChooseKey(record, options.no_key, plan.key_file);
+  if (status.ok()) status = ChooseKey(record, options, plan.key_file);
   if (status.ok()) status = PrepareSlurm(record, requests, plan.listen);
   return status;
 }
@@ -271,6 +290,7 @@ int Up(const UpOptions& options) {
   }
   const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), *patience);
   if (!ended.ok()) return Complain(ended);
+  if (fleet::HasShutDown(options.state)) fleet::StopSupervisor(*record);
   absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
   if (!requests.ok()) return Complain(requests.status());
   if (absl::Status own = fleet::ClaimMachine(options.state); !own.ok()) return Complain(own);
@@ -348,6 +368,11 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       ->Excludes(up->FindOption("HOST"))
       ->Excludes(up->FindOption("--slurm"))
       ->Excludes(up->FindOption("--hosts"));
+  up->AddFlag("--keep-key", options->keep_key,
+              "use the same key again after fanmill down, so that its copies stay valid")
+      ->Excludes(up->FindOption("--no-key"));
+  up->AddFlag("--new-key", options->new_key, "undo an earlier --keep-key")
+      ->Excludes(up->FindOption("--keep-key"));
   up->option_group = kGeneralOptions;
   AddStateOption(*up, options->state);
   OneOf(up->AddOption("--durability", options->settings.durability,

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/output/one_line_command.h"
@@ -78,6 +79,15 @@ std::string OwnError(const client::Result& result) {
   if (result.error_line.empty() && result.note == pb::NO_NOTE)
     return std::string(LastErrorLine(result.err));
   return LinePattern(result.error_line).Text();
+}
+
+// These are the words of the C library and of Java.
+bool LackedAccess(const client::Result& result) {
+  static constexpr const char* kDenials[] = {"permission denied", "not permitted", "accessdenied"};
+  if (result.status == pb::NOT_STARTED) return result.note == pb::LACKS_FILES;
+  const std::string text = absl::AsciiStrToLower(result.err + result.error_line);
+  return std::ranges::any_of(kDenials,
+                             [&text](const char* each) { return text.find(each) != text.npos; });
 }
 
 std::string ExampleKey(const client::Result& result) {
@@ -155,6 +165,7 @@ bool Failures::Wants(const client::Result& result) const {
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
   if (!Wants(result)) return;
+  if (LackedAccess(result)) denying_workers_.insert(result.worker);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);
   if (!command.empty()) example.push_back(Shown(command));
@@ -185,6 +196,19 @@ void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWord
   if (covered <= shown_) return;
   shown_ = covered;
   by_cause_ = std::move(groups);
+}
+
+std::string Failures::AdviceAboutUser(const pb::CommandReply& status) const {
+  const std::string owner = status.batches().empty() ? "" : status.batches(0).owner();
+  const auto worker = std::ranges::find_if(status.members(), [&](const pb::Member& member) {
+    return denying_workers_.contains(member.number()) && !member.user().empty() &&
+           member.user() != owner;
+  });
+  if (owner.empty() || worker == status.members().end()) return "";
+  return absl::StrCat(
+      "tasks run as the worker's user ", Printable(worker->user(), kTypedBytesShown), ", not as ",
+      Printable(owner, kTypedBytesShown),
+      ". Give that user access to the files, or copy them with --send FILE and --return PATTERN");
 }
 
 void Failures::AddLeft(uint64_t number) {

@@ -48,6 +48,11 @@ class Failures {
   std::vector<FailureGroup> Groups() const;
   uint64_t shown() const { return shown_; }  // tasks that Groups covers
 
+  // Returns the advice for tasks that lacked access to files, if they ran as another user than the
+  // owner of the batch. `status` is that of the batch.
+  std::string AdviceAboutUser(const pb::CommandReply& status) const;
+  bool lacked_access() const { return !denying_workers_.empty(); }
+
   // A task, by its number, left processes in the background that its worker killed.
   void AddLeft(uint64_t number);
   // One sentence about these tasks; empty: there are none.
@@ -67,6 +72,7 @@ class Failures {
   std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing
   std::map<uint64_t, std::string> left_;                   // the first tasks of AddLeft
   uint64_t left_count_ = 0;
+  std::set<uint32_t> denying_workers_;
 };
 
 }  // namespace fanmill::cli

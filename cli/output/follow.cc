@@ -182,7 +182,8 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   for (client::EverLonger pause;; WaitFor(pause.Next())) {
     const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
-    followed.can_retry = true;
+    followed.user_advice = followed.failures.AdviceAboutUser(*reply);
+    followed.can_retry = followed.user_advice.empty();
     const auto [progress, phase] = client::BatchesOf(*reply).front();
     followed.progress = progress;
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
@@ -294,6 +295,7 @@ int Conclude(uint32_t batch, const Followed& followed) {
     }
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
+  if (!followed.user_advice.empty()) Say(followed.user_advice);
   // As in `fanmill run`, only a terminal shows a halt that is a success.
   const bool is_success = followed.progress.halted().on_ok();
   if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);

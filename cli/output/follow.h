@@ -67,6 +67,7 @@ struct Followed {
   uint64_t failed = 0;   // results that were read
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   Failures failures;
+  std::string user_advice;     // as in Failures::AdviceAboutUser
   pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled
   bool has_skipped = false;    // a task was cancelled for its task of --after-each
   bool can_retry = false;      // `fanmill retry` works for this batch

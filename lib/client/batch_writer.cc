@@ -1,10 +1,6 @@
 #include "lib/client/batch_writer.h"
 
-#include <pwd.h>
-#include <unistd.h>
-
 #include <chrono>
-#include <cstdlib>
 #include <deque>
 #include <utility>
 #include <vector>
@@ -17,6 +13,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/user.h"
 
 namespace fanmill::client {
 namespace {
@@ -29,18 +26,7 @@ constexpr Duration kPumpEvery = Millis(100);
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
 constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
-constexpr size_t kUserEntryBytesMax = 16 << 10;
 constexpr size_t kOwnerBytesMax = 64;
-
-// It uses getpwuid_r, because programs call the library from several threads.
-std::string LoginName() {
-  std::vector<char> buffer(kUserEntryBytesMax);
-  passwd entry{};
-  passwd* found = nullptr;
-  getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
-  const char* const name = found != nullptr ? found->pw_name : std::getenv("USER");
-  return name != nullptr && name[0] != '\0' ? name : absl::StrCat(geteuid());
-}
 
 }  // namespace
 

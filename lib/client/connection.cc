@@ -9,6 +9,7 @@
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
 #include "lib/net/hub.h"
+#include "lib/net/knock.h"
 #include "lib/net/listener.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -25,6 +26,7 @@ constexpr Duration kLookUpSoon = Micros(200);    // doubled each time, up to:
 constexpr Duration kLookUpEvery = Millis(50);
 // For where a silent conversation goes on: without the controller it goes on where it was.
 constexpr Duration kLookUpAgainPatience = Millis(500);
+constexpr Duration kPortPatience = Seconds(1);
 constexpr size_t kReasonBytesMax = 300;
 
 v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
@@ -178,9 +180,30 @@ absl::Status Connection::Interrupted() const {
   return now ? absl::CancelledError("interrupted") : absl::OkStatus();
 }
 
+Connection::Port Connection::ExaminePort() const {
+  const absl::StatusOr<Address> address =
+      ParseEndpoint(conversations_.at(Channel::kControl).endpoint);
+  if (!address.ok()) return Port::kAbsent;
+  Knock::Answer answer = KnockAt(*address, kPortPatience).answer;
+  if (answer == Knock::Answer::kZeromq) {
+    if (IsAdmitted(*address, key_.get(), kPortPatience)) return Port::kAdmits;
+    answer = KnockAt(*address, kPortPatience).answer;  // It may have stalled or ended meanwhile.
+  }
+  if (answer == Knock::Answer::kZeromq) return Port::kRefusesKey;
+  return answer == Knock::Answer::kMute ? Port::kStalled : Port::kAbsent;
+}
+
 std::string Connection::Silent(Channel channel, Duration waited) const {
   const char* const who = WhoAnswers(channel);
   const Conversation& conversation = conversations_.at(channel);
+  const bool may_be_refused = key_ != nullptr && self_.cluster == 0 && waited > kNewSocketAfter;
+  if (may_be_refused && ExaminePort() == Port::kRefusesKey) {
+    return absl::StrCat("the cluster at ", conversation.endpoint, " does not accept the key ",
+                        Printable(options_.key_file, kReasonBytesMax), ".",
+                        OtherOwner(conversation.endpoint),
+                        " Check that the --key file belongs to this cluster. After fanmill down, a "
+                        "cluster gets a new key, unless it was started with fanmill up --keep-key");
+  }
   std::string text =
       absl::StrCat("no ", who, " answered at ", conversation.endpoint, " within ",
                    FormatDuration(waited), " (asked every ", FormatDuration(kRepeatEvery), ").");

@@ -60,6 +60,9 @@ class Connection {
   absl::StatusOr<std::string> FindSink(bool again);
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
+  // Examines the port of a silent controller, which may take two seconds.
+  enum class Port { kAbsent, kStalled, kRefusesKey, kAdmits };
+  Port ExaminePort() const;
   absl::Status Interrupted() const;
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();

@@ -146,7 +146,7 @@ const char* WhyInvalid(const v1::BatchReport& report) {
 
 const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
   if (!IsName(hello.version()) || !IsName(hello.host()) || !IsName(hello.name()) ||
-      !IsName(hello.via())) {
+      !IsName(hello.via()) || !IsName(hello.user())) {
     return "name too long";
   }
   if (hello.slots() > kSlotsPerWorkerMax) return "too many slots";

@@ -108,7 +108,8 @@ class Link:
         advice = f"Check that fanmill-{self._peer} is still running"
         if not self._connection.cluster:
             advice = ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster "
-                      "is running, check the address and the key")
+                      "is running, check the address and the key. The key changes after "
+                      "`fanmill down`, unless `fanmill up` has --keep-key")
         raise Unavailable(f"no {self._peer} replied at {printable(self._endpoint)} within "
                           f"{patience:g} s. {advice}")
 

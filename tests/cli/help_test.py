@@ -36,6 +36,7 @@ VALUES = {
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
                "--joblog-usage": ["--joblog", VALUES["FILE"]], "--word": ["09"],
+               "--owner": ["--keep", "1"],
                "--tool-start-timeout": ["--tool"], "--exclude": ["--send", VALUES["PATH"]]}
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}

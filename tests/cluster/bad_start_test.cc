@@ -184,7 +184,7 @@ TEST_F(BadKey, ACommandWithAnotherKeyOrNoneIsToldWhatItMayBe) {
   const std::string other = NewKey("other-key");
   const Finished wrong = Run({"fanmill", "--controller", keyed_.address(), "--key", other, "list"});
   EXPECT_EQ(wrong.exit_code, 5);
-  EXPECT_THAT(wrong.err, AllOf(HasSubstr("no controller answered at tcp://" + keyed_.address()),
+  EXPECT_THAT(wrong.err, AllOf(HasSubstr(keyed_.address() + " does not accept the key " + other),
                                HasSubstr("Check that the --key file belongs to this cluster.")));
   const Finished none = Run({"fanmill", "--controller", keyed_.address(), "list"});
   EXPECT_EQ(none.exit_code, 5);

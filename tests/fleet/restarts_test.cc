@@ -45,6 +45,19 @@ pb::Member DeadWorker(const std::string& name, uint64_t pid) {
 
 Members MembersOf(const std::vector<pb::Member>& all) { return {all.begin(), all.end()}; }
 
+TEST(Shutdown, NeedsAServerUntilTheWorkersAndThatServerHaveLeft) {  // R102
+  EXPECT_TRUE(IsNeededForShutdown("controller", nullptr));
+  EXPECT_FALSE(IsNeededForShutdown("sink", nullptr));
+  Members members;
+  members.Add(LeftWorker("worker-1", 1));
+  members.Add(ReadyMember(pb::SINK, "", 2));
+  EXPECT_TRUE(IsNeededForShutdown("sink", &members));
+  EXPECT_FALSE(IsNeededForShutdown("ventilator", &members));
+  members.Add(ReadyMember(pb::WORKER, "worker-2", 3));
+  EXPECT_TRUE(IsNeededForShutdown("ventilator", &members));
+  EXPECT_FALSE(IsNeededForShutdown("worker-1", &members));
+}
+
 TEST(PartRestarts, NeedNoControllerWhileAllPartsRun) {
   PartRestarts restarts;
   const std::vector<PartRestarts::Process> parts = {{"sink", 1, true}, {"worker-1", 2, true, true}};

@@ -10,8 +10,8 @@ import unittest
 
 import rig
 
-DETACHED = ["--cluster", "fanmill exec --detach", "--cluster-status", "fanmill status --word",
-            "--cluster-cancel", "fanmill-cancel"]
+DETACHED = ["--cluster", "fanmill exec --script --detach",
+            "--cluster-status", "fanmill status --word", "--cluster-cancel", "fanmill-cancel"]
 UNPACKED = rig.ROOT / "build-tools/usr"  # by .ci/run
 PYTHON = {"PYTHONPATH": f"{UNPACKED}/lib/python3/dist-packages"}
 SNAKEMAKE = shutil.which("snakemake", path=f"{UNPACKED}/bin:{os.environ['PATH']}")
@@ -46,7 +46,7 @@ class SnakemakeTest(rig.ClusterTest):
         self.assertIn("1 of 3 steps", log)
 
     def test_waiting_commands_report_success_and_failure(self):
-        self.assert_one_job_fails(self.snakemake("--cluster-sync", "fanmill exec"))
+        self.assert_one_job_fails(self.snakemake("--cluster-sync", "fanmill exec --script"))
 
     def test_detached_commands_report_success_and_failure(self):
         self.assert_one_job_fails(self.snakemake(*DETACHED))

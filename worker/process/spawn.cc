@@ -16,10 +16,12 @@
 
 #include "absl/strings/str_split.h"
 #include "lib/core/check.h"
+#include "lib/core/printable.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/system_calls.h"
+#include "lib/os/user.h"
 
 namespace fanmill {
 namespace {
@@ -45,6 +47,7 @@ struct Plan {
   pid_t group;               // to join; 0: a new one
   const rlimit* file_limit;  // nullptr: as it is
   rlimit64 tag;
+  uint64_t memory_bytes;
   Step failed_step;
   int error;
 };
@@ -125,6 +128,12 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
     syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, plan->file_limit, nullptr);
   }
   if (plan->tag.rlim_cur != 0) syscall(SYS_prlimit64, 0, RLIMIT_LOCKS, &plan->tag, nullptr);
+  rlimit64 resident;
+  if (plan->memory_bytes != 0 && syscall(SYS_prlimit64, 0, RLIMIT_RSS, nullptr, &resident) == 0 &&
+      plan->memory_bytes < resident.rlim_cur) {
+    resident.rlim_cur = plan->memory_bytes;
+    syscall(SYS_prlimit64, 0, RLIMIT_RSS, &resident, nullptr);
+  }
   syscall(SYS_execve, plan->program, plan->argv, plan->env);
   Fail(plan, Step::kExec);
 }
@@ -269,11 +278,11 @@ Command ByShell(const Command& script) {
   return command;
 }
 
-enum class Found { kNothing, kNotExecutable, kProgram };
+enum class Found { kNothing, kDenied, kNotExecutable, kProgram };
 
 Found LookAt(const std::string& path) {
   struct stat seen {};
-  if (stat(path.c_str(), &seen) != 0) return Found::kNothing;
+  if (stat(path.c_str(), &seen) != 0) return errno == EACCES ? Found::kDenied : Found::kNothing;
   if (!S_ISREG(seen.st_mode)) return Found::kNotExecutable;
   const bool may_run = faccessat(AT_FDCWD, path.c_str(), X_OK, AT_EACCESS) == 0;
   return may_run ? Found::kProgram : Found::kNotExecutable;
@@ -285,11 +294,20 @@ std::string Below(const std::string& cwd, std::string_view path) {
   return cwd + (cwd.back() == '/' ? "" : "/") + std::string(path);
 }
 
+// The worker may belong to another user than the batch.
+std::string DeniedText(const std::string& action) {
+  return "permission denied: tasks run as the user " + Printable(LoginName(), kTypedBytesShown) +
+         ", who may not " + action;
+}
+
 SpawnFailure NotExecutable(const std::string& path) {
   struct stat seen {};
   stat(path.c_str(), &seen);
   if (!S_ISREG(seen.st_mode))
     return {EACCES, "cannot run " + path + ": it is not a file; use the path of a program"};
+  if (seen.st_uid != geteuid() && (seen.st_mode & (S_IXUSR | S_IXOTH)) == S_IXUSR) {
+    return {EACCES, DeniedText("run " + path), true};
+  }
   return {EACCES, "cannot run " + path + ": it is not executable; use chmod +x"};
 }
 
@@ -312,7 +330,12 @@ Resolved SearchPath(std::string_view program, std::string_view search_path,
 
 Resolved Resolve(std::string_view program, std::string_view search_path, const std::string& cwd) {
   struct stat folder {};
-  if (!cwd.empty() && (stat(cwd.c_str(), &folder) != 0 || !S_ISDIR(folder.st_mode))) {
+  if (!cwd.empty() && stat((cwd + "/.").c_str(), &folder) != 0) {
+    if (errno == EACCES) {
+      return {
+          "",
+          {ENOTDIR, DeniedText("enter " + cwd) + "; choose another directory with --cwd", true}};
+    }
     return {"",
             {ENOTDIR,
              "the working directory " + cwd +
@@ -328,6 +351,8 @@ Resolved Resolve(std::string_view program, std::string_view search_path, const s
       return {path, {}};
     case Found::kNotExecutable:
       return {"", NotExecutable(path)};
+    case Found::kDenied:
+      return {"", {EACCES, DeniedText("reach " + path), true}};
     case Found::kNothing:
       break;
   }
@@ -389,6 +414,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .group = 0,
             .file_limit = command.file_limit.has_value() ? &*command.file_limit : nullptr,
             .tag = {command.tag, RLIM64_INFINITY},
+            .memory_bytes = command.memory_bytes,
             .failed_step = Step::kNone,
             .error = 0};
   Spawned spawned;

@@ -3,6 +3,7 @@
 //   pids           a line for each process: PID START NAME BOOT
 //   address        of the controller
 //   cluster.key    if the cluster has one
+//   kept.key       the copy of it that `fanmill up --keep-key` makes for the next cluster
 //   log/NAME.log   what each process writes
 //   hosts          the other hosts of the cluster, a line for each: HOST [SETTING=VALUE...]
 //   reached_hosts  likewise, where a worker, a relay or the key may still be

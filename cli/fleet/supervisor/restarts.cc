@@ -43,6 +43,13 @@ bool HasLeftInOrder(const pb::Member& worker) {
   return worker.gone() && worker.confirmed() && worker.death().empty();
 }
 
+bool IsNeededForShutdown(const std::string& name, const Members* members) {  // R100, R102
+  if (members == nullptr || (name != "ventilator" && name != "sink")) return name == "controller";
+  return std::ranges::any_of(*members, [&name](const pb::Member& member) {
+    return !member.gone() && (member.role() == pb::WORKER || RoleName(member.role()) == name);
+  });
+}
+
 WorkersByName::WorkersByName(const Members* members) {
   if (members == nullptr) return;
   for (const pb::Member& member : *members) {

@@ -23,6 +23,10 @@ using client::Members;
 // Returns true if the worker has finished or returned its tasks, and reported its own end.
 bool HasLeftInOrder(const pb::Member& worker);
 
+// Returns true if a shutdown cannot end in order without this part, whose process has ended.
+// `members` is null if the controller has not replied.
+bool IsNeededForShutdown(const std::string& name, const Members* members);
+
 class WorkersByName {
  public:
   explicit WorkersByName(const Members* members);  // null, or they outlive this object

@@ -65,6 +65,13 @@ Supervisor::Supervisor(std::string state, pid_t keeper)
       host_restarts_(fleet::RecordedLeft(state_)),
       left_(fleet::RecordedLeft(state_)) {}
 
+Supervisor::Supervisor(fleet::ClusterRecord& record)
+    : state_(record.state()),
+      keeper_(0),
+      open_record_(&record),
+      is_shutting_down_(true),
+      read_due_(Now() + kWatchEvery) {}
+
 Supervisor::~Supervisor() { StopHostStarts(); }
 
 void Supervisor::Run() {
@@ -76,6 +83,13 @@ void Supervisor::Run() {
   }
 }
 
+void Supervisor::KeepServers() {
+  if (Now() < read_due_) return;
+  ReadRecord();
+  Repair(false);
+  read_due_ = Now() + kWatchEvery;
+}
+
 // Returns false if the supervisor's work is over.
 bool Supervisor::Look() {
   if (SignalSeen() != 0 || (getppid() != keeper_ && ReplaceKeeper())) return false;
@@ -84,6 +98,11 @@ bool Supervisor::Look() {
     if (!IsOnRecord()) return false;
     ReadRecord();
   }
+  return Repair(is_due && !hosts_.empty());
+}
+
+// Returns false if the cluster has shut down.
+bool Supervisor::Repair(bool looks_at_hosts) {
   std::vector<fleet::PartRestarts::Process> parts;
   parts.reserve(parts_.size());
   for (const fleet::RecordedProcess& part : parts_) {
@@ -92,14 +111,22 @@ bool Supervisor::Look() {
   if (parts.front().runs) Listen();
   absl::StatusOr<pb::CommandReply> status;
   if (parts.front().runs && cluster_ != nullptr &&
-      (part_restarts_.NeedsMembers(parts) || (is_due && !hosts_.empty()))) {
+      (part_restarts_.NeedsMembers(parts) || looks_at_hosts)) {
     status = cluster_->BriefStatus();
   }
-  if (cluster_ != nullptr && cluster_->ShutdownHeard()) return false;
+  if (cluster_ != nullptr && cluster_->ShutdownHeard()) is_shutting_down_ = true;
   const fleet::Members* const members = status.ok() ? &status->members() : nullptr;
-  const std::vector<std::string> ended = part_restarts_.Next(Now(), parts, members);
+  std::vector<std::string> ended = part_restarts_.Next(Now(), parts, members);
   if (!ended.empty() && fleet::HasShutDown(state_)) return false;
+  std::erase_if(ended, [&](const std::string& name) {
+    return is_shutting_down_ && !fleet::IsNeededForShutdown(name, members);
+  });
   if (!ended.empty()) RestartParts(ended, members);
+  if (is_shutting_down_) {
+    StopHostStarts();
+    host_starts_.reset();
+    return true;
+  }
   TakeProbes();
   if (members != nullptr) LookAtHosts(*members);
   WriteNews();
@@ -157,8 +184,9 @@ void Supervisor::Listen() {
 void Supervisor::RestartParts(const std::vector<std::string>& names,
                               const fleet::Members* members) {
   read_due_ = Now();
-  std::optional<fleet::ClusterRecord> record = TryRecord();
-  if (!record.has_value()) return;
+  std::optional<fleet::ClusterRecord> opened = TryRecord();
+  fleet::ClusterRecord* const record = opened.has_value() ? &*opened : open_record_;
+  if (record == nullptr) return;
   const fleet::ClusterSettings settings = fleet::RecordedSettings(state_);
   const fleet::Plan plan = RecordedPlan(*record, settings);
   const std::vector<fleet::RecordedProcess> running = record->Running();
@@ -177,7 +205,12 @@ void Supervisor::RestartParts(const std::vector<std::string>& names,
   hooks.log = [&record](const std::string& name) { return record->LogOf(name); };
   hooks.interrupted = [] { return SignalSeen() != 0; };
   hooks.on_started = [&](const fleet::RecordedProcess& process) {
-    spdlog::warn("event=restarted name={} process={}", process.name, process.pid);
+    if (opened.has_value()) {
+      spdlog::warn("event=restarted name={} process={}", process.name, process.pid);
+    } else {
+      Say(absl::StrCat("restarted the ", process.name, ", which had died; its log is ",
+                       record->LogOf(process.name)));
+    }
     restarts.push_back({std::time(nullptr), process.name,
                         WhyRestarted(workers.Find(process.name), "its process had ended")});
     // On a full disk, a part without a line in the record is better than none.

@@ -3,7 +3,7 @@
 //
 // While all is well, it looks at its processes in /proc twice a second. If the cluster has hosts,
 // it also asks the controller for its status every two seconds. It opens the record only to
-// change it.
+// change it. During a shutdown, it restarts only the servers that are still needed.
 #ifndef FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_H_
 #define FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_H_
 
@@ -27,15 +27,20 @@ class Supervisor {
  public:
   // `keeper` is the parent of this process, which the record names as the supervisor.
   Supervisor(std::string state, pid_t keeper);
+  // `fanmill down` has the record open, so it does the supervisor's work itself.
+  explicit Supervisor(fleet::ClusterRecord& record);
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
   ~Supervisor();
 
   // Returns after a stop signal or a shutdown, or if the record names another supervisor.
   void Run();
+  // `fanmill down` calls this instead, several times a second.
+  void KeepServers();
 
  private:
   bool Look();
+  bool Repair(bool looks_at_hosts);
   void ReadRecord();
   bool IsOnRecord() const;
   std::optional<fleet::ClusterRecord> TryRecord() const;
@@ -51,6 +56,8 @@ class Supervisor {
 
   const std::string state_;
   const pid_t keeper_;
+  fleet::ClusterRecord* open_record_ = nullptr;  // that of `fanmill down`
+  bool is_shutting_down_ = false;
   std::vector<fleet::RecordedProcess> parts_;  // the controller first; pid 0: never started
   std::vector<fleet::Host> hosts_;
   Instant read_due_;

@@ -1,0 +1,20 @@
+// Decides whether a silent controller may return, for commands that a workflow engine calls. Such
+// an engine abandons all its work if one call fails.
+#ifndef FANMILL_CLI_FLEET_OUTLAST_OUTAGE_H_
+#define FANMILL_CLI_FLEET_OUTLAST_OUTAGE_H_
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "lib/client/cluster.h"
+
+namespace fanmill::cli {
+
+// Repeats a request that returns kUnavailable while the controller is stalled or has a supervisor,
+// and for a minute longer. `has_existed`: that minute also applies without such a sign. A refused
+// key or the end of the user's cluster ends the wait.
+absl::Status OutlastOutage(client::Cluster& cluster, absl::FunctionRef<absl::Status()> request,
+                           bool has_existed = false);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_FLEET_OUTLAST_OUTAGE_H_
