@@ -31,7 +31,7 @@ VALUES = {
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
     "BATCH": "08", "BATCHES": "08,last", "NAME[=COUNT]": "gpu=2", "SIZE[,LARGEST]": "64M,1G",
-    "TAGS": "x,y", "PATH": "help_test.py",
+    "TAGS": "x,y", "PATH": "help_test.py", "CODES": "1,08",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
@@ -42,7 +42,7 @@ ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", 
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.
-NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart"}
+NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart", "--header-prefix"}
 # These need --hosts in run, and not in the other commands that have them.
 NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
 
