@@ -118,6 +118,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
       answered = sink_.Report(now, from, command, reply, outbox);
       break;
     case pb::Command::ENDPOINTS:
+      if (command.wants_search_paths()) state_.members.AddSearchPaths(reply);
       *reply.mutable_state() = state_.ClusterState(now);
       reply.set_done(state_.members.ventilator() != nullptr && state_.members.sink() != nullptr);
       break;

@@ -9,7 +9,7 @@ add_library(ventilator_core STATIC
             intake/room.cc intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
             lanes/reports.cc lanes/shares.cc
-            order/earlier_batches.cc order/followers.cc
+            order/copy_check.cc order/earlier_batches.cc order/followers.cc
             schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
             schedule/overdue.cc schedule/recalls.cc schedule/turn_text.cc schedule/turns.cc
             steering/holders.cc steering/steering.cc)

@@ -190,6 +190,7 @@ void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope,
       if (!facts_.AllAnswered()) return mill_.Count("R56");
       round_trips_.OnReport(now, incarnation, envelope.lease_report());
       reports_.OnReport(now, from, incarnation, envelope.lease_report(), outbox);
+      copy_check_.OnReport(now, incarnation, envelope.lease_report());
       return steering_.OnReport(incarnation, envelope.lease_report(), outbox);
     case pb::Envelope::kPeeked:
       return output_reads_.OnPeeked(incarnation, envelope.peeked(), outbox);
@@ -304,7 +305,7 @@ void Dispatcher::OnStopAsked() {
 void Dispatcher::Settle(Instant now, Outbox& outbox) {
   if (intake_.recovered()) {
     earlier_.Settle(outbox);
-    if (facts_.AllAnswered()) followers_.Settle(outbox);
+    if (facts_.AllAnswered()) followers_.Settle(now, workers_may_return_, outbox);
     steering_.Settle(now, workers_may_return_, outbox);
     if (facts_.AllAnswered()) refill_.Ask(outbox);
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {

@@ -93,7 +93,8 @@ class Dispatcher final : public Node {
   ventilator::ValueReads value_reads_{mill_, stored_};
   ventilator::Intake intake_{mill_, stored_};
   ventilator::EarlierBatches earlier_{mill_};
-  ventilator::Followers followers_{mill_, intake_, earlier_};
+  ventilator::CopyCheck copy_check_{mill_, lanes_};
+  ventilator::Followers followers_{mill_, intake_, earlier_, copy_check_};
   ventilator::Facts facts_{mill_, lanes_, earlier_};
   ventilator::Feeder feeder_{mill_, lanes_, leases_};
   ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_};

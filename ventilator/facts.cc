@@ -128,7 +128,7 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     // Each cancelled task needs a row in the ledger. R65, R154
     const auto cause_of = [&](uint64_t task) {  // R170
       const bool follows = batch.gate != nullptr && !batch.gate->IsUnblocked(task);
-      return !follows ? "" : earlier_.Of(batch).Reason(batch.numbers.NumberOf(task));
+      return !follows ? "" : earlier_.Of(batch).Reason(batch.gate->partners().NumberOf(task));
     };
     if (mill_.sink_full.empty()) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, cause_of);
     const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;

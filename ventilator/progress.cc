@@ -111,7 +111,7 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170
     return {pb::WAIT_EARLIER_BATCH, "waiting for the tasks of batch " +
                                         std::to_string(batch.spec.order().after_each()) +
-                                        " with the same numbers to succeed"};
+                                        " with the same " + (batch.spec.has_partners() ? "indexes" : "numbers") + " to succeed"};
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";

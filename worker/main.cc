@@ -192,6 +192,8 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
   options.slots = flags.slots;
+  const char* search_path = std::getenv("PATH");
+  options.search_path = search_path != nullptr ? search_path : kDefaultSearchPath;
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);

@@ -14,6 +14,7 @@ MemberOptions MemberOptionsOf(const SessionOptions& options) {
   MemberOptions member(pb::WORKER, options.incarnation, options);
   member.hello.set_slots(options.slots);
   for (const std::string& handler : options.handlers) member.hello.add_handlers(handler);
+  member.hello.set_search_path(options.search_path);
   *member.hello.mutable_offer() = options.resources.ToOffer();  // R164
   member.signal_patience = options.signal_patience;
   return member;

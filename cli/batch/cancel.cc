@@ -17,11 +17,16 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
+#include "lib/core/printable.h"
+#include "lib/client/value_reader.h"
+#include "lib/command/values.h"
+#include "absl/strings/str_join.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr size_t kCancelledNamedMax = 20;  // More batches get one line together.
+constexpr size_t kCancelledValuesMax = 5;
 
 struct CancelOptions {
   std::vector<std::string> batches;
@@ -90,6 +95,27 @@ absl::Status RequestCancel(client::Cluster& cluster, Cancellation& cancellation)
                                                     "): there is nothing to cancel"));
 }
 
+// Returns " (value: '7')", because a user may mistake the number of a task for its index.
+std::string CancelledValues(client::Cluster& cluster, const ChosenTasks& tasks) {
+  client::ValueReader reader(cluster, tasks.batch());
+  const absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
+  if (!spec.ok() || spec->files().has_blocks()) return "";
+  std::vector<std::string> shown;
+  RangeSet rest = tasks.positions;
+  while (!rest.empty() && shown.size() < kCancelledValuesMax) {
+    const uint64_t task = rest.TakeRun(1).first;
+    reader.SkipTo(task);
+    const absl::StatusOr<std::string> payload = reader.Of(task);
+    if (!payload.ok()) return "";
+    std::vector<std::string_view> values = {*payload};
+    if (spec->packed()) values = UnpackValues(*payload).value_or(values);
+    const auto append = [](std::string* text, std::string_view value) { text->append(value); };
+    shown.push_back(Printable(absl::StrJoin(values, " ", append), kTypedBytesShown));
+  }
+  return absl::StrCat(shown.size() == 1 ? " (value: '" : " (values: '",
+                      absl::StrJoin(shown, "', '"), rest.empty() ? "')" : "', ...)");
+}
+
 std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
   const uint64_t named = tasks.positions.size();
   if (cancelled == 0) return tasks.Text() + " ended before the cancel took effect";
@@ -106,7 +132,9 @@ int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation, bool
   if (!cancellation.tasks.has_value()) return AwaitCancel(cluster, named.batch, is_quiet);
   if (!accepted.ok()) return Complain(accepted);
   Steering& steering = *cancellation.steering;
-  return steering.Await([&] { return CancelledText(*cancellation.tasks, steering.tasks()); });
+  const ChosenTasks& tasks = *cancellation.tasks;
+  return steering.Await(
+      [&] { return CancelledText(tasks, steering.tasks()) + CancelledValues(cluster, tasks); });
 }
 
 // The exit code is the first that is not 0.

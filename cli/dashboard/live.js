@@ -215,11 +215,11 @@
   }
 
   function drawFailures(state) {
-    const {failures, causes, failed_attempts: attempts} = state;
+    const {failures, causes, failed_attempts: attempts, skipped_tasks: skipped} = state;
     const isClear = state.batches.filter(isRunning).length === 1 || state.batches.length === 1;
     const batchOf = cause => !isClear && state.batches.find(batch => batch.batch === cause.batch);
     into('why', attempts ? count(attempts, 'attempt') + ' failed' : 'No attempt has failed',
-      causes && `, for ${count(causes, 'cause')}`);
+      skipped && ` and ${count(skipped, 'task')} never ran`, causes && `, for ${count(causes, 'cause')}`);
     into('failures',
       causes && make('table', {}, make('tbody', {}, ...failures.map(cause => failureRow(cause, batchOf(cause))))),
       causes > failures.length && make('small', {}, count(causes - failures.length, 'more cause')));

@@ -78,13 +78,16 @@ void AddFailures(const View& view, Json& state) {
   if (batches.empty() && newest != nullptr) batches.push_back(newest);
   std::vector<std::pair<const WatchedBatch*, const FailureCause*>> causes;
   uint64_t attempts = 0;
+  uint64_t skipped = 0;
   for (const WatchedBatch* batch : batches) {
     attempts += batch->failed_attempts();
+    skipped += batch->skipped;
     for (const FailureCause& cause : batch->causes) causes.emplace_back(batch, &cause);
   }
   std::ranges::stable_sort(causes, std::greater{},
                            [](const auto& each) { return each.second->failed; });
   state["failed_attempts"] = attempts;
+  state["skipped_tasks"] = skipped;
   state["causes"] = causes.size();
   state["failures"] = Json::array();
   causes.resize(std::min(causes.size(), kCausesShownMax));

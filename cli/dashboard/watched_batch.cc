@@ -27,6 +27,25 @@ std::string EndText(const pb::BatchReport& report) {
   return "ended with " + CountText(report.summary().failed(), "failed task");
 }
 
+// The tasks that Order.after_each has cancelled form one cause, which comes last. Only they have a
+// reason as their line. R170
+std::vector<FailureCause> GroupSkipped(std::vector<FailureCause> causes, uint32_t earlier,
+                                       uint64_t& skipped) {
+  skipped = 0;
+  std::erase_if(causes, [&](const FailureCause& cause) {
+    const bool has_reason = !cause.line.empty() || cause.lines_differ;
+    const bool is_skipped = earlier != 0 && cause.status == pb::CANCELLED && has_reason;
+    if (is_skipped) skipped += cause.failed;
+    return is_skipped;
+  });
+  if (skipped == 0) return causes;
+  FailureCause& group = causes.emplace_back();
+  group.status = pb::CANCELLED;
+  group.why = absl::StrCat("never ran, because the task in batch ", earlier, " did not succeed");
+  group.failed = skipped;
+  return causes;
+}
+
 }  // namespace
 
 void WatchedBatch::OnProgress(double at, const pb::BatchProgress& now, const pb::BatchState& state,
@@ -45,7 +64,7 @@ void WatchedBatch::OnDetails(double at, const pb::BatchDetails& now, EventLog& e
   const bool was_watched = details.has_summary();
   details = now;
   has_last_details = ended();
-  const std::vector<FailureCause> before = std::exchange(causes, CausesOf(details));
+  const std::vector<FailureCause> before = std::exchange(causes, GroupSkipped(CausesOf(details), progress.order().after_each(), skipped));
   for (const FailureCause& cause : causes) {
     if (!was_watched || std::ranges::count(before, cause.why, &FailureCause::why) > 0) continue;
     events.Add({at, name(), "has a new kind of failure: " + cause.why, true});
@@ -94,7 +113,8 @@ uint64_t WatchedBatch::failed() const {
 uint64_t WatchedBatch::failed_attempts() const {
   uint64_t attempts = 0;
   for (const FailureCause& cause : causes) attempts += cause.failed + cause.repeated;
-  return std::max(attempts, failed());
+  // The progress may be ahead of the details, and does not show which tasks never ran.
+  return progress.order().after_each() != 0 ? attempts - skipped : std::max(attempts, failed());
 }
 
 double WatchedBatch::done() const {

@@ -146,6 +146,7 @@ void BatchEnds::WriteEnd(Batch& batch, Outbox& outbox) {
 
 // A report is durable: that the batch has ended, or all that there is to tell of it.
 void BatchEnds::ApplyReport(Instant now, const pb::BookRecord& record, Outbox& outbox) {
+  state_.reports.ends().AddStandIns(record.report());
   if (record.report().final()) return Retire(record, outbox);
   const auto found = state_.batches.find(record.report().batch());
   if (found == state_.batches.end()) return;

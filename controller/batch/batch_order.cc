@@ -1,6 +1,8 @@
 #include "controller/batch/batch_order.h"
 
+#include <algorithm>
 #include <optional>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
@@ -14,6 +16,18 @@ std::optional<pb::BatchPhase> PhaseOfEarlier(const ControllerState& state, uint3
   if (const Batch* live = state.Find(id)) return live->phase;
   if (state.unknown.Contains(id)) return pb::FORMING;
   return state.reports.ends().PhaseOf(id);
+}
+
+// Returns true if a batch that has ended in another phase than DONE counts as a success.
+bool IsExcused(const ControllerState& state, const pb::Order& order, uint32_t id) {
+  const Batch* live = state.Find(id);
+  const Reports::Ended* ended = state.reports.Find(id);
+  if (live == nullptr && ended == nullptr) return false;
+  if ((live != nullptr ? live->progress : ended->progress).halted().on_ok()) return true;
+  const pb::BatchSummary& summary = live != nullptr ? live->summary : ended->report.summary();
+  return !summary.cancelled() && std::ranges::any_of(order.excused(), [&](const auto& excused) {
+    return excused.batch() == id && summary.failed() <= excused.failed();
+  });
 }
 
 std::string FailureText(uint32_t id, std::optional<pb::BatchPhase> phase) {
@@ -37,11 +51,15 @@ OrderVerdict JudgeOrder(const ControllerState& state, const Batch& batch) {
     const std::optional<pb::BatchPhase> phase = PhaseOfEarlier(state, id);
     if (phase.has_value() && !IsEnd(*phase)) {
       await(id, "succeed");
-    } else if (phase != pb::DONE && verdict.failure.empty()) {
+    } else if (phase != pb::DONE && verdict.failure.empty() && !IsExcused(state, order, id)) {
       verdict.failure = FailureText(id, phase);
     }
   }
+  std::set<uint32_t> to_end(order.after_any().begin(), order.after_any().end());
   for (const uint32_t id : order.after_any()) {
+    for (const uint32_t stand_in : state.reports.ends().StandInsOf(id)) to_end.insert(stand_in);
+  }
+  for (const uint32_t id : to_end) {
     if (!IsEnd(PhaseOfEarlier(state, id).value_or(pb::DONE))) await(id, "end");
   }
   // Batches whose tasks are all blocked must not keep their earlier batch from starting. R173

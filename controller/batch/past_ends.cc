@@ -42,7 +42,40 @@ size_t PastEnds::range_count() const {
   return count;
 }
 
+void PastEnds::AddStandIns(const pb::BatchReport& report) {
+  const auto inherited = stands_for_.extract(report.batch());
+  const pb::Order& order = report.order();
+  const bool may_have_skipped = report.phase() == pb::BATCH_FAILED && order.after_each() != 0;
+  if (report.cancel_reason().empty() && !may_have_skipped) return;
+  RangeSet ended = inherited.empty() ? RangeSet() : inherited.mapped();
+  ended.Add(report.batch());
+  const auto add = [&](uint32_t earlier) {
+    std::vector<uint32_t> stand_ins = StandInsOf(earlier);
+    if (earlier != 0 && !Contains(earlier)) stand_ins.push_back(earlier);
+    for (const uint32_t stand_in : stand_ins) {
+      for (const auto& [begin, end] : ended.ranges()) stands_for_[stand_in].Add(begin, end);
+    }
+  };
+  std::ranges::for_each(order.after(), add);
+  std::ranges::for_each(order.after_any(), add);
+  add(order.after_each());
+}
+
+std::vector<uint32_t> PastEnds::StandInsOf(uint32_t batch) const {
+  std::vector<uint32_t> stand_ins;
+  for (const auto& [earlier, ended] : stands_for_) {
+    if (ended.Contains(batch)) stand_ins.push_back(earlier);
+  }
+  return stand_ins;
+}
+
 void PastEnds::Save(pb::BygoneFact& fact) const {
+  for (const auto& [earlier, ended] : stands_for_) {
+    if (Contains(earlier)) continue;
+    pb::EndedFollowers& followers = *fact.add_followers();
+    followers.set_earlier(earlier);
+    *followers.mutable_batches() = ended.Pack();
+  }
   *fact.mutable_ended() = all_.Pack();
   *fact.mutable_done() = by_phase_.at(pb::DONE).Pack();
   *fact.mutable_failed() = by_phase_.at(pb::BATCH_FAILED).Pack();
@@ -50,6 +83,9 @@ void PastEnds::Save(pb::BygoneFact& fact) const {
 }
 
 bool PastEnds::Load(const pb::BygoneFact& fact) {
+  for (const pb::EndedFollowers& followers : fact.followers()) {
+    if (!LoadRanges(followers.batches(), stands_for_[followers.earlier()])) return false;
+  }
   return LoadRanges(fact.ended(), all_) && LoadRanges(fact.done(), by_phase_.at(pb::DONE)) &&
          LoadRanges(fact.failed(), by_phase_.at(pb::BATCH_FAILED)) &&
          LoadRanges(fact.cancelled(), by_phase_.at(pb::BATCH_CANCELLED));

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "lib/core/local.h"
 #include "lib/core/range_set.h"
@@ -27,6 +28,12 @@ class PastEnds {
   uint32_t highest() const;
   size_t range_count() const;
 
+  // Call this for each durable report. If its order has ended the batch early, the batches that it
+  // followed take its place for Order.after_any. R169
+  void AddStandIns(const pb::BatchReport& report);
+  // Returns the batches that take the place of this one. Some of them may have ended.
+  std::vector<uint32_t> StandInsOf(uint32_t batch) const;
+
   void Save(pb::BygoneFact& fact) const;
   // Adds the ends of the fact. Returns false if it is damaged.
   bool Load(const pb::BygoneFact& fact);
@@ -34,6 +41,7 @@ class PastEnds {
  private:
   const size_t ranges_max_;
   RangeSet all_;
+  std::map<uint32_t, RangeSet> stands_for_;  // by unfinished batch
   std::map<pb::BatchPhase, RangeSet> by_phase_{
       {pb::DONE, {}}, {pb::BATCH_FAILED, {}}, {pb::BATCH_CANCELLED, {}}};
 };

@@ -165,7 +165,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
 void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progress,
                    uint64_t generation, std::vector<pb::Member> unconfirmed) {
   const uint32_t batch = report.batch();
-  ends_.Add(batch, report.phase());
+  ends_.Add(batch, report.halted().on_ok() ? pb::DONE : report.phase());  // R156
   Ended entry{report, FinalProgress(progress, report), generation, std::move(unconfirmed), 0};
   entry.bytes = entry.report.ByteSizeLong() + entry.progress.ByteSizeLong();
   for (const pb::Member& lacking : entry.unconfirmed) entry.bytes += lacking.ByteSizeLong();

@@ -48,4 +48,12 @@ RangeSet TaskNumbers::PositionsOf(const RangeSet& numbers) const {
   return positions;
 }
 
+RangeSet PartnersOf(const v1::Spec& spec, const RangeSet& numbers) {
+  return TaskNumbers(spec.partners()).NumbersOf(TaskNumbers().PositionsOf(numbers));
+}
+
+RangeSet FollowersOf(const v1::Spec& spec, const RangeSet& partners) {
+  return TaskNumbers().NumbersOf(TaskNumbers(spec.partners()).PositionsOf(partners));
+}
+
 }  // namespace fanmill

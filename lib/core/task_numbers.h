@@ -37,6 +37,11 @@ class TaskNumbers {
   std::vector<Run> runs_;
 };
 
+// Returns the numbers of the tasks in Order.after_each that the tasks with these numbers follow.
+RangeSet PartnersOf(const v1::Spec& spec, const RangeSet& numbers);
+// Returns the numbers of the tasks that follow these. R170
+RangeSet FollowersOf(const v1::Spec& spec, const RangeSet& partners);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_TASK_NUMBERS_H_

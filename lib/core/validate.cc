@@ -80,9 +80,12 @@ const char* WhyInvalid(const v1::Spec& spec) {
   if (!IsName(spec.replace())) return "placeholder too long";
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
   if (!IsName(spec.owner())) return "owner too long";
-  if (!RangeSet::IsValid(spec.numbers(), kTasksPerBatchMax + 1) ||
-      !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1) ||
-      (!spec.numbers().step().empty() && spec.numbers().step(0) == 0)) {
+  const auto are_numbers = [](const v1::Ranges& numbers) {
+    return RangeSet::IsValid(numbers, kTasksPerBatchMax + 1) &&
+           (numbers.step().empty() || numbers.step(0) != 0);
+  };
+  if (!are_numbers(spec.numbers()) || !are_numbers(spec.partners()) ||
+      !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1)) {
     return "invalid task numbers";
   }
   if (const char* why = WhyInvalidTerms(spec)) return why;

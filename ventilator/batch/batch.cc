@@ -29,7 +29,10 @@ std::unique_ptr<Gate> NewGate(const pb::Spec& spec, const TaskNumbers& numbers) 
   if (spec.order().after_each() == 0) return nullptr;
   RangeSet unblocked;
   RangeSet::Unpack(spec.unblocked(), kTasksPerBatchMax + 1, &unblocked);
-  return std::make_unique<Gate>(numbers.PositionsOf(unblocked));
+  RangeSet tasks;
+  tasks.Add(0, TasksMax(spec));
+  const RangeSet partners = PartnersOf(spec, numbers.NumbersOf(tasks));
+  return std::make_unique<Gate>(numbers.PositionsOf(unblocked), TaskNumbers(partners.Pack()));
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 //   blocked -> passed -> writing -> open
 //
-// blocked: the task with its number in the earlier batch has not ended. passed: that task has
+// blocked: its partner in the earlier batch has not ended, or has a copy. passed: that task has
 // succeeded. writing: a row of the manifest adds it to the frontier. open: it may be handed out.
 // The frontier of such a batch is a set, because tasks pass in any order. After a restart, only the
 // tasks of that set may have started (R56, R151), and the gate judges all others again.
@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "lib/core/range_set.h"
+#include "lib/core/task_numbers.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::ventilator {
@@ -23,7 +24,11 @@ class Gate {
   static constexpr size_t kRangesPerRowMax = 65536;
 
   // The tasks of `unblocked` pass as soon as they are admitted.
-  explicit Gate(RangeSet unblocked) : unblocked_(std::move(unblocked)) {}
+  explicit Gate(RangeSet unblocked, TaskNumbers partners = {})
+      : unblocked_(std::move(unblocked)), partners_(std::move(partners)) {}
+
+  // Translates between the position of a task and the number of its partner in the earlier batch.
+  const TaskNumbers& partners() const { return partners_; }
 
   // Applies a row of the manifest. Returns false if it names a task at or above `tasks`.
   bool Recover(const v1::Frontier& row, uint64_t tasks);
@@ -59,6 +64,7 @@ class Gate {
 
  private:
   RangeSet unblocked_;
+  TaskNumbers partners_;
   uint64_t admitted_ = 0;
   uint64_t row_ = 0;  // in the manifest
   RangeSet recovered_, blocked_, passed_, writing_, open_;

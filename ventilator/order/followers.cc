@@ -7,7 +7,7 @@
 namespace fanmill::ventilator {
 
 // A batch that has not started misses the news, and judges all its tasks at its start instead.
-void Followers::Settle(Outbox& outbox) {
+void Followers::Settle(Instant now, bool workers_may_return, Outbox& outbox) {
   if (earlier_.empty()) return;
   for (const auto& [id, batch] : mill_.active) {
     if (batch->outcomes != nullptr && batch->outcomes->HasNews()) {
@@ -22,6 +22,7 @@ void Followers::Settle(Outbox& outbox) {
   }
   for (Outcomes* outcomes : with_news_) outcomes->ClearNews();
   with_news_.clear();
+  if (!workers_may_return) PassCleared(copies_.Settle(now), outbox);
 }
 
 void Followers::Advance(Batch& batch, const Outcomes& outcomes, Outbox& outbox) {
@@ -30,7 +31,7 @@ void Followers::Advance(Batch& batch, const Outcomes& outcomes, Outbox& outbox) 
     Judge(batch, outcomes, gate.blocked());
   } else if (outcomes.HasNews()) {
     Judge(batch, outcomes,
-          Intersect(batch.numbers.PositionsOf(outcomes.NewNumbers()), gate.blocked()));
+          Intersect(gate.partners().PositionsOf(outcomes.NewNumbers()), gate.blocked()));
   }
   if (gate.admitted() < batch.life.durable()) {
     RangeSet added;
@@ -45,15 +46,34 @@ void Followers::Advance(Batch& batch, const Outcomes& outcomes, Outbox& outbox) 
 
 void Followers::Judge(Batch& batch, const Outcomes& outcomes, const RangeSet& tasks) {
   if (tasks.empty()) return;
-  const Outcomes::Verdicts verdicts = outcomes.Judge(batch.numbers.NumbersOf(tasks));
-  if (verdicts.ok.empty() && verdicts.doomed.empty()) return;
-  mill_.Count("R170", verdicts.ok.size() + verdicts.doomed.size());
-  batch.gate->Pass(batch.numbers.PositionsOf(verdicts.ok));
-  if (batch.spec.no_rerun()) mill_.feed_all = true;  // The Feeder finds slots for them first.
+  const TaskNumbers& partners = batch.gate->partners();
+  Outcomes::Verdicts verdicts = outcomes.Judge(partners.NumbersOf(tasks));
+  Pass(batch, copies_.Screen(batch.spec.order().after_each(), std::move(verdicts.ok)));
   if (verdicts.doomed.empty()) return;
-  batch.CancelTasks(batch.numbers.PositionsOf(verdicts.doomed));
+  mill_.Count("R170", verdicts.doomed.size());
+  batch.CancelTasks(partners.PositionsOf(verdicts.doomed));
   mill_.facts_news = true;
   if (batch.blocked() == 0) mill_.feed_all = true;
+}
+
+void Followers::PassCleared(const CopyCheck::Tasks& cleared, Outbox& outbox) {  // R193
+  if (cleared.empty()) return;
+  mill_.Count("R193");
+  for (const auto& [id, batch] : mill_.active) {
+    const auto partners = cleared.find(batch->spec.order().after_each());
+    if (partners == cleared.end() || !batch->life.IsRunning()) continue;
+    Pass(*batch, earlier_.Of(*batch).Judge(partners->second).ok);  // R110 may have undone some.
+    if (!batch->spec.no_rerun()) Extend(*batch, UINT64_MAX, outbox);
+  }
+}
+
+void Followers::Pass(Batch& batch, const RangeSet& partners) {
+  Gate& gate = *batch.gate;
+  const RangeSet tasks = Intersect(gate.partners().PositionsOf(partners), gate.blocked());
+  if (tasks.empty()) return;
+  mill_.Count("R170", tasks.size());
+  gate.Pass(tasks);
+  if (batch.spec.no_rerun()) mill_.feed_all = true;  // The Feeder finds slots for them first.
 }
 
 void Followers::MoveFrontiers(const Intake::IdleSlots& idle_slots, Outbox& outbox) {

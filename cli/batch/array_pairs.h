@@ -1,0 +1,15 @@
+// Decides whether --after-each pairs the tasks of two arrays by index or by position. R170
+#ifndef FANMILL_CLI_BATCH_ARRAY_PAIRS_H_
+#define FANMILL_CLI_BATCH_ARRAY_PAIRS_H_
+
+#include "absl/status/status.h"
+#include "lib/client/cluster.h"
+
+namespace fanmill::cli {
+
+// Replaces the spec's partners. Prints a notice if two arrays have to pair by position.
+absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_ARRAY_PAIRS_H_

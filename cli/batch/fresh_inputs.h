@@ -1,0 +1,32 @@
+// Prepares the order of a batch of `submit` or `exec`, before the command reads any input. If an
+// earlier batch may change files that it does not name, a command that waits anyway waits for that
+// batch first. R194
+#ifndef FANMILL_CLI_BATCH_FRESH_INPUTS_H_
+#define FANMILL_CLI_BATCH_FRESH_INPUTS_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "cli/base/command.h"
+#include "cli/base/sharing_options.h"
+#include "lib/client/input_check.h"
+
+namespace fanmill::cli {
+
+struct InputUse {
+  bool waits = false;        // The command waits for its batch.
+  bool sends = false;        // It reads files for the tasks.
+  bool sends_stdin = false;  // It reads its stdin for them.
+};
+
+// Writes the order to the spec, and checks stdin. Without an order, it does not connect.
+absl::StatusOr<client::InputCheck> PrepareOrder(const ClusterOptions& options,
+                                                const SharingOptions& sharing, InputUse use,
+                                                pb::Spec& spec);
+
+// Returns a path of stdin, or "" if it is not a regular file with a name.
+std::string PathOfStdin();
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_FRESH_INPUTS_H_

@@ -1,0 +1,210 @@
+#include "lib/client/earlier_outputs.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "lib/client/await.h"
+#include "lib/client/result_reader.h"
+#include "lib/client/store.h"
+#include "lib/client/value_reader.h"
+#include "lib/command/named_words.h"
+#include "lib/command/template.h"
+#include "lib/core/handlers.h"
+#include "lib/core/task_numbers.h"
+#include "lib/files/paths.h"
+
+namespace fanmill::client {
+namespace {
+
+using OutputKind = EarlierOutputs::Output::Kind;
+
+constexpr size_t kIndirectBatchesMax = 256;
+constexpr uint64_t kTasksExpandedMax = 100'000;
+constexpr uint64_t kTasksSampled = 16;
+constexpr size_t kPatternsPerFolderMax = 256;
+
+absl::Status UnlessDeleted(const absl::Status& status) {
+  return absl::IsNotFound(status) || absl::IsDataLoss(status) ? absl::OkStatus() : status;
+}
+
+// A file that has changed after the end of its task was fetched, and perhaps edited since. A missing
+// file of a batch that was read went to another folder.
+bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
+  struct stat status = {};
+  if (stat(path.c_str(), &status) != 0) return is_read;
+  if (Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000) > ended) return true;
+  if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
+  pb::FileEntry here;
+  const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
+  return Parcel().AddFile(path, unwatched, here).ok() &&
+         here.content().name() == file.content().name();
+}
+
+// Adds the outputs of one batch.
+class OutputsOfBatch {
+ public:
+  OutputsOfBatch(Cluster& cluster, uint32_t batch, const pb::Spec& spec, EarlierOutputs& outputs)
+      : cluster_(cluster), batch_(batch), spec_(spec), outputs_(outputs) {}
+
+  absl::Status Add(bool has_ended, bool sends, ValueReader& values) {
+    const bool returns = !spec_.files().returned().empty() || !spec_.files().returned_failed().empty();
+    const bool writes = HasCommand(spec_.handler()) && !spec_.files().scratch() && !has_ended;
+    if (!returns && !writes) return absl::OkStatus();
+    outputs_.has_returns = outputs_.has_returns || returns;
+    const bool is_thorough = returns || sends;
+    const absl::StatusOr<TaskEnds> read = is_thorough ? ReadEnds(cluster_, batch_) : TaskEnds();
+    if (!UnlessDeleted(read.status()).ok()) return read.status();
+    const TaskEnds ends = read.value_or(TaskEnds());
+    absl::Status added = returns && read.ok() ? UnlessDeleted(AddUnfetched(ends)) : absl::OkStatus();
+    if (!added.ok() || has_ended || ends.end.has_value()) return added;
+    if (returns) outputs_.unfetched = batch_;
+    if (writes) outputs_.may_write.insert(batch_);
+    for (uint64_t task = 0; task < (is_thorough ? kTasksExpandedMax : kTasksSampled); ++task) {
+      values.SkipTo(task);
+      const absl::StatusOr<bool> is_stored = values.IsStored(task);
+      if (!is_stored.ok()) return UnlessDeleted(is_stored.status());
+      if (!*is_stored && values.has_read_all()) return absl::OkStatus();
+      if (!*is_stored) break;
+      if (ends.ok.Contains(task) || ends.failed.Contains(task)) continue;
+      AddTask(values.Of(task).value_or(""), numbers_.NumberOf(task));
+    }
+    if (returns) outputs_.may_return.insert(batch_);
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status AddUnfetched(const TaskEnds& ends) {
+    RangeSet all;
+    all.Add(0, kTasksPerBatchMax);
+    ResultReader reader(cluster_, batch_);
+    reader.OnlyTasks(all);  // The results stay unread.
+    Store store(cluster_, batch_);
+    if (absl::Status connected = store.Connect(); !connected.ok()) return connected;
+    const Duration submitted = Micros(static_cast<int64_t>(spec_.submitted_unix_us()));
+    while (true) {
+      const absl::StatusOr<std::optional<Result>> next = reader.Next(Duration{0});
+      if (!next.ok() || !next->has_value()) return next.status();
+      const Result& result = **next;
+      const absl::StatusOr<pb::FileList> list = store.downloader().List(
+          ParseAttachment(result.attachment).value_or(pb::Attachment()).files());
+      if (!UnlessDeleted(list.status()).ok()) return list.status();
+      if (!list.ok()) continue;
+      const Duration ended = std::max(submitted, result.start + result.run);
+      for (const pb::FileEntry& file : list->files()) {
+        if (IsFetched(JoinPath(spec_.cwd(), file.path()), file, ended, ends.is_read)) continue;
+        Keep(file.path(), "", OutputKind::kReturned);
+        outputs_.unfetched = batch_;
+      }
+    }
+  }
+
+  void AddTask(const std::string& payload, uint64_t number) {
+    const pb::Files& files = spec_.files();
+    for (const auto* patterns : {&files.returned(), &files.returned_failed()}) {
+      for (const std::string& pattern :
+           ExpandPaths(*patterns, recipe_, payload, number, ValuesAre::kLiteralInPatterns)) {
+        AddPattern(pattern);
+      }
+    }
+    if (files.scratch() && !returns_all_) return;
+    for (const auto* sent : {&files.sent(), &files.common_paths()}) {
+      for (const auto& path : ExpandPaths(*sent, recipe_, payload, number, ValuesAre::kPaths)) {
+        outputs_.inputs.insert(RealPath(spec_.cwd(), path));
+      }
+    }
+    if (recipe_.is_tool) return;
+    for (const NamedWord& word : NamedWords(command_.Expand(payload, number, 1).argv)) {
+      if (word.text.starts_with("--return-to")) outputs_.has_fetch = true;
+      if (!word.is_written || word.text.starts_with("/dev/")) continue;
+      Keep(word.text, "", returns_all_ ? OutputKind::kReturned : OutputKind::kWritten);
+    }
+  }
+
+  void AddPattern(const std::string& text) {
+    const absl::StatusOr<PathPattern> pattern = PathPattern::Parse(text);
+    if (!pattern.ok()) return;
+    const std::string literal = pattern->Literal();
+    std::string rest = pattern->has_wildcard() ? CleanPath(text).value_or("") : "";
+    for (std::string_view left = literal; !left.empty(); left = FolderOf(left)) {
+      rest.erase(0, rest.find('/') + 1);
+    }
+    const bool is_all = literal.empty() && rest.find_first_not_of("*/") == std::string::npos;
+    returns_all_ = returns_all_ || is_all;
+    if (is_all || rest.find('/') != std::string::npos) outputs_.may_return.insert(batch_);
+    Keep(literal, rest, is_all ? OutputKind::kAnyBelow : OutputKind::kReturned);
+  }
+
+  void Keep(const std::string& path, const std::string& rest, OutputKind kind) {
+    auto& patterns = outputs_.paths[RealPath(spec_.cwd(), path)];
+    if (patterns.size() < kPatternsPerFolderMax) {
+      patterns.insert({rest, {batch_, kind}});
+    } else {
+      outputs_.may_return.insert(batch_);
+    }
+  }
+
+  Cluster& cluster_;
+  const uint32_t batch_;
+  const pb::Spec& spec_;
+  EarlierOutputs& outputs_;
+  const Recipe recipe_ = RecipeOf(spec_);
+  const Template command_{recipe_};
+  const TaskNumbers numbers_{spec_.numbers()};
+  bool returns_all_ = false;
+};
+
+void AddAwaited(const pb::Order& order, uint32_t retry_of, std::vector<uint32_t>& batches) {
+  const auto add = [&batches](uint32_t batch) {
+    if (batch != 0 && std::ranges::count(batches, batch) == 0) batches.push_back(batch);
+  };
+  std::ranges::for_each(order.after(), add);
+  std::ranges::for_each(order.after_any(), add);
+  add(order.after_each());
+  add(retry_of);
+}
+
+}  // namespace
+
+std::string RealPath(const std::string& folder, const std::string& path) {
+  std::error_code error;
+  const auto whole = std::filesystem::absolute(std::filesystem::path(folder) / path, error);
+  std::string real = std::filesystem::weakly_canonical(whole, error);
+  if (error) real = whole.lexically_normal();
+  if (real.ends_with('/')) real.pop_back();
+  return real;
+}
+
+absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Order& order,
+                                                  bool sends) {
+  EarlierOutputs outputs;
+  std::vector<uint32_t> batches;  // the nearest first
+  AddAwaited(order, 0, batches);
+  const size_t most = batches.size() + kIndirectBatchesMax;
+  for (size_t i = 0; i < std::min(batches.size(), most); ++i) {
+    const uint32_t batch = batches[i];
+    const absl::StatusOr<BatchStatus> status = StatusOfNew(cluster, batch);
+    if (absl::IsUnavailable(status.status())) return status.status();
+    if (!status.ok()) continue;
+    ValueReader values(cluster, batch);
+    const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
+    if (!UnlessDeleted(spec.status()).ok()) return spec.status();
+    if (!spec.ok()) {
+      AddAwaited(status->progress.order(), status->progress.retry_of(), batches);
+      continue;
+    }
+    absl::Status added =
+        OutputsOfBatch(cluster, batch, *spec, outputs).Add(status->ended(), sends, values);
+    if (!added.ok()) return added;
+    const bool goes_on = !spec->follows_no_returns() || (sends && status->phase != pb::DONE);
+    AddAwaited(goes_on ? spec->order() : pb::Order(), spec->retry_of(), batches);
+  }
+  outputs.has_returns = outputs.has_returns || batches.size() > most;
+  return outputs;
+}
+
+}  // namespace fanmill::client

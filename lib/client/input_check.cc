@@ -1,0 +1,196 @@
+#include "lib/client/input_check.h"
+
+#include <fnmatch.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "lib/command/named_words.h"
+#include "lib/command/template.h"
+#include "lib/core/handlers.h"
+#include "lib/core/limits.h"
+#include "lib/files/paths.h"
+
+namespace fanmill::client {
+namespace {
+
+bool UsesSharedFolder(const pb::Spec& spec) {
+  return HasCommand(spec.handler()) && !spec.files().scratch();
+}
+
+std::string BelowDirectory(const pb::Spec& spec, const std::string& path) {
+  const std::string folder = RealPath(spec.cwd(), ".");
+  return path == folder ? "." : std::string(absl::StripPrefix(path, folder + "/"));
+}
+
+bool IsLeftOut(const pb::Spec& spec, const std::string& path) {
+  return std::ranges::any_of(spec.files().excluded(), [&](const std::string& glob) {
+    return PathPattern::OfExclude(glob).Matches(BelowDirectory(spec, path)) !=
+           PathPattern::Match::kNo;
+  });
+}
+
+// Returns `path` or a file in it, if the pattern matches it from the folder `above`, or else "".
+std::string FirstMatch(const pb::Spec& spec, const std::string& above, const std::string& text,
+                       const std::string& path) {
+  const absl::StatusOr<PathPattern> pattern = PathPattern::Parse(text);
+  const auto matches = [&](const std::string& whole) {
+    return pattern->Matches(whole.substr(above.size() + 1)) != PathPattern::Match::kNo;
+  };
+  if (!pattern.ok() || matches(path)) return path;
+  if (text.find('/') == std::string::npos) return "";
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator next(path, error), end; !error && next != end;
+       next.increment(error)) {
+    if (matches(next->path()) && !IsLeftOut(spec, next->path())) return next->path();
+  }
+  return "";
+}
+
+}  // namespace
+
+absl::StatusOr<InputCheck> InputCheck::Load(Cluster& cluster, pb::Spec& spec, bool sends,
+                                            OptionName name) {
+  InputCheck check;
+  spec.clear_follows_no_returns();
+  if (!spec.has_order() || spec.allow_stale()) return check;
+  const absl::Status knows = cluster.Require(kRevisionFiles, "files");
+  if (absl::IsFailedPrecondition(knows)) return check;
+  auto outputs = knows.ok() ? ReadEarlierOutputs(cluster, spec.order(), sends) : knows;
+  if (!outputs.ok()) return outputs.status();
+  spec.set_follows_no_returns(!outputs->has_returns);
+  check.outputs_ = *std::move(outputs);
+  check.sends_ = sends;
+  check.name_ = name;
+  return check;
+}
+
+std::set<uint32_t> InputCheck::Unsure(const pb::Spec& spec) const {
+  std::set<uint32_t> batches;
+  if (sends_ || ChecksTasks(spec)) batches = outputs_.may_return;
+  if (sends_) batches.insert(outputs_.may_write.begin(), outputs_.may_write.end());
+  return batches;
+}
+
+std::string InputCheck::Notice(const pb::Spec& spec) const {
+  if (const std::set<uint32_t> unsure = Unsure(spec); sends_ && !unsure.empty()) {
+    return absl::StrCat("the inputs are read now, although batch ", *unsure.rbegin(),
+                        " has not ended. If it changes them, wait for it before you submit; if ",
+                        "not, ", name_("--allow-stale"), " hides this notice");
+  }
+  if (outputs_.unfetched == 0 || outputs_.has_fetch || !UsesSharedFolder(spec)) return "";
+  return absl::StrCat("the files that batch ", outputs_.unfetched,
+                      " returns stay in the cluster. If this batch needs them, fetch them before ",
+                      "you submit it: fanmill results --return-to . ", outputs_.unfetched);
+}
+
+absl::Status InputCheck::CheckSent(const pb::Spec& spec, const std::string& folder,
+                                   const std::string& path) const {
+  if (outputs_.paths.empty() || path.empty()) return absl::OkStatus();
+  return Check(spec, RealPath(folder, path), Use::kSent);
+}
+
+absl::Status InputCheck::CheckValues(const pb::Spec& spec, const std::string& path) const {
+  return path.empty() ? absl::OkStatus() : Check(spec, RealPath(".", path), Use::kValues);
+}
+
+bool InputCheck::ChecksTasks(const pb::Spec& spec) const {
+  if (spec.files().scratch()) return !outputs_.paths.empty() && !spec.files().sent().empty();
+  return outputs_.unfetched != 0 && !outputs_.has_fetch && UsesSharedFolder(spec);
+}
+
+absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payload,
+                                   uint64_t number) {
+  absl::Status fresh;
+  if (!ChecksTasks(spec)) return fresh;
+  const Recipe recipe = RecipeOf(spec);
+  for (const std::string& path :
+       ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths)) {
+    fresh.Update(CheckSent(spec, spec.cwd(), path));
+  }
+  if (spec.files().scratch()) return fresh;
+  std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
+  argv.emplace_back(payload.substr(0, PATH_MAX));
+  if (!recipe.is_tool) argv = Template(recipe).Expand(payload, number, 1).argv;
+  std::set<std::string> words;
+  for (const NamedWord& word : NamedWords(argv)) {
+    if (word.text.starts_with("--return-to")) return absl::OkStatus();  // The task fetches them.
+    const bool is_new = words.insert(word.text).second && !last_words_.contains(word.text);
+    if (is_new && !word.is_written) fresh.Update(CheckNamed(spec, word.text));
+  }
+  if (fresh.ok()) last_words_ = std::move(words);
+  return fresh;
+}
+
+// A word that names no file here is either no path, or makes its task fail.
+absl::Status InputCheck::CheckNamed(const pb::Spec& spec, const std::string& word) const {
+  const std::string path = RealPath(spec.cwd(), word);
+  if (access(path.c_str(), F_OK) == 0) {
+    const bool is_directory = (RealPath(spec.cwd(), ".") + "/").starts_with(path + "/");
+    return is_directory ? absl::OkStatus() : Check(spec, path, Use::kNamed);
+  }
+  if (word.find_first_of("*?[") == std::string::npos) return absl::OkStatus();
+  const std::string start = path.substr(0, path.find_first_of("*?["));
+  for (auto at = outputs_.paths.lower_bound(start);
+       at != outputs_.paths.end() && at->first.starts_with(start); ++at) {
+    if (fnmatch(path.c_str(), at->first.c_str(), FNM_PATHNAME) != 0) continue;
+    if (absl::Status fresh = Check(spec, at->first, Use::kNamed); !fresh.ok()) return fresh;
+  }
+  return Check(spec, path, Use::kNamed);
+}
+
+absl::Status InputCheck::Check(const pb::Spec& spec, const std::string& path, Use use) const {
+  const auto& paths = outputs_.paths;
+  for (auto at = paths.lower_bound(path); at != paths.end() && at->first.starts_with(path); ++at) {
+    if (at->first != path && at->first[path.size()] != '/') continue;
+    for (const auto& [rest, output] : at->second) {
+      const std::string inside = JoinPath(at->first, rest);
+      if (Concerns(output, path, use, false) && (inside == path || !IsLeftOut(spec, inside))) {
+        return Refusal(spec, inside, output);
+      }
+    }
+  }
+  for (std::string_view above = FolderOf(path); !above.empty(); above = FolderOf(above)) {
+    const auto at = paths.find(std::string(above));
+    if (at == paths.end()) continue;
+    for (const auto& [rest, output] : at->second) {
+      if (!Concerns(output, path, use, true)) continue;
+      const std::string match = rest.empty() ? path : FirstMatch(spec, at->first, rest, path);
+      if (!match.empty()) return Refusal(spec, match, output);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A batch with `--return .` seldom changes its own inputs or a program, so they get only the notice.
+bool InputCheck::Concerns(const Output& output, const std::string& path, Use use,
+                          bool is_inside) const {
+  if (output.kind == Output::Kind::kReturned) return true;
+  if (output.kind == Output::Kind::kWritten) return use != Use::kNamed;
+  std::error_code error;
+  const bool is_program =
+      std::filesystem::is_regular_file(path, error) && access(path.c_str(), X_OK) == 0;
+  return use == Use::kSent && !(is_inside && (is_program || outputs_.inputs.contains(path)));
+}
+
+absl::Status InputCheck::Refusal(const pb::Spec& spec, const std::string& path,
+                                 const Output& output) const {
+  const uint32_t batch = output.batch;
+  const std::string why =
+      output.kind == Output::Kind::kWritten
+          ? absl::StrCat("has yet to write it. Wait for it first: fanmill wait ", batch)
+          : absl::StrCat(output.kind == Output::Kind::kReturned ? "returns" : "may return",
+                         " it, and returned files stay in the cluster. Fetch them first: ",
+                         "fanmill results --return-to . ", batch);
+  return absl::InvalidArgumentError(absl::StrCat(
+      PathText(BelowDirectory(spec, path)), " would be out of date: batch ", batch, " ", why,
+      " (", name_("--allow-stale"), " uses the file as it is)"));
+}
+
+}  // namespace fanmill::client
