@@ -109,9 +109,10 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
     return {why.empty() ? pb::WAIT_NONE : pb::WAIT_TURN, std::move(why)};
   }
   if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170
-    return {pb::WAIT_EARLIER_BATCH, "waiting for the tasks of batch " +
-                                        std::to_string(batch.spec.order().after_each()) +
-                                        " with the same " + (batch.spec.has_partners() ? "indexes" : "numbers") + " to succeed"};
+    return {pb::WAIT_EARLIER_BATCH,
+            "waiting for the tasks of batch " + std::to_string(batch.spec.order().after_each()) +
+                " with the same " + (batch.spec.has_partners() ? "indexes" : "numbers") +
+                " to succeed"};
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";

@@ -46,6 +46,7 @@
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
+#include "worker/process/spawn.h"
 #include "worker/process/usable_cpus.h"
 #include "worker/session.h"
 

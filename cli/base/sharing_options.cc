@@ -74,15 +74,21 @@ void SharingOptions::AddTo(CommandSpec& app) {
       ->Check(WhyNoBatchList)
       ->ValueName("BATCHES");
   app.AddOption("--after-each", after_each,
-                "start each task when the task with the same number in BATCH has succeeded; the "
+                "start each task when the task with the same number or --array index in BATCH has "
+                "succeeded; the "
                 "task is cancelled if that one fails")
       ->Check(NotEmpty)
       ->Check(WhyNoSingleBatch)
       ->ValueName("BATCH");
+  app.AddFlag(
+      "--allow-stale", allow_stale,
+      "use the input files as they are now, even if an earlier batch returns or writes them");
 }
 
 absl::Status SharingOptions::Resolve(client::Cluster& cluster, pb::Spec& spec) const {
   spec.clear_order();
+  spec.clear_follows_no_returns();
+  if (allow_stale) spec.set_allow_stale(true);
   const auto all = FindEarlier(cluster, "--after", after);
   if (!all.ok()) return all.status();
   for (const uint32_t batch : *all) spec.mutable_order()->add_after(batch);

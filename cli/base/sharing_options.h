@@ -15,6 +15,7 @@ struct SharingOptions {
   std::vector<std::string> after;  // each is a list such as "12,15-20,last"
   std::vector<std::string> after_any;
   std::string after_each;
+  bool allow_stale = false;
 
   void AddTo(CommandSpec& app);
 

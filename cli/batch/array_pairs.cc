@@ -22,7 +22,8 @@ absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec) {
   const uint32_t batch = spec.order().after_each();
   if (batch == 0 || spec.array().empty()) return absl::OkStatus();
   const absl::StatusOr<pb::Spec> earlier = client::ValueReader(cluster, batch).ReadSpec();
-  if (!earlier.ok()) return absl::IsNotFound(earlier.status()) ? absl::OkStatus() : earlier.status();
+  if (!earlier.ok())
+    return absl::IsNotFound(earlier.status()) ? absl::OkStatus() : earlier.status();
   const auto own_parts = ParseArray(spec.array());
   const auto its_parts = ParseArray(earlier->array());
   if (!own_parts.ok() || !its_parts.ok() || spec.array() == earlier->array()) {
@@ -46,9 +47,9 @@ absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec) {
     if (partners.range_count() <= kPartnerRangesMax) partners.Add(number);
   }
   if (partners.range_count() > kPartnerRangesMax) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--after-each: this array has more than ", kPartnerRangesMax,
-                     " gaps in that of batch ", batch, "; split it, or use --after"));
+    return absl::InvalidArgumentError(absl::StrCat("--after-each: this array has more than ",
+                                                   kPartnerRangesMax, " gaps in that of batch ",
+                                                   batch, "; split it, or use --after"));
   }
   if (partners.size() == number) return absl::OkStatus();  // The positions give the same pairs.
   *spec.mutable_partners() = partners.Pack();

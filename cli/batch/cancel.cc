@@ -8,19 +8,19 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/steering.h"
 #include "lib/client/await.h"
+#include "lib/client/value_reader.h"
+#include "lib/command/values.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
-#include "lib/client/value_reader.h"
-#include "lib/command/values.h"
-#include "absl/strings/str_join.h"
 
 namespace fanmill::cli {
 namespace {

@@ -26,6 +26,7 @@
 #include "cli/batch/caller_variables.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
+#include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
@@ -195,7 +196,7 @@ class Execution {
     const bool detach = wanted.detach;
     absl::Status sent =
         detach ? absl::OkStatus() : returned_.WriteTo(wanted.files.return_to, spec_);
-    if (sent.ok()) sent = Submit(payload, wanted.batch.sharing, std::move(files));
+    if (sent.ok()) sent = Submit(payload, std::move(files));
     if (sent.ok() && detach) sent = PrintNumber();
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
@@ -209,13 +210,12 @@ class Execution {
   const pb::Spec& spec() const { return spec_; }
 
  private:
-  absl::Status Submit(const std::string& payload, const SharingOptions& sharing, ExecFiles files) {
+  absl::Status Submit(const std::string& payload, ExecFiles files) {
     auto cluster =
         Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
     if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
-    if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
@@ -329,6 +329,28 @@ class Execution {
   SlurmNotices slurm_;
 };
 
+// Writes the order to the spec, and refuses an input that an earlier batch has yet to update.
+absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
+                         const std::string& payload, pb::Spec& spec) {
+  if (!options.batch.sharing.HasOrder()) return absl::OkStatus();
+  if (absl::Status written = options.batch.files.WriteTo(spec); !written.ok()) return written;
+  std::vector<std::string> paths = options.batch.files.sent;
+  if (options.files.script) {
+    paths.push_back(client::RealPath(".", line.command[0]));
+  } else if (spec.has_files() && !ProgramToSend(line.command[0]).empty()) {
+    paths.push_back(line.command[0]);
+  }
+  const InputUse use{
+      .waits = !options.detach, .sends = !paths.empty(), .sends_stdin = options.files.sends_stdin};
+  auto check = PrepareOrder(line.cluster, options.batch.sharing, use, spec);
+  if (!check.ok()) return check.status();
+  absl::Status fresh = spec.has_files() ? absl::OkStatus() : check->CheckTask(spec, payload, 1);
+  for (const std::string& path : paths) fresh.Update(check->CheckSent(spec, spec.cwd(), path));
+  if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
+  spec.clear_files();  // ReadExecFiles writes them.
+  return fresh;
+}
+
 int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
@@ -337,6 +359,8 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   if (options.batch.dry_run) {
     return PrintOut(ShellQuote(line.command) + "\n") == kExitOk ? kExitOk : kExitExecFailed;
   }
+  const absl::Status prepared = PrepareExec(line, options, *payload, *spec);
+  if (!prepared.ok()) return ExecFailed(prepared);
   std::vector<std::string> words = line.command;
   absl::StatusOr<ExecFiles> files = ReadExecFiles(options.files, options.batch.files, words, *spec);
   if (!files.ok()) return ExecFailed(files.status());

@@ -16,7 +16,8 @@ namespace fanmill::cli {
 namespace {
 
 absl::Status AwaitWriters(client::Cluster& cluster, const std::set<uint32_t>& batches) {
-  Say(absl::StrCat("waiting for batch ", *batches.rbegin(), " to end before submitting, because it ",
+  Say(absl::StrCat("waiting for batch ", *batches.rbegin(),
+                   " to end before submitting, because it ",
                    "may change the inputs; --allow-stale submits at once"));
   client::WaitingReasons reasons;
   const auto print_reason = [&reasons](const pb::BatchProgress& now) {

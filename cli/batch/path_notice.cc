@@ -39,7 +39,8 @@ std::string FolderOfProgram(const std::string& name, const std::string& search_p
   return "";
 }
 
-// Returns the words of the command, and those at the start of its scripts: "#!/usr/bin/env python3".
+// Returns the words of the command, and those at the start of its scripts: "#!/usr/bin/env
+// python3".
 std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
   std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
   if (spec.shell()) argv.insert(argv.begin(), {"sh", "-c"});

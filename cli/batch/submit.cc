@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,7 +15,9 @@
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/batch/file_sender.h"
+#include "cli/batch/fresh_inputs.h"
 #include "cli/batch/measured_times.h"
+#include "cli/batch/path_notice.h"
 #include "cli/batch/send_batch.h"
 #include "cli/input/dry_run.h"
 #include "cli/input/run_times.h"
@@ -44,6 +47,8 @@ constexpr char kSubmitExamples[] =
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
     "  fanmill start $batch; fanmill wait $batch; fanmill report $batch";
 
+constexpr uint64_t kTasksCheckedFirst = 100'000;
+
 struct SubmitOptions {
   BatchOptions batch;
   WaitOptions waiting;
@@ -68,12 +73,54 @@ void PrintNoTasks(const BatchOptions& options, const TaskSource& source) {
                    may_be_one ? ". To run COMMAND once, without values, use fanmill exec" : ""));
 }
 
+absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
+                                                 const SubmitOptions& submit, pb::Spec& spec) {
+  const BatchOptions& batch = submit.batch;
+  if (batch.per_task == 1) spec.set_array(batch.array);
+  if (batch.dry_run || !batch.sharing.HasOrder()) return client::InputCheck();
+  pb::Spec copy = spec;
+  const auto common = TakeCommonPaths(copy);
+  const bool sends = !spec.files().sent().empty() || (common.ok() && !common->empty());
+  const InputUse use{.waits = submit.waiting.wait,
+                     .sends = sends || batch.pipe.any(),
+                     .sends_stdin = batch.pipe.any() && batch.ReadsStdin()};
+  absl::StatusOr<client::InputCheck> check = PrepareOrder(options, batch.sharing, use, spec);
+  if (!check.ok()) return check;
+  const std::string input = batch.ReadsStdin() ? PathOfStdin() : batch.file;
+  const absl::Status fresh =
+      batch.pipe.any() ? check->CheckSent(spec, ".", input) : check->CheckValues(spec, input);
+  return fresh.ok() ? check : fresh;
+}
+
+// Checks the common paths, and the first tasks of an input that can be read twice. A refusal then
+// leaves no batch behind.
+absl::Status CheckInputs(const BatchOptions& batch, pb::Spec spec,
+                         const std::vector<std::string>& common, client::InputCheck& check) {
+  absl::Status fresh;
+  for (const std::string& path : common) fresh.Update(check.CheckSent(spec, spec.cwd(), path));
+  std::error_code error;
+  if (!check.ChecksTasks(spec) || batch.ReadsStdin() || batch.pipe.any() ||
+      (!batch.file.empty() && !std::filesystem::is_regular_file(batch.file, error))) {
+    return fresh;
+  }
+  spec.clear_names();
+  absl::StatusOr<TaskSource> source = TaskSource::Open(batch, spec, kNewestRules, true);
+  TaskSource::Task task;
+  for (uint64_t number = 1; source.ok() && fresh.ok() && number <= kTasksCheckedFirst; ++number) {
+    if (source->Next(Seconds(1), task).value_or(Got::kEnd) != Got::kOne) break;
+    fresh = check.CheckTask(spec, task.payload, number);
+  }
+  return fresh;
+}
+
 int Submit(ClusterOptions options, const SubmitOptions& submit,
            const ClusterStart& start = nullptr) {
   if (absl::Status fits = submit.waiting.Check(); !fits.ok()) return Complain(fits);
   absl::StatusOr<pb::Spec> spec = submit.batch.ToSpec();
   if (!spec.ok()) return Complain(spec.status());
   if (absl::Status exists = CheckDirectory(*spec); !exists.ok()) return Complain(exists);
+  absl::StatusOr<client::InputCheck> check = PrepareSubmit(options, submit, *spec);
+  if (!check.ok()) return Complain(check.status());
   absl::StatusOr<TaskSource> source = TaskSource::Open(submit.batch, *spec);
   if (!source.ok()) return Complain(source.status());
   const absl::Status expects = ExpectEarlierTimes(options, submit, *spec, *source);
@@ -81,21 +128,24 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   if (submit.batch.dry_run) return DryRun(*source, *spec);
   const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(*spec);
   Parcel common;
-  const absl::Status hashed = paths.ok() ? HashCommonFiles(*paths, *spec, common) : paths.status();
-  if (!hashed.ok()) return Complain(hashed);
+  absl::Status read =
+      paths.ok() ? CheckInputs(submit.batch, *spec, *paths, *check) : paths.status();
+  if (read.ok()) read = HashCommonFiles(*paths, *spec, common);
+  if (!read.ok()) return Complain(read);
+  if (const std::string notice = check->Notice(*spec); !notice.empty()) Say(notice);
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
   if (!started.ok()) return Complain(started.status());
   options = *started;
-  if (submit.batch.sharing.HasOrder()) {
-    const auto cluster = Connect(options);
-    const absl::Status resolved =
-        cluster.ok() ? submit.batch.sharing.Resolve(**cluster, *spec) : cluster.status();
-    if (!resolved.ok()) return Complain(resolved);
-  }
   NewTasks tasks;
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
                   TaskValues* values) {
+    if (!start) NoteOtherProgram(writer.cluster(), *spec);
+    if (check->ChecksTasks(*spec)) {
+      writer.OnAdd([&](std::string_view payload) {
+        return check->CheckTask(*spec, payload, writer.added() + 1);
+      });
+    }
     FileSender sender(writer, *spec);
     absl::Status added = spec->has_files() ? sender.SendCommon(common) : absl::OkStatus();
     if (added.ok()) added = sender.AddAll(*source, interrupted, values);

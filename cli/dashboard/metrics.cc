@@ -77,6 +77,7 @@ void AddDetails(const View& view, std::string& text) {
   for (const auto& [id, batch] : view.batches) {
     std::map<std::string, uint64_t> attempts;
     for (const FailureCause& cause : batch.causes) {
+      if (batch.skipped > 0 && &cause == &batch.causes.back()) continue;
       attempts[cause.why] += cause.failed + cause.repeated;
     }
     for (const auto& [why, count] : attempts) {

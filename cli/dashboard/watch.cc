@@ -119,11 +119,13 @@ void Watch::UpdateBatches(const Sample& sample, const pb::CommandReply& status) 
       WatchedBatch& batch = view_.batches[id];
       const bool had_details = batch.details.has_summary();
       before.ok = std::max(before.ok, batch.ok());
-      before.failed = std::max(before.failed - std::min(before.failed, batch.skipped), batch.failed_attempts());
+      before.failed =
+          std::max(before.failed - std::min(before.failed, batch.skipped), batch.failed_attempts());
       batch.OnProgress(sample.at, progress, shown.at(id), view_.events);
       UpdateBatch(sample, batch);
       now.ok = batch.ok();
-      now.failed = had_details ? batch.failed_attempts() : std::min(batch.failed(), batch.failed_attempts());
+      now.failed =
+          had_details ? batch.failed_attempts() : std::min(batch.failed(), batch.failed_attempts());
     }
     // The tasks of a batch that appears late, such as after a restart, did not end in this step.
     const bool is_late = InSeconds(progress.age_us()) > 2 * (step.to - step.from);

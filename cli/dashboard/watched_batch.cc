@@ -64,7 +64,8 @@ void WatchedBatch::OnDetails(double at, const pb::BatchDetails& now, EventLog& e
   const bool was_watched = details.has_summary();
   details = now;
   has_last_details = ended();
-  const std::vector<FailureCause> before = std::exchange(causes, GroupSkipped(CausesOf(details), progress.order().after_each(), skipped));
+  const std::vector<FailureCause> before = std::exchange(
+      causes, GroupSkipped(CausesOf(details), progress.order().after_each(), skipped));
   for (const FailureCause& cause : causes) {
     if (!was_watched || std::ranges::count(before, cause.why, &FailureCause::why) > 0) continue;
     events.Add({at, name(), "has a new kind of failure: " + cause.why, true});

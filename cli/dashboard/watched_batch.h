@@ -30,7 +30,7 @@ struct WatchedBatch {
   double started = 0;        // 0: not started, or not known
   pb::BatchDetails details;  // the newest; may be empty
   std::vector<FailureCause> causes;
-  uint64_t skipped = 0;  // tasks that Order.after_each has cancelled; they are one of the causes
+  uint64_t skipped = 0;  // tasks that Order.after_each has cancelled; they are the last cause
   bool has_last_details = false;
   std::optional<TimingReport> report;  // once the batch has ended
   bool has_last_report = false;

@@ -123,7 +123,8 @@ struct Job {
   uint32_t timeout_percent = 0;  // instead of `timeout`: 200 is twice a command's median run time
   uint32_t min_workers = 1;      // The batch starts when this many workers are ready.
   std::chrono::milliseconds start_timeout{0};  // After this time, one worker is enough; 0: never.
-  bool hold = false;  // The batch waits for Batch::Start or `fanmill start`.
+  bool hold = false;         // The batch waits for Batch::Start or `fanmill start`.
+  bool allow_stale = false;  // Accepts input files that an earlier batch has yet to update.
 };
 
 // The end of one task.

@@ -122,6 +122,7 @@ void SetTerms(const Job& job, pb::Spec& spec) {
   for (const uint32_t batch : job.after) spec.mutable_order()->add_after(batch);
   for (const uint32_t batch : job.after_any) spec.mutable_order()->add_after_any(batch);
   if (job.after_each != 0) spec.mutable_order()->set_after_each(job.after_each);
+  spec.set_allow_stale(job.allow_stale);
 }
 
 }  // namespace

@@ -31,11 +31,12 @@ std::string JoinedByTabs(const std::string& packed) {
 BatchSession::BatchSession(std::shared_ptr<Session> session, uint32_t id)
     : session_(std::move(session)), id_(id) {}
 
-BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec)
+BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec, InputCheck check)
     : session_(std::move(session)),
       writer_(OrThrow(BatchWriter::Open(session_->cluster(), spec, FieldOfJob))),
       id_(writer_->batch()),
-      spec_(spec) {
+      spec_(spec),
+      check_(std::move(check)) {
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
   writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
   session_->writers().insert(writer_.get());
@@ -55,6 +56,7 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
         "batch ", id_, " is not open; Add works only between Cluster::Open and Close or Cancel"));
   }
   const uint64_t task = writer_->added();
+  if (check_.ChecksTasks(spec_)) OrThrow(check_.CheckTask(spec_, value, task + 1));
   const bool is_large = value.size() > kTaskPayloadBytesMax;
   if (!is_large && files.empty()) {
     CheckSent(writer_->Add(value, cost));
@@ -69,6 +71,10 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task));
   CheckSent(writer_->Add(is_large ? "" : value, cost, attachment.SerializeAsString()));
   return task;
+}
+
+void BatchSession::CheckSentPath(const std::string& path) const {
+  OrThrow(check_.CheckSent(spec_, ".", path));
 }
 
 Reference BatchSession::Put(absl::FunctionRef<pb::Content(Parcel&)> add) {

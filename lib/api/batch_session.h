@@ -17,6 +17,7 @@
 #include "lib/api/session.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/input_check.h"
 #include "lib/client/value_reader.h"
 
 namespace fanmill::client {
@@ -26,7 +27,7 @@ class BatchSession {
   // Reads an existing batch.
   BatchSession(std::shared_ptr<Session> session, uint32_t id);
   // Opens a batch.
-  BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec);
+  BatchSession(std::shared_ptr<Session> session, const pb::Spec& spec, InputCheck check);
   ~BatchSession();
 
   Session& session() { return *session_; }
@@ -35,6 +36,7 @@ class BatchSession {
   void SendCommon(const Parcel& parcel) { CheckSent(files_.Send(parcel, pb::Hold::COMMON)); }
   uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files = {},
                std::optional<Duration> cost = {});
+  void CheckSentPath(const std::string& path) const;
   Reference Put(absl::FunctionRef<pb::Content(Parcel&)> add);
   std::string Get(const Reference& reference);
   void Flush();
@@ -66,6 +68,7 @@ class BatchSession {
   std::unique_ptr<BatchWriter> writer_;  // null: the batch is closed
   const uint32_t id_;
   const pb::Spec spec_;  // empty if another handle has opened the batch
+  InputCheck check_;
   BatchFiles files_{*session_, id_, [this](const std::string& reason) { OnWaiting(reason); }};
   bool is_new_ = writer_ != nullptr;  // the controller may not know the batch yet
   BatchFollower follower_{session_->cluster(), id_, Observer(), {.is_new = is_new_}};

@@ -31,9 +31,16 @@ std::shared_ptr<State> MakeForThisProcess(Arguments&&... arguments) {
 std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, const Job& job,
                                       const std::vector<std::string>& values) {
   pb::Spec spec = client::SpecOf(job);
+  const auto has_path = [](const CommonFile& file) { return !file.path.empty(); };
+  const bool sends = job.use_store || std::ranges::any_of(job.files, has_path);
+  client::InputCheck check = client::OrThrow(
+      client::InputCheck::Load(session->cluster(), spec, sends, client::FieldOfJob));
+  for (const CommonFile& file : job.files) client::OrThrow(check.CheckSent(spec, ".", file.path));
+  const std::string notice = check.Notice(spec);
   const Parcel common = client::PlanFiles(*session, job, spec);
   for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task], spec);
-  auto batch = MakeForThisProcess<BatchSession>(session, spec);
+  auto batch = MakeForThisProcess<BatchSession>(session, spec, std::move(check));
+  if (!notice.empty()) session->ReportWaiting(batch->id(), notice);
   batch->SendCommon(common);
   return batch;
 }
@@ -106,6 +113,7 @@ Reference Batch::Put(std::string_view bytes) {
 
 Reference Batch::PutFile(const std::string& path) {
   const Session::Call call(state_->session());
+  state_->CheckSentPath(path);
   return state_->Put([&path](Parcel& parcel) { return client::AddFileTo(parcel, path); });
 }
 

@@ -66,6 +66,7 @@ struct BatchWriter::State {
   absl::Status refused;       // the batch takes no more
   std::function<void(const std::string&)> on_full;
   std::function<void(bool)> on_outage;
+  std::function<absl::Status(std::string_view)> on_add;
 
   std::optional<bool> has_wide_costs;  // the cluster; it is asked when a cost needs 33 bits
 
@@ -272,6 +273,10 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
       std::make_unique<State>(cluster, opened.batch(), opened.room_bytes(), durable)));
 }
 
+void BatchWriter::OnAdd(std::function<absl::Status(std::string_view)> check) {
+  state_->on_add = std::move(check);
+}
+
 absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> cost,
                               std::string_view attachment) {
   AppendQueue& queue = state_->queue;
@@ -279,6 +284,9 @@ absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> 
     return absl::InvalidArgumentError(absl::StrCat(
         "the value of task ", queue.added() + 1, " has ", payload.size(), " bytes; the limit is ",
         kTaskPayloadBytesMax, ". Put it into a file and pass the file's name"));
+  }
+  if (state_->on_add) {
+    if (absl::Status checked = state_->on_add(payload); !checked.ok()) return checked;
   }
   if (cost.has_value()) cost = state_->Readable(*cost);
   if (queue.all_durable()) state_->OnHeard();  // there was nothing to hear

@@ -50,6 +50,8 @@ class BatchWriter {
   // Calls `tell` when the ventilator has been silent for the whole patience, and again when it
   // answers: it is waited for, unless the cluster is shut down. Without this it is an error.
   void OnOutage(std::function<void(bool silent)> tell);
+  // Add calls `check` first, and returns its error.
+  void OnAdd(std::function<absl::Status(std::string_view payload)> check);
   uint64_t added() const;  // tasks given to Add so far, and those that were there before
 
   // Returns true if Add has cut a cost to 71 minutes, the most that an older cluster can read.

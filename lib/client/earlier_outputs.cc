@@ -32,8 +32,8 @@ absl::Status UnlessDeleted(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsDataLoss(status) ? absl::OkStatus() : status;
 }
 
-// A file that has changed after the end of its task was fetched, and perhaps edited since. A missing
-// file of a batch that was read went to another folder.
+// A file that has changed after the end of its task was fetched, and perhaps edited since. A
+// missing file of a batch that was read went to another folder.
 bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0) return is_read;
@@ -52,7 +52,8 @@ class OutputsOfBatch {
       : cluster_(cluster), batch_(batch), spec_(spec), outputs_(outputs) {}
 
   absl::Status Add(bool has_ended, bool sends, ValueReader& values) {
-    const bool returns = !spec_.files().returned().empty() || !spec_.files().returned_failed().empty();
+    const bool returns =
+        !spec_.files().returned().empty() || !spec_.files().returned_failed().empty();
     const bool writes = HasCommand(spec_.handler()) && !spec_.files().scratch() && !has_ended;
     if (!returns && !writes) return absl::OkStatus();
     outputs_.has_returns = outputs_.has_returns || returns;
@@ -60,7 +61,8 @@ class OutputsOfBatch {
     const absl::StatusOr<TaskEnds> read = is_thorough ? ReadEnds(cluster_, batch_) : TaskEnds();
     if (!UnlessDeleted(read.status()).ok()) return read.status();
     const TaskEnds ends = read.value_or(TaskEnds());
-    absl::Status added = returns && read.ok() ? UnlessDeleted(AddUnfetched(ends)) : absl::OkStatus();
+    absl::Status added =
+        returns && read.ok() ? UnlessDeleted(AddUnfetched(ends)) : absl::OkStatus();
     if (!added.ok() || has_ended || ends.end.has_value()) return added;
     if (returns) outputs_.unfetched = batch_;
     if (writes) outputs_.may_write.insert(batch_);

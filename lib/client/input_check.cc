@@ -168,7 +168,8 @@ absl::Status InputCheck::Check(const pb::Spec& spec, const std::string& path, Us
   return absl::OkStatus();
 }
 
-// A batch with `--return .` seldom changes its own inputs or a program, so they get only the notice.
+// A batch with `--return .` seldom changes its own inputs or a program, so they get only the
+// notice.
 bool InputCheck::Concerns(const Output& output, const std::string& path, Use use,
                           bool is_inside) const {
   if (output.kind == Output::Kind::kReturned) return true;
@@ -188,9 +189,9 @@ absl::Status InputCheck::Refusal(const pb::Spec& spec, const std::string& path,
           : absl::StrCat(output.kind == Output::Kind::kReturned ? "returns" : "may return",
                          " it, and returned files stay in the cluster. Fetch them first: ",
                          "fanmill results --return-to . ", batch);
-  return absl::InvalidArgumentError(absl::StrCat(
-      PathText(BelowDirectory(spec, path)), " would be out of date: batch ", batch, " ", why,
-      " (", name_("--allow-stale"), " uses the file as it is)"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(PathText(BelowDirectory(spec, path)), " would be out of date: batch ", batch,
+                   " ", why, " (", name_("--allow-stale"), " uses the file as it is)"));
 }
 
 }  // namespace fanmill::client

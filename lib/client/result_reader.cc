@@ -145,6 +145,7 @@ absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeS
     }
     AddRanges(page.ok(), ends.ok);
     AddRanges(page.failed(), ends.failed);
+    ends.is_read = reply.is_read();
     // All pages are final only if the batch was closed before the first one.
     if (read.cursor() == 0 && page.has_closed()) ends.end = ToBatchEnd(page.closed());
     read.set_cursor(page.answered_through());

@@ -120,6 +120,7 @@ struct TaskEnds {
   RangeSet ok;
   RangeSet failed;
   std::optional<BatchEnd> end;  // of the batch
+  bool is_read = false;         // A reader has had all results and files. R109
 };
 
 // Reads the ends of all tasks, or of `only` these. It does not count as reading the results.

@@ -68,6 +68,15 @@ absl::StatusOr<std::string> ValueReader::Of(uint64_t task) {
                    " is missing from the manifest; see the ventilator's log"));
 }
 
+absl::StatusOr<bool> ValueReader::IsStored(uint64_t task) {
+  while (task >= read_) {
+    const uint64_t cursor = cursor_;
+    if (absl::Status fetched = Fetch(); !fetched.ok()) return fetched;
+    if (cursor_ == cursor) break;
+  }
+  return Find(task) != blocks_.end();
+}
+
 void ValueReader::Forget(uint64_t task) {
   const auto block = Find(task);
   if (block != blocks_.end() && --block->second->left == 0) blocks_.erase(block);

@@ -29,6 +29,9 @@ class ValueReader {
   absl::StatusOr<pb::Spec> ReadSpec();
   // Returns the payload with which the task was submitted. REQUIRES: the task is not forgotten.
   absl::StatusOr<std::string> Of(uint64_t task);
+  // Returns true if the ventilator has stored the task, so that Of does not wait for it.
+  absl::StatusOr<bool> IsStored(uint64_t task);
+  bool has_read_all() const { return read_ == UINT64_MAX; }  // The batch gets no more tasks.
   // Frees memory. Call it at most once for each task, after Of.
   void Forget(uint64_t task);
   // Forgets all tasks below this one, also those that have not been read yet.

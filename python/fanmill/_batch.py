@@ -12,6 +12,7 @@ from ._inputs import Inputs
 from ._nested import OpenNotice
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
+from ._stale import InputCheck
 from ._store import Data, Parcel, Reference, Store
 from ._watch import ENDS, Watch
 
@@ -42,6 +43,8 @@ class Report:
 class Batch:
     """A batch that runs independently of this program. `id` is its number in `fanmill list`."""
 
+    _check: InputCheck | None = None  # while this program submits the batch
+
     def __init__(self, connection: Connection, number: int, codec: str,
                  open_notice: OpenNotice | None) -> None:
         self.id = number
@@ -71,6 +74,8 @@ class Batch:
     def put(self, data: Data, *, timeout: float | None = None) -> Reference:
         """Stores bytes, or the file at a path, until the batch ends."""
         store, parcel = self._store(timeout), Parcel()
+        if self._check:
+            self._check.check_files({"": data})
         content = parcel.add(data)
         store.send(parcel)
         return Reference(content.size, content.name)

@@ -22,6 +22,7 @@ from ._progress import with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for
+from ._stale import InputCheck
 from ._store import Files, Item, Parcel, Store
 from ._terms import micros, require_terms
 from ._watch import Watch, log
@@ -43,7 +44,7 @@ class Cluster:
     cpus, memory, need, on, not_on, priority and max_running; and after, after_any and after_each,
     which take a Batch or its number. `expect` has the expected seconds of an item, or is a function
     that returns them for an item. `files` maps names to bytes or paths, and every task reads them
-    at $FANMILL_FILES/NAME.
+    at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has yet to update.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -201,13 +202,16 @@ class Cluster:
 
         def made() -> Iterator[Any]:
             batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)
+            batch._check = check
             yield from iterate(cast(Callable[[Batch], Iterable[Any]], items)(batch))
 
         is_made = callable(items) and not hasattr(items, "__iter__")
         source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0],
                         expect and (lambda item: micros("the result of expect", expect(item))))
         common = add_files(self._connection, request.spec, files)
-        submission = _Submission(request, source, codec, ahead, common)
+        check = InputCheck(self._connection, request.spec)
+        check.check_files(files or {})
+        submission = _Submission(request, source, codec, ahead, common, check)
         return submission
 
     def _values(self, submission: _Submission, timeout: float | None,
@@ -245,7 +249,7 @@ class Cluster:
             store.send(submission.common)
             with connection.link("ventilator") as link:
                 yield Writer(link, opened, submission.source, submission.ahead,
-                             submission.request.spec, store), watch
+                             submission.request.spec, store, submission.check), watch
             store.on_all_read()
         except BaseException:
             submission.abandon(connection)
@@ -264,6 +268,7 @@ class _Submission:
     codec: str
     ahead: int
     common: Parcel
+    check: InputCheck
     batch: int = 0
     pid: int = 0  # the process that has to cancel the batch
 

@@ -12,7 +12,7 @@ from ._store import Store
 from ._watch import Watch
 
 
-class _Block:
+class Block:
     """The values of one append."""
 
     def __init__(self, append: pb.AppendTasks) -> None:
@@ -24,13 +24,16 @@ class _Block:
         self._offsets = [0, *itertools.accumulate(append.payload_size)]
 
     def value(self, task: int, store: Store) -> bytes:
+        if self._attachments:
+            attachment = pb.Attachment.FromString(self._attachments[task - self.tasks.start])
+            if attachment.HasField("value"):
+                return store.get(attachment.value)
+        return self.payload(task)
+
+    def payload(self, task: int) -> bytes:
         if self._range is not None:
             return b"%d" % (self._range.start + task * self._range.step)
         index = task - self.tasks.start
-        if self._attachments:
-            attachment = pb.Attachment.FromString(self._attachments[index])
-            if attachment.HasField("value"):
-                return store.get(attachment.value)
         return self._payloads and self._payloads[self._offsets[index]:self._offsets[index + 1]]
 
 
@@ -43,7 +46,7 @@ class Inputs:
         self._watch = watch
         self._decode = decode
         self._request = pb.ValuesRequest(batch=watch.batch, request=next(connection.requests))
-        self._blocks: list[_Block] = []
+        self._blocks: list[Block] = []
         self._read = 0
         self._is_all_read = False
 
@@ -75,9 +78,9 @@ class Inputs:
         if reply.error:
             raise Error(printable(reply.error))
         if reply.spec.packed:
-            self._decode = _unpack
+            self._decode = unpack
         for append in reply.tasks:
-            self._blocks.append(_Block(append))
+            self._blocks.append(Block(append))
             self._read = append.first + append.count
         has_moved = reply.last or reply.next != request.cursor
         self._is_all_read = reply.last
@@ -85,7 +88,7 @@ class Inputs:
         return has_moved
 
 
-def _unpack(payload: bytes) -> list[bytes]:
+def unpack(payload: bytes) -> list[bytes]:
     """Splits the payload of a command with several values: a varint length before each."""
     values = []
     at = size = shift = 0

@@ -51,7 +51,7 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
               not_on: Texts | None = None, priority: int = 0, max_running: int | None = None,
               after: Earlier | Iterable[Earlier] | None = None,
               after_any: Earlier | Iterable[Earlier] | None = None,
-              after_each: Earlier | None = None) -> None:
+              after_each: Earlier | None = None, allow_stale: bool = False) -> None:
     """Writes the terms to a spec that has its handler."""
     spec.MergeFrom(pb.Spec(retries=retries, no_rerun=no_rerun, min_workers=min_workers, hold=hold))
     _add_retries(spec, retry_on, retry_delay)
@@ -87,6 +87,7 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
     if count or after_each is not None:
         each = 0 if after_each is None else _batch_number("after_each", after_each)
         spec.order.CopyFrom(pb.Order(after=succeeded, after_any=ended, after_each=each))
+        spec.allow_stale = bool(allow_stale)
 
 
 def need_texts(need: Texts | Mapping[str, int] | None) -> list[str]:

@@ -10,6 +10,7 @@ from . import fanmill_pb2 as pb
 from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
 from ._connection import REPEAT_S, Link
 from ._errors import Error, printable
+from ._stale import InputCheck
 from ._store import Item, Parcel, Store
 
 _APPEND_TASKS_MAX = 8192
@@ -96,7 +97,8 @@ class Writer:
     """Keeps each append until it is durable. Only the caller's iterable can block a step."""
 
     def __init__(self, link: Link, opened: pb.BatchOpened, source: Source, ahead: int,
-                 spec: pb.Spec, store: Store) -> None:
+                 spec: pb.Spec, store: Store, check: InputCheck) -> None:
+        self._check = check
         self.link = link
         self.store = store
         self._spec = spec
@@ -156,6 +158,7 @@ class Writer:
                 or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
             return False
         if values := self._source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way):
+            self._check.check_values(first, values)
             attachment = self._send_files(self._source.taken - 1, values)
             if not self._unsaved:
                 self._contact = time.monotonic()
@@ -174,6 +177,7 @@ class Writer:
         if len(values[-1]) <= VALUE_BYTES_MAX and type(item) is not Item:
             return b""
         parcel, attachment = pack(f"task {task}", values[-1], item, self._spec)
+        self._check.check_files(item.files if type(item) is Item else {})
         self.store.send(parcel, task)
         if attachment.HasField("value"):
             values[-1] = b""

@@ -72,6 +72,15 @@ TEST_F(Client, GivesTasksTheirNeeds) {  // R164
   }));
 }
 
+TEST_F(Client, RefusesAFileThatAnEarlierBatchHasYetToWrite) {  // R194
+  const std::string path = servers.folder() + "/mid";
+  const Batch first = cluster.Submit({.command = {"sh", "-c", "echo > {}"}, .hold = true}, {path});
+  Job job{.command = {"true"}, .after = {first.id()}, .use_store = true};
+  ExpectError(kInvalid, "mid' would be out of date", [&] { cluster.Open(job).PutFile(path); });
+  job.files = {{"mid", path}};
+  ExpectError(kInvalid, "Job::allow_stale", [&] { cluster.Open(job); });
+}
+
 TEST_F(Client, CancelsWhatFollowsAFailure) {  // R169, R170
   Batch first = cluster.Open({.command = {"test"}});
   Batch each = cluster.Submit({.handler = "noop", .after_each = first.id()}, {"", ""});

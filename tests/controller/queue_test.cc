@@ -137,6 +137,48 @@ TEST_F(QueueTest, AFailureCancelsTheChainWithADurableReasonAndReleasesAfterAny) 
   EXPECT_EQ(Shown(3).cancel_reason(), "batch 2 was cancelled");
 }
 
+TEST_F(QueueTest, AHaltOnSuccessAndExcusedFailuresSatisfyAfter) {  // R169
+  Add(1).mutable_halted()->set_on_ok(true);
+  Add(2);
+  for (const uint32_t batch : {3, 4}) {
+    pb::Order& order = *Add(batch).mutable_order();
+    order.add_after(1);
+    order.add_after(2);
+    order.add_excused()->set_batch(2);
+    order.mutable_excused(0)->set_failed(batch);
+  }
+  VentilatorBeats();
+  End(1, 9);
+  End(2, 4);
+  EXPECT_EQ(Shown(3).cancel_reason(), "batch 2 failed");
+  EXPECT_EQ(Phase(4), pb::RUNNING);
+}
+
+TEST_F(QueueTest, AfterAnyWaitsForTheBatchesBehindACancelledChainWhoseReportsAreGone) {  // R169
+  options_.reports_max = 1;
+  Boot();
+  Add(1);
+  Add(2);
+  Add(3).mutable_order()->add_after(1);
+  told_[3].mutable_order()->add_after(2);
+  for (const uint32_t batch : {4, 5}) Add(batch).mutable_order()->add_after(3);
+  Add(6).mutable_order()->add_after_any(4);
+  VentilatorBeats();
+  End(2, 1);
+  for (const uint32_t batch : {3, 4, 5}) {
+    Give(101, Receipt(101, batch, Ask(pb::Command::STATUS, batch).states(0).generation()));
+    pb::BatchSummary summary = Closed(batch, 0);
+    summary.set_cancelled(true);
+    Summary(summary);
+  }
+  Boot();
+  VentilatorBeats();
+  EXPECT_TRUE(Shown(4).only_phase());
+  EXPECT_EQ(Shown(6).waiting(), "waiting for batch 1 to end");
+  End(1, 0);
+  EXPECT_EQ(Phase(6), pb::RUNNING);
+}
+
 TEST_F(QueueTest, CancelsManyFollowersInPortions) {  // R169
   Add(1);
   for (uint32_t batch = 2; batch <= 4; ++batch) Add(batch).mutable_order()->add_after(1);

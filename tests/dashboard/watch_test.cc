@@ -286,6 +286,25 @@ TEST(Watch, ShowsALimitedNumberOfWorkersAndCauses) {
               HasSubstr("fanmill_slots{worker=\"idle\",state=\"idle\"} 80\n"));
 }
 
+TEST(Watch, ShowsTheTasksThatAfterEachHasCancelledAsOneGroupWithoutAttempts) {  // R170
+  Sample sample = Steady().At(1);
+  StatusOf(sample).mutable_batches(0)->mutable_order()->set_after_each(7);
+  StatusOf(sample).mutable_batches(0)->set_failed(2);
+  for (const char* line : {"task 1 of batch 7 failed", "batch 7 has no task 2"}) {
+    pb::FailureGroup& group = *sample.details[1].add_failures();
+    group.set_status(pb::CANCELLED);
+    group.set_failed(1);
+    group.set_line(line);
+  }
+  Watch watch;
+  watch.Add(sample);
+  const json state = StateOf(watch);
+  EXPECT_EQ(state["failed_attempts"], 0);
+  EXPECT_EQ(state["skipped_tasks"], 2);
+  EXPECT_EQ(state["causes"], 1);
+  EXPECT_EQ(MetricsText(watch.view()).find("cause="), std::string::npos);
+}
+
 TEST(Watch, EscapesUserTextAndKeepsOutputOutOfTheMetrics) {
   Sample sample = Steady().At(1);
   StatusOf(sample).mutable_batches(0)->set_name("a\"b\\c\nd");

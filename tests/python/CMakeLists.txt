@@ -2,7 +2,7 @@
 set(names executor executor_cluster files)
 if(NOT FANMILL_SANITIZE)
   list(APPEND names batch connect cpython_suite documents ecosystem fault function joblib_suite keeper map
-       nested notebook process schedule serve terms)
+       nested notebook process schedule serve stale terms)
 endif()
 foreach(name IN LISTS names)
   add_test(NAME python_${name}_test

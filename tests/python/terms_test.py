@@ -38,7 +38,7 @@ class Checks(unittest.TestCase):
                                  (rig.ROOT / "lib/api/arguments.cc").read_text()))
         self.assertEqual(fields, {row: row.replace("-", "_") for row in rows})
         options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__}
-        self.assertEqual(options - {"python", "after", "after_any", "after_each"},
+        self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
                          set({**fields, "timeout": "task_timeout"}.values()))
 
     def test_empty_lists_add_nothing(self):

@@ -70,6 +70,9 @@ class Checker {
   void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
   void OnSteered(uint32_t plan_index, const SteerStep& step);     // it is complete
 
+  // Returns the batch and the task that a task follows, if the frontier shows when it is released.
+  std::optional<std::pair<uint32_t, uint64_t>> PartnerOf(uint32_t batch, uint64_t task);
+
   void Fail(const std::string& what);
 
   // ---- what must hold in the end --------------------------------------------------------------
@@ -112,9 +115,12 @@ class Checker {
     std::optional<v1::BatchReport> report;
   };
   void CheckSteeredStart(uint64_t incarnation, uint32_t plan_index, uint64_t task);
-  // These four check the order between batches: checker_order.cc.
+  // These check the order between batches: checker_order.cc.
   void AllowCancelOfLater(uint32_t plan_index);
   void CheckOrderedStart(uint32_t plan_index, uint64_t task);
+  bool MayHaveSucceeded(uint32_t plan_index);
+  bool HasSucceeded(uint32_t plan_index);
+  bool MayHaveEnded(uint32_t plan_index);
   void CheckAfter(const BatchPlan& plan, const Seen& seen);
   void CheckAfterEach(const BatchPlan& plan, const Seen& seen);
   void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);

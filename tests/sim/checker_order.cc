@@ -14,6 +14,10 @@ bool IsSuccess(const std::optional<v1::BatchClosed>& closed) {
   return closed.has_value() && !closed->cancelled() && closed->failed() == 0;
 }
 
+std::optional<uint64_t> EarlierTask(const ClusterPlan& all, const BatchPlan& plan, uint64_t task) {
+  return all.batches[*plan.after_each].TaskWithNumber(plan.NumberOf(task) + plan.partner_offset);
+}
+
 std::string TaskText(uint32_t plan_index, uint64_t task) {
   return "plan " + std::to_string(plan_index) + ": task " + std::to_string(task);
 }
@@ -37,37 +41,75 @@ void Checker::AllowCancelOfLater(uint32_t plan_index) {
   }
 }
 
+std::optional<std::pair<uint32_t, uint64_t>> Checker::PartnerOf(uint32_t batch, uint64_t task) {
+  const BatchPlan& plan = plan_.batches[plan_of_.at(batch)];
+  const auto first = EarlierTask(plan_, plan, task);
+  if (plan.no_rerun || !first.has_value()) return std::nullopt;  // Its frontier waits for a slot.
+  return std::pair(*seen_[*plan.after_each].batch, *first);
+}
+
+// A halt on success counts as a success. Only the report shows that halt for sure. R156
+bool Checker::HasSucceeded(uint32_t plan_index) {
+  const Seen& seen = seen_[plan_index];
+  return IsSuccess(seen.closed_at_sink) || (seen.report && seen.report->halted().on_ok());
+}
+
+bool Checker::MayHaveSucceeded(uint32_t plan_index) {
+  const Seen& seen = seen_[plan_index];
+  const v1::Halt& halt = plan_.batches[plan_index].halt;
+  if (HasSucceeded(plan_index)) return true;
+  return (!seen.report || plan_.loses_book) && halt.on_ok() && seen.closed_at_sink &&
+         seen.closed_at_sink->ok() >= halt.count();
+}
+
+// A batch that its order has cancelled ends only with the batches that it followed.
+bool Checker::MayHaveEnded(uint32_t plan_index) {
+  const Seen& seen = seen_[plan_index];
+  const BatchPlan& plan = plan_.batches[plan_index];
+  // A cancelled batch can end without the sink.
+  if (!seen.closed_at_sink.has_value() && !seen.cancel_asked) return false;
+  const auto has_succeeded = [this](uint32_t earlier) { return MayHaveSucceeded(earlier); };
+  if (plan.cancel_after || plan_.loses_book || std::ranges::all_of(plan.after, has_succeeded)) {
+    return true;
+  }
+  const auto has_ended = [this](uint32_t earlier) { return MayHaveEnded(earlier); };
+  return std::ranges::all_of(plan.after, has_ended) &&
+         std::ranges::all_of(plan.after_any, has_ended) &&
+         (!plan.after_each.has_value() || has_ended(*plan.after_each));
+}
+
 void Checker::CheckOrderedStart(uint32_t plan_index, uint64_t task) {
   const BatchPlan& plan = plan_.batches[plan_index];
   for (const uint32_t earlier : plan.after) {
     coverage_.Count("seen.start_after");
-    if (IsSuccess(seen_[earlier].closed_at_sink)) continue;
+    if (MayHaveSucceeded(earlier)) continue;
     Fail(TaskText(plan_index, task) + " started before a batch of --after had succeeded");
   }
   for (const uint32_t earlier : plan.after_any) {
     coverage_.Count("seen.start_after_any");
-    // A cancelled batch can end without the sink.
-    if (seen_[earlier].closed_at_sink.has_value() || seen_[earlier].cancel_asked) continue;
+    if (MayHaveEnded(earlier)) continue;
     Fail(TaskText(plan_index, task) + " started before a batch of --after-any had ended");
   }
   if (!plan.after_each.has_value()) return;
   coverage_.Count(plan.numbers.empty() ? "seen.start_after_each" : "seen.retry_after_each");
-  const auto first = plan_.batches[*plan.after_each].TaskWithNumber(plan.NumberOf(task));
+  const auto first = EarlierTask(plan_, plan, task);
   if (first.has_value() && seen_[*plan.after_each].succeeded.Contains(*first)) return;
   Fail(TaskText(plan_index, task) + " started before its task of --after-each had succeeded");
 }
 
 void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
   const std::string text = "plan " + std::to_string(plan.index);
-  const bool is_blocked = std::ranges::any_of(
-      plan.after, [&](uint32_t earlier) { return !IsSuccess(seen_[earlier].closed_at_sink); });
+  const bool is_blocked =
+      std::ranges::any_of(plan.after, [&](uint32_t earlier) { return !MayHaveSucceeded(earlier); });
+  const bool is_free =
+      std::ranges::all_of(plan.after, [&](uint32_t earlier) { return HasSucceeded(earlier); });
   if (is_blocked && !seen.closed->cancelled()) {
     Fail(text + " was not cancelled, although a batch of --after did not succeed");
   }
   if (!seen.report.has_value() || plan.after.empty()) return;
   if (!seen.report->cancel_reason().empty()) {
     coverage_.Count("seen.cancelled_after_failure");
-    if (!is_blocked) Fail(text + " was cancelled: " + seen.report->cancel_reason());
+    if (is_free) Fail(text + " was cancelled: " + seen.report->cancel_reason());
   } else if (is_blocked && !plan.cancel_after.has_value() && !plan_.loses_book) {
     Fail(text + " was cancelled without a reason");
   }
@@ -78,7 +120,7 @@ void Checker::CheckAfterEach(const BatchPlan& plan, const Seen& seen) {
   const Seen& earlier = seen_[*plan.after_each];
   // Returns the end of the task that this one follows, if the client has read one.
   const auto end_before = [&](uint64_t task) -> std::optional<v1::Status> {
-    const auto first = plan_.batches[*plan.after_each].TaskWithNumber(plan.NumberOf(task));
+    const auto first = EarlierTask(plan_, plan, task);
     const auto row = first.has_value() ? earlier.terminal.find(*first) : earlier.terminal.end();
     return row == earlier.terminal.end() ? std::nullopt : std::optional(row->second.status());
   };

@@ -117,6 +117,10 @@ void Client::AskIntake(Outbox& outbox) {
   if (plan_.needs.ByteSizeLong() > 0) *spec.mutable_needs() = plan_.needs;
   if (order->ByteSizeLong() > 0) *spec.mutable_order() = *order;
   if (!plan_.numbers.empty()) *spec.mutable_numbers() = plan_.numbers.Pack();
+  if (plan_.partner_offset > 0) {
+    spec.mutable_partners()->add_step(1 + plan_.partner_offset);
+    spec.mutable_partners()->add_step(plan_.NumberOf(plan_.tasks));
+  }
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
 

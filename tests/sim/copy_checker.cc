@@ -60,4 +60,19 @@ void CopyChecker::OnClosed(uint32_t batch, bool cancelled) {  // R148, R149
   }
 }
 
+void CopyChecker::OnReleased(uint32_t batch, const RangeSet& tasks) {  // R193
+  std::set<std::optional<Task>> partners;
+  for (const auto& [begin, end] : tasks.ranges()) {
+    for (uint64_t task = begin; task < end; ++task)
+      partners.insert(checker_.PartnerOf(batch, task));
+  }
+  for (const auto& [place, copy] : running_) {
+    const auto contact = contacts_.find(place.first);
+    if (!partners.contains(copy.task) || contact == contacts_.end()) continue;
+    const auto [since, last] = contact->second;
+    if (scheduler_.now() - last > kReportGapMax || last - since < kReachableAfter) continue;
+    checker_.Fail("a follower was released beside a copy of " + CopyText(copy.task));
+  }
+}
+
 }  // namespace fanmill::sim

@@ -30,6 +30,8 @@ class CopyChecker {
   // The ventilator has received a report of this worker.
   void OnReport(uint64_t incarnation);
   void OnClosed(uint32_t batch, bool cancelled);
+  // The ventilator has released these tasks of a batch with Order.after_each.
+  void OnReleased(uint32_t batch, const RangeSet& tasks);
 
  private:
   using Task = std::pair<uint32_t, uint64_t>;  // a batch, and a task of it

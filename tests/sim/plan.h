@@ -70,6 +70,7 @@ struct BatchPlan {
   std::vector<uint32_t> after;
   std::vector<uint32_t> after_any;
   std::optional<uint32_t> after_each;
+  uint64_t partner_offset = 0;  // Task number n follows the number n + partner_offset.
 
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : is_tool ? "model" : "exec"; }

@@ -379,7 +379,10 @@ void Process::RouteJournal(const Message& message) {
   if (setup_.role == pb::SINK && forget != nullptr && forget->rows.empty()) {
     world_.checker.OnDropped(forget->batch);
   }
-  if (const auto* write = std::get_if<JournalWrite>(&message)) WatchClose(*write);
+  if (const auto* write = std::get_if<JournalWrite>(&message)) {
+    WatchClose(*write);
+    WatchFrontier(*write);
+  }
   disk_.Take(message);
   if (std::holds_alternative<JournalCheckpoint>(message)) {
     world_.coverage.Count("seen.checkpoint." + setup_.name.substr(0, setup_.name.find('-')));
@@ -431,6 +434,14 @@ void Process::GrowDisk() {
   disk_grows_ = false;
   setup_.disk_bytes *= 2;
   if (node_ != nullptr) TellRoom(Micros(1));
+}
+
+void Process::WatchFrontier(const JournalWrite& write) {
+  pb::ManifestRecord record;
+  if (setup_.role != pb::VENTILATOR || !record.ParseFromString(write.record)) return;
+  RangeSet added;
+  RangeSet::Unpack(record.frontier().added(), kTasksPerBatchMax, &added);
+  if (!added.empty()) world_.copies.OnReleased(write.batch, added);
 }
 
 void Process::WatchClose(const JournalWrite& write) {

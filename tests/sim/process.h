@@ -92,6 +92,7 @@ class Process {
   void GrowDisk();
   void WatchReceipts(const Outgoing& outgoing);
   void WatchClose(const JournalWrite& write);
+  void WatchFrontier(const JournalWrite& write);
   void WatchReads(const Outgoing& outgoing);
   void MaybePause();
   void MaybeJump();

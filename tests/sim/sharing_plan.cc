@@ -65,6 +65,7 @@ void DrawNeeds(const WorkerPlan& first, BatchPlan& batch, Random& random) {
 
 void DrawOrder(BatchPlan& batch, Random& random) {
   if (OneIn(random, 2)) batch.after_each = static_cast<uint32_t>(random.Uniform(batch.index));
+  batch.partner_offset = batch.seed % 4 == 0 ? 2 : 0;
   for (uint32_t earlier = 0; earlier < batch.index; ++earlier) {
     if (OneIn(random, uint64_t{3} * batch.index)) batch.after.push_back(earlier);
     if (OneIn(random, uint64_t{5} * batch.index)) batch.after_any.push_back(earlier);

@@ -110,6 +110,27 @@ TEST(SharedCluster, RunsAPipelineOfThreeStagesThroughANarrowQueue) {  // R170, R
   EXPECT_GT(met.Of("seen.cancelled_after_each"), 0u);
 }
 
+TEST(SharedCluster, ReleasesNoFollowerBesideACopyThroughCutsAndRestarts) {  // R193
+  Scenario run;
+  run.plan = SharedPlan(2, 6);
+  run.plan.workers.resize(3, run.plan.workers[0]);
+  run.plan.batches[0].run_min = Seconds(8);
+  run.plan.batches[0].run_max = Seconds(16);
+  run.plan.batches[1].after_each = 0;
+  run.faults.until = Instant{} + Seconds(25);
+  run.faults.cuts = true;
+  run.faults.crash_per_send = 4'000;
+  Coverage met;
+  for (run.seed = 1; run.seed <= 20; ++run.seed) {
+    run.faults.crash_ventilator = run.seed % 2 == 0;
+    const Outcome outcome = Simulate(run);
+    EXPECT_TRUE(outcome.failures.empty()) << run.seed << ": " << outcome.failures[0];
+    met.Merge(outcome.coverage);
+  }
+  EXPECT_GT(met.Of("node.R193"), 0u);
+  EXPECT_GT(met.Of("fault.crash.ventilator"), 0u);
+}
+
 class SharingChecks : public testing::Test {
  protected:
   SharingChecks() {

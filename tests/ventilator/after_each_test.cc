@@ -142,6 +142,43 @@ TEST_F(AfterEach, MatchesTasksByTheirNumbers) {  // R170, R158
             (Reasons{{0, "batch 1 has no task 4"}, {1, "task 5 of batch 1 failed"}}));
 }
 
+TEST_F(AfterEach, ARetryKeepsThePartnersOfItsNumbers) {  // R170
+  const uint32_t first = Submit(ExecSpec(), 6);
+  pb::Spec follower = After(first);
+  *follower.mutable_partners() = RangeOf(4, 7);
+  *follower.mutable_numbers() = RangeOf(2, 4);
+  const uint32_t second = Submit(follower, 2);
+  for (const uint64_t task : {0, 1, 2, 3, 5}) Succeed(first, task);
+  Fail(first, 4);
+  EXPECT_EQ(Started(second), List{1});
+  EXPECT_EQ(Cancelled(second), (Reasons{{0, "task 5 of batch 1 failed"}}));
+}
+
+TEST_F(AfterEach, AfterARestartOnlyATaskWithACopyHoldsItsFollowerBack) {  // R193
+  const uint32_t first = Submit(ExecSpec(), 2);
+  const pb::TaskChunk copy = Chunks().at(0);
+  const uint32_t second = Submit(After(first), 2);
+  PipelineRig next(NextEpoch(), journal);
+  next.workers_before = {1};
+  next.Rejoin(*this, first, Ends(RangeOf(0, 2)));
+  next.Rejoin(*this, second);
+  next.Ready(2, 4);
+  next.ReportHolding(2, {});
+  EXPECT_EQ(next.Started(second), List{}) << "worker 1 may return";
+  next.Hello(1, 1, {AsHeld(copy)});
+  next.ReportHolding(2, {});
+  next.ReportHolding(1, {.waiting = {copy}});
+  EXPECT_EQ(next.Started(second), List{}) << "it has not dropped the chunk yet";
+  next.Report(1, [&](pb::LeaseReport& report) {
+    report.set_sequence(UINT64_MAX);
+    report.add_running()->set_batch(first);
+  });
+  EXPECT_EQ(next.Started(second), List{1});
+  next.ReportHolding(1, {});
+  next.ReportHolding(2, {});
+  EXPECT_EQ(next.Started(second), List{0});
+}
+
 TEST_F(AfterEach, AnUnblockedTaskWaitsForNothing) {  // R170
   const uint32_t first = Submit(ExecSpec(), 1);
   pb::Spec follower = After(first);
@@ -166,6 +203,8 @@ TEST_F(AfterEach, CancelsTheRestWhenTheEarlierBatchIsCancelled) {  // R170
   closed.set_cancelled_tasks(1);
   Ack(ack);
   StartBatch(second);
+  EXPECT_EQ(Started(second), List{}) << "a copy may still use its grace period";  // R193
+  ReportHolding(1, {});
   EXPECT_EQ(Started(second), List{0});
   EXPECT_EQ(Cancelled(second), (Reasons{{1, "task 2 of batch 1 was cancelled"}}));
 }

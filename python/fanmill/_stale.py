@@ -1,0 +1,213 @@
+"""Refuses a file that an earlier batch has yet to bring up to date on this machine (R194)."""
+from __future__ import annotations
+
+import contextlib
+import fnmatch
+import glob
+import os
+import re
+from typing import Any, Iterator
+
+from . import fanmill_pb2 as pb
+from ._connection import REVISION_FILES, Connection
+from ._errors import Error
+from ._inputs import Block, unpack
+from ._store import Files, Lost, Parcel, Store
+from ._watch import ENDS, Watch, log
+
+_INDIRECT_BATCHES_MAX = 256
+_TASKS_EXPANDED_MAX = 100_000
+_ALL_TASKS = pb.Ranges(step=[0, 1 << 40])
+_WORD = r"""[^\s;&|<>()`'"=\0]+"""
+_RETURNS = ("batch {0} returns it, and returned files stay in the cluster. Fetch them first: "
+            "fanmill results --return-to . {0}")
+_WRITES = "batch {0} has yet to write it. Wait for that batch first"
+
+
+class InputCheck:
+    """Reads the batches that the spec follows, and sets its `follows_no_returns`."""
+
+    def __init__(self, connection: Connection, spec: pb.Spec) -> None:
+        self._connection, self._spec = connection, spec
+        self._sends = spec.files.HasField("common")
+        # These have the reason for each stale path. A command may name those of `_sent_paths`.
+        self._paths: dict[str, str] = {}
+        self._globs: dict[str, str] = {}
+        self._sent_paths: dict[str, str] = {}
+        self._unfetched = self._unfinished = 0
+        self._has_fetch = b"--return-to" in b" ".join(spec.argv)
+        if spec.HasField("order") and not spec.allow_stale:
+            if connection.revision() >= REVISION_FILES:
+                self._read_batches()
+        self._checks_words = bool(self._unfetched and spec.argv and not self._has_fetch)
+        if self._checks_words:
+            log.warning("fanmill: the files that batch %d returns stay in the cluster. If this "
+                        "batch needs them, fetch them first: fanmill results --return-to . %d",
+                        self._unfetched, self._unfetched)
+
+    def check_files(self, files: Files) -> None:
+        for path in files.values():
+            if not isinstance(path, (str, os.PathLike)):
+                continue
+            self._check(".", os.fsdecode(path), self._sent_paths)
+            if self._unfinished:
+                log.warning("fanmill: %r is read now, although batch %d has not ended. If it "
+                            "changes the file, wait for it first; if not, allow_stale=True hides "
+                            "this warning", os.fsdecode(path), self._unfinished)
+                self._unfinished = 0
+
+    def check_values(self, first: int, values: list[bytes]) -> None:
+        """Checks the files that these tasks name in the shared folder."""
+        folder = os.fsdecode(self._spec.cwd)
+        for task, value in enumerate(values if self._checks_words else (), first):
+            words = _expand(self._spec, self._spec.argv, value[:4096], task + 1, str)
+            text = re.sub(r">\s*" + _WORD, "", " ".join([*words, os.fsdecode(value[:4096])]))
+            for word in re.findall(_WORD, text):
+                for path in glob.glob(os.path.join(glob.escape(folder), word)):
+                    self._check(folder, os.path.relpath(path, folder), {})
+
+    def _check(self, folder: str, path: str, more: dict[str, str]) -> None:
+        above = os.path.realpath(os.path.join(folder, path))
+        while above != "/":
+            matches = (why for pattern, why in self._globs.items() if _matches(above, pattern))
+            if why := self._paths.get(above) or more.get(above) or next(matches, ""):
+                raise Error(f"{path!r} would be out of date: {why} (allow_stale=True uses the file "
+                            "as it is)")
+            above = os.path.dirname(above)
+
+    def _read_batches(self) -> None:
+        batches = _awaited(self._spec.order)
+        most = len(batches) + _INDIRECT_BATCHES_MAX
+        has_returns = False
+        for _, batch in zip(range(most), batches):
+            page = self._ask("ventilator", "values", pb.ValuesRequest(batch=batch))
+            status = self._connection.command(pb.Command.STATUS, batch)
+            spec, has_ended = page.spec, any(state.phase in ENDS for state in status.states)
+            returns = bool(spec.files.returned or spec.files.returned_failed)
+            has_returns |= returns
+            ended = self._read_results(batch, spec) if returns else set()
+            if not has_ended and spec.argv:
+                self._has_fetch |= b"--return-to" in page.SerializeToString()
+                if returns or (self._sends and not spec.files.scratch):
+                    self._read_tasks(page, ended)
+            goes_on = not spec.follows_no_returns or (self._sends and not has_ended)
+            order = status.batches[0].order if status.batches else spec.order
+            more = {*(_awaited(order) if goes_on else ()), spec.retry_of}
+            batches.extend(more - {0, *batches})
+        self._spec.follows_no_returns = not has_returns and len(batches) <= most
+
+    def _read_results(self, batch: int, spec: pb.Spec) -> set[int]:
+        """Notes the returned files that are not here. Returns the tasks that have ended."""
+        store = Store(self._connection, Watch(self._connection, batch, None, None))
+        request = pb.ReadRequest(batch=batch, tasks=_ALL_TASKS)  # the results stay unread
+        ended: set[int] = set()
+        while True:
+            page = self._ask("sink", "read", request)
+            for row in page.rows:
+                ended.add(row.task)
+                end_us = max(spec.submitted_unix_us, row.start_unix_us + row.run_us)
+                with contextlib.suppress(Lost):
+                    listed = store.get(pb.Attachment.FromString(row.attachment).files)
+                    for file in pb.FileList.FromString(listed).files:
+                        path = os.fsdecode(os.path.realpath(os.path.join(spec.cwd, file.path)))
+                        if not _is_fetched(path, file.content, end_us):
+                            self._paths[path], self._unfetched = _RETURNS.format(batch), batch
+            if not page.more:
+                return ended
+            request.cursor = page.next
+
+    def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
+        spec, batch = page.spec, page.batch
+        folder = os.fsdecode(os.path.realpath(spec.cwd))
+        patterns = [*spec.files.returned, *spec.files.returned_failed]
+        if patterns:
+            self._unfetched = batch
+        else:
+            self._unfinished = batch
+        for number, (task, value) in zip(_numbers(spec.numbers), self._values(page)):
+            if task in ended:
+                continue
+            for pattern in _expand(spec, patterns, value, number, glob.escape):
+                if not pattern.strip("./*"):
+                    self._sent_paths[folder] = _RETURNS.format(batch)
+                elif re.search(r"[*?[]", pattern):
+                    whole = os.path.normpath(os.path.join(glob.escape(folder), pattern))
+                    self._globs[whole] = _RETURNS.format(batch)
+                else:
+                    self._paths[os.path.realpath(f"{folder}/{pattern}")] = _RETURNS.format(batch)
+            script = "" if patterns else " ".join(_expand(spec, spec.argv, value, number, str))
+            for word in re.findall(rf">\s*({_WORD})", script):
+                path = os.path.realpath(os.path.join(folder, word))
+                self._sent_paths[path] = _WRITES.format(batch)
+
+    def _values(self, page: pb.ValuesReply) -> Iterator[tuple[int, bytes]]:
+        while True:
+            for block in map(Block, page.tasks):
+                for task in block.tasks:
+                    if task >= _TASKS_EXPANDED_MAX:
+                        self._unfinished = page.batch
+                        return
+                    yield task, block.payload(task)
+            if page.last:
+                return
+            if not page.tasks:  # its submitter has more to send
+                self._unfinished = page.batch
+                return
+            page = self._ask("ventilator", "values",
+                             pb.ValuesRequest(batch=page.batch, cursor=page.next))
+
+    def _ask(self, server: str, kind: str, request: Any) -> Any:
+        request.request = next(self._connection.requests)
+        with self._connection.link(server) as link:
+            answer = link.ask(
+                pb.Envelope(**{f"{kind}_request": request}),
+                lambda each: bool(getattr(each, f"{kind}_reply").request == request.request),
+                self._connection.patience)
+        return getattr(answer, f"{kind}_reply")
+
+
+def _awaited(order: pb.Order) -> list[int]:
+    return sorted({*order.after, *order.after_any, order.after_each} - {0})
+
+
+def _numbers(numbers: pb.Ranges) -> Iterator[int]:  # R158
+    steps, end = iter(numbers.step or [1, 1 << 40]), 0
+    for gap, count in zip(steps, steps):
+        end += gap + count
+        yield from range(end - count, end)
+
+
+def _expand(spec: pb.Spec, words: Any, payload: bytes, number: int, quote: Any) -> list[str]:
+    """Returns each word with the values of a task, once for each value that {} stands for."""
+    values = [os.fsdecode(value) for value in (unpack(payload) if spec.packed else [payload])]
+    known = {**dict(zip(spec.names, values)), "#": str(number),
+             **{str(at): value for at, value in enumerate(values, 1)}}
+
+    def fill(found: re.Match[str]) -> str:
+        if (value := known.get(found[1])) is None:
+            return found[0]
+        if found[2] == "//":
+            return str(quote(os.path.dirname(value) or "."))
+        value = os.path.basename(value) if "/" in found[2] else value
+        return str(quote(os.path.splitext(value)[0] if "." in found[2] else value))
+
+    filled = []
+    for word in words:
+        for value in values:
+            known[""] = value
+            filled.append(re.sub(r"\{([^{}]*?)(//|/\.|/|\.|)\}", fill,
+                                 os.fsdecode(word).replace(spec.replace or "{}", "{}")))
+    return filled
+
+
+def _matches(path: str, pattern: str) -> bool:
+    is_as_deep = "**" in pattern or path.count("/") == pattern.count("/")
+    return is_as_deep and fnmatch.fnmatchcase(path, pattern.replace("**/", "*"))
+
+
+def _is_fetched(path: str, content: pb.Content, end_us: int) -> bool:
+    """A file that has changed after the end of its task was fetched, and perhaps edited since."""
+    try:
+        return os.stat(path).st_ctime_ns > end_us * 1000 or Parcel().add(path) == content
+    except (OSError, ValueError):
+        return False
