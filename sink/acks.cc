@@ -15,7 +15,8 @@ namespace {
 // An ack is cut here; one more chunk, with all of its tasks failed, still fits below the limit.
 constexpr size_t kAckBytes = 1 << 20;
 constexpr size_t kFailureBytesMax = 64;
-static_assert(kAckBytes + kTasksPerChunkMax * (kFailureBytesMax + 10) + kNameBytesMax <
+static_assert(kAckBytes + kTasksPerChunkMax * (kFailureBytesMax + 10) + kNameBytesMax +
+                  kItemsTextBytesMax <
               kAckFrameBytesMax);
 
 // What the chunk's host lacks, as its first task that did not start says. Returns the text's size.
@@ -47,6 +48,10 @@ void Acks::Chunk(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure> f
     bytes_ += 40 + 10 * static_cast<size_t>(chunk.tasks().delta_size());
   }
   bytes_ += AddCause(chunk, failed);
+  if (!failed.empty() && !chunk.items().empty()) {  // R201: such a chunk has one task.
+    failed.front().set_items(chunk.items());
+    bytes_ += chunk.items().size();
+  }
   for (pb::AttemptFailure& failure : failed) *ack_.add_failed() = std::move(failure);
   bytes_ += kFailureBytesMax * failed.size();
   if (bytes_ > kAckBytes) Cut();

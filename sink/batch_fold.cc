@@ -125,7 +125,7 @@ void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint6
   if (attempts_.Find(key) != nullptr) return;
   const int32_t code = CodeAt(chunk, index);
   const uint32_t group = details_.failures().GroupOf(span.status, code, bytes.ErrorLine(index));
-  details_.failures().AddAttempt(group, span.worker, chunk.host());
+  details_.failures().AddAttempt(group, span.worker, chunk.host(), chunk.items());
   attempts_.Add(key, {.status = span.status,
                       .code = code,
                       .worker = span.worker,

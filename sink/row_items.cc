@@ -44,6 +44,7 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   end.set_run_us(RunAt(chunk, item.index));
   end.set_worker(chunk.worker());
   end.set_host(chunk.host());
+  if (!chunk.items().empty()) end.set_items(chunk.items());
   const TaskStart start = source.StartAt(item.index);
   end.set_start_unix_us(start.unix_us);
   end.set_began_us(start.began_us);
@@ -95,7 +96,8 @@ bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& 
          chunk.note().empty() && row.bytes->IsEmpty(i) && AttemptAt(chunk, i) == last.attempt() &&
          RunAt(chunk, i) == last.run_us() && start.cost_us == last.cost_us() &&
          CodeAt(chunk, i) == last.code() && chunk.worker() == last.worker() &&
-         ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host();
+         ChunkEpoch(chunk.chunk()) == last.epoch() && chunk.host() == last.host() &&
+         chunk.items() == last.items();
 }
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {

@@ -20,6 +20,7 @@ struct TaskInSlot {
   uint32_t batch;
   uint64_t task;
   uint32_t attempt;
+  const std::string* items;
 };
 
 uint64_t AgeUs(Instant now, const TaskInSlot& task) {
@@ -32,7 +33,7 @@ void AddTasksOf(const Lane& lane, uint32_t only_batch, std::vector<TaskInSlot>& 
     const Chunk* chunk = lane.ChunkOf(running);
     if (chunk == nullptr || (only_batch != 0 && chunk->batch != only_batch)) continue;
     tasks.push_back({running.since, &lane, running.slot, chunk->batch, chunk->tasks[running.index],
-                     chunk->attempt(running.index)});
+                     chunk->attempt(running.index), &running.items});
   }
 }
 
@@ -158,6 +159,7 @@ void AddOldest(Instant now, const Mill& mill, bool describe, std::vector<TaskInS
     active.set_attempt(task.attempt);
     active.set_number(batch.numbers.NumberOf(task.task));
     active.set_host(task.lane->host);
+    active.set_items(*task.items);
     if (is_known) AddFirstValues(batch, task.task, active);
   }
 }

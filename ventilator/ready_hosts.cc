@@ -16,13 +16,13 @@ bool ChangeCount(Map& counts, const typename Map::key_type& key, int64_t change)
 }  // namespace
 
 void ReadyHosts::Add(Instant now, const std::string& host, const Offer& offer, Instant ends,
-                     const std::string& name) {
-  Count(now, {host, name, ends, offer}, 1);
+                     const std::string& name, uint64_t incarnation) {
+  Count(now, {host, name, ends, offer, incarnation}, 1);
 }
 
 void ReadyHosts::Remove(Instant now, const std::string& host, const Offer& offer, Instant ends,
-                        const std::string& name) {
-  Count(now, {host, name, ends, offer}, -1);
+                        const std::string& name, uint64_t incarnation) {
+  Count(now, {host, name, ends, offer, incarnation}, -1);
 }
 
 void ReadyHosts::Count(Instant now, const Worker& worker, int workers) {
@@ -37,6 +37,10 @@ void ReadyHosts::Answer::Count(const Needs& needs, const Worker& worker, int wor
   if (!Suits(worker.offer, needs)) return;
   const int64_t change = int64_t{Places(worker.offer.amounts, needs.amounts)} * workers;
   ChangeCount(hosts, worker.host, workers);
+  with_items.erase(worker.incarnation);
+  if (workers > 0 && !needs.amounts.items.empty()) {
+    with_items[worker.incarnation] = {worker.host, worker.name, worker.offer.amounts};
+  }
   ChangeCount(places_by_end, worker.ends, change);
   places += static_cast<uint64_t>(change);
 }

@@ -18,6 +18,12 @@ namespace fanmill::ventilator {
 class ReadyHosts {
  public:
   using Workers = std::map<std::string, uint32_t>;  // by host: how many
+  struct ItemWorker {
+    std::string host;
+    std::string name;
+    Amounts amounts;
+  };
+  using ItemWorkers = std::map<uint64_t, ItemWorker>;  // by incarnation
 
   // Hosts join one by one. While they come and go, a host that is missing may still come.
   static constexpr Duration kSettledAfter = Seconds(5);
@@ -25,13 +31,15 @@ class ReadyHosts {
 
   // `ends` is the time at which the worker's tasks are stopped. R168
   void Add(Instant now, const std::string& host, const Offer& offer, Instant ends = kNever,
-           const std::string& name = "");
+           const std::string& name = "", uint64_t incarnation = 0);
   // REQUIRES: a worker was added with these values.
   void Remove(Instant now, const std::string& host, const Offer& offer, Instant ends = kNever,
-              const std::string& name = "");
+              const std::string& name = "", uint64_t incarnation = 0);
 
   // Returns the workers that suit. The result is valid until the next call with other arguments.
   const Workers& Of(const Needs& needs) const { return AnswerFor(needs).hosts; }
+  // Returns them one by one if the needs have items, and otherwise none.
+  const ItemWorkers& WithItems(const Needs& needs) const { return AnswerFor(needs).with_items; }
   // Returns the number of tasks that fit on the suiting workers which still run at `until`.
   uint64_t PlacesUntil(const Needs& needs, Instant until) const;
   // Returns the text of Mismatch for all workers.
@@ -47,11 +55,13 @@ class ReadyHosts {
     std::string name;
     Instant ends;
     Offer offer;
+    uint64_t incarnation;
 
     auto operator<=>(const Worker&) const = default;
   };
   struct Answer {
     Workers hosts;
+    ItemWorkers with_items;
     uint64_t places = 0;
     std::map<Instant, uint64_t> places_by_end;
     std::optional<std::string> mismatch;

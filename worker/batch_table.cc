@@ -78,6 +78,11 @@ void BatchTable::AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, ui
   words_due_ = std::min(words_due_, hungry ? now : now + patience);
 }
 
+void BatchTable::AddItems(const HeldChunk& chunk, bool is_ok) {
+  Word& word = words_.at(chunk.batch());
+  (is_ok ? word.ok_items : word.failed_items).push_back(chunk.items);
+}
+
 void BatchTable::SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Outbox& outbox) {
   if (now < words_due_) return;
   words_due_ = kNever;
@@ -90,6 +95,8 @@ void BatchTable::SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Ou
     finished.set_tasks(word.tasks);
     finished.set_failed(word.failed);
     finished.set_run_us(word.run_us);
+    for (const std::string& items : word.ok_items) finished.add_ok_items(items);
+    for (const std::string& items : word.failed_items) finished.add_failed_items(items);
     finished.set_idle_slots(idle_slots);
     outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
   }

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "lib/core/range_set.h"
@@ -36,6 +37,7 @@ class BatchTable {
 
   void AddWord(Instant now, const HeldChunk& chunk, uint32_t tasks, uint32_t failed, Duration run,
                uint32_t idle_slots);
+  void AddItems(const HeldChunk& chunk, bool is_ok);  // REQUIRES: AddWord has counted its task.
   void SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Outbox& outbox);
 
   // Returns true if the batch was not dead yet. If it ran here, it is stopping until Stopped.
@@ -55,6 +57,7 @@ class BatchTable {
     uint64_t tasks = 0;
     uint64_t failed = 0;  // of these
     uint64_t run_us = 0;
+    std::vector<std::string> ok_items, failed_items;
   };
   struct Request {  // for a spec
     Instant due;

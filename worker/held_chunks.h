@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "lib/core/chunk_tasks.h"
@@ -67,6 +68,7 @@ struct HeldChunk {
   std::vector<ResultPacket> packets;          // sent, not known to be durable
   bool packed = false;                        // something of it was put into a packet
   bool flush_waits = false;  // a time is set at which what is pending will be packed
+  std::string items;         // of its task, as in ResultChunk. R201
   uint32_t resends = 0;
   uint64_t spool_bytes = 0;
   uint32_t counted = 0;  // what HeldChunks::WaitingOf has of it

@@ -322,7 +322,9 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
     running.set_chunk(bite->chunk);
     running.set_index(bite->next);
     running.set_batch(bite->batch);
-    running.set_task(held_.Find(bite->chunk)->source->tasks.task(bite->next));
+    const HeldChunk& chunk = *held_.Find(bite->chunk);
+    running.set_task(chunk.source->tasks.task(bite->next));
+    if (!chunk.items.empty()) running.set_items(chunk.items);
     running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));
   }
   report.set_lane_through(through_);

@@ -304,6 +304,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
       controller->Endpoint(), Quoted(SizeText(flags.resources.memory_bytes)),
       ItemsText(flags.resources));
   WarnWithoutKey(flags.common, *controller);
+  flags.offer.Warn();
   int code = 0;
   {
     Loop loop(**sockets, {flags.common.program, flags.common.trace_messages});

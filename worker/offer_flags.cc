@@ -1,8 +1,11 @@
 #include "worker/offer_flags.h"
 
+#include <spdlog/spdlog.h>
+
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
+#include "lib/net/trace.h"
 #include "lib/os/usable_memory.h"
 #include "worker/process/gpus.h"
 #include "worker/process/slurm_step.h"
@@ -23,9 +26,10 @@ void OfferFlags::AddTo(CommandSpec& app) {
       ->Check(IsMemorySize)
       ->ValueName("SIZE")
       ->Default("that of the host, the cgroup or the Slurm job, whichever is least");
-  app.AddOption("--offer", offers_,
-                "offer these items to tasks with --need, such as gpu=0,1 or licence=1-4. gpu=auto "
-                "offers all GPUs that nvidia-smi lists, and gpu=none offers none")
+  app.AddOption(
+         "--offer", offers_,
+         "offer these items to tasks with --need, such as gpu=0,1 or licence=1-4. gpu=auto "
+         "offers the assigned GPUs, or else all that nvidia-smi lists, and gpu=none offers none")
       ->ValueName("NAME=ITEMS")
       ->Default("the GPUs in $CUDA_VISIBLE_DEVICES or $ROCR_VISIBLE_DEVICES");
   app.AddOption("--tag", tags_,
@@ -45,6 +49,13 @@ absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources
   resources.memory_bytes = memory_.empty() ? UsableMemory() / SlurmTasksOnHost(environment)
                                            : ParseSize(memory_).value_or(0);
   return DetectGpus(environment, resources);
+}
+
+void OfferFlags::Warn() const {
+  for (const std::string& offer : offers_) {
+    const std::string warning = GpuOfferWarning(offer);
+    if (!warning.empty()) spdlog::warn("event=notice text={}", Quoted(warning));
+  }
 }
 
 std::string ItemsText(const Resources& resources) {

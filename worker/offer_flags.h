@@ -18,6 +18,7 @@ class OfferFlags {
   void AddTo(CommandSpec& app);
   // An error names the option.
   absl::Status Fill(const Variables& environment, Resources& resources) const;
+  void Warn() const;  // Logs the offers that are probably mistakes.
 
  private:
   std::vector<std::string> offers_;

@@ -5,11 +5,11 @@
 #define FANMILL_WORKER_RESOURCE_POOL_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "lib/core/items_text.h"
 #include "lib/core/local.h"
 #include "lib/core/resources.h"
 #include "lib/core/suits.h"
@@ -18,6 +18,8 @@ namespace fanmill::worker {
 
 class ResourcePool {
  public:
+  using Avoided = google::protobuf::RepeatedPtrField<std::string>;  // as in TaskChunk
+
   ResourcePool(uint32_t slots, const Resources& resources);
 
   const Amounts& total() const { return total_; }
@@ -27,8 +29,9 @@ class ResourcePool {
   // several CPUs has one slot number too. REQUIRES: the resources fit into room().
   uint32_t TakeOneCpu();
   // A tool process keeps its grant while it lives. So the batch gets a slot and the items that it
-  // had before, if they are free. `granted_cpus` becomes Grant::cpus.
-  uint32_t Take(uint32_t batch, const Amounts& task, uint32_t granted_cpus);
+  // had before, if they are free. `granted_cpus` becomes Grant::cpus. It takes avoided items only
+  // if it lacks others. R201
+  uint32_t Take(uint32_t batch, const Amounts& task, uint32_t granted_cpus, const Avoided& avoided);
   void Release(uint32_t slot);
 
   // Returns null if the slot has one CPU and no grant. REQUIRES: the slot is taken.
@@ -44,13 +47,14 @@ class ResourcePool {
     std::shared_ptr<const Grant> grant;
   };
 
-  std::vector<std::string> TakeItems(const std::string& name, uint32_t count, const Grant* earlier);
+  std::vector<std::string> TakeItems(const std::string& name, uint32_t count, const Grant* earlier,
+                                     const Avoided& avoided);
 
   Amounts total_;
   Amounts room_;
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_slots_;  // a stack, with the slots that had a grant at the bottom
-  std::map<std::string, std::vector<std::string>> free_items_;  // the longest unused come first
+  ItemLists free_items_;              // the longest unused come first
 };
 
 }  // namespace fanmill::worker

@@ -45,6 +45,7 @@ struct ResultSender {
   std::string_view host;
   Instant origin;  // of the batch
   Duration unix_offset;
+  std::string_view items = {};  // R201
 };
 
 // Outcomes of one chunk that are in no packet yet.

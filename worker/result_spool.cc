@@ -49,8 +49,12 @@ void ResultSpool::Send(Instant now, HeldChunk& chunk, Outbox& outbox) {
 
 void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
   if (chunk.pending.empty()) return;
-  const ResultSender sender{context_.member.identity(), context_.member.number(),
-                            context_.options.host, accounts_.Origin(chunk.batch()), unix_offset_};
+  const ResultSender sender{context_.member.identity(),
+                            context_.member.number(),
+                            context_.options.host,
+                            accounts_.Origin(chunk.batch()),
+                            unix_offset_,
+                            chunk.items};
   std::vector<ResultPacket> packets =
       PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
                   std::exchange(chunk.pending, {}), !chunk.packed);

@@ -64,7 +64,8 @@ std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& h
   const std::optional<Demand>& demand = entry->second.demand;
   const uint32_t cpus = demand.has_value() ? demand->amounts.cpus : 1;
   const uint32_t slot = demand.has_value()
-                            ? pool_.Take(chunk->batch(), demand->amounts, demand->granted_cpus)
+                            ? pool_.Take(chunk->batch(), demand->amounts, demand->granted_cpus,
+                                         chunk->source->chunk().avoided())
                             : pool_.TakeOneCpu();
   const bool one_by_one = start_gap_ > Duration{0};
   const uint64_t waiting = held.WaitingOf(chunk->batch());

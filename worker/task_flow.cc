@@ -7,6 +7,7 @@
 
 #include "lib/core/check.h"
 #include "lib/core/handlers.h"
+#include "lib/core/items_text.h"
 #include "lib/core/notes.h"
 #include "lib/core/outcome_code.h"
 #include "worker/tool/slot_codes.h"
@@ -129,6 +130,7 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   if (run.tasks.size() > 1) take_back_due_ = std::min(take_back_due_, start.bite.late_at);
   run.owner = chunk.source;
   run.grant = start.grant;
+  if (run.grant != nullptr && tasks.size() == 1) chunk.items = FormatItems(run.grant->items);
   accounts_.Hand(now, start.slot, run.batch, start.bite.retry, start.cpus, run.spec->owner());
   outbox.Send(PeerId{Channel::kExecutor}, std::move(run));
   Changed(now, chunk);
@@ -204,6 +206,11 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
     results_.Discard(chunk, outbox);
   } else {
     batches_.AddWord(now, chunk, ended, failed, run + ran.files_wait, schedule_.idle());
+    // A lack of memory is no fault of the items. R202
+    if (!chunk.items.empty() && ended > 0 &&
+        (failed == 0 || ran.outcomes[0].note != pb::OVER_MEMORY)) {
+      batches_.AddItems(chunk, failed == 0);
+    }
     results_.Send(now, chunk, outbox);
   }
   return returned > 0;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "lib/core/gpu_names.h"
 
 namespace fanmill::cli {
 namespace {
@@ -62,8 +63,13 @@ std::optional<std::string> VariableForTask(std::string_view entry) {
 
 bool IsSetByWorker(std::string_view entry, const v1::Needs& needs) {
   if (entry.starts_with("OMP_NUM_THREADS=")) return needs.cpus() != 0;
-  return !needs.items().empty() &&
-         (entry.starts_with("CUDA_VISIBLE_DEVICES=") || entry.starts_with("ROCR_VISIBLE_DEVICES="));
+  return !needs.items().empty() && IsGpuVariable(entry);
+}
+
+// An empty list hides all GPUs on any host.
+bool IsWeakVariable(std::string_view entry) {
+  return entry.starts_with("SLURM_") || entry.starts_with("SLURMD_") ||
+         (IsGpuVariable(entry) && !entry.ends_with('='));
 }
 
 }  // namespace fanmill::cli

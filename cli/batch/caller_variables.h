@@ -18,6 +18,9 @@ std::optional<std::string> VariableForTask(std::string_view entry);
 // would replace the worker's, so the task must not get it.
 bool IsSetByWorker(std::string_view entry, const v1::Needs& needs);
 
+// Returns true if the entry describes the caller's Slurm job or GPUs, as in Spec.weak_env. R203
+bool IsWeakVariable(std::string_view entry);
+
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BATCH_CALLER_VARIABLES_H_

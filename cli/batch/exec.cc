@@ -49,7 +49,8 @@ constexpr char kAboutExec[] =
     "COMMAND runs as typed: it has no placeholders, and no stdin without --stdin. It runs in this "
     "directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
-    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. The "
+    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
+    "worker's own Slurm job and GPUs replace those of the caller. The "
     "output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
@@ -125,7 +126,9 @@ void AddCallerVariables(pb::Spec& spec) {
   const auto typed = std::exchange(*spec.mutable_env(), {});
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::optional<std::string> sent = VariableForTask(*entry);
-    if (sent.has_value() && !IsSetByWorker(*sent, spec.needs())) spec.add_env(*sent);
+    if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
+    spec.add_env(*sent);
+    if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
   }
   spec.mutable_env()->MergeFrom(typed);
 }

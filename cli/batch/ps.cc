@@ -1,4 +1,6 @@
 // fanmill ps: lists the running tasks, and the state of named tasks that do not run.
+#include <unistd.h>
+
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +31,7 @@ constexpr uint64_t kFailedOutputBytesMax = 8 << 20;
 struct PsOptions {
   std::string batch;  // empty: all
   bool json = false;
+  bool wide = false;
 };
 
 // R146
@@ -68,7 +71,7 @@ void AddFailures(client::Cluster& cluster, const RangeSet& failed, TaskList& lis
     if (result.part) continue;
     --left;
     const auto task = list.idle.find(result.task);
-    if (task != list.idle.end()) task->second.failure = {result.status, result.code};
+    if (task != list.idle.end()) task->second.failure = {result.status, result.code, result.items};
   }
 }
 
@@ -143,7 +146,8 @@ int Ps(const ClusterOptions& options, const PsOptions& wanted) {
   if (absl::Status listed = ListTasks(**cluster, wanted.batch, list); !listed.ok()) {
     return Complain(listed);
   }
-  const int code = PrintOut(wanted.json ? TaskJsonLines(list) : TaskTable(list));
+  const bool is_wide = wanted.wide || isatty(STDOUT_FILENO) != 0;
+  const int code = PrintOut(wanted.json ? TaskJsonLines(list) : TaskTable(list, is_wide));
   if (code == kExitOk && list.omitted > 0) {
     Say(absl::StrCat("the list omits ", CountText(list.omitted, "task"),
                      "; to see others, name fewer: fanmill ps BATCH.TASKS"));
@@ -164,6 +168,8 @@ void AddPs(CommandSpec& app, CommandLine& line) {
   AddBatchName(*ps, options->batch, {.tasks = true});
   ps->option_group = kOutputOptions;
   ps->AddFlag("--json", options->json, "print a JSON object for each task");
+  ps->AddFlag("--wide", options->wide,
+              "print the GPUs and other items of each task, as on a terminal");
   ps->footer =
       "  fanmill ps\n"
       "  fanmill ps last\n"

@@ -18,6 +18,7 @@ struct IdleTask {
   struct Failure {
     pb::Status status;
     int32_t code;
+    std::string items = {};
   };
 
   uint64_t number = 0;
@@ -32,7 +33,8 @@ struct TaskList {
   uint64_t omitted = 0;
 };
 
-std::string TaskTable(const TaskList& list);
+// A wide table has the column ITEMS if a running task has items.
+std::string TaskTable(const TaskList& list, bool is_wide = false);
 std::string TaskJsonLines(const TaskList& list);
 
 }  // namespace fanmill::cli

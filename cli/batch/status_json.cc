@@ -110,6 +110,7 @@ Json OfCauses(const std::vector<FailureCause>& causes) {
     Json hosts = Json::array();
     for (const HostFailures& host : cause.hosts) {
       hosts.push_back({{"host", host.host}, {"failed", host.failed}, {"retried", host.repeated}});
+      if (!host.items.empty()) hosts.back()["items"] = ParseItems(FormatLabels(host.items));
     }
     list.push_back({{"status", cause.status == pb::OK ? "other" : StatusName(cause.status)},
                     {"code", cause.code},

@@ -204,7 +204,8 @@
   }
 
   function failureRow(cause, batch) {
-    const hosts = cause.hosts.flatMap((host, i) => [i && ', ', number(host.attempts) + ' on ', userText(host.name)]);
+    const hosts = cause.hosts.flatMap((host, i) => [i && ', ', number(host.attempts) + ' on ', userText(host.name),
+      ...(host.items ? [' with ', userText(host.items)] : [])]);
     const repeated = cause.failed ? `; ${number(cause.repeated)} of them retried` : '; retried';
     return make('tr', {}, make('td.n', {}, number(cause.failed + cause.repeated)),
       make('td', {},

@@ -93,6 +93,7 @@ void AddFailures(const View& view, Json& state) {
     for (const HostFailures& host : cause->hosts) {
       if (hosts.size() == kHostsPerCauseMax) break;
       hosts.push_back({{"name", Name(host.host)}, {"attempts", host.failed + host.repeated}});
+      if (!host.items.empty()) hosts.back()["items"] = Name(FormatLabels(host.items));
     }
     state["failures"].push_back({{"batch", batch->progress.batch()},
                                  {"why", Sentence(cause->why)},

@@ -1,6 +1,7 @@
 #include "cli/fleet/up_notices.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -9,6 +10,9 @@
 #include "cli/fleet/supervisor/restarts.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
+#include "lib/core/gpu_names.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 
 namespace fanmill::cli {
 namespace {
@@ -77,6 +81,37 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                        ? "fanmill down" + where
                        : "fanmill drain " + absl::StrJoin(outdated, " "),
                    ", then repeat this command"));
+}
+
+void SayUnusedGpus(const std::string& state, const pb::CommandReply& status,
+                   fleet::ClusterSettings& settings) {
+  const pb::Member* const worker = fleet::WorkersByName(&status.members()).Find("worker-1");
+  if (worker == nullptr || worker->gone()) return;
+  uint32_t gpus = 0;
+  for (const pb::Amount& items : worker->offer().items()) {
+    if (items.name() == kGpuResource) gpus = items.count();
+  }
+  const std::string again =
+      absl::StrCat("fanmill down", StateWords(state), ", then fanmill up", StateWords(state));
+  if (const uint32_t workers = settings.workers.value_or(1); gpus > worker->slots()) {
+    Say(absl::StrCat("worker-1 has all ", gpus, " GPUs but only ",
+                     CountText(worker->slots(), "slot"), "; to run a task on each GPU: ", again,
+                     " --workers 1 --slots ", std::max(gpus, workers * worker->slots())));
+  }
+  const auto names_gpus = [](const std::string& offer) { return offer.starts_with("gpu="); };
+  if (std::ranges::any_of(settings.worker.ValuesOf("--offer"), names_gpus)) {
+    settings.gpus.clear();
+  } else if (gpus > 0) {
+    for (const char* name : {kHipVariable, kRocrVariable, kCudaVariable}) {
+      if (const char* list = std::getenv(name))
+        settings.gpus = absl::StrCat(name, "=", Printable(list, kItemsTextBytesMax));
+    }
+  } else if (!settings.gpus.empty()) {
+    Say(absl::StrCat("the workers here offer no GPU, but had ", settings.gpus,
+                     " before; to offer these again: ", again,
+                     " --offer gpu=", ShellQuote(settings.gpus.substr(settings.gpus.find('=') + 1)),
+                     " (gpu=none ends this notice)"));
+  }
 }
 
 void SayContinued(const pb::CommandReply& status) {

@@ -21,6 +21,10 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                   const fleet::ClusterSettings& typed,
                   const std::vector<fleet::RecordedProcess>& earlier,
                   const pb::CommandReply& status);
+// Warns if the first worker has more GPUs than slots, or lacks the GPUs that a variable gave to an
+// earlier one. It updates `settings.gpus`. Those GPUs may belong to another user by now.
+void SayUnusedGpus(const std::string& state, const pb::CommandReply& status,
+                   fleet::ClusterSettings& settings);
 // Names the batches that an earlier shutdown left unfinished.
 void SayContinued(const pb::CommandReply& status);
 void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,

@@ -132,6 +132,11 @@ std::string HostsText(const FailureCause& cause) {
   return absl::StrCat(" (", absl::StrJoin(parts, ", "), ")");
 }
 
+std::string WithItemsText(const ItemLabels& items) {
+  if (items.empty()) return "";
+  return absl::StrCat(" (with ", Printable(FormatLabels(items), kErrorShownBytesMax), ")");
+}
+
 }  // namespace
 
 std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
@@ -144,7 +149,8 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
       is_explained ? WhyFailed(StatusName(cause.status), cause.code, false) : cause.why;
   return absl::StrCat(TasksText(cause, words), ": ",
                       CauseText(why, cause.status, attempt, cause.line),
-                      differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
+                      differ ? ", with various messages" : "", words.host ? HostsText(cause) : "",
+                      WithItemsText(cause.Items()));
 }
 
 bool Failures::Wants(const client::Result& result) const {
@@ -169,6 +175,7 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);
   // The text names the host that could not start a task.
   if (!host.empty() && result.status != pb::NOT_STARTED) cause->hosts.insert(host);
+  cause->items.merge(ParseLabels(result.items));
 }
 
 void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words) {
@@ -211,6 +218,7 @@ std::vector<FailureGroup> Failures::Groups() const {
     if (!cause.hosts.empty()) {
       absl::StrAppend(&group.text, " (on ", absl::StrJoin(cause.hosts, ", "), ")");
     }
+    group.text += WithItemsText(cause.items);
     group.commands = cause.tool_lines;
     for (const auto& [task, command] : cause.tasks) {
       if (!command.empty()) group.commands.push_back(command);

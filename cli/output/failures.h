@@ -59,6 +59,7 @@ class Failures {
     std::map<uint64_t, std::string> tasks;  // their numbers and commands
     std::set<std::string> hosts;            // where they ran
     std::vector<std::string> tool_lines;    // of the first of them
+    ItemLabels items = {};
   };
   std::vector<Cause> causes_;
   uint64_t shown_ = 0;

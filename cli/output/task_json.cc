@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "lib/core/duration_text.h"
+#include "lib/core/items_text.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
 #include "lib/details/line_pattern.h"
@@ -60,6 +61,7 @@ std::string JsonHead(const client::Result& result, const std::string* payload,
   if (result.expected > Duration{0}) line["expected_s"] = InSeconds(result.expected);
   if (result.cpu > Duration{0}) line["cpu_s"] = InSeconds(result.cpu);
   if (result.peak_bytes > 0) line["peak_memory_bytes"] = result.peak_bytes;
+  if (!result.items.empty()) line["items"] = ParseItems(result.items);
   if (!result.error_line.empty()) {
     const LinePattern pattern(result.error_line);
     line["error_line"] = pattern.Text();

@@ -53,6 +53,9 @@ Html CauseRow(const BatchView& batch, const FailureCause& cause) {
   if (cause.repeated > 0) {
     notes += Fill("{}{} retried", notes.empty() ? "" : "; ", Plural(cause.repeated, "attempt"));
   }
+  if (const ItemLabels items = cause.Items(); !items.empty()) {
+    notes += Fill("; with {}", UserText(FormatLabels(items), 200));
+  }
   return Fill(
       "<tr><td class=big>{}</td><td>{}<br><small>{}</small></td><td class=where>{}</td></tr>",
       Count(cause.failed), text, notes, HostBars(cause));

@@ -151,6 +151,8 @@ struct Result {
   // neither, and a task that is short and small has no peak.
   std::optional<std::chrono::microseconds> cpu_time = std::nullopt;
   std::optional<uint64_t> peak_memory_bytes = std::nullopt;
+  // The items that the attempt had of each needed resource, such as {"gpu", {"1"}}.
+  std::map<std::string, std::vector<std::string>> items = {};
 
   bool ok() const { return status == Status::kOk; }
 };

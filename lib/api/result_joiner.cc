@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/items_text.h"
 
 namespace fanmill::client {
 namespace {
@@ -52,6 +53,7 @@ std::optional<api::Result> ResultJoiner::Take(Result&& row) {
   result.start = std::chrono::system_clock::time_point(row.start);
   result.host = std::move(row.host);
   result.slot = row.slot;
+  result.items = ParseItems(row.items);
   if (row.cpu > Duration{0}) result.cpu_time = row.cpu;
   if (row.peak_bytes > 0) result.peak_memory_bytes = row.peak_bytes;
   if (std::exchange(is_damaged_, false)) {

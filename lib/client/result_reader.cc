@@ -24,6 +24,7 @@ Result ToResult(v1::TerminalRow& row) {
   result.worker = row.worker();
   result.slot = row.slot();
   result.host = std::move(*row.mutable_host());
+  result.items = row.items();
   result.start = Micros(static_cast<int64_t>(row.start_unix_us()));
   result.run = Micros(static_cast<int64_t>(row.run_us()));
   result.began = Micros(static_cast<int64_t>(row.began_us()));

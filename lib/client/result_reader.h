@@ -42,6 +42,7 @@ struct ResultHead {
 struct Result : ResultHead {
   std::string text;
   std::string host;
+  std::string items;  // as in ResultChunk
   std::string value;
   std::string out;
   std::string err;         // of NOT_STARTED and LOST: why, in Fanmill's words

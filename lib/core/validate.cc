@@ -231,6 +231,7 @@ const char* WhyInvalid(const v1::LeaseGrant& grant) {
 
 const char* WhyInvalid(const v1::RunningTask& running) {
   if (running.age_us() > kDurationMax) return "age out of range";
+  if (running.items().size() > kItemsTextBytesMax) return "too many items";
   if (running.task() >= kTasksPerBatchMax) return "task number out of range";
   return running.index() < kTasksPerChunkMax ? nullptr : "task index out of range";
 }

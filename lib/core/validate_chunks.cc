@@ -99,6 +99,7 @@ const char* WhyLargeInvalid(const v1::ResultChunk& chunk) {
 
 const char* WhySpansInvalid(const v1::ResultChunk& chunk) {
   if (chunk.host().size() > kNameBytesMax) return "name too long";
+  if (chunk.items().size() > kItemsTextBytesMax) return "too many items";
   const auto spans = static_cast<uint64_t>(chunk.start_us_size());
   if (chunk.slot_size() != chunk.start_us_size() || !Fits(chunk.span_tasks(), spans) ||
       !Fits(chunk.cost_us(), spans) || !Fits(chunk.cpu_us(), spans) ||
@@ -195,6 +196,7 @@ const char* WhyInvalid(const v1::AttemptFailure& failure) {
     return "failure: invalid status";
   }
   if (failure.cause().size() > kNameBytesMax) return "failure: cause too long";
+  if (failure.items().size() > kItemsTextBytesMax) return "failure: too many items";
   return nullptr;
 }
 

@@ -58,6 +58,7 @@ void AddToCause(const pb::FailureGroup& group, FailureCause& cause) {
     if (known == cause.hosts.end()) known = cause.hosts.insert(known, {host});
     known->failed += worker.failed();
     known->repeated += worker.repeated();
+    known->items.insert(worker.items().begin(), worker.items().end());
   }
 }
 
@@ -69,6 +70,12 @@ void SortByFailures(std::vector<Counted>& list) {
 }
 
 }  // namespace
+
+ItemLabels FailureCause::Items() const {
+  ItemLabels items;
+  for (const HostFailures& host : hosts) items.insert(host.items.begin(), host.items.end());
+  return items;
+}
 
 // A value can equal another word of the line by chance, as the 1 in "line 1". That task then has a
 // group of its own, which a more general or a larger group covers.

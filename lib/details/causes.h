@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/core/items_text.h"
 #include "proto/details.pb.h"
 
 namespace fanmill {
@@ -18,6 +19,7 @@ struct HostFailures {
   std::string host;  // user data; "worker 3" if the worker is too old to report its host
   uint64_t failed = 0;
   uint64_t repeated = 0;
+  ItemLabels items = {};  // of these attempts; user data
 };
 
 struct FailureCause {
@@ -36,6 +38,8 @@ struct FailureCause {
   // The host with the most failures first. Their sum is less than `failed` if tasks were lost, or
   // if more than 32 workers had this failure.
   std::vector<HostFailures> hosts;
+
+  ItemLabels Items() const;  // of all hosts
 };
 
 // Returns the causes, the one with the most failed tasks first. Causes whose attempts were all

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/items_text.h"
 #include "lib/details/limits.h"
 
 namespace fanmill {
@@ -62,18 +63,23 @@ uint32_t FailureGroups::AddGroup(pb::Status status, int32_t code, pb::FailureGro
   return static_cast<uint32_t>(groups_.size() - 1);
 }
 
-void FailureGroups::AddAttempt(uint32_t group, uint32_t worker, std::string_view host) {
+void FailureGroups::AddAttempt(uint32_t group, uint32_t worker, std::string_view host,
+                               std::string_view items) {
   pb::FailureGroup& counts = groups_[group].counts;
   counts.set_repeated(counts.repeated() + 1);
-  for (pb::WorkerFailures& known : *counts.mutable_workers()) {
-    if (known.number() != worker || known.host() != host) continue;
-    return known.set_repeated(known.repeated() + 1);
+  auto& workers = *counts.mutable_workers();
+  const auto found = std::find_if(workers.begin(), workers.end(), [&](const auto& each) {
+    return each.number() == worker && each.host() == host;
+  });
+  if (found == workers.end() && static_cast<size_t>(workers.size()) >= kWorkersPerGroupMax) return;
+  pb::WorkerFailures& known = found == workers.end() ? *workers.Add() : *found;
+  known.set_number(worker);
+  known.mutable_host()->assign(host);
+  known.set_repeated(known.repeated() + 1);
+  for (const std::string& label : ParseLabels(items)) {
+    if (known.items_size() >= kItemsPerWorkerMax) break;
+    if (std::ranges::count(known.items(), label) == 0) known.add_items(label);
   }
-  if (static_cast<size_t>(counts.workers_size()) >= kWorkersPerGroupMax) return;
-  pb::WorkerFailures& added = *counts.add_workers();
-  added.set_number(worker);
-  added.mutable_host()->assign(host);
-  added.set_repeated(1);
 }
 
 void FailureGroups::TakeBackAttempt(uint32_t group, uint32_t worker) {

@@ -22,7 +22,8 @@ class FailureGroups {
   // Returns the index of the group for such a failure, and makes the group if it is new.
   uint32_t GroupOf(pb::Status status, int32_t code, std::string_view marked_line);
   // Counts a failed attempt as repeated. REQUIRES: `group` is from GroupOf.
-  void AddAttempt(uint32_t group, uint32_t worker, std::string_view host);
+  void AddAttempt(uint32_t group, uint32_t worker, std::string_view host,
+                  std::string_view items = {});
   // Turns a repeated attempt of the worker into the end of its task.
   void TakeBackAttempt(uint32_t group, uint32_t worker);
   // Counts a task that ended as failed. Both ignore a group that does not exist.

@@ -20,6 +20,7 @@ inline constexpr size_t kGroupsWithLineMax = 48;  // further groups mix differen
 inline constexpr size_t kSimilarGroupsMax = 4;    // whose lines differ only in numbers
 inline constexpr size_t kTasksPerGroupMax = 10;
 inline constexpr size_t kWorkersPerGroupMax = 32;
+inline constexpr int kItemsPerWorkerMax = 16;  // in each group
 
 inline constexpr uint32_t kCostCellsPerDecade = 12;
 inline constexpr uint64_t kRatioUnit = 1'000'000;  // the ratio of a task that ran as declared

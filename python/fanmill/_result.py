@@ -33,6 +33,7 @@ class Result:
     input: Any = None  # the item, if the caller passes inputs=True
     cpu_s: float | None = None  # CPU time; None if it is unknown, as for a function or a tool
     peak_memory_bytes: int | None = None  # likewise; also None for a short and small task
+    items: dict[str, list[str]] | None = None  # of each needed resource, such as {"gpu": ["1"]}
 
     @property
     def ok(self) -> bool:
@@ -116,9 +117,15 @@ class ResultDecoder:
             shared = (value, status, row.code, out, err, row.attempt, run, row.worker, row.host,
                       row.slot)
             cpu, peak = row.cpu_us / 1e6 or None, row.peak_kib * 1024 or None
+            items = _parse_items(row.items) if row.items else None
             for n in range(row.more + 1):
                 self._count += 1
-                yield Result(first + n, *shared, start and start + n * run, None, cpu, peak)
+                yield Result(first + n, *shared, start and start + n * run, None, cpu, peak, items)
         missing = page.closed.ok + page.closed.failed - self._count
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")
+
+
+def _parse_items(text: bytes) -> dict[str, list[str]]:
+    words = (word.partition("=") for word in text.decode(errors="replace").split(" "))
+    return {resource: items.split(",") for resource, _, items in words}

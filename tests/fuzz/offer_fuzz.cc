@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/core/check.h"
+#include "lib/core/items_text.h"
 #include "lib/core/needs.h"
 #include "lib/core/resources.h"
 #include "lib/core/size_text.h"
@@ -28,6 +29,9 @@ bool Holds(std::string_view input) {
   const std::optional<uint64_t> bytes = ParseSize(input);
   FANMILL_CHECK(!bytes.has_value() || ParseSize(FormatSize(*bytes)) == bytes);
   resources.memory_bytes = bytes.value_or(0);
+  const std::string items = FormatItems(ParseItems(input));
+  FANMILL_CHECK(FormatItems(ParseItems(items)) == items);
+  FANMILL_CHECK(GpuOfferWarning(input).find('\n') == std::string::npos);
   bool is_accepted = false;
   for (const auto add : {&Resources::AddOffer, &Resources::AddTags}) {
     Resources more = resources;

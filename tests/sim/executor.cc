@@ -169,7 +169,11 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     return outcome;
   }
   const Fate fate = plan.FateOf(task.task);
-  if (fate == Fate::kFails || (fate == Fate::kFlaky && task.attempt == 1)) {
+  const bool is_unlucky = plan.broken_gpu.empty() || grant == nullptr
+                              ? task.attempt == 1
+                              : std::ranges::count(grant->items.at("gpu"), plan.broken_gpu) > 0;
+  if (fate == Fate::kFails || (fate == Fate::kFlaky && is_unlucky)) {
+    if (grant != nullptr) grants_.OnFailure(incarnation_, plan, task.task, *grant);
     outcome.status = v1::FAILED;
     outcome.code = fate == Fate::kFails ? BatchPlan::kFailsCode : BatchPlan::kFlakyCode;
     outcome.err = std::string(task.payload) + ": failed";

@@ -56,9 +56,10 @@ void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
   running_[place] = {{batch.index, task}, grant};
   const Worker& worker = workers_.at(place.first);
   if (grant != nullptr && !grant->items.empty()) coverage_.Count("seen.task_with_items");
-  for (const char* broken : {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
-                             CheckGrant(batch, task, grant.get()), CheckRoom(place.first),
-                             CheckLimit(batch), CheckTime(worker, batch, task)}) {
+  for (const char* broken :
+       {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
+        CheckGrant(batch, task, grant.get()), CheckRoom(place.first), CheckLimit(batch),
+        CheckTime(worker, batch, task), CheckRetry(worker, batch, task, grant.get())}) {
     if (broken == nullptr) continue;
     checker_.Fail("plan " + std::to_string(batch.index) + ": task " + std::to_string(task) +
                   " started, but " + broken);
@@ -68,6 +69,34 @@ void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
 void GrantChecker::OnEnd(Place place) {
   const Task task = running_.extract(place).mapped().task;
   if (plan_.batches[task.first].max_running > 0) ended_on_.emplace(task, place.first);
+}
+
+void GrantChecker::OnFailure(uint64_t incarnation, const BatchPlan& batch, uint64_t task,
+                             const Grant& grant) {
+  if (!grant.items.contains("gpu")) return;
+  if (!batch.broken_gpu.empty()) coverage_.Count("seen.failed_beside_broken_gpu");
+  for (const std::string& gpu : grant.items.at("gpu"))
+    workers_.at(incarnation).failed[gpu][task] = scheduler_.now();
+}
+
+// The ventilator keeps a task's items only in memory, and learns them only from an ack. Other
+// batches and other causes of failure can leave a retry no choice.
+const char* GrantChecker::CheckRetry(const Worker& worker, const BatchPlan& batch, uint64_t task,
+                                     const Grant* grant) {
+  if (worker.failed.empty() || MayHaveForgotten() || plan_.batches.size() > 1 ||
+      grant->items.size() > 1 || batch.full != 0 || batch.has_files || batch.greedy_percent > 0) {
+    return nullptr;
+  }
+  const std::vector<std::string>& gpus = grant->items.at("gpu");
+  const size_t offered = plan_.workers[worker.index].resources.items.at("gpu").size();
+  if (offered < worker.failed.size() + gpus.size()) return nullptr;
+  for (const auto& [gpu, tasks] : worker.failed) {
+    if (!tasks.contains(task) || scheduler_.now() - tasks.at(task) >= Seconds(60)) continue;
+    if (std::ranges::count(gpus, gpu) > 0)
+      return "it has failed with this GPU, and others are sound";
+    coverage_.Count("seen.retry_with_other_gpu");
+  }
+  return nullptr;
 }
 
 const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
@@ -118,6 +147,11 @@ const char* GrantChecker::CheckTime(const Worker& worker, const BatchPlan& batch
 bool GrantChecker::MayHaveEnded(Task task) const {
   const auto [begin, end] = ended_on_.equal_range(task);
   return std::any_of(begin, end, [&](const auto& on) { return !workers_.contains(on.second); });
+}
+
+bool GrantChecker::MayHaveForgotten() const {
+  return std::ranges::any_of(coverage_.counts(),
+                             [](const auto& entry) { return entry.first.starts_with("fault."); });
 }
 
 // After one of these faults, a worker may run tasks that the ventilator does not count. Crashes do

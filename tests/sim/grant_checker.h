@@ -1,6 +1,6 @@
 // GrantChecker decides whether a task may start in its place: the worker suits it and has room for
 // it, its grant matches its needs, and its batch is below --max-running. It does not use the
-// product's own comparison of needs and offers. R163 to R165, R167, R168
+// product's own comparison of needs and offers. R163 to R165, R167, R168, R201
 #ifndef FANMILL_TESTS_SIM_GRANT_CHECKER_H_
 #define FANMILL_TESTS_SIM_GRANT_CHECKER_H_
 
@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "lib/core/local.h"
@@ -31,11 +32,13 @@ class GrantChecker {
   void OnStart(Place place, const BatchPlan& batch, uint64_t task,
                const std::shared_ptr<const Grant>& grant);
   void OnEnd(Place place);
+  void OnFailure(uint64_t incarnation, const BatchPlan& batch, uint64_t task, const Grant& grant);
 
  private:
   struct Worker {
     uint32_t index;
     Instant job_ends;
+    std::map<std::string, std::map<uint64_t, Instant>> failed = {};  // by GPU and task
   };
   using Task = std::pair<uint32_t, uint64_t>;  // the index of a plan, and a task of it
   struct Running {
@@ -47,7 +50,10 @@ class GrantChecker {
   const char* CheckRoom(uint64_t incarnation) const;
   const char* CheckLimit(const BatchPlan& batch);
   const char* CheckTime(const Worker& worker, const BatchPlan& batch, uint64_t task);
+  const char* CheckRetry(const Worker& worker, const BatchPlan& batch, uint64_t task,
+                         const Grant* grant);
   bool MayHaveEnded(Task task) const;
+  bool MayHaveForgotten() const;
   bool WasAnyCutOff() const;
 
   const Scheduler& scheduler_;

@@ -42,6 +42,7 @@ struct BatchPlan {
   bool is_tool = false;  // All workers offer the tool.
   uint32_t fails_percent = 0;
   uint32_t flaky_percent = 0;  // fails at its first attempt of an epoch
+  std::string broken_gpu;      // If it is set, a flaky task instead fails whenever it has this GPU.
   uint32_t poison = 0;         // this many tasks kill their worker
   uint32_t large_percent = 0;  // output larger than a result chunk takes
   uint32_t retries = 0;

@@ -52,6 +52,9 @@ void DrawNeeds(const WorkerPlan& first, BatchPlan& batch, Random& random) {
     v1::Amount& amount = *needs.add_items();
     amount.set_name(name);
     amount.set_count(DrawUpTo(random, items.size()));
+    if (name != "gpu" || batch.plain || batch.seed % 2 == 0) continue;
+    batch.broken_gpu = "gpu1";
+    batch.flaky_percent = 100 - batch.fails_percent;
   }
   if (OneIn(random, 5)) needs.add_on()->add_any("ssd");
   if (OneIn(random, 8)) {

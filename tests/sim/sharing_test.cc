@@ -88,6 +88,71 @@ TEST(SharedCluster, KeepsUsingTheOnlyLargeHostWhenTasksOutgrowItToo) {  // R116,
   EXPECT_LT(outcome.ended, Instant{} + Seconds(30));
 }
 
+// Returns one worker with the GPUs 0 to 3, and a batch whose tasks fail with the GPU 1.
+ClusterPlan BrokenGpuPlan(uint32_t needed, uint32_t retries) {
+  ClusterPlan plan = SharedPlan(1, 100);
+  plan.workers.resize(1);
+  plan.workers[0].resources.items["gpu"] = {"0", "1", "2", "3"};
+  BatchPlan& batch = plan.batches[0];
+  batch.needs.add_items()->set_name("gpu");
+  batch.needs.mutable_items(0)->set_count(needed);
+  batch.flaky_percent = 100;
+  batch.broken_gpu = "1";
+  batch.retries = retries;
+  return plan;
+}
+
+Coverage EndsSoon(const ClusterPlan& plan) {
+  Scenario run;
+  run.plan = plan;
+  const Outcome outcome = Simulate(run);
+  for (const std::string& failure : outcome.failures) ADD_FAILURE() << failure;
+  EXPECT_LT(outcome.ended, Instant{} + Seconds(50));
+  return outcome.coverage;
+}
+
+TEST(BrokenGpu, FailsNoTaskThatHasARetry) {  // R201
+  for (const uint32_t needed : {1, 2}) {
+    const Coverage met = EndsSoon(BrokenGpuPlan(needed, 1));
+    EXPECT_EQ(met.Of("seen.final_failed"), 0u);
+    EXPECT_GT(met.Of("seen.retry_with_other_gpu"), 0u);
+  }
+}
+
+TEST(BrokenGpu, FailsFewTasksWithoutRetries) {  // R202
+  for (const uint32_t needed : {1, 2, 3}) {
+    ClusterPlan plan = BrokenGpuPlan(needed, 0);
+    plan.batches[0].no_rerun = needed == 2;
+    EXPECT_LE(EndsSoon(plan).Of("seen.failed_beside_broken_gpu"), 10u) << needed;
+  }
+}
+
+TEST(BrokenGpu, IsAvoidedIfEachWorkerHasOne) {  // R115, R201
+  for (const uint32_t machine : {0, 1}) {
+    ClusterPlan plan = BrokenGpuPlan(1, 1);
+    plan.workers.push_back(plan.workers[0]);
+    plan.workers[0].resources.items["gpu"] = {"0"};
+    plan.workers[1].resources.items["gpu"] = {"1"};
+    plan.workers[1].machine = machine;
+    EXPECT_EQ(EndsSoon(plan).Of("seen.final_failed"), 0u);
+  }
+}
+
+TEST(BrokenGpu, DelaysNoBatchWhoseTasksFailEverywhere) {  // R201, R202
+  for (const uint32_t needed : {1, 2, 3, 4}) {
+    ClusterPlan plan = BrokenGpuPlan(needed, 2);
+    plan.workers.push_back(plan.workers[0]);
+    plan.workers[1].machine = 1;
+    plan.batches[0].tasks = 30;
+    plan.batches[0].fails_percent = 100;
+    EXPECT_EQ(EndsSoon(plan).Of("seen.failed_beside_broken_gpu"), 90u);
+  }
+}
+
+TEST(BrokenGpu, LosesNoTaskThroughCrashes) {  // R201
+  EXPECT_GT(HoldsThroughCrashes(BrokenGpuPlan(1, 2)).Of("node.R201"), 0u);
+}
+
 TEST(SharedCluster, CancelsTheChainBehindAFailedBatch) {  // R169
   ClusterPlan plan = SharedPlan(4, 100);
   plan.batches[0].fails_percent = 10;
@@ -145,6 +210,15 @@ TEST_F(SharingChecks, FailTooMuchMemory) {
   first_.needs.set_memory_bytes(501);
   EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{0, 501, {}})),
             "plan 0: task 1 started, but its worker has too little memory");
+}
+
+TEST_F(SharingChecks, FailARetryWithTheSameGpu) {
+  plan_ = BrokenGpuPlan(1, 1);
+  const auto grant = std::make_shared<Grant>(Grant{0, 0, {{"gpu", {"1"}}}});
+  grants_.OnFailure(1, plan_.batches[0], 0, *grant);
+  grants_.OnStart({1, 0}, plan_.batches[0], 0, grant);
+  EXPECT_EQ(Failure(),
+            "plan 0: task 0 started, but it has failed with this GPU, and others are sound");
 }
 
 TEST_F(SharingChecks, FailAnItemInTwoTasks) {

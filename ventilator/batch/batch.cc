@@ -43,6 +43,7 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
       troubles(spec, options.epoch),
       hosts(ready, needs),
+      items(ready, needs, hosts),
       gate(NewGate(spec, numbers)),
       fresh(life, blocks, states, gate.get(), options.values_may_change || spec.no_rerun()),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}

@@ -27,6 +27,7 @@
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/gate.h"
+#include "ventilator/batch/item_record.h"
 #include "ventilator/batch/outcomes.h"
 #include "ventilator/batch/task_costs.h"
 #include "ventilator/batch/waiting_tasks.h"
@@ -150,6 +151,7 @@ struct Batch {
   PayloadBlocks blocks;
   Troubles troubles;
   HostRecord hosts;
+  ItemRecord items;
   Copies copies;
   TaskStates states;
   const std::unique_ptr<Gate> gate;  // null without Order.after_each

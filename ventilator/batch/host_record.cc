@@ -36,6 +36,11 @@ bool Has(const std::vector<std::string>& hosts, const std::string& host) {
 
 }  // namespace
 
+bool IsBeyondChance(uint64_t failures, double rate) {
+  const double chance = std::pow(rate, static_cast<double>(failures));
+  return rate <= 0.5 && failures >= kFailuresMin && chance < kChanceMax;
+}
+
 // ---- what happened on a host --------------------------------------------------------------------
 
 void HostRecord::OnEnded(Instant now, const std::string& host, uint64_t tasks, uint64_t failed) {
@@ -47,9 +52,7 @@ void HostRecord::OnEnded(Instant now, const std::string& host, uint64_t tasks, u
   Host& here = hosts_[host];
   here.failures += tasks;
   if (here.refused > 0) return;
-  const double rate = FailureRateElsewhere(here.failures);
-  const double chance = std::pow(rate, static_cast<double>(here.failures));
-  if (rate <= 0.5 && here.failures >= kFailuresMin && chance < kChanceMax) {
+  if (IsBeyondChance(here.failures, FailureRateElsewhere(here.failures))) {
     SetAside(now, host, here);
   } else if (here.set_aside) {  // other hosts have turned out to be no better
     here.set_aside = false;
@@ -179,7 +182,6 @@ bool HostRecord::MayRetry(Instant now, const std::string& host, TriedHosts& trie
   return !IsAhead(now, tried.waits_since + kOtherHostWait);
 }
 
-// Returns true if `at` is still to come. Then the batch is looked at again at that time.
 bool HostRecord::IsAhead(Instant now, Instant at) {
   if (now < at) due_ = std::min(due_, at);
   return now < at;

@@ -19,13 +19,19 @@
 
 namespace fanmill::ventilator {
 
-// The hosts that one task should avoid. R114, R115
+// The hosts and the items that one task should avoid. R114, R115, R201
 struct TriedHosts {
   std::vector<std::string> could_not_start;
   std::optional<std::string> failed;  // the host of its last attempt, if that ran and failed
   Instant waits_since = kNever;       // when that host had room for it and did not get it
   uint64_t memory_bytes = 0;  // if it was raised; smaller hosts are then no alternative. R167
+  std::map<uint64_t, std::map<std::string, uint32_t>> items =
+      {};                         // its failures, by worker and label
+  Instant avoids_since = kNever;  // when it first looked for other items
 };
+
+// Returns true if chance cannot explain so many failures in a row at this rate of failures. R116
+bool IsBeyondChance(uint64_t failures, double rate);
 
 class HostRecord {
  public:
@@ -54,6 +60,7 @@ class HostRecord {
   // ---- what a host may get --------------------------------------------------------------------
   // The number of tasks that may be sent there at once: 0 if it is set aside, 1 for a test.
   uint64_t Share(Instant now, const std::string& host) const;
+  bool IsInUse(Instant now, const std::string& host) const;
   // Whether the host may get this task, which waits to be handed out again.
   bool MayRetry(Instant now, const std::string& host, TriedHosts& tried);
 
@@ -61,6 +68,9 @@ class HostRecord {
   // Returns true if a host may get more or fewer tasks than at the last call.
   bool Advance(Instant now);
   Instant due() const { return due_; }
+  void Changed();  // The next Advance returns true.
+  // Returns true if `at` is still to come. Then the batch is looked at again at that time.
+  bool IsAhead(Instant now, Instant at);
 
   // ---- what is told of it ---------------------------------------------------------------------
   // The hosts that were set aside since the last call.
@@ -84,13 +94,10 @@ class HostRecord {
   double FailureRateElsewhere(uint64_t failures_here) const;
   void SetAside(Instant now, const std::string& name, Host& host);
   void Clear(const std::string& host);
-  void Changed();
   void Note(const std::string& name, const Host& host);
-  bool IsAhead(Instant now, Instant at);
   bool HasOther(const std::vector<std::string>& hosts) const;
   bool HasUntried(const TriedHosts& tried) const;
   bool HasUntriedInUse(Instant now, const TriedHosts& tried) const;
-  bool IsInUse(Instant now, const std::string& host) const;
   bool AreAllInUse(Instant now) const;
   size_t CountSetAside() const;
   std::string Reason(const std::string& name, const Host& host) const;

@@ -74,6 +74,7 @@ bool Troubles::Failed(const pb::AttemptFailure& failure) {
   }
   if (trouble.failed.size() <= retries_) trouble.failed.push_back(attempt);
   if (!trouble.hopeless) trouble.last = failure;
+  trouble.last.clear_items();
   trouble.hopeless = trouble.hopeless || !retry_on_.Covers(failure.status(), failure.code());
   return true;
 }

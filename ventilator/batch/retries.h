@@ -37,6 +37,7 @@ class Troubles {
 
   // The hosts that its next attempt should avoid. R115
   TriedHosts& Tried(uint64_t task) { return of_[task].tried; }
+  TriedHosts* FindTried(uint64_t task) { return of_.contains(task) ? &Tried(task) : nullptr; }
   // The first task of [begin, end) that the host should not get, or `end`; after a few tasks with
   // an entry, the next one without a look. R115
   uint64_t FirstBarred(Instant now, uint64_t begin, uint64_t end, const std::string& host,

@@ -101,12 +101,14 @@ void WaitingTasks::WakeResting() {
 }
 
 std::pair<uint64_t, uint64_t> WaitingTasks::PeekAgain(Instant now, const std::string& host,
-                                                      uint64_t memory_max) {
+                                                      uint64_t memory_max,
+                                                      const TaskFilter& filter) {
   for (auto size = larger_.rbegin(); size != larger_.rend(); ++size) {
     if (size->first > memory_max) continue;
-    if (const auto run = PeekFor(now, host, size->second); run.first != run.second) return run;
+    if (const auto run = PeekFor(now, host, size->second, filter); run.first != run.second)
+      return run;
   }
-  return PeekFor(now, host, again_);
+  return PeekFor(now, host, again_, filter);
 }
 
 std::pair<uint64_t, uint64_t> WaitingTasks::PeekLonely(Instant now, const std::string& host,
@@ -117,13 +119,14 @@ std::pair<uint64_t, uint64_t> WaitingTasks::PeekLonely(Instant now, const std::s
 }
 
 std::pair<uint64_t, uint64_t> WaitingTasks::PeekFor(Instant now, const std::string& host,
-                                                    const RangeSet& waiting) {
+                                                    const RangeSet& waiting,
+                                                    const TaskFilter& filter) {
   constexpr int kPassedOverMax = 64;  // tasks that a host should not get, before one that it may
   int passed_over = 0;
   for (const auto& [first, last] : waiting.ranges()) {
     for (uint64_t begin = first; begin < last; ++begin) {
       const uint64_t end = troubles_.FirstBarred(now, begin, last, host, hosts_);
-      if (end > begin) return {begin, end};
+      if (end > begin && (!filter.has_value() || (*filter)(begin))) return {begin, end};
       if (++passed_over == kPassedOverMax) return {0, 0};
     }
   }

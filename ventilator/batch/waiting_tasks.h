@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,9 @@
 #include "ventilator/batch/task_states.h"
 
 namespace fanmill::ventilator {
+
+// Returns true if a task may start a run. An empty filter accepts all.
+using TaskFilter = std::optional<absl::FunctionRef<bool(uint64_t task)>>;
 
 class WaitingTasks {
  public:
@@ -42,7 +46,8 @@ class WaitingTasks {
   // The first run of tasks that the host may get again, or run alone; empty: none. R115
   // Tasks with raised memory come first, the largest first, unless it exceeds `memory_max`. R167
   std::pair<uint64_t, uint64_t> PeekAgain(Instant now, const std::string& host,
-                                          uint64_t memory_max = UINT64_MAX);
+                                          uint64_t memory_max = UINT64_MAX,
+                                          const TaskFilter& filter = {});
   std::pair<uint64_t, uint64_t> PeekLonely(Instant now, const std::string& host,
                                            uint64_t memory_max = UINT64_MAX);
   // Whether the host may get this task, if it is handed out again. R114, R115
@@ -85,7 +90,7 @@ class WaitingTasks {
 
  private:
   std::pair<uint64_t, uint64_t> PeekFor(Instant now, const std::string& host,
-                                        const RangeSet& waiting);
+                                        const RangeSet& waiting, const TaskFilter& filter = {});
   bool RemoveLarger(uint64_t begin, uint64_t end);  // Returns true if it has removed a task.
 
   const uint32_t batch_;

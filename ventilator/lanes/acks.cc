@@ -64,6 +64,12 @@ class TaskEnder {
     if (!lane.counts_failed) batch.hosts.OnUncountedFailure();
     const Loss loss = batch.JudgeFailure(now_, lane.host, failure);
     if (loss == Loss::kElsewhere) mill_.Count("R114");
+    if (loss != Loss::kOutgrown && !failure.items().empty() &&
+        batch.states.IsHeld(failure.task())) {
+      mill_.Count("R201");
+      batch.items.OnFailure(now_, lane.incarnation, failure.items(),
+                            batch.troubles.Tried(failure.task()));
+    }
     lanes_.LoseIndex(now_, lane, chunk, index, loss);
   }
 

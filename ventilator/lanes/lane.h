@@ -101,6 +101,7 @@ struct Lane {
     Instant since;
     uint32_t batch;  // An older worker reports 0 for this field and the next.
     uint64_t task;
+    std::string items;
   };
   std::vector<Running> running;  // as last reported
   RangeSet busy_with;            // batches whose tasks wait or run there, as last reported

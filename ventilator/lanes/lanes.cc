@@ -81,8 +81,10 @@ void Lanes::CountHost(Instant now, Lane& lane) {
   const bool counts = lane.ready && !lane.draining && !mill_.IsLeaving(lane.number);
   if (lane.is_counted == counts) return;
   lane.is_counted = counts;
-  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.offer, lane.ends, lane.name);
-  mill_.ready_hosts.Remove(now, lane.host, lane.offer, lane.ends, lane.name);
+  if (counts)
+    return mill_.ready_hosts.Add(now, lane.host, lane.offer, lane.ends, lane.name,
+                                 lane.incarnation);
+  mill_.ready_hosts.Remove(now, lane.host, lane.offer, lane.ends, lane.name, lane.incarnation);
   shares_.ReleaseAll(lane);
   mill_.feed_all = true;  // tasks may have waited for this host
 }

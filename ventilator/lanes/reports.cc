@@ -126,7 +126,7 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
     lane.running.push_back(
-        {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task()});
+        {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task(), task.items()});
     if (task.batch() == 0) continue;
     lane.busy_with.Add(task.batch());
     Batch* batch = mill_.Find(task.batch());
@@ -278,6 +278,7 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     window->shares->owner->OnRan(now, Micros(static_cast<int64_t>(mean_us)));
   }
   if (batch != nullptr) batch->OnFinished(now, lane->host, finished);
+  if (batch != nullptr) batch->items.OnFinished(now, incarnation, finished);  // R202
   lanes_.MarkHungry(*lane);
 }
 

@@ -82,8 +82,12 @@ uint64_t LaneRoom::FreeItems(const std::string& name) const {
   return free;
 }
 
+uint64_t LaneRoom::UsableItems(const Bid& bid, const std::string& name) const {
+  return LeftOf(FreeItems(name), CountItems(bid.barred, name));
+}
+
 bool LaneRoom::HasNothingFor(const Bid& bid) const {
-  const auto is_free = [this](const auto& items) { return FreeItems(items.first) > 0; };
+  const auto is_free = [&](const auto& items) { return UsableItems(bid, items.first) > 0; };
   return bid.lack == Bid::Lack::kItems && std::ranges::none_of(bid.items(), is_free);
 }
 
@@ -95,22 +99,48 @@ std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
     return std::nullopt;
   }
   if (batch.hosts.Share(now, lane_.host) == 0) return std::nullopt;  // R116
-  const std::optional<NextTask> next = PeekTask(now, batch, lane_, nullptr, unfit);
-  if (!next.has_value()) return std::nullopt;
-  Bid bid = Judge(shares, *next);
-  const bool is_wider =
-      next->from == NextTask::From::kLonely || bid.memory_bytes > batch.needs.amounts.memory_bytes;
+  std::optional<Bid> first = FirstBid(now, shares, nullptr, unfit);
+  if (!first.has_value()) return std::nullopt;
+  Bid& bid = *first;
+  const bool is_wider = bid.next.from == NextTask::From::kLonely ||
+                        bid.memory_bytes > batch.needs.amounts.memory_bytes;
   if (bid.fits() || !is_wider) return bid;
   // The batch's own narrower tasks must not overtake this one for ever. R54, R167
-  const std::optional<NextTask> narrower = PeekTask(now, batch, lane_, &memory_bytes_, nullptr);
-  if (!narrower.has_value() && next->from != NextTask::From::kLonely) return bid;
+  std::optional<Bid> narrower = FirstBid(now, shares, &memory_bytes_, nullptr);
+  if (!narrower.has_value() && bid.next.from != NextTask::From::kLonely) return bid;
   bid.insists = shares.reserved.contains(lane_.token) ||
                 shares.reserved.size() < ReservationsMax(now, shares, 1);
   if (bid.insists) return bid;
-  return narrower.has_value() ? std::optional(Judge(shares, *narrower)) : std::nullopt;
+  return narrower;
 }
 
-Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
+// A retry that waits for other items leaves the free ones to the next tasks. R201
+std::optional<Bid> LaneRoom::FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
+                                      std::string_view* unfit) const {
+  Batch& batch = *shares.batch;
+  const std::optional<NextTask> next = PeekTask(now, batch, lane_, free_memory, unfit);
+  if (!next.has_value()) return std::nullopt;
+  Bid bid = Judge(now, shares, *next);
+  if (bid.lack != Bid::Lack::kItems) return bid;
+  const auto has_items = [&](uint64_t task) {
+    return Judge(now, shares, {task}).lack != Bid::Lack::kItems;
+  };
+  if (!bid.barred.empty() && FreeItems(std::string(bid.scarce)) > 0) {
+    const auto other = PeekTask(now, batch, lane_, free_memory, nullptr, has_items);
+    if (other.has_value() && has_items(other->task)) return Judge(now, shares, *other);
+  }
+  if (batch.items.HasItemsBesides(lane_.offer.amounts, BarredFor(now, batch, next->task)))
+    return bid;
+  if (unfit != nullptr) *unfit = bid.scarce;
+  return std::nullopt;
+}
+
+ItemLabels LaneRoom::BarredFor(Instant now, Batch& batch, uint64_t task) const {
+  if (batch.needs.amounts.items.empty()) return {};
+  return batch.items.Barred(now, lane_.incarnation, batch.troubles.FindTried(task));
+}
+
+Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) const {
   const Batch& batch = *shares.batch;
   const bool is_lonely = next.from == NextTask::From::kLonely;
   Bid bid{&shares, next, is_lonely ? lane_.slots : batch.needs.amounts.cpus,
@@ -124,8 +154,14 @@ Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
   if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
     return lacking(Bid::Lack::kCpus, kScarceCpus);
   }
+  bid.barred = BarredFor(now, bid.batch(), next.task);
+  for (auto task = lane_.running.begin(); task != lane_.running.end() && !bid.barred.empty();
+       ++task) {
+    if (lane_.ChunkOf(*task) == nullptr) continue;
+    for (const std::string& label : ParseLabels(task->items)) bid.barred.erase(label);
+  }
   for (const auto& [name, count] : bid.items()) {
-    if (FreeItems(name) < count) return lacking(Bid::Lack::kItems, name);
+    if (UsableItems(bid, name) < count) return lacking(Bid::Lack::kItems, name);
   }
   if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
@@ -138,7 +174,8 @@ Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {
 uint64_t LaneRoom::PlacesFor(const Bid& bid) const {
   uint64_t places = cpus_ / bid.cpus;
   if (bid.memory_bytes != 0) places = std::min(places, memory_bytes_ / bid.memory_bytes);
-  for (const auto& [name, count] : bid.items()) places = std::min(places, FreeItems(name) / count);
+  for (const auto& [name, count] : bid.items())
+    places = std::min(places, UsableItems(bid, name) / count);
   return places;
 }
 

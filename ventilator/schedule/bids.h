@@ -38,6 +38,7 @@ struct Bid {
   std::string_view scarce = {};  // the name of the lack, as in IdleCause
   bool insists = false;          // It reserves the lane without a turn, because it has had one.
   bool competes = false;         // It fits, or it has a reason to reserve the lane.
+  ItemLabels barred = {};        // The task must not get these items, and they may be free. R201
 
   Batch& batch() const { return *shares->batch; }
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }
@@ -68,7 +69,11 @@ class LaneRoom {
   bool Blocks(const Bid& first, const Bid& other) const;
 
  private:
-  Bid Judge(BatchShares& shares, const NextTask& next) const;
+  std::optional<Bid> FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
+                              std::string_view* unfit) const;
+  Bid Judge(Instant now, BatchShares& shares, const NextTask& next) const;
+  ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
+  uint64_t UsableItems(const Bid& bid, const std::string& name) const;
   void Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes);
 
   const Lane& lane_;

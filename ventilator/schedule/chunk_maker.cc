@@ -219,7 +219,8 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
 }
 
 std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
-                                 const uint64_t* free_memory, std::string_view* unfit) {
+                                 const uint64_t* free_memory, std::string_view* unfit,
+                                 const TaskFilter& retries) {
   using From = NextTask::From;
   std::string_view lacking =
       batch.MemoryWanted() > lane.offer.amounts.memory_bytes ? kScarceMemory : "";
@@ -235,7 +236,7 @@ std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
     const auto lonely = batch.waiting.PeekLonely(now, lane.host, memory_max);
     if (fits(lonely)) return NextTask{lonely.first, From::kLonely};
   }
-  const auto again = batch.waiting.PeekAgain(now, lane.host, memory_max);
+  const auto again = batch.waiting.PeekAgain(now, lane.host, memory_max, retries);
   if (fits(again)) return NextTask{again.first, From::kAgain};
   if (batch.blocks.costs_vary()) {
     const LookAhead::Entry* next = batch.fresh.PeekLongest(CostUsMax(now, lane, batch));
@@ -256,6 +257,10 @@ MadeChunk MakeChunkOf(Instant now, Batch& batch, const Lane& lane, const NextTas
                       pb::TaskChunk& tasks) {
   ChunkFiller filler(now, batch, lane, 1, {});
   filler.Take(next.task);
+  for (std::string& label :
+       batch.items.Avoided(now, lane.incarnation, batch.troubles.FindTried(next.task))) {
+    tasks.add_avoided(std::move(label));  // R201
+  }
   if (next.from == NextTask::From::kLonely) {
     batch.waiting.TakeLonely(next.task);
   } else if (next.from == NextTask::From::kAgain) {

@@ -75,7 +75,8 @@ bool SpoolHasRoom(const Lane& lane);  // R24, R41
 // Returns the task that the lane would get next. With `free_memory`, it passes over tasks that run
 // alone and retries that need more. If it finds none, `unfit` may get the resource that is lacking.
 std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
-                                 const uint64_t* free_memory, std::string_view* unfit);
+                                 const uint64_t* free_memory, std::string_view* unfit,
+                                 const TaskFilter& retries = {});
 // Takes that one task from the batch. REQUIRES: it is below the frontier.
 MadeChunk MakeChunkOf(Instant now, Batch& batch, const Lane& lane, const NextTask& next,
                       pb::TaskChunk& tasks);

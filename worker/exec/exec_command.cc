@@ -9,9 +9,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 #include "worker/process/descendants.h"
+#include "worker/process/variables.h"
 
 namespace fanmill {
 namespace {
@@ -29,6 +31,15 @@ bool IsEntry(std::string_view entry) {
   const size_t equals = entry.find('=');
   return equals != std::string_view::npos && equals > 0 &&
          entry.find('\0') == std::string_view::npos;
+}
+
+// Returns true if the worker has its own value of a weak entry, or its own job or GPUs. A mix of
+// the variables of two jobs would describe neither. R203
+bool YieldsTo(const Variables& worker, const std::string& entry) {
+  if (IsGpuVariable(entry)) return std::ranges::any_of(worker, IsGpuVariable);
+  // The variables of an array select no job, and scripts read their index from them.
+  return FindVariable(worker, NameOf(entry)).has_value() ||
+         (FindVariable(worker, "SLURM_JOB_ID").has_value() && !entry.starts_with("SLURM_ARRAY_"));
 }
 
 // The first folders of a long PATH.
@@ -137,10 +148,12 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
     if (IsEntry(entry)) entries.insert_or_assign(std::string(NameOf(entry)), entry);
   }
   for (const std::string& entry : spec_->env()) {
+    if (std::ranges::count(spec_->weak_env(), entry) > 0 && YieldsTo(worker_environment, entry))
+      continue;
     entries.insert_or_assign(std::string(NameOf(entry)), entry);
   }
   for (const char* ours : {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT", "FANMILL_BATCH_ID",
-                           "FANMILL_TOOL", "FANMILL_TOOL_PROCESS"}) {
+                           "FANMILL_TOOL", "FANMILL_TOOL_PROCESS", "FANMILL_MEMORY"}) {
     entries.erase(ours);
   }
   if (batch_ != 0) entries.emplace("FANMILL_BATCH_ID", absl::StrCat("FANMILL_BATCH_ID=", batch_));

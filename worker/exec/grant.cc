@@ -24,12 +24,13 @@ Command WithGrant(Command command, const RunTasks& work, const Variables& worker
     if (work.grant->cpus == 0 || is_set) continue;
     SetVariable(command.env, name, std::to_string(work.grant->cpus));
   }
+  if (work.grant->memory_bytes != 0) {
+    SetVariable(command.env, "FANMILL_MEMORY", std::to_string(work.grant->memory_bytes));
+  }
   for (const auto& [resource, items] : work.grant->items) {
     const std::string list = absl::StrJoin(items, ",");
     SetVariable(command.env, "FANMILL_RESOURCE_" + absl::AsciiStrToUpper(resource), list);
-    if (resource != kGpuResource) continue;
-    for (const char* name : {kCudaVariable, kRocrVariable}) EraseVariable(command.env, name);
-    for (const char* name : GpuVariables(worker_environment)) SetVariable(command.env, name, list);
+    if (resource == kGpuResource) SelectGpus(list, worker_environment, command.env);
   }
   return command;
 }

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/limits.h"
-#include "lib/core/needs.h"
 #include "lib/core/printable.h"
 #include "lib/os/subprocess.h"
 #include "worker/process/slurm_step.h"
@@ -20,15 +21,10 @@
 namespace fanmill {
 namespace {
 
+constexpr char kGpuOrderVariable[] = "CUDA_DEVICE_ORDER";
 constexpr char kGpuLister[] = "nvidia-smi";
 constexpr Duration kGpuListerTimeMax = Seconds(60);  // It hangs if the driver does.
 constexpr size_t kGpuListerBytesShown = 200;
-
-bool IsGpuName(const std::string& name) {
-  const bool is_index = name.find_first_not_of("0123456789") == name.npos;
-  return IsTag(name) && name.size() <= kItemBytesMax &&
-         (is_index || name.starts_with("GPU-") || name.starts_with("MIG-"));
-}
 
 // CUDA ignores an entry that names no GPU, such as -1 or Slurm's NoDevFiles, and all later ones.
 std::vector<std::string> GpusIn(const std::string& list, char separator) {
@@ -46,13 +42,18 @@ absl::Status CannotListGpus(const std::string& why) {
       absl::StrCat("--offer gpu=auto: ", why, "; list the GPUs instead, as in --offer gpu=0,1"));
 }
 
-absl::StatusOr<std::vector<std::string>> ListGpus(const Variables& environment) {
+absl::StatusOr<ProgramResult> RunGpuLister(std::vector<std::string> argv,
+                                           const Variables& environment) {
   const Resolved found =
       Resolve(kGpuLister, FindVariable(environment, "PATH").value_or(kDefaultSearchPath), "");
-  if (found.failure.error != 0) return CannotListGpus(found.failure.text);
-  const ProgramCall call{.argv = {found.path, "--query-gpu=index", "--format=csv,noheader"},
-                         .variables = environment};
-  const absl::StatusOr<ProgramResult> result = RunProgram(call, kGpuListerTimeMax);
+  if (found.failure.error != 0) return absl::NotFoundError(found.failure.text);
+  argv.insert(argv.begin(), found.path);
+  return RunProgram({.argv = std::move(argv), .variables = environment}, kGpuListerTimeMax);
+}
+
+absl::StatusOr<std::vector<std::string>> ListGpus(const Variables& environment) {
+  const absl::StatusOr<ProgramResult> result =
+      RunGpuLister({"--query-gpu=index", "--format=csv,noheader"}, environment);
   if (!result.ok()) return CannotListGpus(std::string(result.status().message()));
   const std::string list(absl::StripAsciiWhitespace(result->output));
   std::vector<std::string> gpus = GpusIn(list, '\n');
@@ -63,15 +64,80 @@ absl::StatusOr<std::vector<std::string>> ListGpus(const Variables& environment) 
       Printable(text.substr(0, text.find('\n')), kGpuListerBytesShown)));
 }
 
+// Returns the MIG instances of a GPU, or the GPU itself if it has none. `listing` has such lines:
+//   GPU 0: NVIDIA A30 (UUID: GPU-e28f423e-...)
+//     MIG 2g.12gb     Device  0: (UUID: MIG-19db5564-...)
+std::string InstancesOf(const std::string& gpu, const std::string& listing) {
+  constexpr std::string_view kMark = "(UUID: ";
+  std::string instances;
+  bool is_below_gpu = false;
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(listing, '\n'))) {
+    const size_t mark = line.find(kMark);
+    if (mark == std::string::npos) continue;
+    const std::string uuid = line.substr(0, line.find(')', mark)).substr(mark + kMark.size());
+    if (line.starts_with("GPU ")) {
+      is_below_gpu = line.starts_with("GPU " + gpu + ":") || uuid.starts_with(gpu);
+    } else if (is_below_gpu && IsGpuName(uuid)) {
+      absl::StrAppend(&instances, instances.empty() ? "" : ",", uuid);
+    }
+  }
+  return instances.empty() ? gpu : instances;
+}
+
+std::vector<std::string> WithInstances(const std::vector<std::string>& gpus,
+                                       const Variables& environment) {
+  const absl::StatusOr<ProgramResult> listing = RunGpuLister({"-L"}, environment);
+  if (!listing.ok()) return gpus;
+  std::string list;
+  for (const std::string& gpu : gpus)
+    absl::StrAppend(&list, InstancesOf(gpu, listing->output), ",");
+  return GpusIn(list, ',');
+}
+
+// Returns the variable that assigns GPUs to a worker; it may be unset. Slurm sets those of CUDA and
+// ROCR by default, whatever the GPUs are (gres.conf(5)).
+std::string AssigningVariable(const Variables& worker) {
+  const bool has_rocr = FindVariable(worker, kRocrVariable).has_value();
+  if (!has_rocr && FindVariable(worker, kHipVariable).value_or("").empty()) return kCudaVariable;
+  const bool is_amd = !FindVariable(worker, kCudaVariable).has_value() ||
+                      (access("/dev/kfd", F_OK) == 0 && access("/dev/nvidiactl", F_OK) != 0);
+  if (!is_amd) return kCudaVariable;
+  return has_rocr ? kRocrVariable : kHipVariable;
+}
+
+std::vector<std::string> AssignedGpus(const Variables& worker) {
+  const std::string name = AssigningVariable(worker);
+  std::vector<std::string> gpus = GpusIn(FindVariable(worker, name).value_or(""), ',');
+  if (name != kRocrVariable) return gpus;
+  std::vector<std::string> chosen;
+  for (const std::string& text : GpusIn(FindVariable(worker, kHipVariable).value_or(""), ',')) {
+    size_t position = 0;
+    if (!absl::SimpleAtoi(text, &position) || position >= gpus.size()) return gpus;
+    if (std::ranges::count(chosen, gpus[position]) == 0) chosen.push_back(gpus[position]);
+  }
+  return chosen.empty() ? gpus : chosen;
+}
+
 }  // namespace
 
-// Slurm sets both variables by default, whatever the GPUs are. AMD's runtime applies CUDA's list to
-// the GPUs that its own list leaves, so a task on such a host must get only one (gres.conf(5)).
-std::vector<const char*> GpuVariables(const Variables& environment) {
-  if (!FindVariable(environment, kRocrVariable).has_value()) return {kCudaVariable};
-  if (!FindVariable(environment, kCudaVariable).has_value()) return {kRocrVariable};
-  if (access("/dev/kfd", F_OK) == 0 && access("/dev/nvidiactl", F_OK) != 0) return {kRocrVariable};
-  return {kCudaVariable, kRocrVariable};
+void SelectGpus(const std::string& list, const Variables& worker, Variables& task) {
+  for (const char* name : kGpuVariables) {
+    if (name == std::string_view(kCudaVariable) || FindVariable(task, name).has_value())
+      SetVariable(task, name, list);
+  }
+  if (FindVariable(worker, kRocrVariable).has_value()) {
+    // AMD's runtime reads the other lists as positions in that of ROCR.
+    for (const char* name : {kHipVariable, kOpenClVariable}) EraseVariable(task, name);
+    if (AssigningVariable(worker) == kRocrVariable) EraseVariable(task, kCudaVariable);
+  } else {
+    EraseVariable(task, kRocrVariable);
+  }
+  // The numbers of --offer are those of nvidia-smi, but CUDA counts the fastest GPU first. An
+  // assigned list keeps its numbering, because it would otherwise name other GPUs.
+  const std::optional<std::string> order = FindVariable(worker, kGpuOrderVariable);
+  if (order.has_value() || AssignedGpus(worker).empty()) {
+    SetVariable(task, kGpuOrderVariable, order.value_or("PCI_BUS_ID"));
+  }
 }
 
 absl::Status DetectGpus(const Variables& environment, Resources& resources) {
@@ -80,8 +146,7 @@ absl::Status DetectGpus(const Variables& environment, Resources& resources) {
     if (SharesSlurmGpus(environment) || resources.items.size() == kResourcesMax) {
       return absl::OkStatus();
     }
-    std::vector<std::string> gpus =
-        GpusIn(FindVariable(environment, GpuVariables(environment)[0]).value_or(""), ',');
+    std::vector<std::string> gpus = AssignedGpus(environment);
     if (!gpus.empty()) resources.items[kGpuResource] = std::move(gpus);
     return absl::OkStatus();
   }
@@ -89,9 +154,14 @@ absl::Status DetectGpus(const Variables& environment, Resources& resources) {
   if (offered->second.size() > 1) {
     return absl::InvalidArgumentError("--offer: write either gpu=auto or a list such as gpu=0,1");
   }
-  absl::StatusOr<std::vector<std::string>> gpus = ListGpus(environment);
+  const std::string name = AssigningVariable(environment);
+  const bool is_assigned = FindVariable(environment, name).has_value();
+  const absl::StatusOr<std::vector<std::string>> gpus =
+      is_assigned ? AssignedGpus(environment) : ListGpus(environment);
   if (!gpus.ok()) return gpus.status();
-  offered->second = *std::move(gpus);
+  if (gpus->empty()) return CannotListGpus(name + " is set, and names no GPU");
+  offered->second = name == kCudaVariable ? WithInstances(*gpus, environment) : *gpus;
+  if (is_assigned && SharesSlurmGpus(environment)) offered->second.clear();
   return absl::OkStatus();
 }
 

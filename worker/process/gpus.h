@@ -3,23 +3,21 @@
 #ifndef FANMILL_WORKER_PROCESS_GPUS_H_
 #define FANMILL_WORKER_PROCESS_GPUS_H_
 
-#include <vector>
+#include <string>
 
 #include "absl/status/status.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/resources.h"
 #include "worker/process/variables.h"
 
 namespace fanmill {
 
-inline constexpr char kGpuResource[] = "gpu";
-inline constexpr char kCudaVariable[] = "CUDA_VISIBLE_DEVICES";
-inline constexpr char kRocrVariable[] = "ROCR_VISIBLE_DEVICES";
+// Changes a task's variables so that each runtime shows it only the GPUs of the list. R165
+void SelectGpus(const std::string& list, const Variables& worker, Variables& task);
 
-// Returns the variables that select GPUs for the tasks of a worker with this environment.
-std::vector<const char*> GpuVariables(const Variables& environment);
-
-// Adds the assigned GPUs if `resources` does not mention "gpu". Replaces "gpu=auto" with the GPUs
-// that nvidia-smi lists; an error names --offer. REQUIRES: no other thread waits for children.
+// Adds the assigned GPUs if `resources` does not mention "gpu". Replaces "gpu=auto" with them, or
+// with all that nvidia-smi lists if no variable assigns any, and then a GPU with its MIG instances.
+// An error names --offer. REQUIRES: no other thread waits for children.
 absl::Status DetectGpus(const Variables& environment, Resources& resources);
 
 }  // namespace fanmill
