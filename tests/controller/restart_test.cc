@@ -105,6 +105,18 @@ TEST_F(RestartTest, WhenRunningItLearnsFromTheSinkWhenItStarted) {
   EXPECT_EQ(Wait(Seconds(1)), Lines{"signal all ASK 0"}) << "answered, it asks the sink no more";
 }
 
+TEST_F(RestartTest, KeepsTheOwnerOfABatchThatClosedMeanwhile) {  // R97
+  RunBatch(1);
+  Boot();
+  EXPECT_EQ(Summary(Closed(1, 3)), Lines{"signal all ASK 0"});
+  pb::BatchProgress progress = Progress(1);
+  progress.set_owner("alice");
+  Tell(progress);
+  Restart();
+  EXPECT_EQ(PhaseOf(1), "done");
+  EXPECT_EQ(Ask(pb::Command::STATUS, 1).batches(0).owner(), "alice");
+}
+
 TEST_F(RestartTest, WhenRunningItKnowsWhenItStartedWhileTheMachineIsUp) {
   options_.boot = 7;
   Boot();
@@ -123,6 +135,7 @@ TEST_F(RestartTest, WhenDrainingItStillWaitsForThoseWhoOweReceipts) {  // R92
   RunBatch(2);
   Ask(pb::Command::CANCEL, 1);
   Restart();
+  VentilatorBeats();
   EXPECT_EQ(State().batches(0).generation(), 1u);
   pb::BatchSummary summary = Closed(1, 4);
   summary.set_cancelled(true);
@@ -217,6 +230,7 @@ TEST_F(RestartTest, AnEndThatWasNotDurableWasNotToldEither) {  // R97
   EXPECT_EQ(Ask(pb::Command::STATUS, 1).states(0).phase(), pb::RUNNING);
   slow_disk_ = false;
   Restart();
+  VentilatorBeats();
   EXPECT_EQ(PhaseOf(1), "running");
   Summary(Closed(1, 10));
   EXPECT_EQ(PhaseOf(1), "done");
