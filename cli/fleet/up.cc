@@ -19,6 +19,7 @@
 #include "cli/fleet/up_address.h"
 #include "cli/fleet/up_notices.h"
 #include "cli/fleet/up_plan.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/keys.h"
@@ -200,7 +201,7 @@ void AdoptGpusOfWorker(const fleet::ClusterRecord& record) {
       worker == running.end() ? std::nullopt : EnvironmentOf(worker->pid);
   if (!variables.has_value()) return;
   const std::string entries = '\0' + *variables;
-  for (const char* name : {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"}) {
+  for (const char* name : kGpuVariables) {
     const std::string start = '\0' + absl::StrCat(name, "=");
     unsetenv(name);
     const size_t at = entries.find(start);
@@ -240,9 +241,10 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   });
   fleet::Launch launch(record, plan, HooksOfCommand());
   if (const absl::Status ready = launch.Run(patience); !ready.ok()) return Complain(ready);
+  const pb::CommandReply status = launch.cluster().Status().value_or(pb::CommandReply());
+  SayUnusedGpus(record.state(), status, requests.all.settings);
   absl::Status recorded = Remember(record, requests);
   if (!options.hosts.ssh.empty()) recorded.Update(RecordSsh(record, ssh));
-  const pb::CommandReply status = launch.cluster().Status().value_or(pb::CommandReply());
   if (!options.fresh) SayForgotten(requests.remembered, requests.all);
   SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
                status);

@@ -24,6 +24,7 @@ Command WithGrant(Command command, const RunTasks& work, const Variables& worker
     if (work.grant->cpus == 0 || is_set) continue;
     SetVariable(command.env, name, std::to_string(work.grant->cpus));
   }
+  command.memory_bytes = work.grant->memory_bytes;
   if (work.grant->memory_bytes != 0) {
     SetVariable(command.env, "FANMILL_MEMORY", std::to_string(work.grant->memory_bytes));
   }

@@ -14,6 +14,7 @@
 #include "cli/fleet/record/record_file.h"
 #include "cli/input/line_reader.h"
 #include "lib/command/shell_quote.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -153,6 +154,14 @@ absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
     return absl::InvalidArgumentError(
         "--host-dir, --via and --tunnel apply to the hosts of this command; name a HOST");
   }
+  std::set<std::string> warnings;
+  const auto check_offers = [&warnings](const fleet::WorkerSettings& settings) {
+    for (const std::string& offer : settings.ValuesOf("--offer")) {
+      const std::string warning = GpuOfferWarning(offer);
+      if (!warning.empty() && warnings.insert(warning).second) Say(warning);
+    }
+  };
+  check_offers(worker);
   const fleet::Host defaults = DefaultsOf(*this);
   for (fleet::Host& host : hosts) {
     // The tags of a line add to those of the command.
@@ -160,6 +169,7 @@ absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
       host.worker.options.push_back({"--tag", tags});
     }
     host = host.WithDefaults(defaults);
+    check_offers(host.worker);
   }
   return hosts;
 }

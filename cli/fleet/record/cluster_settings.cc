@@ -73,6 +73,7 @@ std::vector<std::string> ClusterSettings::Lines() const {
   if (place.port.has_value()) add("port", absl::StrCat(*place.port));
   for (const std::string& name : drained) add("drained", name);
   add("journal_machine", journal_machine);
+  add("gpus", gpus);
   return lines;
 }
 
@@ -95,6 +96,7 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
     if (name == "port" && is_number) settings.place.port = static_cast<uint16_t>(number);
     if (name == "drained") settings.drained.push_back(value);
     if (name == "journal_machine") settings.journal_machine = value;
+    if (name == "gpus") settings.gpus = value;
   }
   return settings;
 }

@@ -37,6 +37,7 @@ struct ClusterSettings {
   Place place = {};
   std::vector<std::string> drained = {};  // the names of the workers here that must not start again
   std::string journal_machine = {};       // it has the journals, if they are not in the directory
+  std::string gpus = {};                  // the variable that last gave GPUs to a worker here
 
   // The file `settings` in the cluster's directory has these lines: NAME VALUE.
   std::vector<std::string> Lines() const;

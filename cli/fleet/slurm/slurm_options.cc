@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::fleet {
@@ -224,7 +225,7 @@ absl::StatusOr<SlurmVariables> SlurmVariablesOf(const std::vector<std::string>& 
 }
 
 bool IsWithheldFromSlurm(const std::string& name) {
-  if (name == "CUDA_VISIBLE_DEVICES" || name == "ROCR_VISIBLE_DEVICES") return true;
+  if (IsGpuVariable(name)) return true;
   return StartsWithAny(name, {"SLURM_", "SBATCH_", "SQUEUE_", "SCANCEL_", "SINFO_"}) &&
          !LocatesSlurm(name) && !IsSlurmCredential(name);
 }
