@@ -216,9 +216,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_waiting(why.text);
   progress.set_wait_kind(why.kind);  // R152
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
-  if (batch.life.live() || batch.states.ok() > 0) {  // Otherwise the other items were no better.
-    for (std::string& text : batch.items.Describe()) progress.add_set_aside(std::move(text));
-  }
+  for (std::string& text : batch.items.Describe()) progress.add_set_aside(std::move(text));
   if (!progress.set_aside().empty()) progress.set_no_host_left(!batch.hosts.HasHostLeft());
   return progress;
 }

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
@@ -69,6 +71,16 @@ absl::Status OfferItems(const pb::Amount& need, Resources& resources) {
                    name, name == kGpuResource ? "=0,1, or use --offer gpu=auto" : "=1-4"));
 }
 
+void WarnOfOffers(const std::vector<std::string>& offers, const Amounts& task) {
+  for (const std::string& offer : offers) {
+    if (const std::string warning = GpuOfferWarning(offer); !warning.empty()) Say(warning);
+    const std::string name = offer.substr(0, offer.find('='));
+    if (task.items.contains(name) || offer == name + "=none") continue;
+    Say(absl::StrCat("--offer ", name, " has no effect; to give each task one item, add --need ",
+                     name));
+  }
+}
+
 }  // namespace
 
 absl::Status LocalWorker::FitTo(const RunOptions& options) {
@@ -91,6 +103,7 @@ absl::Status LocalWorker::FitTo(const RunOptions& options) {
     if (absl::Status fits = OfferItems(need, resources); !fits.ok()) return fits;
     room.items[need.name()] = static_cast<uint32_t>(resources.items[need.name()].size());
   }
+  WarnOfOffers(options.offers, NeedsOf(spec).amounts);
   places = Places(room, NeedsOf(spec).amounts);
   // Further slots would only count as lost time in the report. After -j, the report explains them.
   if (options.slots == 0) slots = places * CpusOf(spec.needs());

@@ -41,6 +41,10 @@ int Running::End(const Course& course, client::Cluster& control, Output& output)
     if (absl::Status rest = output.Finish(); !rest.ok()) return Complain(rest);
   }
   if (absl::Status kept = OnEnd(*followed); !kept.ok()) return Complain(kept);
+  if (!order_.worker.resources.items.empty()) {  // R202
+    const client::BatchStatus status = control.StatusOf(batch_).value_or(client::BatchStatus());
+    for (const std::string& item : status.progress.set_aside()) Say(item);
+  }
   const int code = Conclude(course);
   if (!course.sent.ok() && !cut_ && !absl::IsCancelled(course.sent)) return code;
   const int reported = Report(control, followed->ended, course.over);

@@ -35,6 +35,7 @@ TEST_F(FailingItems, AreSetAsideUnlessAllWouldBe) {  // R202
   End("gpu=1", false, 4);
   EXPECT_EQ(Barred(), "");
   End("gpu=1", false);
+  End("gpu=0", true);
   EXPECT_EQ(record_.Describe().at(0), "w: gpu=1 is set aside, because its last 5 tasks failed");
   End("gpu=2", false, 5);
   EXPECT_EQ(Barred(), "gpu=1,2");

@@ -177,7 +177,9 @@ std::vector<std::string> ItemRecord::Describe() const {
     for (const auto& [label, streak] : ItemsOf(incarnation).streaks) {
       if (!streak.IsSetAside()) continue;
       set_aside.insert(label);
-      if (texts.size() == kItemsDescribedMax) continue;
+      // In its first second, the other items may still turn out to be no better.
+      const bool is_sure = successes_ > 0 || streak.test_wait > HostRecord::kFirstTestAfter;
+      if (!is_sure || texts.size() == kItemsDescribedMax) continue;
       texts.push_back(Printable(worker.name, kTypedBytesShown) + ": " +
                       Printable(label, kNameBytesMax) + " is set aside, because its last " +
                       std::to_string(streak.failures) + " tasks failed");
