@@ -27,7 +27,7 @@ class Cases:
         self.batch("--need", "gpu=2", "--retries", 1, *BROKEN)
 
     def test_a_broken_gpu_is_set_aside_and_named(self):  # R202
-        done = self.batch("--need", "gpu", "--json", *BROKEN, code=1)
+        done = self.batch("--need", "gpu", "--jsonl", *BROKEN, code=1)
         rows = [json.loads(line) for line in done.stdout.splitlines()]
         for row in rows:
             self.assertEqual(row["items"] == {"gpu": ["1"]}, row["status"] == "failed")
