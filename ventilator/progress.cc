@@ -109,9 +109,10 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
     return {why.empty() ? pb::WAIT_NONE : pb::WAIT_TURN, std::move(why)};
   }
   if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170
-    return {pb::WAIT_EARLIER_BATCH, "waiting for the tasks of batch " +
-                                        std::to_string(batch.spec.order().after_each()) +
-                                        " with the same numbers to succeed"};
+    return {pb::WAIT_EARLIER_BATCH,
+            "waiting for the tasks of batch " + std::to_string(batch.spec.order().after_each()) +
+                " with the same " + (batch.spec.has_partners() ? "indexes" : "numbers") +
+                " to succeed"};
   }
   if (!IsHungry(batch)) return {};
   const std::string more = "waiting for more tasks from the submitter";
@@ -216,6 +217,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_waiting(why.text);
   progress.set_wait_kind(why.kind);  // R152
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
+  for (std::string& text : batch.items.Describe()) progress.add_set_aside(std::move(text));
   if (!progress.set_aside().empty()) progress.set_no_host_left(!batch.hosts.HasHostLeft());
   return progress;
 }

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 #include "lib/core/wrapped_node.h"
 #include "lib/daemon/cluster_key.h"
@@ -36,6 +37,7 @@
 #include "lib/os/person.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"
+#include "lib/os/user.h"
 #include "worker/death_report.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
@@ -46,6 +48,7 @@
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
+#include "worker/process/spawn.h"
 #include "worker/process/usable_cpus.h"
 #include "worker/session.h"
 
@@ -189,9 +192,12 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.version = Version();
   options.host = HostName();
   options.name = flags.name;
+  options.user = Printable(LoginName(), kTypedBytesShown);
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
   options.slots = flags.slots;
+  const char* search_path = std::getenv("PATH");
+  options.search_path = search_path != nullptr ? search_path : kDefaultSearchPath;
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);
@@ -304,6 +310,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
       controller->Endpoint(), Quoted(SizeText(flags.resources.memory_bytes)),
       ItemsText(flags.resources));
   WarnWithoutKey(flags.common, *controller);
+  flags.offer.Warn();
   int code = 0;
   {
     Loop loop(**sockets, {flags.common.program, flags.common.trace_messages});

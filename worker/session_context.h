@@ -17,11 +17,12 @@ struct SessionOptions {
   uint64_t incarnation = 0;  // random, not 0
   uint64_t directory = 0;
   uint64_t seed = 0;
-  std::string version, host, name;
+  std::string version, host, name, user;
   uint64_t pid = 0;
   std::string controller;  // numeric endpoint of its control ROUTER
   uint32_t slots = 1;
   std::vector<std::string> handlers;
+  std::string search_path;           // its PATH. R195
   Resources resources;               // R164
   Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168
   uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun

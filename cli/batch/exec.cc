@@ -26,7 +26,9 @@
 #include "cli/batch/caller_variables.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
+#include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
@@ -49,7 +51,8 @@ constexpr char kAboutExec[] =
     "COMMAND runs as typed: it has no placeholders, and no stdin without --stdin. It runs in this "
     "directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
-    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. The "
+    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
+    "worker's own Slurm job and GPUs replace those of the caller. The "
     "output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
@@ -60,7 +63,7 @@ constexpr char kExecFooter[] =
     "  fanmill exec --send data.csv --return model.bin ./fit.py data.csv\n"
     "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
     "  make -j40 CC='fanmill exec cc'\n"
-    "  snakemake -j40 --cluster-sync 'fanmill exec'\n\n"
+    "  snakemake -j40 --cluster-sync 'fanmill exec --script'\n\n"
     "Exit codes: 0 success, 1-255 the exit code of COMMAND, 124 --timeout expired, 125 wrong usage "
     "or Fanmill itself failed, 127 COMMAND could not start, 143 cancelled by another command or by "
     "a failed batch of --after, "
@@ -125,7 +128,9 @@ void AddCallerVariables(pb::Spec& spec) {
   const auto typed = std::exchange(*spec.mutable_env(), {});
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::optional<std::string> sent = VariableForTask(*entry);
-    if (sent.has_value() && !IsSetByWorker(*sent, spec.needs())) spec.add_env(*sent);
+    if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
+    spec.add_env(*sent);
+    if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
   }
   spec.mutable_env()->MergeFrom(typed);
 }
@@ -195,7 +200,7 @@ class Execution {
     const bool detach = wanted.detach;
     absl::Status sent =
         detach ? absl::OkStatus() : returned_.WriteTo(wanted.files.return_to, spec_);
-    if (sent.ok()) sent = Submit(payload, wanted.batch.sharing, std::move(files));
+    if (sent.ok()) sent = Submit(payload, std::move(files));
     if (sent.ok() && detach) sent = PrintNumber();
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
@@ -209,13 +214,13 @@ class Execution {
   const pb::Spec& spec() const { return spec_; }
 
  private:
-  absl::Status Submit(const std::string& payload, const SharingOptions& sharing, ExecFiles files) {
+  absl::Status Submit(const std::string& payload, ExecFiles files) {
     auto cluster =
         Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
-    if (absl::Status found = cluster_->ConnectServers(); !found.ok()) return found;
-    if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
+    absl::Status found = OutlastOutage(*cluster_, [this] { return cluster_->ConnectServers(); });
+    if (!found.ok()) return found;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
@@ -234,7 +239,8 @@ class Execution {
 
   // The caller may use the number at once, so the controller has to know it first.
   absl::Status PrintNumber() {
-    absl::Status printed = client::AwaitKnown(*cluster_, batch_);
+    absl::Status printed = OutlastOutage(
+        *cluster_, [this] { return client::AwaitKnown(*cluster_, batch_); }, true);
     if (!printed.ok()) return printed;
     PrintObstacle(*cluster_, batch_, spec_);
     printed = WriteStdout(absl::StrCat(batch_, "\n"));
@@ -250,6 +256,11 @@ class Execution {
     if (!followed.ok()) return followed.status();
     if (followed->reader_gone) return NobodyReads();
     if (!followed->ended) return absl::CancelledError("interrupted");
+    if (followed->failures.lacked_access()) {
+      const std::string advice =
+          followed->failures.AdviceAboutUser(cluster_->Status(batch_).value_or(pb::CommandReply()));
+      if (!advice.empty()) Say(advice);
+    }
     if (result_.has_value() && followed->missing == 0) {
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }
@@ -329,6 +340,28 @@ class Execution {
   SlurmNotices slurm_;
 };
 
+// Writes the order to the spec, and refuses an input that an earlier batch has yet to update.
+absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
+                         const std::string& payload, pb::Spec& spec) {
+  if (!options.batch.sharing.HasOrder()) return absl::OkStatus();
+  if (absl::Status written = options.batch.files.WriteTo(spec); !written.ok()) return written;
+  std::vector<std::string> paths = options.batch.files.sent;
+  if (options.files.script) {
+    paths.push_back(client::RealPath(".", line.command[0]));
+  } else if (spec.has_files() && !ProgramToSend(line.command[0]).empty()) {
+    paths.push_back(line.command[0]);
+  }
+  const InputUse use{
+      .waits = !options.detach, .sends = !paths.empty(), .sends_stdin = options.files.sends_stdin};
+  auto check = PrepareOrder(line.cluster, options.batch.sharing, use, spec);
+  if (!check.ok()) return check.status();
+  absl::Status fresh = spec.has_files() ? absl::OkStatus() : check->CheckTask(spec, payload, 1);
+  for (const std::string& path : paths) fresh.Update(check->CheckSent(spec, spec.cwd(), path));
+  if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
+  spec.clear_files();  // ReadExecFiles writes them.
+  return fresh;
+}
+
 int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
@@ -337,6 +370,8 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   if (options.batch.dry_run) {
     return PrintOut(ShellQuote(line.command) + "\n") == kExitOk ? kExitOk : kExitExecFailed;
   }
+  const absl::Status prepared = PrepareExec(line, options, *payload, *spec);
+  if (!prepared.ok()) return ExecFailed(prepared);
   std::vector<std::string> words = line.command;
   absl::StatusOr<ExecFiles> files = ReadExecFiles(options.files, options.batch.files, words, *spec);
   if (!files.ok()) return ExecFailed(files.status());

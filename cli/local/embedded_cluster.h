@@ -15,6 +15,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/options.h"
 #include "lib/core/node.h"
 #include "lib/core/resources.h"
@@ -49,8 +50,9 @@ struct EmbeddedOptions {
   ExecutorOptions executor;                 // its spill_dir takes results too
   FileSupply* supply = nullptr;             // with `root`; null: no batch has files
   WorkRoot* root = nullptr;
-  Resources resources = {};  // that the worker offers
-  uint64_t pid = 0;          // who hears signals, for people
+  client::BatchTerms new_terms = {};  // They replace those of the stored batches.
+  Resources resources = {};           // that the worker offers
+  uint64_t pid = 0;                   // who hears signals, for people
   // That nobody has read yet, on disk: with more no task is handed out. With a state, results of
   // those that run are taken all the same, as far as the disk has room.
   uint64_t results_bytes_max = uint64_t{4} << 30;
@@ -80,7 +82,9 @@ class EmbeddedCluster {
   // How a client in this process reaches it.
   client::Options ForClients();
   // The worker ends what runs, begins nothing more, and leaves.
-  void DrainWorker() { eventfd_write(stops_.get(), 1); }
+  void DrainWorker() {
+    if (!is_draining_.exchange(true)) eventfd_write(stops_.get(), 1);  // A second stop would kill.
+  }
   // It kills what runs, and does not wait for who reads lines that are not printed yet.
   void KillWorker() {
     executor_->AbandonLines();
@@ -118,6 +122,7 @@ class EmbeddedCluster {
   // Other threads ask the worker to stop as a person would: it drains at the first request, and
   // kills at the second.
   const FileDescriptor stops_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  std::atomic<bool> is_draining_{false};
   Person person_{stops_.get(), [this] { return TakeStops(); }};
 };
 

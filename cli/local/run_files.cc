@@ -68,7 +68,7 @@ absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& wa
   }
   all.Update(target_->WriteFolders(returned.list, number));
   all.Update(target_->Sync());
-  if (!all.ok()) has_failed_ = true;
+  if (!all.ok() && !has_failed_.exchange(true)) stop_();
   return all;
 }
 
@@ -78,6 +78,7 @@ void RunFiles::Log(uint64_t number, const std::string& text) {
 
 int RunFiles::End(int code) {
   root_.Remove();
+  if (has_failed_ && code == kExitCancelled) return kExitUnable;
   return ExitCodeWithFiles(code, has_conflict_, has_failed_);
 }
 

@@ -8,6 +8,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "lib/transfer/target_folder.h"
@@ -28,6 +29,8 @@ class RunFiles {
 
   // Checks the paths and the target, and completes the spec. REQUIRES: no task has started.
   absl::Status Begin(pb::Spec& spec, Place place);
+  // `stop` is called when a file cannot be written, so that no more tasks start.
+  void OnFailure(std::function<void()> stop) { stop_ = std::move(stop); }
   // Deletes the scratch folders. Returns the exit code of a run that would end with `code`.
   int End(int code);
 
@@ -44,6 +47,7 @@ class RunFiles {
   BlockShelf shelf_;
   LocalSupply supply_{root_, shelf_, std::bind_front(&RunFiles::Deliver, this)};
   std::function<uint64_t(uint64_t)> number_of_;
+  std::function<void()> stop_;
   std::optional<TargetFolder> target_;
   FileDescriptor log_;
   std::atomic<bool> has_conflict_{false};

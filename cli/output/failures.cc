@@ -6,8 +6,10 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
@@ -61,6 +63,14 @@ bool IsMeantForBash(std::string_view said) {
   });
 }
 
+// Returns true if the task seems to be a grep that has found nothing.
+bool IsEmptySearch(const client::Result& result, const std::string& command) {
+  if (result.status != pb::FAILED || result.code != 1 || !result.err.empty()) return false;
+  const std::vector<std::string> words = absl::StrSplit(command, absl::ByAnyChar(" '|/"));
+  return std::ranges::any_of(
+      words, [](const std::string& word) { return word.ends_with("grep") || word == "rg"; });
+}
+
 // `attempt`: of all these tasks; 0: they differ.
 std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
@@ -78,6 +88,15 @@ std::string OwnError(const client::Result& result) {
   if (result.error_line.empty() && result.note == pb::NO_NOTE)
     return std::string(LastErrorLine(result.err));
   return LinePattern(result.error_line).Text();
+}
+
+// These are the words of the C library and of Java.
+bool LackedAccess(const client::Result& result) {
+  static constexpr const char* kDenials[] = {"permission denied", "not permitted", "accessdenied"};
+  if (result.status == pb::NOT_STARTED) return result.note == pb::LACKS_FILES;
+  const std::string text = absl::AsciiStrToLower(result.err + result.error_line);
+  return std::ranges::any_of(kDenials,
+                             [&text](const char* each) { return text.find(each) != text.npos; });
 }
 
 std::string ExampleKey(const client::Result& result) {
@@ -132,6 +151,11 @@ std::string HostsText(const FailureCause& cause) {
   return absl::StrCat(" (", absl::StrJoin(parts, ", "), ")");
 }
 
+std::string WithItemsText(const ItemLabels& items) {
+  if (items.empty()) return "";
+  return absl::StrCat(" (with ", Printable(FormatLabels(items), kErrorShownBytesMax), ")");
+}
+
 }  // namespace
 
 std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
@@ -144,7 +168,8 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
       is_explained ? WhyFailed(StatusName(cause.status), cause.code, false) : cause.why;
   return absl::StrCat(TasksText(cause, words), ": ",
                       CauseText(why, cause.status, attempt, cause.line),
-                      differ ? ", with various messages" : "", words.host ? HostsText(cause) : "");
+                      differ ? ", with various messages" : "", words.host ? HostsText(cause) : "",
+                      WithItemsText(cause.Items()));
 }
 
 bool Failures::Wants(const client::Result& result) const {
@@ -155,6 +180,8 @@ bool Failures::Wants(const client::Result& result) const {
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
   if (!Wants(result)) return;
+  has_empty_search_ = has_empty_search_ || IsEmptySearch(result, command);
+  if (LackedAccess(result)) denying_workers_.insert(result.worker);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);
   if (!command.empty()) example.push_back(Shown(command));
@@ -169,6 +196,7 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   cause->tasks[number == 0 ? result.task + 1 : number] = Shown(command);
   // The text names the host that could not start a task.
   if (!host.empty() && result.status != pb::NOT_STARTED) cause->hosts.insert(host);
+  cause->items.merge(ParseLabels(result.items));
 }
 
 void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words) {
@@ -187,6 +215,19 @@ void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWord
   by_cause_ = std::move(groups);
 }
 
+std::string Failures::AdviceAboutUser(const pb::CommandReply& status) const {
+  const std::string owner = status.batches().empty() ? "" : status.batches(0).owner();
+  const auto worker = std::ranges::find_if(status.members(), [&](const pb::Member& member) {
+    return denying_workers_.contains(member.number()) && !member.user().empty() &&
+           member.user() != owner;
+  });
+  if (owner.empty() || worker == status.members().end()) return "";
+  return absl::StrCat(
+      "tasks run as the worker's user ", Printable(worker->user(), kTypedBytesShown), ", not as ",
+      Printable(owner, kTypedBytesShown),
+      ". Give that user access to the files, or copy them with --send FILE and --return PATTERN");
+}
+
 void Failures::AddLeft(uint64_t number) {
   ++left_count_;
   if (left_.size() < kFailuresShownMax) left_[number];
@@ -202,7 +243,15 @@ std::string Failures::LeftText() const {
 }
 
 std::vector<FailureGroup> Failures::Groups() const {
-  if (!by_cause_.empty()) return by_cause_;
+  std::vector<FailureGroup> groups = by_cause_.empty() ? FirstGroups() : by_cause_;
+  if (has_empty_search_) {
+    groups.push_back(
+        {"grep exits with 1 if it finds nothing; to count that as a success, add --ok-exit 1", {}});
+  }
+  return groups;
+}
+
+std::vector<FailureGroup> Failures::FirstGroups() const {
   std::vector<FailureGroup> groups;
   for (const Cause& cause : causes_) {
     FailureGroup group;
@@ -211,6 +260,7 @@ std::vector<FailureGroup> Failures::Groups() const {
     if (!cause.hosts.empty()) {
       absl::StrAppend(&group.text, " (on ", absl::StrJoin(cause.hosts, ", "), ")");
     }
+    group.text += WithItemsText(cause.items);
     group.commands = cause.tool_lines;
     for (const auto& [task, command] : cause.tasks) {
       if (!command.empty()) group.commands.push_back(command);

@@ -1,5 +1,10 @@
 #include "cli/output/returned_files.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -7,12 +12,18 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/output/follow.h"
+#include "lib/command/shell_quote.h"
+#include "lib/files/paths.h"
+#include "lib/os/file.h"
+#include "lib/os/process.h"
 
 namespace fanmill::cli {
 namespace {
 
 // Small files come in groups, because each request takes a round trip.
 constexpr uint64_t kSmallFilesBytes = 8 << 20;
+constexpr uint64_t kUnreportedBytesMax = 1 << 20;
+constexpr Duration kDeliverAgainAfter = Seconds(1);
 
 }  // namespace
 
@@ -22,7 +33,14 @@ absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& re
   return absl::InvalidArgumentError("--return-to needs --return, which names the files");
 }
 
+ReturnedFiles::~ReturnedFiles() {
+  if (!has_set_aside() || access(spare_folder_.c_str(), F_OK) != 0) return;
+  Say(absl::StrCat("the files that could not be written are kept. Remove the cause, then fetch ",
+                   "them: cp -r ", ShellQuote(spare_folder_), "/*/. ", ShellQuote(folder_)));
+}
+
 absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec& spec) {
+  folder_ = folder;
   target_.emplace(folder, true, [this](const std::string& conflict) {
     has_conflict_ = true;
     Say(conflict);
@@ -56,38 +74,81 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
     if (!value.ok()) return Note(value.status(), number);
     result.value = *std::move(value);
   }
-  if (!attachment->has_files()) return absl::OkStatus();
-  is_left_in_store_ = is_left_in_store_ || !target_.has_value();
-  absl::Status written = target_ ? WriteList(attachment->files(), number) : absl::OkStatus();
-  line_.reset();
-  return written;
+  uint64_t bytes = attachment->value().size();
+  if (attachment->has_files()) {
+    is_left_in_store_ = is_left_in_store_ || !target_.has_value();
+    if (!target_.has_value()) return absl::OkStatus();
+    const absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
+    if (!list.ok()) return Note(list.status(), number);
+    absl::Status written = Deliver(*list, number);
+    line_.reset();
+    is_left_in_store_ = is_left_in_store_ || is_list_unwritten_;
+    if (!written.ok() || is_list_unwritten_) return written;
+    bytes += BytesOf(*list);
+  }
+  if (bytes <= kInlineContentBytesMax) return absl::OkStatus();  // The store has no piece of them.
+  const absl::Status noted = store_->NoteDelivered(result.task, attachment->files());
+  unreported_bytes_ += bytes;
+  if (unreported_bytes_ >= kUnreportedBytesMax) Report();
+  return Note(noted, number);
 }
 
-absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t number) {
-  const absl::StatusOr<pb::FileList> list = store_->downloader().List(content);
-  if (!list.ok()) return Note(list.status(), number);
-  line_.emplace(TransferLine::Work::kReceiving, BytesOf(*list));
-  target_->WriteFolders(*list, number).IgnoreError();  // The second call reports it.
+// A run waits until one of its two folders takes the files, because they would be lost otherwise.
+absl::Status ReturnedFiles::Deliver(const pb::FileList& list, uint64_t number) {
+  for (;; WaitFor(kDeliverAgainAfter)) {
+    absl::Status written = WriteList(*target_, list, number);
+    if (HasLastingCluster()) return written;
+    if (written.ok() && is_list_unwritten_) written = SetAside(list, number);
+    if (written.ok() && is_list_unwritten_) written = store_->watch()({});
+    if (!written.ok() || !is_list_unwritten_) {
+      is_quiet_ = false;
+      return written;
+    }
+    if (std::exchange(is_quiet_, true)) continue;
+    Say(absl::StrCat("waiting until ", PathText(folder_), " or ", PathText(spare_folder_),
+                     " can take the files; free some space. Ctrl-C discards them"));
+  }
+}
+
+absl::Status ReturnedFiles::SetAside(const pb::FileList& list, uint64_t number) {
+  if (!has_set_aside()) {
+    const char* const variable = std::getenv("TMPDIR");
+    const std::string parent =
+        variable != nullptr && variable[0] == '/' ? variable : TemporaryDirectory();
+    spare_folder_ = absl::StrCat(parent, "/fanmill-undelivered-", absl::Hex(RandomId()));
+    Say("no more tasks start; the running ones may finish");
+  }
+  TargetFolder spare(absl::StrCat(spare_folder_, "/", number), true, Say);
+  const bool exists = mkdir(spare_folder_.c_str(), 0700) == 0 || errno == EEXIST;
+  return exists && spare.Open(pb::Spec()).ok() ? WriteList(spare, list, number) : absl::OkStatus();
+}
+
+absl::Status ReturnedFiles::WriteList(TargetFolder& target, const pb::FileList& list,
+                                      uint64_t number) {
+  is_list_unwritten_ = false;
+  line_.emplace(TransferLine::Work::kReceiving, BytesOf(list));
+  target.WriteFolders(list, number).IgnoreError();  // The second call reports it.
   std::vector<const pb::FileEntry*> small;
   uint64_t bytes = 0;
-  for (const pb::FileEntry& file : list->files()) {
+  for (const pb::FileEntry& file : list.files()) {
     absl::Status written;
     if (file.content().size() > kPieceBytesMax) {
-      written = WriteOne(file, number);
+      written = WriteOne(target, file, number);
     } else {
       small.push_back(&file);
       bytes += file.content().size();
       if (bytes < kSmallFilesBytes) continue;
-      written = WriteSmall(std::exchange(small, {}), number);
+      written = WriteSmall(target, std::exchange(small, {}), number);
       bytes = 0;
     }
     if (!written.ok()) return written;
   }
-  const absl::Status written = WriteSmall(small, number);
-  return written.ok() ? Note(target_->WriteFolders(*list, number), number) : written;
+  const absl::Status written = WriteSmall(target, small, number);
+  return written.ok() ? Note(target.WriteFolders(list, number), number) : written;
 }
 
-absl::Status ReturnedFiles::WriteSmall(std::span<const pb::FileEntry* const> files,
+absl::Status ReturnedFiles::WriteSmall(TargetFolder& target,
+                                       std::span<const pb::FileEntry* const> files,
                                        uint64_t number) {
   std::vector<std::string> texts(files.size());
   absl::Status got =
@@ -97,40 +158,67 @@ absl::Status ReturnedFiles::WriteSmall(std::span<const pb::FileEntry* const> fil
       });
   if (!got.ok() && !absl::IsDataLoss(got)) return got;
   for (size_t i = 0; i < files.size(); ++i) {
-    const auto fill = [&](int fd) { return target_->Append(*files[i], fd, texts[i]); };
+    const auto fill = [&](int fd) { return target.Append(*files[i], fd, texts[i]); };
     absl::Status written =
         texts[i].size() == files[i]->content().size()
-            ? Note(target_->Write(*files[i], number, store_->watch(), fill), number)
-            : WriteOne(*files[i], number);
+            ? Note(target.Write(*files[i], number, store_->watch(), fill), number)
+            : WriteOne(target, *files[i], number);
     if (!written.ok()) return written;
   }
   return absl::OkStatus();
 }
 
-absl::Status ReturnedFiles::WriteOne(const pb::FileEntry& file, uint64_t number) {
+absl::Status ReturnedFiles::WriteOne(TargetFolder& target, const pb::FileEntry& file,
+                                     uint64_t number) {
   const pb::FileEntry* const only = &file;
   const auto fill = [&](int fd) {
-    return store_->downloader().Files({&only, 1}, [&](size_t, std::string_view bytes) {
-      return target_->Append(file, fd, bytes);
-    });
+    return store_->downloader().Files(
+        {&only, 1}, [&](size_t, std::string_view bytes) { return target.Append(file, fd, bytes); });
   };
-  return Note(target_->Write(file, number, store_->watch(), fill), number);
+  const absl::Status written = target.Write(file, number, store_->watch(), fill);
+  if (!absl::IsDataLoss(written)) return Note(written, number);
+  if (FindWritten(file, number)) return absl::OkStatus();
+  const char* const hint = ". If an earlier reader has written the file, look in its folder";
+  return Note(absl::DataLossError(absl::StrCat(written.message(), hint)), number);
+}
+
+// Returns true if an earlier reader has written the file to the target. R187
+bool ReturnedFiles::FindWritten(const pb::FileEntry& file, uint64_t number) {
+  for (const std::string& path : {file.path(), absl::StrCat(file.path(), ".task-", number)}) {
+    if (!HasContent(JoinPath(folder_, path), file.content())) continue;
+    target_->NoteWritten(path, number);
+    if (path == file.path()) return true;
+    Say(absl::StrCat("task ", number, ": its ", PathText(file.path()), " is in ", PathText(path),
+                     ", because another file has that name"));
+    has_conflict_ = true;
+    return true;
+  }
+  return false;
 }
 
 absl::Status ReturnedFiles::Note(const absl::Status& status, uint64_t number) {
   if (!absl::IsDataLoss(status) && !absl::IsPermissionDenied(status)) return status;
   has_failed_ = true;
-  is_left_in_store_ = is_left_in_store_ || absl::IsPermissionDenied(status);
-  Say(absl::StrCat("task ", number, ": ", status.message()));
+  is_list_unwritten_ = is_list_unwritten_ || absl::IsPermissionDenied(status);
+  if (!is_quiet_) Say(absl::StrCat("task ", number, ": ", status.message()));
   return absl::OkStatus();
+}
+
+bool ReturnedFiles::Report() {
+  if (!store_.has_value()) return true;
+  unreported_bytes_ = 0;
+  if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
+    has_failed_ = is_left_in_store_ = true;
+    store_->ForgetNoted();
+    Say(std::string(synced.message()));
+  }
+  store_->ReportNoted().IgnoreError();  // The next call repeats it.
+  return !is_left_in_store_;
 }
 
 void ReturnedFiles::End(bool is_whole) {
   if (!store_.has_value()) return;
-  if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
-    has_failed_ = true;
-    Say(std::string(synced.message()));
-  }
+  Report();
   if (is_left_in_store_) {
     SayAbout(0, absl::StrCat("batch ", batch_, " has returned files that were not written"),
              absl::StrCat("to write them: fanmill results --return-to DIR ", batch_));

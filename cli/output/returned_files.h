@@ -1,6 +1,6 @@
 // ReturnedFiles: gets the files and the large values that the results of a cluster's batch refer
 // to. A file that cannot be written is named on stderr and stays in the store, and the others
-// follow.
+// follow. The store of a temporary cluster ends with the run, so its files go to a spare folder.
 #ifndef FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
 #define FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
 
@@ -20,6 +20,8 @@ namespace fanmill::cli {
 
 class ReturnedFiles {
  public:
+  ~ReturnedFiles();  // prints the command that fetches the files of the spare folder
+
   // Creates the folder. Without this call, no file is written, and a notice names the option.
   absl::Status OpenTarget(const std::string& folder, const pb::Spec& spec);
   // Likewise with TargetOf, if the batch returns files.
@@ -28,22 +30,34 @@ class ReturnedFiles {
   // Writes the files of a result, and gives it its value. The cluster is the same in each call.
   absl::Status Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
                     client::Result& result);
+  // Syncs the files so far, and reports them to the sink. Returns true if none is left there. R187
+  bool Report();
+  bool has_set_aside() const { return !spare_folder_.empty(); }
   // `is_whole`: Take has had all results of the batch, which has ended.
   void End(bool is_whole);
   // Returns the command's exit code, which would be `code` without files.
   int ExitCode(int code) const;
 
  private:
-  absl::Status WriteList(const pb::Content& content, uint64_t number);
-  absl::Status WriteSmall(std::span<const pb::FileEntry* const> files, uint64_t number);
-  absl::Status WriteOne(const pb::FileEntry& file, uint64_t number);
+  absl::Status Deliver(const pb::FileList& list, uint64_t number);
+  absl::Status SetAside(const pb::FileList& list, uint64_t number);
+  absl::Status WriteList(TargetFolder& target, const pb::FileList& list, uint64_t number);
+  absl::Status WriteSmall(TargetFolder& target, std::span<const pb::FileEntry* const> files,
+                          uint64_t number);
+  absl::Status WriteOne(TargetFolder& target, const pb::FileEntry& file, uint64_t number);
+  bool FindWritten(const pb::FileEntry& file, uint64_t number);
   // Prints an error that concerns only one file, and returns any other one.
   absl::Status Note(const absl::Status& status, uint64_t number);
 
+  std::string folder_;
+  std::string spare_folder_;
   std::optional<TargetFolder> target_;
   std::optional<client::Store> store_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;
+  uint64_t unreported_bytes_ = 0;
+  bool is_list_unwritten_ = false;  // a part of the last one
+  bool is_quiet_ = false;           // The same errors were printed before.
   bool is_left_in_store_ = false;
   bool has_conflict_ = false;
   bool has_failed_ = false;

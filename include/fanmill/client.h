@@ -123,7 +123,9 @@ struct Job {
   uint32_t timeout_percent = 0;  // instead of `timeout`: 200 is twice a command's median run time
   uint32_t min_workers = 1;      // The batch starts when this many workers are ready.
   std::chrono::milliseconds start_timeout{0};  // After this time, one worker is enough; 0: never.
-  bool hold = false;  // The batch waits for Batch::Start or `fanmill start`.
+  bool hold = false;         // The batch waits for Batch::Start or `fanmill start`.
+  std::string ok_exit = {};  // the exit codes of a command that count as 0: "1", "1,3-5"
+  bool allow_stale = false;  // Accepts input files that an earlier batch has yet to update.
 };
 
 // The end of one task.
@@ -151,6 +153,8 @@ struct Result {
   // neither, and a task that is short and small has no peak.
   std::optional<std::chrono::microseconds> cpu_time = std::nullopt;
   std::optional<uint64_t> peak_memory_bytes = std::nullopt;
+  // The items that the attempt had of each needed resource, such as {"gpu", {"1"}}.
+  std::map<std::string, std::vector<std::string>> items = {};
 
   bool ok() const { return status == Status::kOk; }
 };

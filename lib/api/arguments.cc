@@ -84,6 +84,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--expect", Typed(job.expect.count(), "us")},
                       {"--start-timeout", Typed(job.start_timeout.count(), "ms")},
                       {"--cwd", {job.cwd.empty() ? "." : job.cwd}},
+                      {"--ok-exit", Typed(job.ok_exit)},
                       {"--retries", Typed(job.retries)},
                       {"--retry-on", Typed(job.retry_on)},
                       {"--retry-delay", Typed(job.retry_delay)},
@@ -122,6 +123,7 @@ void SetTerms(const Job& job, pb::Spec& spec) {
   for (const uint32_t batch : job.after) spec.mutable_order()->add_after(batch);
   for (const uint32_t batch : job.after_any) spec.mutable_order()->add_after_any(batch);
   if (job.after_each != 0) spec.mutable_order()->set_after_each(job.after_each);
+  spec.set_allow_stale(job.allow_stale);
 }
 
 }  // namespace

@@ -1,10 +1,6 @@
 #include "lib/client/batch_writer.h"
 
-#include <pwd.h>
-#include <unistd.h>
-
 #include <chrono>
-#include <cstdlib>
 #include <deque>
 #include <utility>
 #include <vector>
@@ -17,6 +13,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/user.h"
 
 namespace fanmill::client {
 namespace {
@@ -29,18 +26,7 @@ constexpr Duration kPumpEvery = Millis(100);
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
 constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
-constexpr size_t kUserEntryBytesMax = 16 << 10;
 constexpr size_t kOwnerBytesMax = 64;
-
-// It uses getpwuid_r, because programs call the library from several threads.
-std::string LoginName() {
-  std::vector<char> buffer(kUserEntryBytesMax);
-  passwd entry{};
-  passwd* found = nullptr;
-  getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
-  const char* const name = found != nullptr ? found->pw_name : std::getenv("USER");
-  return name != nullptr && name[0] != '\0' ? name : absl::StrCat(geteuid());
-}
 
 }  // namespace
 
@@ -66,6 +52,7 @@ struct BatchWriter::State {
   absl::Status refused;       // the batch takes no more
   std::function<void(const std::string&)> on_full;
   std::function<void(bool)> on_outage;
+  std::function<absl::Status(std::string_view)> on_add;
 
   std::optional<bool> has_wide_costs;  // the cluster; it is asked when a cost needs 33 bits
 
@@ -248,7 +235,9 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   open.set_token_high(token.high);
   open.set_token_low(token.low);
   *open.mutable_spec() = spec;
-  if (const size_t bytes = spec.ByteSizeLong(); bytes > kSpecBytesMax) {
+  // Inside one process, no frame limits the numbers of repeated tasks.
+  const size_t exempt = connection.options().inside != nullptr ? spec.numbers().ByteSizeLong() : 0;
+  if (const size_t bytes = spec.ByteSizeLong() - exempt; bytes > kSpecBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat("the command and its options have ", bytes,
                                                    " bytes; the limit is ", kSpecBytesMax,
                                                    ". Put large data into a file"));
@@ -272,6 +261,10 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
       std::make_unique<State>(cluster, opened.batch(), opened.room_bytes(), durable)));
 }
 
+void BatchWriter::OnAdd(std::function<absl::Status(std::string_view)> check) {
+  state_->on_add = std::move(check);
+}
+
 absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> cost,
                               std::string_view attachment) {
   AppendQueue& queue = state_->queue;
@@ -279,6 +272,9 @@ absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> 
     return absl::InvalidArgumentError(absl::StrCat(
         "the value of task ", queue.added() + 1, " has ", payload.size(), " bytes; the limit is ",
         kTaskPayloadBytesMax, ". Put it into a file and pass the file's name"));
+  }
+  if (state_->on_add) {
+    if (absl::Status checked = state_->on_add(payload); !checked.ok()) return checked;
   }
   if (cost.has_value()) cost = state_->Readable(*cost);
   if (queue.all_durable()) state_->OnHeard();  // there was nothing to hear

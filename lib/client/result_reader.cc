@@ -25,6 +25,7 @@ Result ToResult(v1::TerminalRow& row) {
   result.worker = row.worker();
   result.slot = row.slot();
   result.host = std::move(*row.mutable_host());
+  result.items = row.items();
   result.start = Micros(static_cast<int64_t>(row.start_unix_us()));
   result.run = Micros(static_cast<int64_t>(row.run_us()));
   result.began = Micros(static_cast<int64_t>(row.began_us()));
@@ -149,6 +150,7 @@ absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeS
     }
     AddRanges(page.ok(), ends.ok);
     AddRanges(page.failed(), ends.failed);
+    ends.is_read = reply.is_read();
     // All pages are final only if the batch was closed before the first one.
     if (read.cursor() == 0 && page.has_closed()) ends.end = ToBatchEnd(page.closed());
     read.set_cursor(page.answered_through());

@@ -42,6 +42,7 @@ struct ResultHead {
 struct Result : ResultHead {
   std::string text;
   std::string host;
+  std::string items;  // as in ResultChunk
   std::string value;
   std::string out;
   std::string err;         // of NOT_STARTED and LOST: why, in Fanmill's words
@@ -125,6 +126,7 @@ struct TaskEnds {
   RangeSet ok;
   RangeSet failed;
   std::optional<BatchEnd> end;  // of the batch
+  bool is_read = false;         // A reader has had all results and files. R109
 };
 
 // Reads the ends of all tasks, or of `only` these. It does not count as reading the results.

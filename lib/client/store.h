@@ -31,6 +31,7 @@ class Store {
   absl::Status NoteDelivered(uint64_t task, const pb::Content& list = {});
   // Reports those tasks, so the sink may delete their files. R187
   absl::Status ReportNoted();
+  void ForgetNoted() { noted_.clear(); }
   // Reports that all returned files are written, so the sink may delete them. R180
   absl::Status ReportDelivered();
 

@@ -79,10 +79,14 @@ const char* WhyInvalid(const v1::Spec& spec) {
   }
   if (!IsName(spec.replace())) return "placeholder too long";
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
+  if (!RangeSet::IsValid(spec.ok_exit(), kExitCodeMax + 1)) return "invalid exit codes";
   if (!IsName(spec.owner())) return "owner too long";
-  if (!RangeSet::IsValid(spec.numbers(), kTasksPerBatchMax + 1) ||
-      !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1) ||
-      (!spec.numbers().step().empty() && spec.numbers().step(0) == 0)) {
+  const auto are_numbers = [](const v1::Ranges& numbers) {
+    return RangeSet::IsValid(numbers, kTasksPerBatchMax + 1) &&
+           (numbers.step().empty() || numbers.step(0) != 0);
+  };
+  if (!are_numbers(spec.numbers()) || !are_numbers(spec.partners()) ||
+      !RangeSet::IsValid(spec.unblocked(), kTasksPerBatchMax + 1)) {
     return "invalid task numbers";
   }
   if (const char* why = WhyInvalidTerms(spec)) return why;
@@ -146,7 +150,7 @@ const char* WhyInvalid(const v1::BatchReport& report) {
 
 const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
   if (!IsName(hello.version()) || !IsName(hello.host()) || !IsName(hello.name()) ||
-      !IsName(hello.via())) {
+      !IsName(hello.via()) || !IsName(hello.user())) {
     return "name too long";
   }
   if (hello.slots() > kSlotsPerWorkerMax) return "too many slots";
@@ -231,6 +235,7 @@ const char* WhyInvalid(const v1::LeaseGrant& grant) {
 
 const char* WhyInvalid(const v1::RunningTask& running) {
   if (running.age_us() > kDurationMax) return "age out of range";
+  if (running.items().size() > kItemsTextBytesMax) return "too many items";
   if (running.task() >= kTasksPerBatchMax) return "task number out of range";
   return running.index() < kTasksPerChunkMax ? nullptr : "task index out of range";
 }

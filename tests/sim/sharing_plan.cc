@@ -52,6 +52,9 @@ void DrawNeeds(const WorkerPlan& first, BatchPlan& batch, Random& random) {
     v1::Amount& amount = *needs.add_items();
     amount.set_name(name);
     amount.set_count(DrawUpTo(random, items.size()));
+    if (name != "gpu" || batch.plain || batch.seed % 2 == 0) continue;
+    batch.broken_gpu = "gpu1";
+    batch.flaky_percent = 100 - batch.fails_percent;
   }
   if (OneIn(random, 5)) needs.add_on()->add_any("ssd");
   if (OneIn(random, 8)) {
@@ -65,6 +68,7 @@ void DrawNeeds(const WorkerPlan& first, BatchPlan& batch, Random& random) {
 
 void DrawOrder(BatchPlan& batch, Random& random) {
   if (OneIn(random, 2)) batch.after_each = static_cast<uint32_t>(random.Uniform(batch.index));
+  batch.partner_offset = batch.seed % 4 == 0 ? 2 : 0;
   for (uint32_t earlier = 0; earlier < batch.index; ++earlier) {
     if (OneIn(random, uint64_t{3} * batch.index)) batch.after.push_back(earlier);
     if (OneIn(random, uint64_t{5} * batch.index)) batch.after_any.push_back(earlier);

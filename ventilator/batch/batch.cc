@@ -29,7 +29,10 @@ std::unique_ptr<Gate> NewGate(const pb::Spec& spec, const TaskNumbers& numbers) 
   if (spec.order().after_each() == 0) return nullptr;
   RangeSet unblocked;
   RangeSet::Unpack(spec.unblocked(), kTasksPerBatchMax + 1, &unblocked);
-  return std::make_unique<Gate>(numbers.PositionsOf(unblocked));
+  RangeSet tasks;
+  tasks.Add(0, TasksMax(spec));
+  const RangeSet partners = PartnersOf(spec, numbers.NumbersOf(tasks));
+  return std::make_unique<Gate>(numbers.PositionsOf(unblocked), TaskNumbers(partners.Pack()));
 }
 
 }  // namespace
@@ -43,6 +46,7 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
       troubles(spec, options.epoch),
       hosts(ready, needs),
+      items(ready, needs, hosts),
       gate(NewGate(spec, numbers)),
       fresh(life, blocks, states, gate.get(), options.values_may_change || spec.no_rerun()),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}

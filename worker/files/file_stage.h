@@ -46,6 +46,7 @@ class FileStage final : public LocalPeer {
     uint32_t batch = 0;              // of its last tasks with files
     std::shared_ptr<StagedRun> run;  // null: its tasks need no preparation
     bool is_prepared = false;
+    std::vector<TaskToRun> tasks = {};  // with large_values: to find the task of an outcome
   };
   struct Hint {
     uint32_t batch;

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""Batches that move more than the sink holds, and files that cannot be delivered. R187 to R189"""
+import hashlib
+import re
+import shlex
+import subprocess
+import unittest
+
+import rig
+from rig import MIB, noise
+
+# The first value of the map comes when the later ones have exceeded the space.
+TOOL = """
+import fanmill, os, random, time
+def work(item):
+    open(item, "w").close()
+    while item == b"0" and not os.path.exists("15"):
+        time.sleep(0.05)
+    return random.Random(item).randbytes(3 << 20)
+fanmill.serve(work)
+"""
+PROGRAM = """
+import fanmill, random, sys
+seeds = [b"%d" % n for n in range(16)]
+items = [random.Random(seed).randbytes(3 << 20) for seed in seeds]
+with fanmill.connect() as cluster:
+    assert list(cluster.map(fanmill.Tool(sys.executable, "tool.py"), seeds)) == items
+    with fanmill.Executor(cluster=cluster) as executor:
+        assert list(executor.map(bytes.upper, items)) == [each.upper() for each in items]
+"""
+
+
+def making(size, before=":"):
+    """Each task returns a file of noise, and prints its checksum."""
+    return ("--return", "{}", "--shell",
+            f"{before}; head -c {size} /dev/urandom > {{}}; md5sum {{}}")
+
+
+class SmallSinkTest(rig.FilesTest):
+    needs_hiding = False
+
+    def setUp(self):
+        super().setUp()
+        self.env["PYTHONPATH"] = str(rig.operate.BUILD / "python")
+        self.start_host("node1", slots=3, sees_work=True)
+
+    def start_server(self, role, *options):
+        limit = ("--disk", "16M") if role == "sink" else ()
+        rig.operate.ClusterTest.start_server(self, role, *limit, *options)
+
+    def assert_files(self, printed, count):
+        sums = [f"{hashlib.md5(data).hexdigest()}  {path}" for path, data in self.tree().items()]
+        self.assertCountEqual(re.findall(r"^\w{32}  .*", printed, re.M), sums)
+        self.assertEqual(len(sums), count)
+
+    def verify(self):
+        self.fanmill("verify", "--state", self.folder / "state")
+
+    def test_a_batch_returns_ten_times_the_space_while_others_run(self):
+        unread = self.submit("echo", ":::", "unread")
+        first_waits = 'until [ {} != 1 ] || [ -e "$HOME/go" ]; do sleep 0.1; done'
+        self.start_command("big", "submit", "--wait", "-k", "--array", "1-32",
+                           *making("5M", first_waits))
+        # The owner of a batch is the name of its user.
+        other = ["unshare", "--map-user=65534"]
+        if subprocess.run([*other, "true"], capture_output=True).returncode != 0:
+            other = []
+        for name in "8", "16", "32":
+            self.until((self.work / name).exists)
+            self.start(name, *other, "fanmill", "exec", "echo", name)
+            self.assertIn(name + "\n", self.assert_ends(name))
+        (self.folder / "go").touch()
+        self.assert_files(self.assert_ends("big"), 32)
+        self.assertEqual(self.fanmill("results", unread).stdout, "unread\n")
+        self.verify()
+
+    def test_unfetched_files_stop_only_their_batch_and_a_cancel_allows_a_retry(self):
+        self.submit("--max-running", 1, "--array", "1-7", *making("3M"))
+        self.until(lambda: "results --return-to DIR 1" in self.fanmill("status", 1).stdout)
+        self.wait("--return-to", "../other", *making("100K"), ":::", "small")
+        self.fanmill("cancel", 1)
+        printed = self.fanmill("results", "--return-to", ".", 1, code=3).stdout
+        self.wait("--return-to", "../other", *making("8M"), ":::", "large")
+        self.assert_files(printed + self.fanmill("retry", "--wait", "--cancelled", 1).stdout, 7)
+
+    def test_a_second_reader_continues_after_kills_and_names_a_file_that_is_gone(self):
+        self.start_command("first", "submit", "--wait", "--array", "1-7", *making("8M"))
+        self.until(lambda: len(list(self.work.glob("[0-9]"))) >= 3)
+        self.kill("first")
+        early = min(self.work.glob("[0-9]"))
+        self.restart("sink")
+        self.until(lambda: self.fanmill("results", f"1.{early.name}", code=None).returncode == 0)
+        self.assert_files(self.fanmill("results", "--return-to", ".", 1).stdout, 7)
+        self.verify()
+        early.unlink()
+        done = self.fanmill("results", "--return-to", ".", 1, code=5)
+        self.assertRegex(done.stderr, f"^fanmill: task {early.name}: .*earlier reader.*\n$")
+
+    def test_printed_outputs_make_room_and_a_later_reader_reports_the_gap(self):
+        words = ("--array", "1-16", "--shell", "yes {} | head -n 1000000")
+        expected = "".join(f"{task}\n" * 1_000_000 for task in range(1, 17))
+        self.assertTrue(self.wait(*words).stdout == expected)
+        self.verify()
+        self.assertIn("an earlier reader", self.fanmill("results", 1, code=5).stderr)
+
+    def test_a_returned_file_above_the_space_fails_its_task_unless_it_compresses(self):
+        bad, good = self.results("submit", "--wait", "--return", "out", "--shell",
+                                 "eval {} | head -c 20M > out", ":::", "cat /dev/urandom",
+                                 "seq 9999999", code=1)
+        self.assertRegex(bad["stderr"], r"'out'.* need 20 MiB, but the sink has only 1[34]\b")
+        self.assertEqual((good["status"], len(self.tree()["out"])), ("ok", 20 * MIB))
+
+    def test_an_input_that_can_never_fit_fails_only_its_task(self):
+        for name, size in {"common": 5, "huge": 9, "large": 4, "a": 2, "b": 2}.items():
+            self.write(name, noise(size * MIB))
+        tasks = self.results("submit", "--wait", "--send", "common", "--send", "{}", "true", ":::",
+                             "a", "huge", "large", "b", code=1)
+        self.assertEqual([task["status"] == "ok" for task in tasks], [True, False, False, True])
+        self.assertRegex(tasks[1]["stderr"], r"'huge': .* 9 MiB.* only [78]\b")
+        self.assertRegex(tasks[2]["stderr"], r"'large': .* 4 MiB beside 5 MiB.* only [78]\b")
+
+    def test_a_held_batch_fails_if_it_cannot_fit_and_is_named_if_it_blocks_another(self):
+        for name in "abc":
+            self.write(name, noise(3 * MIB))
+        words = ("--send", "{}", "true", ":::")
+        done = self.fanmill("submit", "--hold", *words, *"abc", code=5)
+        self.assertRegex(done.stderr, r"9 MiB.* only [78]\b.*Drop --hold")
+        self.submit("--hold", *words, *"ab")
+        self.start_command("next", "submit", "--wait", *words, "c")
+        self.until(lambda: "fanmill cancel 2" in self.logs())
+        self.fanmill("cancel", 2)
+        self.assert_ends("next")
+
+    def test_python_frees_the_space_of_large_values(self):
+        self.write("tool.py", TOOL)
+        self.start("program", "/usr/bin/python3", "-c", PROGRAM, cwd=self.work)
+        self.assert_ends("program")
+        self.verify()
+
+
+class RunTest(rig.FilesTest):
+    def start_server(self, role, *options):
+        """Each run has its own servers."""
+
+    def setUp(self):
+        super().setUp()
+        del self.env["FANMILL_CONTROLLER"], self.env["FANMILL_KEY"]
+        (self.folder / "tmp").mkdir()
+        self.env.update(TMPDIR=str(self.folder / "tmp"), MOCK_HOMES=str(self.folder / "homes"),
+                        MOCK_CLIENT=self.head)
+        self.mock = rig.operate.ROOT / "tests/deploy/ssh-mock.sh"
+        self.write("../../mock", f'#!/bin/sh\nunset TMPDIR; exec {self.mock} "$@"', 0o755)
+        self.hosts = ("run", "--hosts", "n1", "--ssh", self.folder / "mock")
+
+    def test_a_run_stops_at_a_file_that_it_cannot_write_and_keeps_the_finished_ones(self):
+        for name, verb in ("here", ("run",)), ("there", self.hosts):
+            self.write(f"{name}/out")  # A file stands in the place of the folder.
+            done = self.fanmill(*verb, "-j1", "--array", "1-1000", "--return", "out/{}",
+                                "--return-to", name, "--shell",
+                                f"sleep 0.1; echo {{}} | tee out/{{}} >> {self.folder}/{name}",
+                                code=5)
+            ran = (self.folder / name).read_text().split()
+            self.assertLess(len(ran), 1000)
+            (self.work / name / "out").unlink()
+            for command in re.findall(r": (cp -.*)", done.stderr):
+                subprocess.run(command.replace(" DIR", " " + name), shell=True, cwd=self.work)
+            self.assertEqual(self.tree(name), {f"out/{n}": f"{n}\n".encode() for n in ran},
+                             done.stderr)
+
+    def test_files_and_outputs_pass_through_a_small_disk(self):
+        small = self.after(f"mount -t tmpfs -o size=64m none {self.env['TMPDIR']}")
+        done = self.fanmill(*self.hosts, "-j2", "--array", "1-24", "--return", "{}", "--shell",
+                            "head -c 3M /dev/urandom > {}; yes | head -c 3M", before=small)
+        self.assertEqual([len(done.stdout), sum(map(len, self.tree().values()))], [72 * MIB] * 2)
+
+    def test_a_need_that_no_host_meets_ends_the_run(self):
+        done = self.fanmill(*self.hosts, "--need", "gpu", "true", ":::", 1, code=2)
+        self.assertRegex(done.stderr, "no host can run the tasks: .*gpu")
+
+    def test_a_host_without_the_directory_gets_the_advice_for_a_pipe(self):
+        hidden = shlex.join(self.after(f"mount -t tmpfs none {self.work.parent}"))
+        self.write("../../mock", f'#!/bin/sh\nexec {hidden} {self.mock} "$@"', 0o755)
+        words = ("--pipe", "wc", "-l")
+        self.assertIn("add: --scratch\n",
+                      self.fanmill(*self.hosts, *words, stdin="a\n", code=1).stderr)
+        self.assertEqual(self.fanmill(*self.hosts, "--scratch", *words, stdin="a\n").stdout, "1\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
