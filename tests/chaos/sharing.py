@@ -28,6 +28,8 @@ def draw(seed, batch, earlier, slots):
     if rng.random() < 0.6:
         batch.options = {name: value for name, value in choices.items() if rng.random() < 0.4}
         del batch.tasks[max(1, len(batch.tasks) // 4):]  # Few of its tasks run at once.
+    if batch.number == 1:  # Even a short run checks these two.
+        batch.options = {"--need": "gpu=1", "--max-running": 3, **batch.options}
     batch.is_narrow = bool(batch.options)
     if rng.random() < 0.4:
         batch.options["--priority"] = rng.randint(-1, 2)

@@ -91,8 +91,9 @@ code_of 0 "${up[@]}"
 ending=$!
 until grep -q 'waiting for 1 running task' "$work/said"; do sleep 0.01; done
 check "down names the command that stops the task" grep -qF "to stop it now: fanmill down --state $state --now" "$work/said"
-awk '{print $1}' "$state/pids" | xargs kill -9 2>/dev/null || : # an idle worker may have ended
+kill "$ending" # it would restart the servers
 wait "$ending" || :
+awk '{print $1}' "$state/pids" | xargs kill -9 2>/dev/null || : # an idle worker may have ended
 check "a shutdown that was cut short is ended by the next start" code_of 0 "${up[@]}"
 check "which is a cluster" code_of 0 "$bin/fanmill" submit --wait \
   --controller "$(cat "$state/address")" -- true ::: 1
