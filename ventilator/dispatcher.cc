@@ -234,7 +234,7 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
       return outbox.Send(
           from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
     case pb::Envelope::kSteer:
-      return steering_.OnRequest(from, envelope.steer());
+      return steering_.OnRequest(from, envelope.epoch(), envelope.steer());
     case pb::Envelope::kOutputRequest:
       return output_reads_.OnRequest(now, from, envelope.output_request(), outbox);
     case pb::Envelope::kValuesRequest:

@@ -38,6 +38,7 @@ void ReadyHosts::Answer::Count(const Needs& needs, const Worker& worker, int wor
   const int64_t change = int64_t{Places(worker.offer.amounts, needs.amounts)} * workers;
   ChangeCount(hosts, worker.host, workers);
   ChangeCount(places_by_end, worker.ends, change);
+  ChangeCount(workers_by_memory, worker.offer.amounts.memory_bytes, workers);
   places += static_cast<uint64_t>(change);
 }
 
@@ -57,6 +58,11 @@ uint64_t ReadyHosts::PlacesUntil(const Needs& needs, Instant until) const {
     places -= ending;
   }
   return places;
+}
+
+uint64_t ReadyHosts::LargestMemory(const Needs& needs) const {
+  const auto& sizes = AnswerFor(needs).workers_by_memory;
+  return sizes.empty() ? 0 : sizes.rbegin()->first;
 }
 
 const std::string& ReadyHosts::WhyNone(const Needs& needs) const {

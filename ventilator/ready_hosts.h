@@ -34,6 +34,8 @@ class ReadyHosts {
   const Workers& Of(const Needs& needs) const { return AnswerFor(needs).hosts; }
   // Returns the number of tasks that fit on the suiting workers which still run at `until`.
   uint64_t PlacesUntil(const Needs& needs, Instant until) const;
+  // Returns the memory of the largest suiting worker, or 0.
+  uint64_t LargestMemory(const Needs& needs) const;
   // Returns the text of Mismatch for all workers.
   const std::string& WhyNone(const Needs& needs) const;
 
@@ -54,6 +56,7 @@ class ReadyHosts {
     Workers hosts;
     uint64_t places = 0;
     std::map<Instant, uint64_t> places_by_end;
+    std::map<uint64_t, uint32_t> workers_by_memory;
     std::optional<std::string> mismatch;
 
     void Count(const Needs& needs, const Worker& worker, int workers);

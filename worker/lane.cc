@@ -321,6 +321,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
     running.set_slot(slot + 1);
     running.set_chunk(bite->chunk);
     running.set_index(bite->next);
+    running.set_has_not_begun(bite->awaits_begin);
     running.set_batch(bite->batch);
     running.set_task(held_.Find(bite->chunk)->source->tasks.task(bite->next));
     running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));

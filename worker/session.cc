@@ -39,6 +39,9 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
                  [&](const Signal& signal) { OnSignal(now, signal, outbox); },
                  [&](const StopAsked& asked) { OnStopAsked(now, asked, outbox); },
+                 [&](const TasksBegan& began) {
+                   if (tasks_.OnBegan(began.slot)) lane_.ReportSoon();
+                 },
                  [&](const TasksRan& ran) {
                    if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
                  },

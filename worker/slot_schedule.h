@@ -36,8 +36,9 @@ struct Bite {
   uint32_t next = 0;
   uint32_t end = 0;
   bool retry = false;
-  Instant since;    // handed, or the end of what the slot told last
-  Instant late_at;  // kNever: the slot was asked to give tasks back
+  Instant since;              // handed, or the end of what the slot told last
+  Instant late_at;            // kNever: the slot was asked to give tasks back
+  bool awaits_begin = false;  // It may be a copy, and no process has it yet. R149
 };
 
 class SlotSchedule {
@@ -65,6 +66,7 @@ class SlotSchedule {
 
   // Null when the slot has nothing.
   const Bite* InSlot(uint32_t slot) const;
+  void SetAwaitsBegin(uint32_t slot, bool awaits) { bites_[slot].value().awaits_begin = awaits; }
   // Tasks of the slot's bite ended, after `run` in sum.
   void Ran(Instant now, uint32_t slot, uint32_t ended, Duration run);
   // The first tasks of the slot's bite were stopped, and the last ones will not begin.

@@ -129,6 +129,9 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   if (run.tasks.size() > 1) take_back_due_ = std::min(take_back_due_, start.bite.late_at);
   run.owner = chunk.source;
   run.grant = start.grant;
+  run.reports_begin = chunk.source->chunk().may_be_copy() &&
+                      (HasCommand(run.spec->handler()) || IsTool(run.spec->handler()));
+  schedule_.SetAwaitsBegin(start.slot, run.reports_begin);
   accounts_.Hand(now, start.slot, run.batch, start.bite.retry, start.cpus, run.spec->owner());
   outbox.Send(PeerId{Channel::kExecutor}, std::move(run));
   Changed(now, chunk);
@@ -171,6 +174,11 @@ bool TaskFlow::GiveBackStalled(Instant now) {
     }
   }
   return gave_back;
+}
+
+bool TaskFlow::OnBegan(uint32_t slot) {  // R149
+  schedule_.SetAwaitsBegin(slot, false);
+  return schedule_.InSlot(slot)->retry;
 }
 
 bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {

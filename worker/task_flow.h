@@ -33,6 +33,8 @@ class TaskFlow {
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
+  // Returns true if the ventilator needs a report at once, to stop an earlier copy.
+  bool OnBegan(uint32_t slot);
 
   void OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox);
   void GiveBackAll(Instant now);

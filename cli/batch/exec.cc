@@ -27,6 +27,7 @@
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
+#include "cli/batch/size_warning.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
@@ -39,6 +40,7 @@
 #include "lib/command/values.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -76,6 +78,7 @@ constexpr size_t kExecReasonBytesMax = 1000;
 constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
 constexpr Duration kExecFirstWait = Millis(50);
 constexpr Duration kExecWaitSlice = Millis(400);
+constexpr Duration kExecQuietWait = Seconds(2);  // A shorter wait in the queue needs no line.
 
 struct ExecOptions {
   BatchOptions batch;
@@ -222,6 +225,7 @@ class Execution {
     may_stop_ = true;
     if (!writer.ok()) return writer.status();
     batch_ = (*writer)->batch();
+    WarnOfLargestSize(*cluster_, spec_);
     (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
     FileSender sender(**writer, spec_);
     absl::Status added = spec_.has_files() ? sender.SendCommon(files.common) : absl::OkStatus();
@@ -271,7 +275,13 @@ class Execution {
     watch.on_result = [this](const client::Result& result) {
       if (!result.part) result_ = result;
     };
-    watch.on_pause = [](const std::string&, pb::WaitKind) {};  // A passing wait needs no line.
+    watch.on_pause = [this, quiet_until = Now() + kExecQuietWait](const std::string& why,
+                                                                  pb::WaitKind kind) mutable {
+      const bool is_queued = kind == pb::WAIT_TURN || kind == pb::WAIT_EARLIER_BATCH;
+      if (!is_queued || Now() < quiet_until) return;
+      quiet_until = kNever;
+      SayWaiting(batch_, why);
+    };
     watch.reword = std::bind_front(WaitingInFleet, options_.controller);
     watch.on_outage = [](uint32_t batch, const char* server, bool silent) {
       SayAbout(batch, client::OutageText(server, silent));

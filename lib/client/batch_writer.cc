@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/client/append_queue.h"
 #include "lib/client/connection.h"
@@ -235,6 +236,9 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   if (absl::Status knows = RequireTerms(cluster, spec, name); !knows.ok()) return knows;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   spec.set_owner(OwnName());
+  const char* const own_batch = std::getenv("FANMILL_BATCH_ID");  // R198
+  uint32_t caller = 0;
+  spec.set_caller(own_batch != nullptr && absl::SimpleAtoi(own_batch, &caller) ? caller : 0);
   spec.set_submitted_unix_us(std::chrono::duration_cast<Duration>(now).count());
   return Open(cluster, spec, BatchToken::New(), 0);
 }

@@ -13,6 +13,8 @@ inline constexpr char kToolHandler[] = "tool";
 inline constexpr std::array<std::string_view, 4> kOwnHandlers = {"exec", "noop", "sleep",
                                                                  kToolHandler};
 
+inline constexpr int kIdleBatchToolsMax = 8;  // in a slot; the worker's own tools do not count
+
 // In Spec.env of such a batch: how long the tool may take to get ready, such as "10m".
 inline constexpr char kToolStartTimeoutEntry[] = "FANMILL_TOOL_START_TIMEOUT=";
 // In the stderr of a task that its tool did not answer: before the tool's last lines, and before

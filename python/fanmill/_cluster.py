@@ -273,6 +273,8 @@ class _Submission:
             if not request.token_low:
                 request.token_high, request.token_low = memoryview(os.urandom(16)).cast("Q")
                 request.spec.submitted_unix_us = time.time_ns() // 1000
+                with contextlib.suppress(ValueError):  # R198
+                    request.spec.caller = int(os.environ.get("FANMILL_BATCH_ID", 0))
                 self.pid = os.getpid()
             opened = link.ask(pb.Envelope(open_batch=request),
                               lambda reply: reply.batch_opened.token_low == request.token_low,

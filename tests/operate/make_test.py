@@ -1,5 +1,6 @@
 """GNU make runs its recipes on a cluster through fanmill exec."""
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -23,9 +24,11 @@ greeting.h:
 
 class MakeTest(rig.ClusterTest):
     def make(self, *words, code=0):
+        """Omits the lines of the commands that have waited long for a slot."""
         done = subprocess.run(["make", "-j8", *words], env=self.env, cwd=self.folder, text=True,
                               capture_output=True, timeout=rig.PATIENCE_S)
         self.assertEqual(done.returncode, code, done.stderr)
+        done.stderr = re.sub(r"(?m)^fanmill: batch \d+: .*; this batch .*\n", "", done.stderr)
         return done
 
     def build(self, *words):

@@ -66,7 +66,6 @@ class Checker {
   bool HasClosed(uint32_t plan_index) { return seen_[plan_index].closed.has_value(); }
   bool WasCancelAsked(uint32_t batch, uint64_t task);
   void OnSteerAsked(uint32_t plan_index, const SteerStep& step);  // for the first time
-  void OnResumeArrives(uint32_t batch);                           // at the ventilator
   void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
   void OnSteered(uint32_t plan_index, const SteerStep& step);     // it is complete
 

@@ -22,11 +22,6 @@ void CopyChecker::OnStart(Place place, uint32_t batch, uint64_t task) {
   cut_short_.erase({batch, task});
 }
 
-void CopyChecker::OnNotStarted(Place place, uint32_t batch, uint64_t task) {
-  last_start_[{batch, task}] = place;
-  cut_short_.erase({batch, task});
-}
-
 void CopyChecker::OnStoppedAsCopy(Place place) {
   const Task task = running_.at(place).task;
   coverage_.Count(closed_.contains(task.first) ? "seen.copy_stopped_late" : "seen.copy_stopped");

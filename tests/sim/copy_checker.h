@@ -23,8 +23,6 @@ class CopyChecker {
 
   void OnStart(Place place, uint32_t batch, uint64_t task);
   void OnEnd(Place place) { running_.erase(place); }
-  // An attempt on a host without the program is a later copy too. R114, R149
-  void OnNotStarted(Place place, uint32_t batch, uint64_t task);
   void OnStoppedAsCopy(Place place);
   void OnDied(uint64_t incarnation);
   // The ventilator has received a report of this worker.

@@ -107,10 +107,10 @@ void Executor::Begin(uint32_t slot_number) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
       if (!plan.plain) copies_.OnStart({incarnation_, slot_number}, slot.work.batch, task.task);
+      if (std::exchange(slot.work.reports_begin, false)) seams_.reply(TasksBegan{slot_number});
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
-      copies_.OnNotStarted({incarnation_, slot_number}, slot.work.batch, task.task);
     }
   }
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));

@@ -289,8 +289,6 @@ void Process::Arrive(PeerId from, const Message& message) {
     ++world_.bodies[wire->envelope->body_case()];
     if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
-    const pb::SteerBatch& steer = wire->envelope->steer();
-    if (steer.action() == pb::SteerBatch::RESUME) world_.checker.OnResumeArrives(steer.batch());
   }
   Step([&](Instant now, Outbox& outbox) { node_->Handle(now, from, message, outbox); });
 }

@@ -60,13 +60,15 @@ TEST(SharedCluster, KeepsToMaxRunningThroughCrashes) {  // R163
 
 TEST(SharedCluster, GivesOnlyGreedyTasksMoreMemory) {  // R167
   ClusterPlan plan = SharedPlan(1, 100);
-  // The seed 7 meets a known fault: after a restart of the ventilator, two kills at the same size
-  // count as two doublings, so the task can end before it has had the largest size.
-  plan.batches[0].seed = 8;
   plan.batches[0].needs.set_memory_bytes(250);
   plan.batches[0].needs.set_memory_max_bytes(1000);
   plan.batches[0].greedy_percent = 30;
-  const Coverage met = HoldsThroughCrashes(plan);
+  Coverage met;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    plan.batches[0].seed = seed;
+    met.Merge(HoldsThroughCrashes(plan));
+  }
   EXPECT_GT(met.Of("seen.ok_with_more_memory"), 0u);
   EXPECT_GT(met.Of("seen.final_out_of_memory"), 0u);
 }

@@ -110,12 +110,6 @@ void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_complete.Add(begin, end);
 }
 
-// An old socket may deliver a resume after a later pause.
-void Checker::OnResumeArrives(uint32_t batch) {
-  if (const auto plan = plan_of_.find(batch); plan != plan_of_.end())
-    seen_[plan->second].paused = false;
-}
-
 void Checker::OnLeaseReply(uint64_t incarnation) {
   for (auto& [plan_index, seen] : seen_) seen.informed.insert(incarnation);
 }

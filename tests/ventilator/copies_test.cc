@@ -5,7 +5,8 @@ namespace fanmill {
 namespace {
 
 // Reports the chunk's first task as running for `age`, in answer to every question so far.
-void ReportRunning(Rig& rig, uint64_t worker, const pb::TaskChunk& chunk, Duration age) {
+void ReportRunning(Rig& rig, uint64_t worker, const pb::TaskChunk& chunk, Duration age,
+                   bool has_begun = true) {
   rig.Report(worker, [&](pb::LeaseReport& report) {
     report.set_sequence(UINT32_MAX);
     pb::HeldChunk& held = *report.add_held();
@@ -14,6 +15,7 @@ void ReportRunning(Rig& rig, uint64_t worker, const pb::TaskChunk& chunk, Durati
     pb::RunningTask& running = *report.add_running();
     running.set_chunk(chunk.chunk());
     running.set_slot(1);
+    running.set_has_not_begun(!has_begun);
     running.set_batch(chunk.batch());
     running.set_task(chunk.tasks().first());
     running.set_age_us(static_cast<uint64_t>(age.count()));
@@ -40,7 +42,7 @@ bool KeepsOpen(Rig& rig, uint32_t batch) {
 
 // Worker 1 has fallen silent with the only task, and worker 2 has a second copy since then.
 struct TwoCopies {
-  TwoCopies() {
+  explicit TwoCopies(bool has_begun = true) {
     rig.Tell();
     rig.Ready(1, 1);
     batch = rig.Batch(1);
@@ -50,7 +52,7 @@ struct TwoCopies {
     rig.Ready(2, 1);
     second = rig.Chunks().at(0);
     rig.Pass(Seconds(1));
-    ReportRunning(rig, 2, second, Seconds(1));
+    ReportRunning(rig, 2, second, Seconds(1), has_begun);
   }
   Rig rig;
   uint32_t batch;
@@ -86,6 +88,22 @@ TEST(Copies, TheEarlierOneStopsWhenItsWorkerReturns) {  // R149
   EXPECT_EQ(reply.stop(0).chunk(), two.first.chunk());
   ReportRunning(rig, 2, two.second, Seconds(1));
   EXPECT_EQ(rig.Counted("R149"), 1u);
+}
+
+TEST(Copies, TheEarlierOneStopsOnlyIfTheLaterOneHasBegun) {  // R149
+  for (const pb::Status end : {pb::NOT_STARTED, pb::FAILED, pb::OK}) {
+    TwoCopies two(false);
+    Rig& rig = two.rig;
+    EXPECT_TRUE(two.second.may_be_copy() && !two.first.may_be_copy());
+    rig.Hello(1, 1, {Unfinished(two.first)});
+    ReportRunning(rig, 1, two.first, Seconds(7));
+    pb::Ack ack;
+    PackDeltas({two.second.chunk()}, ack.mutable_whole());
+    if (end != pb::OK) *ack.add_failed() = Rig::Failure(two.second, 0, 0, end);
+    rig.Ack(ack);
+    ReportRunning(rig, 1, two.first, Seconds(7));
+    EXPECT_EQ(rig.Counted("R149"), end == pb::NOT_STARTED ? 0u : 1u) << end;
+  }
 }
 
 TEST(Copies, TheLaterOneKeepsTheTaskAfterARestartWhicheverReturnsFirst) {  // R149

@@ -41,9 +41,11 @@ class MoreMemory : public testing::Test {
   // Ends an attempt as an ack does.
   void End(uint64_t task, pb::Status status = pb::SIGNALLED, int code = SIGKILL) {
     batch_->waiting.Adopt(task);
+    const uint64_t bytes = batch_->MemoryOf(task);
     const auto failure = Failure(task, batch_->troubles.NextAttempt(task), status, code);
     batch_->AttemptFailed(failure);
     batch_->AttemptFailed(failure);  // The facts repeat it.
+    batch_->troubles.JudgeKill(failure, bytes, 64 * kGiB);
     batch_->Lose(now_, task, failure.attempt(), batch_->JudgeFailure(now_, "h1", failure), "");
     batch_->CheckInvariants();
   }
@@ -117,6 +119,55 @@ TEST_F(MoreMemory, TheFactsOfTheSinkRestoreTheSize) {  // R167, R71
   batch.CheckInvariants();
 }
 
+TEST_F(MoreMemory, KillsOfAnUnknownSizeEndNoTask) {  // R167
+  Batch& batch = Start();
+  batch.Lose(now_, 0, 0, Loss::kLost, "");
+  for (const uint32_t attempt : {1, 2, 3}) {
+    batch.AttemptFailed(Failure(0, attempt, pb::SIGNALLED, SIGKILL));
+  }
+  EXPECT_EQ(batch.MemoryWanted(), 20 * kGiB);
+  End(0);
+  EXPECT_TRUE(batch.waiting.finalising().contains(0));
+}
+
+// A task with --memory 2G,16G was killed on the only worker, which has 3 GiB.
+class LargestWorker : public testing::Test, public Rig {
+ protected:
+  LargestWorker() {
+    Tell();
+    JoinWorker(*this, 1, {.memory_bytes = 3 * kGiB});
+    pb::Spec spec = SpecWith({.memory_bytes = 2 * kGiB});
+    spec.mutable_needs()->set_memory_max_bytes(16 * kGiB);
+    StartBatchWith(*this, 1, spec);
+    Ack(KillOf(Chunks().at(0), pb::NO_NOTE));
+    second_ = Chunks().at(0);
+  }
+
+  pb::TaskChunk second_;
+};
+
+TEST_F(LargestWorker, IsTriedBeforeTheTaskWaits) {  // R167
+  EXPECT_EQ(second_.memory_bytes(), 3 * kGiB);
+  Ack(KillOf(second_));
+  EXPECT_EQ(Progress(1).memory_wanted_bytes(), 6 * kGiB);
+  JoinWorker(*this, 2, {.memory_bytes = 5 * kGiB});
+  Pass(Millis(100));
+  EXPECT_EQ(Chunks().at(0).memory_bytes(), 5 * kGiB);
+}
+
+TEST_F(LargestWorker, EndsAKilledTaskThatHasUsedLittle) {  // R167
+  Ack(KillOf(second_, pb::NO_NOTE));
+  Pass(Millis(100));
+  EXPECT_EQ(FactsOf(1).finalise_size(), 1);
+}
+
+TEST_F(LargestWorker, DoesNotEndATaskThatTheKernelMayHaveKilled) {  // R167
+  pb::Ack ack = KillOf(second_, pb::NO_NOTE);
+  ack.mutable_failed(0)->set_peak_kib(2 * kGiB / 1024);
+  Ack(ack);
+  EXPECT_EQ(Progress(1).memory_wanted_bytes(), 6 * kGiB);
+}
+
 TEST(MoreMemoryOnOneHost, NoKillSetsTheHostAside) {  // R167, R115, R116
   Rig rig;
   rig.hosts = {{1, "large"}, {2, "small"}};
@@ -131,11 +182,7 @@ TEST(MoreMemoryOnOneHost, NoKillSetsTheHostAside) {  // R167, R115, R116
   for (auto chunks = rig.Chunks(); !chunks.empty(); chunks = rig.Chunks()) {
     for (const pb::TaskChunk& chunk : chunks) {
       ++attempts;
-      pb::Ack ack;
-      PackDeltas({chunk.chunk()}, ack.mutable_whole());
-      *ack.add_failed() = Rig::Failure(chunk, chunk.tasks().first(), 0, pb::SIGNALLED);
-      ack.mutable_failed(0)->set_code(SIGKILL);
-      rig.Ack(ack);
+      rig.Ack(KillOf(chunk));
     }
   }
   EXPECT_EQ(attempts, 3 * 40u);
@@ -192,6 +239,7 @@ TEST_F(MoreMemory, TheLateKillOfALostAttemptDoesNotUseUpASize) {  // R167
     kill.set_attempt(attempt);
     troubles.Failed(kill);
   }
+  troubles.JudgeKill(kill, 8 * kGiB, 64 * kGiB);
   EXPECT_EQ(troubles.MemoryOf(0), 16 * kGiB);
   EXPECT_FALSE(troubles.Verdict(1, 0).has_value());
 }

@@ -189,6 +189,30 @@ TEST_F(WithNeeds, TasksInAdvanceHardlyDelayThem) {
   EXPECT_NEAR(SecondsRun(exact), 6, 1);
 }
 
+TEST_F(WithNeeds, ToolsThatDisplaceEachOtherTakeLongTurns) {  // R199
+  AddWorkers(1, {.gpus = 1});
+  Submit(1, Millis(100), {.gpus = 1});
+  const Played& first = Submit(kEndless, Millis(100), {.gpus = 1, .is_tool = true});
+  const Played& second = Submit(kEndless, Millis(100), {.gpus = 1, .is_tool = true});
+  Play(Millis(5100));
+  EXPECT_EQ(first.ended, 50U);
+  Play(Seconds(5));
+  EXPECT_EQ(second.ended, 50U);
+  const Played& urgent = Submit(1, Millis(100), {.priority = 1, .gpus = 1, .is_tool = true});
+  Play(Millis(200));
+  EXPECT_EQ(urgent.ended, 1U);
+}
+
+TEST(ToolTurn, LastsForTenStartsAndFiveMinutesAtMost) {  // R199
+  for (const auto& [start, length] : {std::pair(0, 5), {20, 200}, {100, 300}}) {
+    ventilator::ToolTurn turn;
+    turn.Begin(Instant());
+    turn.OnRan(Instant(Seconds(start + 2)), Seconds(2));
+    EXPECT_TRUE(turn.Lasts(Instant(Seconds(length - 1))));
+    EXPECT_FALSE(turn.Lasts(Instant(Seconds(length))));
+  }
+}
+
 TEST_F(WithNeeds, StatusNamesWhatNoWorkerHas) {
   AddWorkers(1, {.memory_bytes = kGiB});
   const pb::BatchProgress progress = rig().Progress(Submit(3, Seconds(1), {.cpus = 8}).id);
@@ -279,22 +303,15 @@ TEST(ARetryWithMoreMemory, IsNotOvertakenByTheFirstAttemptsOfItsBatch) {  // R16
   pb::Spec spec = SpecWith({.memory_bytes = kGiB});
   spec.mutable_needs()->set_memory_max_bytes(4 * kGiB);
   const uint32_t batch = StartBatchWith(rig, 3, spec);
-  const auto kill = [&rig](const pb::TaskChunk& chunk) {
-    pb::Ack ack;
-    PackDeltas({chunk.chunk()}, ack.mutable_whole());
-    *ack.add_failed() = Rig::Failure(chunk, chunk.tasks().first(), 0, pb::SIGNALLED);
-    ack.mutable_failed(0)->set_code(9);
-    rig.Ack(ack);
-  };
   const std::vector<pb::TaskChunk> first = rig.Chunks();
   ASSERT_EQ(first.size(), 2U);
-  kill(first[0]);
+  rig.Ack(KillOf(first[0]));
   EXPECT_TRUE(rig.Chunks().empty());
   rig.AckWhole({first[1].chunk()});
   const std::vector<pb::TaskChunk> second = rig.Chunks();
   ASSERT_EQ(second.size(), 1U);
   EXPECT_EQ(second[0].memory_bytes(), 2 * kGiB);
-  kill(second[0]);
+  rig.Ack(KillOf(second[0]));
   const std::vector<pb::TaskChunk> third = rig.Chunks();
   ASSERT_EQ(Rig::Tasks(third), std::vector<uint64_t>{2});
   rig.AckWhole({third[0].chunk()});

@@ -43,6 +43,33 @@ TEST_F(PauseBatch, RecallsUnstartedTasksAndHandsOutNoneUntilResume) {  // R155
   EXPECT_EQ(Pause(batch).error(), "batch 1 has already ended");
 }
 
+TEST_F(PauseBatch, IgnoresAnOlderResumeThatArrivesAgain) {  // R155
+  const uint32_t batch = Submit(ExecSpec(), 4);
+  Pause(batch);
+  const uint64_t old = request;
+  Resume(batch);
+  for (const uint64_t pauser : {2, 1}) {
+    steerer = pauser;
+    EXPECT_TRUE(Pause(batch).complete());
+    SteeringRig restarted(NextEpoch(), journal);
+    restarted.Rejoin(*this, batch);
+    for (SteeringRig* rig : {static_cast<SteeringRig*>(this), &restarted}) {
+      rig->steerer = 1;
+      rig->request = old;
+      EXPECT_EQ(rig->Resume(batch).error(), "batch 1 was paused again by a later command");
+      EXPECT_TRUE(rig->Progress(batch).paused());
+    }
+  }
+}
+
+TEST(ServedPauses, ForgetsTheOldestClient) {  // R155
+  ventilator::ServedPauses served;
+  for (uint64_t client = 0; client <= ventilator::ServedPauses::kClientsMax; ++client)
+    served.Add(client, 5);
+  EXPECT_FALSE(served.Covers(0, 5));
+  EXPECT_TRUE(served.Covers(1, 5));
+}
+
 TEST_F(PauseBatch, LeavesItsSlotsToOtherBatches) {  // R155
   Ready(1, 2);
   const uint32_t paused = Open(ExecSpec());

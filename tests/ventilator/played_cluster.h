@@ -4,6 +4,7 @@
 #define FANMILL_TESTS_VENTILATOR_PLAYED_CLUSTER_H_
 
 #include <algorithm>
+#include <csignal>
 #include <deque>
 #include <map>
 #include <string>
@@ -37,6 +38,9 @@ struct BatchTerms {
   Duration expected{0};
   bool no_rerun = false;
   uint32_t licences = 0;
+  Duration timeout{0};
+  uint32_t caller = 0;
+  bool is_tool = false;
 };
 
 template <class Terms, class Message>
@@ -51,7 +55,9 @@ void AddItemsOf(const Terms& terms, Message& message) {
 
 inline pb::Spec SpecWith(const BatchTerms& terms) {
   pb::Spec spec;
-  spec.set_handler("exec");
+  spec.set_handler(terms.is_tool ? "tool" : "exec");
+  spec.set_timeout_us(static_cast<uint64_t>(terms.timeout.count()));
+  spec.set_caller(terms.caller);
   spec.set_owner(terms.owner);
   spec.set_priority(terms.priority);
   spec.set_max_running(terms.max_running);
@@ -76,6 +82,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     hello.set_slots(shape.slots);
     hello.set_revision(kRevision);
     hello.add_handlers("exec");
+    hello.add_handlers("tool");
     hello.set_time_left_us(static_cast<uint64_t>(shape.time_left.count()));
     pb::Offer& offer = *hello.mutable_offer();
     offer.set_memory_bytes(shape.memory_bytes);
@@ -94,6 +101,16 @@ inline uint32_t StartBatchWith(Rig& rig, uint64_t tasks, const pb::Spec& spec) {
   rig.Seal(batch, tasks);
   rig.StartBatch(batch);
   return batch;
+}
+
+// Returns the ack for a chunk whose only task has ended by SIGKILL.
+inline pb::Ack KillOf(const pb::TaskChunk& chunk, pb::Note note = pb::OVER_MEMORY) {
+  pb::Ack ack;
+  PackDeltas({chunk.chunk()}, ack.mutable_whole());
+  *ack.add_failed() = Rig::Failure(chunk, chunk.tasks().first(), 0, pb::SIGNALLED);
+  ack.mutable_failed(0)->set_code(SIGKILL);
+  ack.mutable_failed(0)->set_note(note);
+  return ack;
 }
 
 class PlayedCluster : public testing::Test {

@@ -49,7 +49,7 @@ class Rig {
   void Handle(PeerId from, const Message& message) {
     Outbox outbox;
     dispatcher->Handle(now, from, message, outbox);
-    if (checks_invariants) dispatcher->CheckInvariants();
+    dispatcher->CheckInvariants();
     Keep(outbox);
     ConfirmKeepOpen();
   }
@@ -69,7 +69,7 @@ class Rig {
       now = std::max(now, dispatcher->NextDeadline());
       Outbox outbox;
       dispatcher->Tick(now, outbox);
-      if (checks_invariants) dispatcher->CheckInvariants();
+      dispatcher->CheckInvariants();
       Keep(outbox);
       if (worker_answers) AnswerPings();
       ConfirmKeepOpen();
@@ -80,7 +80,7 @@ class Rig {
     now = at;
     Outbox outbox;
     dispatcher->Tick(now, outbox);
-    if (checks_invariants) dispatcher->CheckInvariants();
+    dispatcher->CheckInvariants();
     Keep(outbox);
   }
 
@@ -378,8 +378,7 @@ class Rig {
       Handle(PeerId{Channel::kJournal}, answer);
     }
   }
-  bool worker_answers = false;    // every ping is answered with what the worker holds
-  bool checks_invariants = true;  // Each check takes time for every task of the open batches.
+  bool worker_answers = false;  // every ping is answered with what the worker holds
   std::map<uint64_t, std::vector<uint64_t>> holds;  // worker -> chunks, for those answers
   std::set<uint64_t> draining;                      // workers that say so there
   void MakeDurable() { Handle(PeerId{Channel::kJournal}, JournalDurable{journal.size()}); }

@@ -16,8 +16,8 @@ using Starvation = PlayedCluster;
 
 TEST_F(Starvation, ABatchGetsATurnOfItsOwnerThatTasksWithItemsWouldAlwaysTake) {
   AddWorkers(1, {.slots = 2, .gpus = 1});
-  Submit(10'000, Seconds(2), {.owner = "bob"});
-  Submit(10'000, Millis(500), {.owner = "alice", .gpus = 1});
+  Submit(1000, Seconds(2), {.owner = "bob"});
+  Submit(1000, Millis(500), {.owner = "alice", .gpus = 1});
   Play(Seconds(10));
   const Played& plain = Submit(3, Seconds(1), {.owner = "alice"});
   Play(Seconds(40));
@@ -26,10 +26,9 @@ TEST_F(Starvation, ABatchGetsATurnOfItsOwnerThatTasksWithItemsWouldAlwaysTake) {
 
 TEST_F(Starvation, OverdueBatchesOfOneOwnerDoNotTakeSlotAfterSlot) {
   AddWorkers(1, {.slots = 8, .gpus = 1});
-  const Played& other = Submit(10'000, Millis(500), {.owner = "bob"});
-  Submit(10'000, Millis(300), {.owner = "alice", .gpus = 1});
+  const Played& other = Submit(1000, Millis(500), {.owner = "bob"});
+  Submit(1000, Millis(300), {.owner = "alice", .gpus = 1});
   for (int batch = 0; batch < 20; ++batch) Submit(1, Seconds(3600), {.owner = "alice"});
-  rig().checks_invariants = false;
   Play(Seconds(100));
   EXPECT_GE(other.running(), 3U);
 }
@@ -85,7 +84,6 @@ class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uin
 };
 
 TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks) {
-  rig().checks_invariants = false;
   const WorkerShape worker{
       .slots = UpTo(8), .memory_bytes = 8 * kGiB, .gpus = UpTo(4), .licences = UpTo(2)};
   AddWorkers(static_cast<int>(UpTo(2)), worker);
@@ -93,7 +91,7 @@ TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks)
   std::map<std::string, int32_t> highest;
   for (uint32_t left = 1 + UpTo(5); left > 0; --left) {
     const BatchTerms terms = DrawTerms(worker);
-    batches.push_back(&Submit(10'000, Millis(300 + UpTo(1700)), terms));
+    batches.push_back(&Submit(kEndless, Millis(300 + UpTo(1700)), terms));
     highest[terms.owner] = std::max(highest[terms.owner], terms.priority);
     Play(Millis(UpTo(1500)));
   }

@@ -53,18 +53,21 @@ class SteeringRig : public Rig {
   // Plays the controller and the sink after a restart. The sink knows the ends in `known`.
   void Rejoin(const Rig& before, uint32_t batch, pb::KnownFacts known = {}) {
     state = before.state;
+    ++steerer;
     Tell();
     known.set_batch(batch);
     known.set_answered_through(uint64_t{1} << 20);
     Facts(known);
   }
 
+  uint64_t steerer = 1;   // the epoch of the client
+  uint64_t request = 77;  // the number of its next request
   // Returns the reply, if one is sent at once.
   std::optional<pb::Steered> Steer(uint32_t batch, pb::SteerBatch::Action action,
                                    const pb::Ranges& tasks = {}) {
-    Say(client, pb::CLIENT, 1, [&](pb::Envelope& e) {
+    Say(client, pb::CLIENT, steerer, [&](pb::Envelope& e) {
       e.mutable_steer()->set_batch(batch);
-      e.mutable_steer()->set_request(77);
+      e.mutable_steer()->set_request(request++);
       e.mutable_steer()->set_action(action);
       *e.mutable_steer()->mutable_tasks() = tasks;
     });

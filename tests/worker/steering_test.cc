@@ -111,6 +111,25 @@ TEST_F(SessionSteering, FindsACancelledTaskBehindAStoppedCopy) {  // R149, R154
   EXPECT_EQ(Cancel(1, {5}), Lines{"ClearSlot slot=0 stop=1"});
 }
 
+TEST(ASecondCopy, IsReportedAsBegunWhenAProcessHasIt) {  // R149
+  Stage stage;
+  stage.Join();
+  stage.HearChunk(1, 0, 1, [](pb::TaskChunk& chunk) {
+    chunk.set_batch(2);
+    chunk.add_attempt(2);
+    chunk.set_may_be_copy(true);
+  });
+  pb::Envelope spec = stage.From(pb::VENTILATOR, kEpoch);
+  spec.mutable_spec_reply()->set_batch(2);
+  spec.mutable_spec_reply()->mutable_spec()->set_handler("exec");
+  stage.Hear(Channel::kLease, spec);
+  EXPECT_TRUE(stage.SaidLocal<RunTasks>().at(0).reports_begin);
+  stage.AskReport();
+  EXPECT_TRUE(stage.Said(pb::Envelope::kLeaseReport).lease_report().running(0).has_not_begun());
+  stage.Hear(Channel::kExecutor, TasksBegan{0});
+  EXPECT_FALSE(stage.Said(pb::Envelope::kLeaseReport).lease_report().running(0).has_not_begun());
+}
+
 TEST_F(SessionSteering, StartsNoTaskOfAPausedBatchUntilItIsResumed) {  // R155
   Begin();
   EXPECT_EQ(Pause({2}), Lines{});

@@ -28,6 +28,7 @@
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/gate.h"
 #include "ventilator/batch/outcomes.h"
+#include "ventilator/batch/served_pauses.h"
 #include "ventilator/batch/task_costs.h"
 #include "ventilator/batch/waiting_tasks.h"
 #include "ventilator/options.h"
@@ -147,6 +148,7 @@ struct Batch {
   uint64_t awaited_heartbeat = 0;
   BatchLife life;
   HaltState halt;
+  ServedPauses pauses;
   PayloadBlocks blocks;
   Troubles troubles;
   HostRecord hosts;

@@ -10,17 +10,23 @@ void Copies::Suspect(uint64_t begin, uint64_t end) {
 void Copies::Note(uint64_t task, uint64_t chunk, Instant at) {
   if (!suspects_.Contains(task)) return;
   if (stage_ == Stage::kNone) stage_ = Stage::kPossible;  // its worker has returned after the check
-  Latest& latest = latest_[task];
+  Copy& latest = latest_[task].noted;
   if (chunk > latest.chunk) latest = {chunk, at};
   if (latest_.size() > kLatestMax) latest_.erase(latest_.begin());
+}
+
+void Copies::OnBegun(uint64_t task, uint64_t chunk) {
+  const auto latest = latest_.find(task);
+  if (latest == latest_.end() || latest->second.noted.chunk != chunk) return;
+  latest->second.begun = latest->second.noted;
 }
 
 // A worker that was cut off may start its copy after the later one was handed out. Stopping that
 // copy could leave its files half written, so both run to their ends.
 uint64_t Copies::ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const {
   const auto latest = latest_.find(task);
-  if (latest == latest_.end() || started > latest->second.at) return 0;
-  return chunk < latest->second.chunk ? latest->second.chunk : 0;
+  if (latest == latest_.end() || started > latest->second.begun.at) return 0;
+  return chunk < latest->second.begun.chunk ? latest->second.begun.chunk : 0;
 }
 
 bool Copies::OnRequest(uint64_t sequence) {

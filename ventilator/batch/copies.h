@@ -27,7 +27,9 @@ class Copies {
   void Suspect(uint64_t begin, uint64_t end);
   // Notes an attempt that was handed out, or that a worker reports as running since `at`.
   void Note(uint64_t task, uint64_t chunk, Instant at);
-  // Returns the chunk of a copy that was handed out after this attempt had started, or 0.
+  // Notes that a process has had this attempt. An attempt that cannot start replaces no other.
+  void OnBegun(uint64_t task, uint64_t chunk);
+  // Returns the chunk of a begun copy that was handed out after this attempt had started, or 0.
   uint64_t ReplacedBy(uint64_t task, uint64_t chunk, Instant started) const;
 
   const RangeSet& suspects() const { return suspects_; }
@@ -41,9 +43,13 @@ class Copies {
   bool AwaitsSink() const { return stage_ != Stage::kNone && !is_kept_open_; }
 
  private:
-  struct Latest {
+  struct Copy {
     uint64_t chunk = 0;
     Instant at;
+  };
+  struct Latest {
+    Copy noted;
+    Copy begun;
   };
 
   RangeSet suspects_;

@@ -19,6 +19,11 @@ bool IsKill(const pb::AttemptFailure& failure) {
          (failure.status() == pb::FAILED && failure.code() == 128 + SIGKILL);
 }
 
+// The kernel or Slurm may have been faster than the worker, so a high peak counts too.
+bool MayHaveLackedMemory(const pb::AttemptFailure& kill, uint64_t bytes) {
+  return !kill.has_note() || kill.note() == pb::OVER_MEMORY || kill.peak_kib() >= bytes / 2048;
+}
+
 }  // namespace
 
 Troubles::Troubles(const pb::Spec& spec, uint64_t epoch)
@@ -63,19 +68,45 @@ bool Troubles::Failed(const pb::AttemptFailure& failure) {
   const std::pair attempt(failure.epoch(), failure.attempt());
   if (std::ranges::find(trouble.failed, attempt) != trouble.failed.end()) return false;
   if (std::ranges::find(trouble.kills, attempt) != trouble.kills.end()) return false;
-  // The task may already run again with the same memory, and only one kill may raise it. R167
-  const bool is_given_up = failure.epoch() == epoch_ && failure.attempt() <= trouble.used;
-  if (is_given_up && IsKill(failure) && MayRaiseMemory()) return false;
   trouble.used = std::max(trouble.used, failure.attempt());
-  if (IsKill(failure) && MemoryAfter(trouble.kills.size()) < memory_max_bytes_) {  // R167
-    trouble.kills.push_back(attempt);
-    ++memory_retries_;
-    return true;
+  if (!IsKill(failure) || !MayRaiseMemory()) {
+    CountFailure(failure, trouble);
+  } else if (failure.epoch() != epoch_) {
+    // The size of this attempt is a guess, which may be too large. So it ends no task. R167
+    const uint64_t bytes = std::max(memory_bytes_, trouble.wanted_bytes);
+    if (bytes == memory_max_bytes_) return true;
+    trouble.outgrown_bytes =
+        std::max(trouble.outgrown_bytes, std::min(bytes, failure.peak_kib() << 10));
+    Double(failure, bytes, trouble);
   }
-  if (trouble.failed.size() <= retries_) trouble.failed.push_back(attempt);
+  return true;
+}
+
+void Troubles::JudgeKill(const pb::AttemptFailure& failure, uint64_t bytes, uint64_t worker_bytes) {
+  const auto found = of_.find(failure.task());
+  if (!IsKill(failure) || !MayRaiseMemory() || found == of_.end()) return;
+  Trouble& trouble = found->second;
+  memory_retries_ -= std::erase(trouble.kills, std::pair(failure.epoch(), failure.attempt()));
+  const bool would_wait = bytes >= std::max(largest_bytes_, worker_bytes);
+  if (bytes >= memory_max_bytes_ || (would_wait && !MayHaveLackedMemory(failure, bytes))) {
+    trouble.wanted_bytes = bytes;
+    return CountFailure(failure, trouble);
+  }
+  trouble.outgrown_bytes = bytes;
+  Double(failure, bytes, trouble);
+}
+
+void Troubles::CountFailure(const pb::AttemptFailure& failure, Trouble& trouble) const {
+  if (trouble.failed.size() <= retries_)
+    trouble.failed.emplace_back(failure.epoch(), failure.attempt());
   if (!trouble.hopeless) trouble.last = failure;
   trouble.hopeless = trouble.hopeless || !retry_on_.Covers(failure.status(), failure.code());
-  return true;
+}
+
+void Troubles::Double(const pb::AttemptFailure& kill, uint64_t bytes, Trouble& trouble) {
+  trouble.wanted_bytes = std::min(2 * bytes, memory_max_bytes_);
+  trouble.kills.emplace_back(kill.epoch(), kill.attempt());
+  ++memory_retries_;
 }
 
 bool Troubles::HasRaisedMemory(const pb::AttemptFailure& failure) const {
@@ -86,12 +117,19 @@ bool Troubles::HasRaisedMemory(const pb::AttemptFailure& failure) const {
 
 uint64_t Troubles::MemoryOf(uint64_t task) const {
   const auto found = MayRaiseMemory() ? of_.find(task) : of_.end();
-  return found == of_.end() ? memory_bytes_ : MemoryAfter(found->second.kills.size());
+  if (found == of_.end()) return memory_bytes_;
+  const uint64_t wanted = std::max(memory_bytes_, found->second.wanted_bytes);
+  const bool may_suffice =
+      largest_bytes_ >= memory_bytes_ && largest_bytes_ > found->second.outgrown_bytes;
+  return may_suffice ? std::min(wanted, largest_bytes_) : wanted;
 }
 
-// The shift cannot overflow, because no kill is recorded at the largest size.
-uint64_t Troubles::MemoryAfter(size_t kills) const {
-  return std::min(memory_bytes_ << kills, memory_max_bytes_);
+std::vector<uint64_t> Troubles::Raised() const {
+  std::vector<uint64_t> tasks;
+  for (const auto& [task, trouble] : of_) {
+    if (trouble.wanted_bytes > memory_bytes_) tasks.push_back(task);
+  }
+  return tasks;
 }
 
 uint64_t Troubles::Failures(uint64_t task) const {

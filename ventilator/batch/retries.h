@@ -44,8 +44,14 @@ class Troubles {
 
   // A kill doubles the memory of its task up to the largest size, and is no failure then. R167
   bool MayRaiseMemory() const { return memory_max_bytes_ > memory_bytes_; }
+  // Decides that for an attempt that had `bytes` on a worker with `worker_bytes`. It follows
+  // Failed.
+  void JudgeKill(const pb::AttemptFailure& failure, uint64_t bytes, uint64_t worker_bytes);
   bool HasRaisedMemory(const pb::AttemptFailure& failure) const;
+  // Sets the memory of the largest suiting worker. Returns true if MemoryOf may have changed.
+  bool SetLargestWorker(uint64_t bytes) { return std::exchange(largest_bytes_, bytes) != bytes; }
   uint64_t MemoryOf(uint64_t task) const;
+  std::vector<uint64_t> Raised() const;  // Returns the tasks that want more than the first size.
   uint64_t memory_bytes() const { return memory_bytes_; }  // of a first attempt
   uint64_t memory_retries() const { return memory_retries_; }
 
@@ -68,6 +74,8 @@ class Troubles {
     const char* given_up = nullptr;
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
     std::vector<std::pair<uint64_t, uint32_t>> kills;   // likewise; each has raised the memory
+    uint64_t wanted_bytes = 0;                          // 0: the first size
+    uint64_t outgrown_bytes = 0;                        // This size is known to be too small.
     pb::AttemptFailure last;
     TriedHosts tried;
 
@@ -77,13 +85,15 @@ class Troubles {
     }
     std::string Cause() const;
   };
-  uint64_t MemoryAfter(size_t kills) const;
+  void CountFailure(const pb::AttemptFailure& failure, Trouble& trouble) const;
+  void Double(const pb::AttemptFailure& kill, uint64_t bytes, Trouble& trouble);
 
   uint32_t retries_;
   RetryOn retry_on_;
   uint64_t epoch_;
   uint64_t memory_bytes_;
   uint64_t memory_max_bytes_;
+  uint64_t largest_bytes_ = 0;
   uint64_t memory_retries_ = 0;
   std::map<uint64_t, Trouble> of_;
 };

@@ -15,6 +15,7 @@ bool RecoverSteered(const pb::SteerBatch& steer, Batch& batch) {
     batch.states.Cancel(tasks);
   } else {
     batch.life.SetPaused(steer.action() == pb::SteerBatch::PAUSE);
+    batch.pauses.Add(steer.client(), steer.request());
   }
   return true;
 }

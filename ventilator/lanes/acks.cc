@@ -26,7 +26,7 @@ class TaskEnder {
   void EndWhole(Lane& lane, Chunks::iterator at) {
     Chunk& chunk = at->second;
     Batch& batch = *mill_.Find(chunk.batch);
-    if (failures_.empty() && chunk.tasks.contiguous()) {
+    if (failures_.empty() && chunk.tasks.contiguous() && chunk.attempts.empty()) {
       batch.EndOk(chunk.tasks[0], chunk.tasks[0] + chunk.tasks.size());
     } else {
       for (uint64_t index = 0; index < chunk.tasks.size(); ++index) EndIndex(lane, chunk, index);
@@ -54,13 +54,17 @@ class TaskEnder {
       mill_.Count("R62");
       return FailIndex(lane, chunk, index, *failure);
     }
-    mill_.Find(chunk.batch)->EndOk(task, task + 1);
+    Batch& batch = *mill_.Find(chunk.batch);
+    batch.copies.OnBegun(task, chunk.id);
+    batch.EndOk(task, task + 1);
     chunk.gone.Add(index);
   }
 
   void FailIndex(Lane& lane, Chunk& chunk, uint64_t index, const pb::AttemptFailure& failure) {
     if (chunk.gone.Contains(index)) return;
     Batch& batch = *mill_.Find(chunk.batch);
+    if (failure.status() != pb::NOT_STARTED) batch.copies.OnBegun(failure.task(), chunk.id);
+    batch.troubles.JudgeKill(failure, chunk.memory_bytes, lane.offer.amounts.memory_bytes);
     if (!lane.counts_failed) batch.hosts.OnUncountedFailure();
     const Loss loss = batch.JudgeFailure(now_, lane.host, failure);
     if (loss == Loss::kElsewhere) mill_.Count("R114");

@@ -51,6 +51,7 @@ struct Reservation {
   BatchShares* shares = nullptr;
   double slots = 1;      // It counts as this many slots of the batch.
   uint64_t awaited = 0;  // This many tasks fit now, and wait only for the frontier. R151
+  Instant since{};
 };
 
 // The reason why the idle slots of a lane get no tasks of a batch. R171
@@ -88,6 +89,7 @@ struct Lane {
   uint64_t finished_chunks = 0;
   BatchWindows windows;
   std::vector<Reservation> reservations;  // the oldest first
+  uint64_t trial = 0;             // the last chunk that has borrowed their room on trial. R198
   Instant unsold_until{};         // No bid won its room, and the room has not changed since.
   std::vector<LaneCause> causes;  // as the worker was last sent them
   uint64_t pause = 0;             // the newest LeaseReport.pause. R55

@@ -133,6 +133,7 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
     if (batch != nullptr && !batch->life.closed()) {
       Copies& copies = batch->copies;
       copies.Note(task.task(), task.chunk(), since);
+      if (!task.has_not_begun()) copies.OnBegun(task.task(), task.chunk());
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
       if (later == 0) {
@@ -276,6 +277,7 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
   if (const auto* window = lane->windows.Find(finished.batch()); window && finished.tasks() > 0) {
     const uint64_t mean_us = std::min(finished.run_us() / finished.tasks(), kRunUsMax);
     window->shares->owner->OnRan(now, Micros(static_cast<int64_t>(mean_us)));
+    window->shares->tool_turn.OnRan(now, Micros(static_cast<int64_t>(mean_us)));
   }
   if (batch != nullptr) batch->OnFinished(now, lane->host, finished);
   lanes_.MarkHungry(*lane);

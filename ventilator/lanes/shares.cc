@@ -9,6 +9,9 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr int64_t kLongestTaskKept = 8;  // times its own run time
+constexpr Duration kToolTurnMin = Seconds(5);
+constexpr Duration kToolTurnMax = Seconds(300);
+constexpr int64_t kStartsPerToolTurn = 10;
 
 int64_t InParts(double units) { return static_cast<int64_t>(units * Holding::kWhole); }
 
@@ -62,6 +65,19 @@ void OwnerShares::OnRan(Instant now, Duration task) {
 void OwnerShares::SetOverdue(Instant now, const BatchShares* batch) {
   overdue = batch;
   overdue_changed = now;
+}
+
+void ToolTurn::Begin(Instant now) {
+  if (Lasts(now)) return;
+  starting_since_ = now;
+  ends_ = now + kToolTurnMin;
+}
+
+void ToolTurn::OnRan(Instant now, Duration run) {
+  if (starting_since_ == kNever) return;
+  const Duration start = now - starting_since_ - run;
+  ends_ = starting_since_ + std::clamp(start * kStartsPerToolTurn, kToolTurnMin, kToolTurnMax);
+  starting_since_ = kNever;
 }
 
 BatchShares& Shares::Of(Batch& batch) {

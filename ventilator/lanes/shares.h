@@ -72,6 +72,18 @@ struct OwnerShares : Sharer {
   void SetOverdue(Instant now, const BatchShares* batch);
 };
 
+// The turn of a batch whose tool displaces another one. It lasts much longer than the start. R199
+class ToolTurn {
+ public:
+  void Begin(Instant now);  // It does nothing while a turn lasts.
+  void OnRan(Instant now, Duration run);
+  bool Lasts(Instant now) const { return now < ends_; }
+
+ private:
+  Instant starting_since_ = kNever;
+  Instant ends_{};
+};
+
 struct BatchShares : Sharer {
   Batch* batch = nullptr;
   OwnerShares* owner = nullptr;
@@ -84,6 +96,7 @@ struct BatchShares : Sharer {
   Instant reserved_since{};     // No reservation has been served since then.
   uint64_t awaited = 0;         // the sum over its reservations
   std::string scarce;           // Its next task lacked this on a lane with an idle slot.
+  ToolTurn tool_turn;
 };
 
 class Shares {

@@ -102,12 +102,16 @@ std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
       next->from == NextTask::From::kLonely || bid.memory_bytes > batch.needs.amounts.memory_bytes;
   if (bid.fits() || !is_wider) return bid;
   // The batch's own narrower tasks must not overtake this one for ever. R54, R167
-  const std::optional<NextTask> narrower = PeekTask(now, batch, lane_, &memory_bytes_, nullptr);
+  const std::optional<Bid> narrower = NarrowBidOf(now, shares);
   if (!narrower.has_value() && next->from != NextTask::From::kLonely) return bid;
   bid.insists = shares.reserved.contains(lane_.token) ||
                 shares.reserved.size() < ReservationsMax(now, shares, 1);
-  if (bid.insists) return bid;
-  return narrower.has_value() ? std::optional(Judge(shares, *narrower)) : std::nullopt;
+  return bid.insists ? bid : narrower;
+}
+
+std::optional<Bid> LaneRoom::NarrowBidOf(Instant now, BatchShares& shares) const {
+  const std::optional<NextTask> next = PeekTask(now, *shares.batch, lane_, &memory_bytes_, nullptr);
+  return next.has_value() ? std::optional(Judge(shares, *next)) : std::nullopt;
 }
 
 Bid LaneRoom::Judge(BatchShares& shares, const NextTask& next) const {

@@ -38,6 +38,8 @@ struct Bid {
   std::string_view scarce = {};  // the name of the lack, as in IdleCause
   bool insists = false;          // It reserves the lane without a turn, because it has had one.
   bool competes = false;         // It fits, or it has a reason to reserve the lane.
+  bool passes_own = false;      // It passes a wider task of its batch, which keeps its reservation.
+  bool displaces_tool = false;  // R199
 
   Batch& batch() const { return *shares->batch; }
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }
@@ -52,6 +54,8 @@ class LaneRoom {
   // Returns the batch's bid. If it has none, `unfit` may get the resource that the worker lacks.
   std::optional<Bid> BidOf(Instant now, BatchShares& shares,
                            std::string_view* unfit = nullptr) const;
+  // Returns the bid for a task of the batch that neither runs alone nor lacks raised memory.
+  std::optional<Bid> NarrowBidOf(Instant now, BatchShares& shares) const;
   // Returns the number of such tasks that could start at once.
   uint64_t PlacesFor(const Bid& bid) const;
   void SetAside(const Bid& bid, uint64_t tasks);

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "lib/core/needs.h"
+#include "ventilator/schedule/loans.h"
+#include "ventilator/schedule/tool_turns.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -89,6 +91,11 @@ uint64_t Feeder::IdleSlots(const Batch& batch) {
 
 void Feeder::EndWaits(Instant now, Batch& batch, Outbox& outbox) {
   if (batch.waiting.EndBackOff(now)) mill_.feed_all = true;  // R108
+  if (batch.troubles.MayRaiseMemory() &&                     // R167
+      batch.troubles.SetLargestWorker(mill_.ready_hosts.LargestMemory(batch.needs))) {
+    for (const uint64_t task : batch.troubles.Raised()) batch.waiting.Resize(task);
+    mill_.feed_all = true;
+  }
   for (const std::string& notice : batch.hosts.TakeNotices()) {
     mill_.notices.push_back("batch " + std::to_string(batch.id) + ": " + notice);
     mill_.member.News(now);  // `fanmill status` shows it
@@ -187,7 +194,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   Batch& batch = *first.batch;
   if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch) ||
       batch.waiting.HasLonely()) {
-    if (HoldAuction(now, lane, outbox)) return true;
+    if (HoldAuction(now, lane, outbox) || Lend(now, lane, outbox)) return true;
     lane.unsold_until = now + kUnsoldKept;
     return false;
   }
@@ -210,8 +217,9 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
   DropOutranked(lane);
-  overdue_.Collect(now, room, bids_);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
+  KeepToolTurn(now, lane, bids_);
+  overdue_.Collect(now, room, bids_);
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
     std::erase_if(bids_, [&](const Bid& other) {
@@ -231,9 +239,11 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     if (has_rivals_) mill_.Count("R162");
     if (const Bid* overdue = overdue_.TakeTurnOf(now, winner)) {
       mill_.Count("batch_overdue");
+      if (overdue->displaces_tool) overdue->shares->tool_turn.Begin(now);
       Reserve(now, lane, *overdue, 0);
       return true;
     }
+    if (winner.displaces_tool) winner.shares->tool_turn.Begin(now);
     // The lane waits for the winner. If the next batch could fill the room meanwhile, short tasks
     // would never leave a whole place for a long one.
     if (winner.fits()) return Serve(now, lane, room, winner, outbox);
@@ -243,6 +253,43 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     if (served.has_value() && room.Blocks(winner, *served)) served.reset();
   }
   return served.has_value() && Serve(now, lane, room, *served, outbox);
+}
+
+// Gives the room that the auction has left reserved to a task that may borrow it. R198
+bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
+  if (lane.reservations.empty()) return false;
+  LaneRoom room(lane);
+  RenewReservations(now, lane, room);
+  if (room.HasOnlyCrumbs()) return false;
+  std::vector<Bid> lenders;  // A reservation behind another one keeps no room yet.
+  for (auto bid = kept_.begin(); bid != kept_.end(); ++bid) {
+    const auto blocks = [&](const Bid& older) { return room.Blocks(older, *bid); };
+    if (std::none_of(kept_.begin(), bid, blocks)) lenders.push_back(*bid);
+  }
+  const auto loan_for = [&](const Bid& bid) {
+    std::optional<Loan> loan;
+    for (const Bid& wide : lenders) {
+      if (room.Blocks(wide, bid)) loan = std::max(loan, {JudgeLoan(now, lane, wide, bid)});
+    }
+    return loan.value_or(Loan::kRefused);  // A bid that needs no loan has lost the auction.
+  };
+  CollectBids(now, lane, room);
+  for (const Bid& kept : kept_) {
+    std::optional<Bid> bid = kept.insists ? room.NarrowBidOf(now, *kept.shares) : kept;
+    if (!bid.has_value()) continue;
+    bid->passes_own = kept.insists;
+    const auto owner = [](const Bid& each) { return each.shares->owner; };
+    bids_.insert(std::ranges::find(bids_, owner(kept), owner), *bid);
+  }
+  std::erase_if(bids_,
+                [&](const Bid& bid) { return !bid.fits() || loan_for(bid) == Loan::kRefused; });
+  if (bids_.empty()) return false;
+  const Bid winner = turns_.Choose(now, lane, room, bids_);
+  const bool is_trial = loan_for(winner) == Loan::kOnTrial && winner.batch().HasWork();
+  if (!Serve(now, lane, room, winner, outbox)) return false;
+  mill_.Count("R198");
+  if (is_trial) lane.trial = lane.sent_through;
+  return true;
 }
 
 // Ends the reservations that are no longer needed, and puts the bids of the others into `kept_`.
@@ -326,7 +373,7 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
 void Feeder::Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited) {
   if (bid.shares->reserved.empty()) bid.shares->reserved_since = now;
   reserving_.insert(bid.batch().id);
-  lanes_.shares().Reserve(lane, {bid.shares, SlotsKept(bid), awaited});
+  lanes_.shares().Reserve(lane, {bid.shares, SlotsKept(bid), awaited, now});
 }
 
 // Feeds the lanes that keep room for batches without waiting tasks, and adds them to `fed_`.
@@ -352,7 +399,7 @@ void Feeder::ReleaseUnwanted(Instant now, Outbox& outbox) {
 bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox) {
   BatchShares& shares = *bid.shares;
   Batch& batch = bid.batch();
-  if (shares.reserved.contains(lane.token)) shares.reserved_since = now;
+  if (shares.reserved.contains(lane.token) && !bid.passes_own) shares.reserved_since = now;
   if (!batch.HasWork()) {  // R151: the frontier moves for the tasks that have their room.
     lanes_.shares().Release(lane, shares);
     const uint64_t left = StartableNow(shares) - std::min(StartableNow(shares), shares.awaited);
@@ -362,16 +409,20 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
     return tasks > 0;
   }
   pb::TaskChunk tasks;
+  MadeChunk made;
   if (GoesOneByOne(batch) || bid.next.from == NextTask::From::kLonely) {
     if (NeedsGrant(batch.spec.needs())) mill_.Count("R164");
-    return Send(now, lane, shares, MakeChunkOf(now, batch, lane, bid.next, tasks), tasks, outbox);
+    made = MakeChunkOf(now, batch, lane, bid.next, tasks);
+  } else {
+    // Tasks in advance would take the slots that wait for a frontier.
+    if (room.set_aside() > 0 && !batch.spec.no_rerun()) return false;
+    Sharing sharing = SharingOf(lane, shares, has_rivals_, lanes_.ready_slots());
+    sharing.set_aside = room.set_aside();
+    made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
   }
-  // Tasks in advance would take the slots that wait for a frontier.
-  if (room.set_aside() > 0 && !batch.spec.no_rerun()) return false;
-  Sharing sharing = SharingOf(lane, shares, has_rivals_, lanes_.ready_slots());
-  sharing.set_aside = room.set_aside();
-  MadeChunk made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
-  return Send(now, lane, shares, std::move(made), tasks, outbox);
+  if (!Send(now, lane, shares, std::move(made), tasks, outbox)) return false;
+  if (!bid.passes_own) lanes_.shares().Release(lane, shares);
+  return true;
 }
 
 bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
@@ -387,7 +438,6 @@ bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
   envelope.mutable_tasks()->Swap(&tasks);
   lanes_.Send(now, lane, *std::move(made.chunk), std::move(envelope), outbox);
   lane.windows.Find(batch.id)->tasks_per_place = made.tasks_per_place;
-  lanes_.shares().Release(lane, shares);
   lanes_.shares().Recount(now, lane);
   if (!HasTasksToStart(batch) || RoomUnderLimit(batch, &shares) == 0) Unlist(shares);
   return true;

@@ -1,7 +1,7 @@
 // Feeder: decides which lane gets the next chunk, and of which batch. Each batch with waiting tasks
 // bids for the free room of a lane (bids.h), and turns.h chooses among the bids. A batch that does
 // not suit a lane blocks no other (R94). If the winner does not fit, and other tasks would take the
-// room that it needs, the lane keeps that room for it (R162).
+// room that it needs, the lane keeps that room for it (R162), and lends it meanwhile (loans.h).
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 
@@ -45,6 +45,7 @@ class Feeder {
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
   bool HoldAuction(Instant now, Lane& lane, Outbox& outbox);
+  bool Lend(Instant now, Lane& lane, Outbox& outbox);
   void RenewReservations(Instant now, Lane& lane, LaneRoom& room);
   void CollectBids(Instant now, const Lane& lane, const LaneRoom& room);
   void DropOutranked(Lane& lane);

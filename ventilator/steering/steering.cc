@@ -61,12 +61,13 @@ bool ListHolders(Instant now, const Lanes& lanes, const Holds& holds, pb::Steere
 
 // ---- requests -----------------------------------------------------------------------------------
 
-void Steering::OnRequest(PeerId from, const pb::SteerBatch& request) {
+void Steering::OnRequest(PeerId from, uint64_t client, const pb::SteerBatch& request) {
   // After a restart, only the sink knows which tasks have ended.
   const bool is_early = !mill_.member.joined() ||
                         (request.action() == pb::SteerBatch::CANCEL_TASKS && !facts_.AllAnswered());
   if (is_early || requests_.size() == kSteersWaitingMax) return mill_.Count("steer_dropped");
   requests_.push_back({from, request});
+  requests_.back().steer.set_client(client);
 }
 
 void Steering::Settle(Instant now, bool workers_may_return, Outbox& outbox) {
@@ -80,7 +81,7 @@ void Steering::Settle(Instant now, bool workers_may_return, Outbox& outbox) {
 // Sends the reply and returns true, or writes the change that the request needs first.
 bool Steering::Serve(Instant now, const Request& request, bool workers_may_return, Outbox& outbox) {
   const pb::SteerBatch& steer = request.steer;
-  const Batch* batch = mill_.Find(steer.batch());
+  Batch* batch = mill_.Find(steer.batch());
   pb::Steered reply;
   if (batch == nullptr) {
     const bool existed = steer.batch() != 0 && steer.batch() <= intake_.batches_through();
@@ -90,7 +91,8 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
   } else if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
     reply = JudgeCancel(now, *batch, steer);
   } else {
-    reply = JudgePause(now, *batch, steer.action() == pb::SteerBatch::PAUSE, workers_may_return);
+    reply = JudgePause(now, *batch, steer, workers_may_return);
+    if (change_.batch() == 0) batch->pauses.Add(steer.client(), steer.request());
   }
   if (change_.batch() != 0 && mill_.journal_room == 0) {
     change_.Clear();
@@ -154,8 +156,9 @@ pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::Ste
   return reply;
 }
 
-pb::Steered Steering::JudgePause(Instant now, const Batch& batch, bool pause,
+pb::Steered Steering::JudgePause(Instant now, const Batch& batch, const pb::SteerBatch& steer,
                                  bool workers_may_return) {
+  const bool pause = steer.action() == pb::SteerBatch::PAUSE;
   pb::Steered reply;
   if (!batch.life.live()) {
     // The last tasks may end between a request and its repetition.
@@ -165,8 +168,12 @@ pb::Steered Steering::JudgePause(Instant now, const Batch& batch, bool pause,
   } else if (batch.life.halted() && !pause) {
     return Refuse(BatchText(batch.id) + " was stopped by --halt and cannot be resumed");
   } else if (batch.life.paused() != pause) {
-    change_.set_batch(batch.id);
-    change_.set_action(pause ? pb::SteerBatch::PAUSE : pb::SteerBatch::RESUME);
+    if (batch.pauses.Covers(steer.client(), steer.request())) {
+      return Refuse(BatchText(batch.id) + (pause ? " was resumed" : " was paused") +
+                    " again by a later command");
+    }
+    change_ = steer;
+    change_.clear_tasks();
   } else if (pause) {
     const bool has_copies = batch.copies.stage() != Copies::Stage::kNone;
     const auto holds = [&](const Lane& lane) {

@@ -28,7 +28,7 @@ class Steering {
   Steering(Mill& mill, Lanes& lanes, Leases& leases, Intake& intake, const Facts& facts)
       : mill_(mill), lanes_(lanes), leases_(leases), intake_(intake), facts_(facts) {}
 
-  void OnRequest(PeerId from, const pb::SteerBatch& request);
+  void OnRequest(PeerId from, uint64_t client, const pb::SteerBatch& request);
   // Repeats a recall that was lost, or that came before a chunk. Call it after Reports.
   void OnReport(uint64_t incarnation, const pb::LeaseReport& report, Outbox& outbox) const;
   // Serves the requests and checks the halts. Call it after every step, before the Feeder.
@@ -47,7 +47,8 @@ class Steering {
 
   bool Serve(Instant now, const Request& request, bool workers_may_return, Outbox& outbox);
   pb::Steered JudgeCancel(Instant now, const Batch& batch, const pb::SteerBatch& steer);
-  pb::Steered JudgePause(Instant now, const Batch& batch, bool pause, bool workers_may_return);
+  pb::Steered JudgePause(Instant now, const Batch& batch, const pb::SteerBatch& steer,
+                         bool workers_may_return);
   void ApplyChange(Instant now, Outbox& outbox);
   void CheckHalts(Instant now, Outbox& outbox);
   void AskHolders(Instant now, const Batch& batch, Outbox& outbox);

@@ -230,6 +230,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   Watch(slot_number, slot.child.pidfd, kProcess);
   if (slot.capture) WatchOutputInTime(slot_number);
   timers_.Set(slot_number, DeadlineOf(slot));
+  if (std::exchange(slot.work.reports_begin, false)) tools_.answers.Put(TasksBegan{slot_number});
   return Start::kRuns;
 }
 

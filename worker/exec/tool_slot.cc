@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "lib/core/handlers.h"
 #include "worker/exec/grant.h"
 #include "worker/exec/handler.h"
 
@@ -11,7 +12,6 @@ namespace {
 
 using ToolPhase = ToolProcess::Phase;
 
-constexpr int kIdleBatchToolsMax = 8;  // in a slot; the worker's own tools do not count
 constexpr Duration kLookForBatchEnd = Millis(250);
 
 }  // namespace

@@ -31,6 +31,7 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
     const TaskToRun& task = work_.tasks[sent_];
     process.Send(now, absl::StrCat(work_.batch, "/", task.number, "/", task.attempt), task.payload);
   }
+  if (std::exchange(work_.reports_begin, false)) tools_.answers.Put(TasksBegan{work_.slot});
   pid_ = process.pid();
   since_ = sent_at_ = now;
   NoteRunning();

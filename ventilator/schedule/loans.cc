@@ -1,0 +1,82 @@
+#include "ventilator/schedule/loans.h"
+
+#include <algorithm>
+
+#include "absl/functional/function_ref.h"
+
+namespace fanmill::ventilator {
+namespace {
+
+// A task is short if the wait has lasted so many of its run times.
+constexpr int64_t kRunsPerWait = 2;
+constexpr Duration kLoanMin = Millis(500);  // A shorter task counts as this,
+constexpr Duration kTrialRun = Seconds(4);  // and a task on trial as this.
+
+// Returns the expected run time of the bid's task, or Duration::max() if it has no known limit.
+Duration RunTimeOf(const Bid& bid) {
+  const Batch& batch = bid.batch();
+  const uint64_t cost_ns = std::max(batch.costs.CostNs(bid.next.task), batch.costs.learned_ns());
+  uint64_t run_us = cost_ns != 0 ? cost_ns / 1000 : Duration::max().count();
+  if (batch.spec.timeout_us() != 0) run_us = std::min(run_us, batch.spec.timeout_us());
+  return std::max(kLoanMin, Micros(static_cast<int64_t>(run_us)));
+}
+
+const Batch& BatchOfChunk(const Lane& lane, const Chunk& chunk) {
+  return *std::ranges::find(lane.windows.all(), chunk.batch, &BatchWindows::Window::batch)
+              ->shares->batch;
+}
+
+// Returns true if the chunks for which `counts` is true leave no room for `wide` by themselves.
+bool IsKeptOut(const Lane& lane, const Bid& wide, absl::FunctionRef<bool(const Chunk&)> counts) {
+  Amounts all{wide.cpus, wide.memory_bytes, wide.items()};
+  for (const auto& [id, chunk] : lane.chunks) {
+    if (!counts(chunk)) continue;
+    const Amounts& task = BatchOfChunk(lane, chunk).needs.amounts;
+    all.cpus += chunk.unfinished * task.cpus;
+    all.memory_bytes += chunk.unfinished * chunk.memory_bytes;
+    for (const auto& [name, count] : task.items) all.items[name] += chunk.unfinished * count;
+  }
+  // The lane keeps only the resources that the task gathers now or has gathered.
+  if (wide.lack < Bid::Lack::kMemory) all.memory_bytes = 0;
+  if (wide.lack < Bid::Lack::kCpus) all.cpus = 0;
+  return !Scarce(lane.offer.amounts, all).empty();
+}
+
+// Returns true if a task on the lane may wait for the batch. A borrower whose own caller has ended
+// does not count, because tasks that each submit their successor would keep the lane for ever.
+bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
+  const auto chunk = std::ranges::find_if(lane.chunks, [&batch](const auto& entry) {
+    return entry.second.batch == batch.spec.caller() && entry.second.unfinished > 0;
+  });
+  if (chunk == lane.chunks.end() || batch.spec.caller() >= batch.id) return false;
+  const Batch& caller = BatchOfChunk(lane, chunk->second);
+  return chunk->second.sent <= reserved || caller.spec.caller() == 0 ||
+         HasCallerOn(lane, caller, reserved);
+}
+
+}  // namespace
+
+Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid) {
+  const Instant reserved =
+      std::ranges::find(lane.reservations, wide.shares, &Reservation::shares)->since;
+  const auto is_no_other_callee = [&](const Chunk& chunk) {
+    return chunk.batch == bid.batch().spec.caller() || BatchOfChunk(lane, chunk).spec.caller() == 0;
+  };
+  if (HasCallerOn(lane, bid.batch(), reserved) && IsKeptOut(lane, wide, is_no_other_callee))
+    return Loan::kGranted;
+  const Duration waited = now - std::min(reserved, wide.shares->waits_since);
+  // Only the tasks from the first half of the reservation justify a loan. So borrowers that run
+  // longer than expected cannot justify each other for ever.
+  const Instant half = reserved + (now - reserved) / 2;
+  const auto is_short = [&](Duration run) {
+    if (run > waited / kRunsPerWait) return false;
+    const Instant latest = std::min(half, now - run * kRunsPerWait);
+    return IsKeptOut(lane, wide, [latest](const Chunk& chunk) { return chunk.sent <= latest; });
+  };
+  if (is_short(RunTimeOf(bid))) return Loan::kGranted;
+  const bool is_untried = bid.batch().costs.CostNs(bid.next.task) == 0 && bid.shares->tasks == 0;
+  const bool may_try = is_untried && !lane.chunks.contains(lane.trial) && !Outranks(wide, bid);
+  return may_try && is_short(kTrialRun) ? Loan::kOnTrial : Loan::kRefused;
+}
+
+}  // namespace fanmill::ventilator

@@ -1,0 +1,24 @@
+// A lane that keeps room for a wide task lends that room while long tasks keep the wide one from
+// starting anyway. This file decides which tasks may borrow it. R198
+#ifndef FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
+#define FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
+
+#include <cstdint>
+
+#include "ventilator/schedule/bids.h"
+
+namespace fanmill::ventilator {
+
+// The most restrictive answer comes last.
+enum class Loan : uint8_t {
+  kGranted,
+  kOnTrial,  // The task's run time is unknown. A lane has one such task at a time.
+  kRefused,
+};
+
+// Decides whether `bid` may use the room of `wide`. REQUIRES: `wide` has reserved the lane.
+Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid);
+
+}  // namespace fanmill::ventilator
+
+#endif  // FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
