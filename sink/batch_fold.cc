@@ -137,7 +137,8 @@ void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint6
                       .group = group,
                       .serial = details_.attempts().Add(span, key.attempt, chunk),
                       .cost_us = span.cost_us,
-                      .usage = usage});
+                      .usage = usage,
+                      .note = NoteAt(chunk, index)});
   totals_.AddFailed(span.worker, span.run_us);
 }
 
@@ -156,6 +157,10 @@ void BatchFold::TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_
   if (failure.status() == pb::OK) {
     if (!failed_.Test(task)) return;  // late in a cancelled batch: neither
     failure.set_status(pb::FAILED);   // R61: the task has failed before this OK
+  }
+  if (const FailedAttempt* known = attempts_.Find({task, failure.epoch(), failure.attempt()})) {
+    failure.set_note(known->note);  // R167
+    failure.set_peak_kib(known->usage.peak_kib);
   }
   applied.failed.push_back(std::move(failure));
 }

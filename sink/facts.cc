@@ -41,6 +41,8 @@ uint64_t AddAttempts(uint32_t batch, const BatchFold& fold, uint64_t begin, uint
                             failure.set_status(attempt.status);
                             failure.set_code(attempt.code);
                             failure.set_host_error(attempt.host_error);
+                            failure.set_note(attempt.note);
+                            failure.set_peak_kib(attempt.usage.peak_kib);
                             return true;
                           });
   return through;

@@ -49,6 +49,7 @@ void FailedAttempts::Save(absl::FunctionRef<void(const pb::KeptAttempt&)> take) 
     kept.set_cost_us(attempt.cost_us);
     kept.set_cpu_us(attempt.usage.cpu_us);
     kept.set_peak_kib(attempt.usage.peak_kib);
+    kept.set_note(attempt.note);
     take(kept);
   }
 }
@@ -65,7 +66,8 @@ void FailedAttempts::Load(const pb::KeptAttempt& kept) {
                                                     .group = kept.group(),
                                                     .serial = kept.serial(),
                                                     .cost_us = kept.cost_us(),
-                                                    .usage = {kept.cpu_us(), kept.peak_kib()}});
+                                                    .usage = {kept.cpu_us(), kept.peak_kib()},
+                                                    .note = kept.note()});
 }
 
 }  // namespace fanmill

@@ -30,6 +30,7 @@ struct FailedAttempt {
   uint64_t serial = 0;    // in the details; 0: an older sink has received it
   uint64_t cost_us = 0;   // declared
   TaskUsage usage = {};
+  pb::Note note = pb::NO_NOTE;
 };
 
 class FailedAttempts {

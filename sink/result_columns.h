@@ -27,6 +27,9 @@ inline int32_t CodeAt(const pb::ResultChunk& chunk, uint64_t i) {
 inline uint32_t HostErrorAt(const pb::ResultChunk& chunk, uint64_t i) {
   return chunk.host_error_size() == 0 ? 0 : chunk.host_error(static_cast<int>(i));
 }
+inline pb::Note NoteAt(const pb::ResultChunk& chunk, uint64_t i) {
+  return chunk.note_size() == 0 ? pb::NO_NOTE : chunk.note(static_cast<int>(i));
+}
 inline uint64_t RunAt(const pb::ResultChunk& chunk, uint64_t i) {
   if (chunk.run_us_size() == 0) return 0;
   return chunk.run_us(chunk.run_us_size() == 1 ? 0 : static_cast<int>(i));

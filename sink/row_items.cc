@@ -63,7 +63,7 @@ void RenderEnd(const RowItem& item, const OpenRow& source, pb::TerminalRow& end)
   if (!chunk.attachment().empty()) {
     end.set_attachment(chunk.attachment(static_cast<int>(item.index)));
   }
-  if (!chunk.note().empty()) end.set_note(chunk.note(static_cast<int>(item.index)));
+  end.set_note(NoteAt(chunk, item.index));
   uint64_t dropped = 0;
   for (const pb::LargeOutput& large : chunk.large()) {
     if (large.task() == item.task) dropped += large.dropped();

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/batch/size_warning.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/following.h"
@@ -236,6 +237,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   auto writer = client::BatchWriter::Open(**cluster, spec);
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();
+  WarnOfLargestSize(**cluster, spec);
   (*writer)->OnFull([&](const std::string& why) { SayWhyFull(**cluster, batch, why); });
   (*writer)->OnOutage([batch](bool silent) { SayIntakeOutage(batch, silent); });
   std::optional<BatchProgressLine> line;
