@@ -42,6 +42,8 @@ class ReadyHosts {
   const ItemWorkers& WithItems(const Needs& needs) const { return AnswerFor(needs).with_items; }
   // Returns the number of tasks that fit on the suiting workers which still run at `until`.
   uint64_t PlacesUntil(const Needs& needs, Instant until) const;
+  // Returns the memory of the largest suiting worker, or 0.
+  uint64_t LargestMemory(const Needs& needs) const;
   // Returns the text of Mismatch for all workers.
   const std::string& WhyNone(const Needs& needs) const;
 
@@ -64,6 +66,7 @@ class ReadyHosts {
     ItemWorkers with_items;
     uint64_t places = 0;
     std::map<Instant, uint64_t> places_by_end;
+    std::map<uint64_t, uint32_t> workers_by_memory;
     std::optional<std::string> mismatch;
 
     void Count(const Needs& needs, const Worker& worker, int workers);

@@ -106,12 +106,16 @@ std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
                         bid.memory_bytes > batch.needs.amounts.memory_bytes;
   if (bid.fits() || !is_wider) return bid;
   // The batch's own narrower tasks must not overtake this one for ever. R54, R167
-  std::optional<Bid> narrower = FirstBid(now, shares, &memory_bytes_, nullptr);
+  std::optional<Bid> narrower = NarrowBidOf(now, shares);
   if (!narrower.has_value() && bid.next.from != NextTask::From::kLonely) return bid;
   bid.insists = shares.reserved.contains(lane_.token) ||
                 shares.reserved.size() < ReservationsMax(now, shares, 1);
   if (bid.insists) return bid;
   return narrower;
+}
+
+std::optional<Bid> LaneRoom::NarrowBidOf(Instant now, BatchShares& shares) const {
+  return FirstBid(now, shares, &memory_bytes_, nullptr);
 }
 
 // A retry that waits for other items leaves the free ones to the next tasks. R201
