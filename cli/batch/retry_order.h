@@ -1,0 +1,19 @@
+// Derives the order of a retry from the conditions of the batch that it repeats. A condition names
+// a batch, and is met when its tasks have succeeded anywhere in that batch's family. R191
+#ifndef FANMILL_CLI_BATCH_RETRY_ORDER_H_
+#define FANMILL_CLI_BATCH_RETRY_ORDER_H_
+
+#include "absl/status/status.h"
+#include "lib/client/family.h"
+
+namespace fanmill::cli {
+
+// `spec.order` has the typed options, and `inherited` has the conditions of the batch `repeated`.
+// Writes the spec's `conditions`, `order` and `unblocked` for the tasks with these numbers.
+// kInvalidArgument names the earlier tasks that cannot succeed any more.
+absl::Status KeepOrder(client::Cluster& cluster, const client::Relative& repeated,
+                       const pb::Order& inherited, const RangeSet& numbers, pb::Spec& spec);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_RETRY_ORDER_H_

@@ -1,0 +1,106 @@
+#include "cli/output/family_files.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+
+#include "cli/base/batch_names.h"
+#include "lib/client/family.h"
+#include "lib/client/store.h"
+#include "lib/files/paths.h"
+#include "lib/transfer/parcel.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr std::time_t kFileClockLagSeconds = 2;
+
+absl::StatusOr<pb::Content> ContentOnDisk(const std::string& path, const TransferWatch& watch) {
+  pb::FileEntry entry;
+  std::error_code error;
+  entry.mutable_content()->set_name(std::filesystem::read_symlink(path, error).string());
+  const absl::Status read = error ? Parcel().AddFile(path, watch, entry) : absl::OkStatus();
+  if (!read.ok() && !absl::IsInvalidArgument(read)) return read;
+  return entry.content();
+}
+
+}  // namespace
+
+absl::Status FamilyFiles::Protect(const pb::FileList& list, uint64_t number,
+                                  const TransferWatch& watch) {
+  for (const pb::FileEntry& file : list.files()) {
+    const std::string path = JoinPath(target_.path(), file.path());
+    struct stat status = {};
+    if (lstat(path.c_str(), &status) != 0 || !judged_.insert(file.path()).second) continue;
+    if (status.st_ctime + kFileClockLagSeconds > refreshed_) {
+      if (absl::Status read = Refresh(watch); !read.ok()) return read;
+    }
+    const auto [begin, end] = returned_.equal_range(file.path());
+    const auto content = begin == end ? pb::Content() : ContentOnDisk(path, watch);
+    if (!content.ok()) return content.status();
+    bool is_known = false;
+    for (auto at = begin; at != end; ++at) {
+      const auto& [writer, theirs] = at->second;
+      if (theirs.size() != content->size() || theirs.name() != content->name()) continue;
+      is_known = true;
+      if (writer != number) target_.NoteWritten(file.path(), writer);
+    }
+    if (!is_known && status.st_ctime >= doubtful_since_s_) target_.NoteWritten(file.path(), 0);
+  }
+  return absl::OkStatus();
+}
+
+// Only a retry waits for a silent controller. A first batch rarely has a family while it runs.
+absl::Status FamilyFiles::Refresh(const TransferWatch& watch) {
+  refreshed_ = std::time(nullptr);
+  auto family = client::ListFamily(cluster_, batch_);
+  while (is_retry_ && absl::IsUnavailable(family.status()) && !cluster_.ShutdownHeard()) {
+    if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
+    family = client::ListFamily(cluster_, batch_);
+  }
+  if (!family.ok()) return is_retry_ ? family.status() : absl::OkStatus();
+  for (const auto& [batch, status] : *family) {
+    const pb::BatchProgress& progress = status.progress;
+    if (batch == batch_ || ReadNew(progress).ok()) continue;
+    if (progress.ok() == 0 && !progress.only_phase()) continue;
+    const auto submitted_s = static_cast<int64_t>(progress.submitted_unix_us() / 1'000'000);
+    doubtful_since_s_ = std::min(doubtful_since_s_, submitted_s);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FamilyFiles::ReadNew(const pb::BatchProgress& batch) {
+  if (!sources_.contains(batch.batch())) {
+    const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster_, batch);
+    if (!numbers.ok()) return numbers.status();
+    Source source{{cluster_, batch.batch()}, *numbers};
+    RangeSet all;
+    all.Add(0, kTasksPerBatchMax);
+    source.results.OnlyTasks(all);  // The results then stay unread for the sink. R161
+    sources_.emplace(batch.batch(), std::move(source));
+  }
+  Source& source = sources_.at(batch.batch());
+  client::Store store(cluster_, batch.batch());
+  absl::Status read = store.Connect();
+  while (read.ok() || absl::IsDataLoss(read)) {
+    const absl::StatusOr<std::optional<client::Result>> next = source.results.Next(Duration{0});
+    if (!next.ok()) return next.status();
+    const std::optional<client::Result>& result = *next;
+    if (!result.has_value()) break;
+    const auto attachment = ParseAttachment(result->attachment).value_or(pb::Attachment());
+    const absl::StatusOr<pb::FileList> list = store.downloader().List(attachment.files());
+    if (!list.ok()) {
+      read = list.status();
+      continue;
+    }
+    for (const pb::FileEntry& file : list->files()) {
+      returned_.insert({file.path(), {source.numbers.NumberOf(result->task), file.content()}});
+    }
+  }
+  return read;
+}
+
+}  // namespace fanmill::cli
