@@ -1,7 +1,7 @@
 # The commands for the batches of a cluster: a file for each.
 add_library(fanmill_cli_batch STATIC batch_progress.cc batch_settings.cc caller_variables.cc cancel.cc
             chosen_tasks.cc exec.cc exec_files.cc file_sender.cc logs.cc measured_times.cc outlook.cc overview.cc pause.cc prune.cc ps.cc
-            ps_table.cc report.cc results.cc retry.cc send_batch.cc start.cc status.cc status_json.cc
+            ps_table.cc report.cc results.cc retry.cc retry_files.cc retry_order.cc send_batch.cc start.cc status.cc status_json.cc
             steering.cc submit.cc tables.cc task_log.cc wait.cc)
 target_link_libraries(fanmill_cli_batch PUBLIC fanmill_cli_dashboard fanmill_cli_fleet fanmill_cli_page fanmill_doctor_checks)
 fanmill_cold(fanmill_cli_batch)

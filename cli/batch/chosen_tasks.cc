@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "cli/output/family_words.h"
 #include "lib/client/await.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -15,10 +15,7 @@ constexpr Duration kNewTasksDelayMax = Seconds(1);
 
 }  // namespace
 
-std::string ChosenTasks::Text() const {
-  return absl::StrCat(positions.size() == 1 ? "task " : "tasks ", batch(), ".",
-                      NumbersText(numbers.NumbersOf(positions)));
-}
+std::string ChosenTasks::Text() const { return TasksText(batch(), numbers.NumbersOf(positions)); }
 
 absl::StatusOr<client::BatchStatus> StatusWithSize(client::Cluster& cluster, uint32_t batch,
                                                    uint64_t tasks) {

@@ -28,6 +28,7 @@
 #include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -218,6 +219,7 @@ class Execution {
     if (absl::Status known = sharing.Resolve(*cluster_, spec_); !known.ok()) return known;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
+    NoteIfPartial(*cluster_, spec_.order());
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
     may_stop_ = true;
     if (!writer.ok()) return writer.status();

@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,7 +17,6 @@ namespace {
 
 // A shell runs a file without a #! line as a script of its own.
 constexpr char kRunScript[] = R"(exec "$FANMILL_FILES/$0" "$@")";
-constexpr char kScriptPrefix[] = ".fanmill-script/";
 // No path contains it, so no path has a placeholder.
 constexpr char kNoPlaceholder[] = "\n\n{}\n\n";
 
@@ -68,6 +69,8 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
     if (!read.ok()) return absl::InvalidArgumentError(absl::StrCat("--script: ", read.message()));
     script.set_path(kScriptPrefix + words[0].substr(words[0].rfind('/') + 1));
     script.set_is_executable(true);
+    std::error_code error;
+    spec.mutable_files()->set_script_path(std::filesystem::absolute(words[0], error).string());
     words[0] = script.path();
     words.insert(words.begin(), {"/bin/sh", "-c", kRunScript});
   }

@@ -12,6 +12,8 @@
 
 namespace fanmill::cli {
 
+inline constexpr char kScriptPrefix[] = ".fanmill-script/";  // of the path of a sent script
+
 struct ExecFileOptions {
   bool script = false;
   bool sends_stdin = false;

@@ -69,6 +69,7 @@ absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& sp
     std::sort(list->mutable_files()->begin(), list->mutable_files()->end(),
               [](const auto& one, const auto& other) { return one.path() < other.path(); });
   }
+  spec.mutable_files()->mutable_common_paths()->Assign(paths.begin(), paths.end());
   *spec.mutable_files()->mutable_common() = parcel.AddBytes(list->SerializeAsString());
   return absl::OkStatus();
 }
@@ -130,13 +131,14 @@ absl::Status FileSender::Add(Task task) {
   return Enqueue(std::move(waiting));
 }
 
-absl::Status FileSender::AddAgain(Task task, const std::string& attachment) {
+absl::Status FileSender::AddAgain(Task task, const std::string& attachment, bool resends) {
   Waiting waiting{std::move(task), ParseAttachment(attachment).value_or(pb::Attachment())};
   const pb::Attachment& had = waiting.attachment;
   absl::Status named = Name(had.block(), waiting.rest);
   if (named.ok()) named = Name(had.value(), waiting.rest);
   if (named.ok())
-    named = had.error().empty() ? NameList(had.files(), waiting.files) : HashOwnFiles(waiting);
+    named = had.error().empty() && !resends ? NameList(had.files(), waiting.files)
+                                            : HashOwnFiles(waiting);
   return named.ok() ? Enqueue(std::move(waiting)) : named;
 }
 
@@ -235,9 +237,10 @@ absl::Status FileSender::Name(const pb::Content& content, Parcel& parcel) {
 }
 
 absl::Status FileSender::FilesAreGone() const {
-  return absl::InvalidArgumentError(absl::StrCat("the sink has deleted the files of batch ",
-                                                 spec_.retry_of(),
-                                                 " to make room; submit the tasks again"));
+  const bool can_resend = spec_.files().scratch() && !spec_.files().has_blocks();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the sink has deleted the files of batch ", spec_.retry_of(), " to make room; ",
+                   can_resend ? "to send them again, add --resend" : "submit the tasks again"));
 }
 
 absl::Status FileSender::OnNews(const TransferNews& news) {

@@ -45,8 +45,9 @@ class FileSender {
                       TaskValues* values);
   // The task may wait for others until Flush.
   absl::Status Add(Task task);
-  // Likewise for a task of an earlier batch. If its files were unreadable, they are read again.
-  absl::Status AddAgain(Task task, const std::string& attachment);
+  // Likewise for a task of an earlier batch. Its files are read again with `resends`, or if they
+  // were unreadable.
+  absl::Status AddAgain(Task task, const std::string& attachment, bool resends);
   absl::Status Flush();
   uint64_t added() const { return writer_.added() + waiting_.size(); }
 

@@ -23,7 +23,10 @@
 #include "cli/batch/caller_variables.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/measured_times.h"
+#include "cli/batch/retry_files.h"
+#include "cli/batch/retry_order.h"
 #include "cli/batch/send_batch.h"
+#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
@@ -45,15 +48,16 @@ constexpr char kAboutRetry[] =
     "Run the failed tasks of a batch again.\n\n"
     "The tasks form a new batch, in which they keep their numbers and values. The command prints "
     "the number of that batch, or with --wait its outputs. BATCH.TASKS repeats these tasks, "
-    "however they ended. The new batch has the options of the old one, except --hold, --after, "
-    "--after-any, --after-each and those that you give here. The old batch may still be running.";
+    "however they ended. Otherwise it leaves out the tasks that another retry has mended or will "
+    "run. The new batch has the files, the order and the options of the old one, except --hold and "
+    "those that you give here. The old batch may still be running.";
 
 constexpr char kRetryExamples[] =
     "  fanmill retry 12\n"
     "  fanmill retry --wait --timeout 2h last\n"
     "  fanmill retry --cancelled 12     # finishes a cancelled or halted batch\n"
     "  fanmill retry --memory 32G 12\n"
-    "  fanmill retry --cancelled --after 31 13\n"
+    "  fanmill retry --resend 12        # with the files as they are now\n"
     "  fanmill retry 12.5-9,17\n\n"
     "Without tasks to repeat, the command opens no batch and exits with 0.";
 
@@ -64,6 +68,8 @@ struct RetryOptions {
   std::string batch;
   bool failed = false;
   bool cancelled = false;
+  bool no_order = false;
+  bool resend = false;
   BatchOptions settings;
   WaitOptions waiting;
 };
@@ -77,35 +83,45 @@ struct EarlierBatch {
   TaskNumbers numbers;
 };
 
-// The sink closes a cancelled batch while its tasks may still use their grace period.
-absl::Status AwaitStop(client::Cluster& cluster, uint32_t batch) {
+absl::StatusOr<client::BatchStatus> AwaitStop(client::Cluster& cluster, uint32_t batch) {
   client::WaitingReasons reasons;
   const auto print_reason = [&reasons](const pb::BatchProgress& now) {
     if (reasons.IsNew(now)) SayWaiting(now.batch(), now.waiting());
   };
   const client::WaitObserver observer{print_reason, std::bind_front(SayOutage, batch)};
-  absl::Status stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; }).status();
+  auto stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; });
   cluster.SetPatience(client::Options().patience);
   return stopped;
 }
 
-absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch,
-                                              client::ValueReader& values) {
+// The sink closes a cancelled batch while its tasks may still use their grace period. A halted
+// retry decides only at its end which tasks it leaves undone.
+absl::StatusOr<client::Family> ReadSettledFamily(client::Cluster& cluster, uint32_t batch) {
+  const auto listed = client::ListFamily(cluster, batch);
+  if (!listed.ok()) return listed.status();
+  for (const auto& [id, status] : *listed) {
+    const bool stops = status.is_cancelled() || (id > batch && status.progress.has_halted());
+    if (!stops || status.ended()) continue;
+    if (const auto stopped = AwaitStop(cluster, id); !stopped.ok()) return stopped.status();
+  }
+  return client::ReadFamily(cluster, batch);
+}
+
+absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch) {
   absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (!status.ok()) return status.status();
   absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
   const bool is_cancelled =
       status->is_cancelled() || (ends.ok() && ends->end.value_or(client::BatchEnd()).cancelled);
   if (is_cancelled && !status->ended()) {
-    if (absl::Status stopped = AwaitStop(cluster, batch); !stopped.ok()) return stopped;
-    status = cluster.StatusOf(batch);
+    status = AwaitStop(cluster, batch);
     if (!status.ok()) return status.status();
     ends = client::ReadEnds(cluster, batch);
   }
   // The sink does not know a batch before its start.
   if (absl::IsNotFound(ends.status()) && !status->ended()) ends = client::TaskEnds();
   if (!ends.ok()) return ends.status();
-  const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
+  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
   if (!spec.ok()) return spec.status();
   // The controller's count may be late, or it may have forgotten the count.
   uint64_t tasks = status->progress.tasks();
@@ -146,12 +162,15 @@ absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBat
 }
 
 // Returns why a retry of the whole batch does not complete it, or "".
-std::string WhyIncomplete(const EarlierBatch& earlier, const RetryOptions& options) {
+std::string WhyIncomplete(const EarlierBatch& earlier, const client::Family& family,
+                          const RetryOptions& options) {
   const std::optional<client::BatchEnd>& end = earlier.ends.end;
   const pb::BatchProgress& progress = earlier.status.progress;
   if (!end.has_value()) return "it has not ended, so more tasks may fail";
-  if (end->cancelled_tasks > 0 && !options.cancelled) {
-    return absl::StrCat("it has ", CountText(end->cancelled_tasks, "cancelled task"),
+  const client::Relative& own = family.batches.at(earlier.batch);
+  const RangeSet cancelled = family.Unmended(Subtract(Subtract(own.tasks, own.ok), own.failed));
+  if (end->cancelled_tasks > 0 && !cancelled.empty() && !options.cancelled) {
+    return absl::StrCat("it has ", CountText(cancelled.size(), "cancelled task"),
                         ", which only --cancelled repeats");
   }
   if (!end->cancelled || progress.sealed()) return "";
@@ -159,10 +178,11 @@ std::string WhyIncomplete(const EarlierBatch& earlier, const RetryOptions& optio
                       " had been sent, so it lacks the rest of its input");
 }
 
-void PrintRetryNotice(const EarlierBatch& earlier, const NamedBatch& named,
-                      const RetryOptions& options, const RangeSet& chosen) {
+void PrintRetryNotice(const EarlierBatch& earlier, const client::Family& family,
+                      const NamedBatch& named, const RetryOptions& options,
+                      const RangeSet& chosen) {
   const bool is_whole = !named.numbers.has_value();
-  std::string notice = is_whole ? WhyIncomplete(earlier, options) : "";
+  std::string notice = is_whole ? WhyIncomplete(earlier, family, options) : "";
   if (chosen.empty()) {
     notice = absl::StrCat(is_whole ? "no task" : "none of these tasks", " has failed",
                           options.cancelled ? " or was cancelled" : "", notice.empty() ? "" : "; ",
@@ -171,15 +191,32 @@ void PrintRetryNotice(const EarlierBatch& earlier, const NamedBatch& named,
   if (!notice.empty()) SayAbout(earlier.batch, notice);
 }
 
-// A task whose earlier task has failed would otherwise run without its input, and without a sign.
-void PrintOrderNotice(const EarlierBatch& earlier, const pb::Spec& spec) {
-  const pb::Order& order = earlier.spec.order();
-  if (spec.order().ByteSizeLong() > 0 || (order.after().empty() && order.after_each() == 0)) return;
-  const bool is_each = order.after_each() != 0;
-  Say(absl::StrCat("batch ", earlier.batch, " followed batch ",
-                   is_each ? order.after_each() : order.after(0),
-                   ", but the retry does not wait for any batch; to make it wait, add ",
-                   is_each ? "--after-each" : "--after", " BATCH"));
+void PrintLeftOut(const client::Family& family, uint32_t batch, const RangeSet& left_out,
+                  const RangeSet& repeated) {
+  if (!left_out.empty()) Say("not repeated: " + RetriedText(family, batch, left_out));
+  if (const RangeSet twice = Intersect(repeated, family.open); !twice.empty()) {
+    Say(RetriedText(family, batch, twice) + ", so two copies may run at the same time");
+  }
+  if (const RangeSet unknown = Intersect(repeated, family.unknown); !unknown.empty()) {
+    Say("a retry whose results are deleted may have mended " + TasksText(batch, unknown));
+  }
+}
+
+// The exit code of --wait also covers the tasks that were left to another retry.
+int AwaitLeftOut(client::Cluster& cluster, const client::Family& before, uint32_t batch,
+                 const RangeSet& tasks) {
+  for (const auto& [id, each] : before.batches) {
+    if (Intersect(each.open, tasks).empty()) continue;
+    SayAbout(id, "waiting for its end", absl::StrCat("to print its outputs: fanmill results ", id));
+    if (const auto ended = AwaitStop(cluster, id); !ended.ok()) return Complain(ended.status());
+    if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
+  }
+  const absl::StatusOr<client::Family> family = client::ReadFamily(cluster, batch);
+  if (!family.ok()) return Complain(family.status());
+  const RangeSet failed = Subtract(tasks, family->ok);
+  if (failed.empty()) return kExitOk;
+  Say("the earlier retry has not mended " + TasksText(batch, failed));
+  return kExitTaskFailed;
 }
 
 // The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
@@ -204,46 +241,20 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   spec.clear_hold();
   if (settings.terms.contains("--name")) spec.clear_name();  // The new one may be empty.
   const pb::Needs before = spec.needs();
+  const uint32_t limit = spec.max_running();
   client::BatchTerms variables;  // They come last, so that none of them is dropped.
   variables.insert(settings.terms.extract("--env"));
   if (absl::Status fits = client::WriteTerms(settings.terms, spec); !fits.ok()) return fits;
+  for (const char* option : {"--retry-on", "--retry-delay"}) {
+    if (!settings.terms.contains(option) || settings.terms.contains("--retries")) continue;
+    if (spec.retries() > 0) continue;
+    return absl::InvalidArgumentError(absl::StrCat(option, " requires --retries"));
+  }
+  if (spec.limit_of() == 0) spec.set_limit_of(spec.retry_of());  // R163
+  if (limit == 0 || spec.max_running() != limit) spec.clear_limit_of();
   DropStaleVariables(before, spec);
   if (absl::Status fits = client::WriteTerms(variables, spec); !fits.ok()) return fits;
   return settings.terms.contains("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
-}
-
-// Prints a notice and returns true if the batch that the earlier stage repeats is deleted.
-bool NoteIfDeleted(const absl::Status& status, uint32_t batch) {
-  if (!absl::IsDataLoss(status) && !absl::IsNotFound(status)) return false;
-  Say(absl::StrCat("the results of batch ", batch, " were deleted, so the tasks that follow its ",
-                   "successes are cancelled; retry them without --after-each"));
-  return true;
-}
-
-// A retry of the earlier stage lacks the tasks that had already succeeded. The tasks that follow
-// those have nothing to wait for. R170
-absl::Status AddUnblocked(client::Cluster& cluster, RangeSet numbers, pb::Spec& spec) {
-  spec.clear_unblocked();
-  RangeSet unblocked;
-  for (uint32_t batch = spec.order().after_each(); batch != 0 && !numbers.empty();) {
-    const absl::StatusOr<pb::Spec> earlier = client::ValueReader(cluster, batch).ReadSpec();
-    const bool is_repeated = batch != spec.order().after_each();
-    if (is_repeated && NoteIfDeleted(earlier.status(), batch)) break;
-    if (!earlier.ok()) return earlier.status();
-    const TaskNumbers its_numbers(earlier->numbers());
-    const RangeSet positions = its_numbers.PositionsOf(numbers);
-    if (is_repeated) {
-      const absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
-      if (NoteIfDeleted(ends.status(), batch)) break;
-      if (!ends.ok()) return ends.status();
-      const RangeSet ok = its_numbers.NumbersOf(Intersect(positions, ends->ok));
-      for (const auto& [begin, end] : ok.ranges()) unblocked.Add(begin, end);
-    }
-    numbers = Subtract(std::move(numbers), its_numbers.NumbersOf(positions));
-    batch = earlier->retry_of() < batch ? earlier->retry_of() : 0;
-  }
-  if (!unblocked.empty()) *spec.mutable_unblocked() = unblocked.Pack();
-  return absl::OkStatus();
 }
 
 // The numbers travel in the spec, whose size is limited. R158
@@ -324,37 +335,35 @@ int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
   return printed.ok() ? kExitOk : Complain(printed);
 }
 
-int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
-  if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
-  const auto connected = Connect(cluster_options);
-  if (!connected.ok()) return Complain(connected.status());
-  client::Cluster& cluster = **connected;
-  const absl::Status knows = cluster.Require(kRevisionSteering, "fanmill retry");
-  if (!knows.ok()) return Complain(knows);
-  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, options.batch);
-  if (!named.ok()) return Complain(named.status());
-  client::ValueReader values(cluster, named->batch);
-  const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named->batch, values);
-  if (!earlier.ok()) return Complain(earlier.status());
-  pb::Spec spec = earlier->spec;
-  spec.set_retry_of(named->batch);
-  const absl::Status replaced = ReplaceSettings(options.settings, spec);
-  if (!replaced.ok()) return Complain(replaced);
-  absl::Status resolved = options.settings.sharing.Resolve(cluster, spec);
-  if (resolved.ok()) resolved = client::RequireTerms(cluster, spec);  // before any notice
-  if (!resolved.ok()) return Complain(resolved);
-  const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
-  if (!chosen.ok()) return Complain(chosen.status());
-  const RangeSet numbers = earlier->numbers.NumbersOf(*chosen);
-  absl::Status fits = AddUnblocked(cluster, numbers, spec);
-  if (fits.ok()) fits = AddNumbers(numbers, options, spec);
-  if (!fits.ok()) return Complain(fits);
-  PrintRetryNotice(*earlier, *named, options, *chosen);
-  if (chosen->empty()) return kExitOk;
-  PrintOrderNotice(*earlier, spec);
-  if (options.settings.dry_run) return PrintRetryCommands(*earlier, *chosen, values);
+// Reads the common files for --resend. Without that option, it names the files that have changed.
+absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
+                          const RangeSet& chosen, bool resends, pb::Spec& spec, Parcel& common) {
+  if (!spec.has_files()) return absl::OkStatus();
+  RetryFiles files(cluster, spec);
+  if (absl::Status opened = files.Open(); !opened.ok()) return opened;
+  if (resends) return files.ReadCommon(common);
+  absl::Status compared = files.CompareCommon();
+  if (compared.ok() && !spec.files().sent().empty()) {
+    client::ValueReader values(cluster, earlier.batch);
+    compared = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+      return files.CompareTask(payload, earlier.numbers.NumberOf(task), values.AttachmentOf(task));
+    });
+  }
+  if (compared.ok()) files.PrintChanges();
+  return compared;
+}
+
+int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options,
+              client::Cluster& cluster, const EarlierBatch& earlier, const RangeSet& chosen,
+              pb::Spec spec) {
+  Parcel common;
+  const absl::Status prepared =
+      PrepareFiles(cluster, earlier, chosen, options.resend, spec, common);
+  if (!prepared.ok()) return Complain(prepared);
+  client::ValueReader values(cluster, earlier.batch);
+  if (options.settings.dry_run) return PrintRetryCommands(earlier, chosen, values);
   const bool has_new_cost = options.settings.terms.contains("--expect");
-  const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, *earlier, *chosen);
+  const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
   if (!costs.ok()) return Complain(costs.status());
   NewTasks tasks;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
@@ -365,14 +374,64 @@ int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
       if (in_flight != nullptr) in_flight->Add(sender.added(), payload);
       const auto cost = has_new_cost ? std::nullopt : costs->Of(task, values.CostOf(task));
       if (!spec.has_files()) return writer.Add(payload, cost);
-      return sender.AddAgain({payload, cost, earlier->numbers.NumberOf(task)},
-                             values.AttachmentOf(task));
+      return sender.AddAgain({payload, cost, earlier.numbers.NumberOf(task)},
+                             values.AttachmentOf(task), options.resend);
     };
-    absl::Status added = spec.has_files() ? sender.HoldCommonAgain() : absl::OkStatus();
-    if (added.ok()) added = ForEachPayload(*chosen, values, add);
+    absl::Status added;
+    if (spec.has_files())
+      added = options.resend ? sender.SendCommon(common) : sender.HoldCommonAgain();
+    if (added.ok()) added = ForEachPayload(chosen, values, add);
     return added.ok() ? sender.Flush() : added;
   };
   return SendBatch(cluster_options, spec, tasks, options.waiting);
+}
+
+absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOptions& options,
+                                     const EarlierBatch& earlier, const client::Family& family,
+                                     const RangeSet& numbers) {
+  pb::Spec spec = earlier.spec;
+  spec.set_retry_of(earlier.batch);
+  pb::Order inherited;
+  if (!options.no_order) inherited = spec.has_conditions() ? spec.conditions() : spec.order();
+  absl::Status made = ReplaceSettings(options.settings, spec);
+  if (made.ok()) made = options.settings.sharing.Resolve(cluster, spec);
+  if (made.ok()) made = client::RequireTerms(cluster, spec);  // before any notice
+  if (made.ok() && !numbers.empty()) {
+    made = KeepOrder(cluster, family.batches.at(earlier.batch), inherited, numbers, spec);
+  }
+  if (made.ok()) made = AddNumbers(numbers, options, spec);
+  if (!made.ok()) return made;
+  return spec;
+}
+
+int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
+  if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
+  const auto connected = Connect(cluster_options);
+  if (!connected.ok()) return Complain(connected.status());
+  client::Cluster& cluster = **connected;
+  const absl::Status knows = cluster.Require(kRevisionSteering, "fanmill retry");
+  if (!knows.ok()) return Complain(knows);
+  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, options.batch);
+  if (!named.ok()) return Complain(named.status());
+  const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named->batch);
+  if (!earlier.ok()) return Complain(earlier.status());
+  const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
+  if (!chosen.ok()) return Complain(chosen.status());
+  const absl::StatusOr<client::Family> family = ReadSettledFamily(cluster, named->batch);
+  if (!family.ok()) return Complain(family.status());
+  const RangeSet wanted = earlier->numbers.NumbersOf(*chosen);
+  const bool insists = named->numbers.has_value() && !options.failed && !options.cancelled;
+  const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
+  const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier, *family, numbers);
+  if (!spec.ok()) return Complain(spec.status());
+  const RangeSet left_out = Subtract(wanted, numbers);
+  PrintRetryNotice(*earlier, *family, *named, options, *chosen);
+  PrintLeftOut(*family, named->batch, left_out, numbers);
+  const int code = numbers.empty() ? kExitOk
+                                   : SendRetry(cluster_options, options, cluster, *earlier,
+                                               earlier->numbers.PositionsOf(numbers), *spec);
+  const bool waits = options.waiting.wait && !options.settings.dry_run && !left_out.empty();
+  return code == kExitOk && waits ? AwaitLeftOut(cluster, *family, named->batch, left_out) : code;
 }
 
 }  // namespace
@@ -395,6 +454,12 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
   retry->AddFlag("--cancelled", options->cancelled,
                  "repeat the failed tasks, and also those that a cancel or --halt left undone");
   retry->AddFlag("--failed", options->failed, "with BATCH.TASKS, repeat only those that failed");
+  retry->option_group = kOrderOptions;
+  retry->AddFlag("--no-order", options->no_order,
+                 "drop the --after, --after-any and --after-each of the old batch");
+  retry->option_group = kFileOptions;
+  retry->AddFlag("--resend", options->resend,
+                 "send the files as they are now, instead of using those that the old batch sent");
   options->waiting.AddTo(*retry);
   retry->run = [&line, options] { return Retry(line.cluster, *options); };
 }

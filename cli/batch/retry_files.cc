@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "lib/files/block.h"
@@ -17,6 +19,16 @@ namespace {
 
 // A larger file counts as unchanged if its size and its time are the same.
 constexpr uint64_t kAlwaysComparedBytes = 1 << 20;
+constexpr size_t kChangesNamedMax = 10;
+
+std::string PathsClause(const char* label, const std::vector<std::string>& paths) {
+  std::string text;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (i == kChangesNamedMax) return absl::StrCat(text, " and ", paths.size() - i, " more");
+    absl::StrAppend(&text, i == 0 ? absl::StrCat("; ", label, ": ") : ", ", PathText(paths[i]));
+  }
+  return text;
+}
 
 }  // namespace
 
@@ -33,13 +45,16 @@ absl::Status RetryFiles::ReadCommon(Parcel& parcel) {
   const pb::Files& files = spec_.files();
   std::vector<std::string> paths(files.common_paths().begin(), files.common_paths().end());
   if (!paths.empty() && files.script_path().empty()) return HashCommonFiles(paths, spec_, parcel);
-  // The libraries and older commands record no paths, so the stored list supplies them.
+  // An older command has recorded no paths, so the stored list supplies them.
   const absl::StatusOr<pb::FileList> stored = store_.downloader().List(files.common());
   if (!stored.ok()) return stored.status();
   pb::FileEntry script;
   for (const pb::FileEntry& file : stored->files()) {
     if (file.path().starts_with(kScriptPrefix)) {
       script = file;
+    } else if (!files.scratch()) {
+      return absl::InvalidArgumentError(
+          "--resend: a program has supplied the files of this batch; run that program again");
     } else if (files.common_paths().empty()) {
       paths.push_back(file.path());
     }
@@ -70,10 +85,11 @@ absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number
                  ExpandPaths(spec_.files().sent(), recipe_, payload, number, ValuesAre::kPaths));
 }
 
-std::vector<std::string> RetryFiles::Changes() const {
-  std::vector<std::string> all = changed_;
-  all.insert(all.end(), added_.begin(), added_.end());
-  return all;
+void RetryFiles::PrintChanges() const {
+  if (changed_.empty() && added_.empty()) return;
+  Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them",
+                   PathsClause("changed since then", changed_), PathsClause("new", added_),
+                   ". To send them as they are now, add --resend"));
 }
 
 absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<std::string>& paths) {
@@ -84,6 +100,7 @@ absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<st
   for (const pb::FileEntry& file : list->files()) {
     if (!seen_.insert(file.path()).second || file.is_folder()) continue;
     const bool is_script = file.path().starts_with(kScriptPrefix);
+    if (!is_script && !spec_.files().scratch()) continue;  // A library chooses any names.
     const std::string path =
         is_script ? spec_.files().script_path() : JoinPath(spec_.cwd(), file.path());
     if (Differs(file, path)) changed_.push_back(is_script ? path : file.path());

@@ -30,8 +30,8 @@ class RetryFiles {
   absl::Status CompareCommon();
   absl::Status CompareTask(const std::string& payload, uint64_t number,
                            const std::string& attachment);
-  // Returns the paths that those two have found changed, deleted or new. The new ones come last.
-  std::vector<std::string> Changes() const;
+  // Names the paths that those two have found changed, deleted or new.
+  void PrintChanges() const;
 
  private:
   absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);

@@ -42,7 +42,8 @@ std::string WhyUnmet(const Family& family, const RangeSet& needed) {
   if (!absent.empty()) return absl::StrCat(TasksText(first, absent), ", which that batch lacks");
   const RangeSet failed = Subtract(lacking, family.unknown);
   if (failed.empty()) {
-    return absl::StrCat("batch ", first, ", and the results that would show its success are deleted");
+    return absl::StrCat("batch ", first,
+                        ", and the results that would show its success are deleted");
   }
   const std::string command = RetryCommand(family, failed);
   return absl::StrCat(TasksText(first, failed), ", which ", failed.size() == 1 ? "has" : "have",
@@ -67,8 +68,13 @@ absl::StatusOr<RangeSet> ReadTasksThatRan(client::Cluster& cluster, const Relati
 
 class RetryOrder {
  public:
-  RetryOrder(client::Cluster& cluster, const Relative& repeated, const pb::Order& inherited, pb::Spec& spec)
-      : cluster_(cluster), repeated_(repeated), inherited_(inherited), typed_(spec.order()), spec_(spec) {}
+  RetryOrder(client::Cluster& cluster, const Relative& repeated, const pb::Order& inherited,
+             pb::Spec& spec)
+      : cluster_(cluster),
+        repeated_(repeated),
+        inherited_(inherited),
+        typed_(spec.order()),
+        spec_(spec) {}
 
   absl::Status Write(const RangeSet& numbers) {
     pb::Order wanted = inherited_;
@@ -86,7 +92,8 @@ class RetryOrder {
     for (const uint32_t batch : std::set<uint32_t>(wanted.after().begin(), wanted.after().end())) {
       if (absl::Status kept = KeepAfter(batch); !kept.ok()) return kept;
     }
-    return wanted.after_each() == 0 ? absl::OkStatus() : KeepAfterEach(wanted.after_each(), numbers);
+    return wanted.after_each() == 0 ? absl::OkStatus()
+                                    : KeepAfterEach(wanted.after_each(), numbers);
   }
 
  private:
@@ -118,7 +125,8 @@ class RetryOrder {
     RangeSet needed = named.tasks;
     if (needed.empty() && !is_done) needed = family.batches.at(family.first()).tasks;
     const bool has_run = repeated_.status.progress.started() || !repeated_.failed.empty();
-    needed = Subtract(needed, has_run && !IsTyped(batch) ? family.unknown : Vouched(family, needed));
+    needed =
+        Subtract(needed, has_run && !IsTyped(batch) ? family.unknown : Vouched(family, needed));
     std::string why = WhyUnmet(family, needed);
     const pb::BatchProgress& progress = named.status.progress;
     if (named.status.is_cancelled() && batch == family.first() && !progress.sealed() &&
@@ -218,9 +226,9 @@ class RetryOrder {
   absl::Status ReplaceOrRefuse(uint32_t batch, const std::string& why) {
     const auto newer = stand_ins_.upper_bound(batch);
     if (newer == stand_ins_.end() || IsTyped(batch)) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "the retry of batch ", spec_.retry_of(), " has to follow ", why,
-          IsTyped(batch) ? "" : ". To drop the order, add --no-order"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("the retry of batch ", spec_.retry_of(), " has to follow ", why,
+                       IsTyped(batch) ? "" : ". To drop the order, add --no-order"));
     }
     Say(absl::StrCat("batch ", batch, " has not succeeded; the retry follows batch ", *newer,
                      " in its place"));

@@ -12,6 +12,7 @@
 #include "cli/batch/batch_progress.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/family_words.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -233,6 +234,7 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   auto cluster = Connect(options, OnSignal::kStopWaiting, over);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  if (spec.retry_of() == 0) NoteIfPartial(**cluster, spec.order());
   auto writer = client::BatchWriter::Open(**cluster, spec);
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();

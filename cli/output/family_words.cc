@@ -65,8 +65,8 @@ void NoteIfPartial(client::Cluster& cluster, const pb::Order& order) {
     const std::string command = RetryCommand(*family, family->Unmended(rest));
     Say(absl::StrCat("batch ", batch, " repeats only a part of batch ", family->first(),
                      ", so --after does not wait for the success of ",
-                     TasksText(family->first(), rest), command.empty() ? "" : "; to run the rest: ",
-                     command));
+                     TasksText(family->first(), rest),
+                     command.empty() ? "" : "; to run the rest: ", command));
   }
 }
 

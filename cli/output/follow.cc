@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
+#include "cli/output/family_words.h"
 #include "cli/output/reading_pause.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/await.h"
@@ -20,6 +21,7 @@
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -189,12 +191,23 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   }
 }
 
+void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followed) {  // R190
+  const auto listed = client::ListFamily(cluster, batch);
+  if (!listed.ok() || listed->rbegin()->first == batch) return;
+  const absl::StatusOr<client::Family> family = client::ReadFamily(cluster, batch);
+  if (!family.ok()) return;
+  const client::Relative& own = family->batches.at(batch);
+  const RangeSet undone = Subtract(own.tasks, own.ok);
+  followed.retried = RetriedText(*family, batch, undone);
+  followed.can_retry = !family->Unmended(undone).empty();
+}
+
 void SayHowToRetry(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
   const uint32_t earlier = followed.progress.order().after_each();
-  if (followed.has_skipped && earlier != 0) {  // A plain retry would not wait.
+  if (followed.has_skipped && earlier != 0) {  // `retry` would refuse before that.
     Advise(absl::StrCat("to run the cancelled tasks, retry those of batch ", earlier,
-                        " first, then: fanmill retry --after-each NEW_BATCH ", batch));
+                        " first, then: fanmill retry ", batch));
     return;
   }
   const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
@@ -234,6 +247,7 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
+  if (followed->can_retry) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
     // A batch that has succeeded may lack tasks, but it has none to retry.
     const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(earlier);
@@ -298,6 +312,7 @@ int Conclude(uint32_t batch, const Followed& followed) {
   const bool is_success = followed.progress.halted().on_ok();
   if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);
   if (is_success) return kExitOk;
+  if (!followed.retried.empty()) Say(followed.retried);
   if (end.failed > 0 && followed.can_retry) SayHowToRetry(batch, followed);
   if (!problem.cause.empty()) return kExitCancelled;
   return end.failed > 0 ? kExitTaskFailed : kExitOk;

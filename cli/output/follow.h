@@ -69,7 +69,8 @@ struct Followed {
   Failures failures;
   pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled
   bool has_skipped = false;    // a task was cancelled for its task of --after-each
-  bool can_retry = false;      // `fanmill retry` works for this batch
+  bool can_retry = false;      // `fanmill retry` works for this batch, and has tasks to repeat
+  std::string retried;         // the RetriedText of the tasks without success
 };
 
 // Until the end, until watch.stop() returns true, or an error. At the end, all of the output is

@@ -35,6 +35,11 @@ inline RangeSet Intersect(const RangeSet& a, const RangeSet& b) {
   return both;
 }
 
+inline RangeSet Unite(RangeSet set, const RangeSet& others) {
+  for (const auto& [begin, end] : others.ranges()) set.Add(begin, end);
+  return set;
+}
+
 inline RangeSet Subtract(RangeSet from, const RangeSet& others) {
   const RangeSet both = Intersect(from, others);
   for (const auto& [begin, end] : both.ranges()) from.Remove(begin, end);

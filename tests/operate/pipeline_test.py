@@ -81,13 +81,11 @@ class PipelineTest(ClusterTest):
         once = int(self.fanmill("retry", f"{first}.2").stdout)
         self.fanmill("wait", once)
         again = int(self.fanmill("retry", "--hold", f"{first}.3").stdout)
-        follower = int(self.fanmill("retry", "--after-each", again, second).stdout)
+        self.assert_refused(2, f"task {first}.4,", "retry", "--after-each", again, second)
+        follower = int(self.fanmill("retry", "--after-each", again, f"{second}.1-3").stdout)
         self.fanmill("start", again)
         # Task 2 has succeeded only in a batch that `again` does not repeat.
-        self.assertEqual(self.ends(follower, 1),
-                         {1: ("ok", ""), 3: ("ok", ""),
-                          2: ("cancelled", f"batch {again} has no task 2"),
-                          4: ("cancelled", f"batch {again} has no task 4")})
+        self.assertEqual(self.ends(follower, 0), dict.fromkeys((1, 2, 3), ("ok", "")))
 
     def test_a_retry_follows_a_retry_whose_original_is_deleted(self):  # R170
         first = self.submit("--array", "1-2", "--shell", "--", "test {} = 1 || test -e mended")
@@ -98,9 +96,7 @@ class PipelineTest(ClusterTest):
         again = int(self.fanmill("retry", first).stdout)
         self.fanmill("prune", first)
         done = self.fanmill("retry", "--after-each", again, second)
-        self.assertIn("retry them without --after-each", done.stderr)
-        self.assertEqual(self.ends(int(done.stdout), 1),
-                         {1: ("cancelled", f"batch {again} has no task 1"), 2: ("ok", "")})
+        self.assertEqual(self.ends(int(done.stdout), 0), {1: ("ok", ""), 2: ("ok", "")})
 
     def test_a_batch_follows_one_that_the_ventilator_has_forgotten(self):  # R170
         first = self.submit("--array", "1-5", "--shell", "--", "test {} = 1 || test {} = 3")

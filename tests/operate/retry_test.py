@@ -108,7 +108,7 @@ class RetryTest(rig.ClusterTest):
         self.fanmill("start", 2)
         self.assertEqual(self.ran("results", 2), ["1"])
         self.assertIn("3 cancelled tasks", self.fanmill("retry", "--dry-run", 1).stderr)
-        self.assertEqual(self.ran("retry", "--wait", "--cancelled", 1), ["1", "2", "3", "4"])
+        self.assertEqual(self.ran("retry", "--wait", "--cancelled", 1), ["2", "3", "4"])
         self.assertEqual(self.ran("retry", "--wait", "2.1"), ["1"])  # It does not copy --hold.
 
     def test_a_cancelled_task_has_stopped_before_its_retry_starts(self):

@@ -55,18 +55,19 @@ class SharingOptionsTest(rig.ClusterTest):
         typed = self.fanmill("exec", *needs, "--env", "OMP_NUM_THREADS", *PRINT_GRANT)
         self.assertEqual(typed.stdout, "9/5/\n")
 
-    def test_retry_copies_the_terms_but_not_the_order(self):
+    def test_retry_copies_the_terms_and_the_order(self):
         first = self.submit("true", ":::", "a")
         batch = self.submit("--cpus", 2, "--memory", "64M,128M", "--not-on", "x", "--priority", -5,
                             "--array", "1-2%1", "--after", first, "false")
         self.wait(batch, code=1)
         copied = self.fanmill("status", int(self.fanmill("retry", batch).stdout)).stdout
-        self.assertIn("--cpus 2 --memory 64M,128M --not-on x --priority -5 --max-running 1\n",
-                      copied)
+        self.assertIn("--cpus 2 --memory 64M,128M --not-on x --priority -5 --max-running 1 "
+                      f"--after {first}\n", copied)
+        self.wait("last", code=1)
         changed = self.fanmill("retry", "--memory", "1G", "--priority", 0, "--max-running", 2,
                                batch)
-        self.assertIn(f"followed batch {first}, but the retry does not wait", changed.stderr)
-        self.assertIn("--cpus 2 --memory 1G --not-on x --max-running 2\n",
+        self.wait("last", code=1)
+        self.assertIn(f"--cpus 2 --memory 1G --not-on x --max-running 2 --after {first}\n",
                       self.fanmill("status", int(changed.stdout)).stdout)
         self.assert_refused(2, "--not-on excludes every worker", "retry", "--on", "x", batch)
         self.assert_refused(2, "give --memory one size", "retry", "--no-rerun", batch)

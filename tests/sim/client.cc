@@ -114,6 +114,7 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_owner(plan_.owner);
   spec.set_priority(plan_.priority);
   spec.set_max_running(plan_.max_running);
+  spec.set_limit_of(plan_.limit_of);
   if (plan_.needs.ByteSizeLong() > 0) *spec.mutable_needs() = plan_.needs;
   if (order->ByteSizeLong() > 0) *spec.mutable_order() = *order;
   if (!plan_.numbers.empty()) *spec.mutable_numbers() = plan_.numbers.Pack();

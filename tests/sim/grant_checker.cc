@@ -99,7 +99,9 @@ const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
 const char* GrantChecker::CheckLimit(const BatchPlan& batch) {
   if (batch.max_running == 0) return nullptr;
   const auto running = std::ranges::count_if(running_, [&](const auto& entry) {
-    return entry.second.task.first == batch.index && !MayHaveEnded(entry.second.task);
+    const BatchPlan& other = plan_.batches[entry.second.task.first];
+    const bool shares = batch.limit_of != 0 && other.limit_of == batch.limit_of;
+    return (other.index == batch.index || shares) && !MayHaveEnded(entry.second.task);
   });
   if (running == batch.max_running) coverage_.Count("seen.at_max_running");
   return running > batch.max_running && !WasAnyCutOff() ? "its batch is above --max-running"

@@ -63,6 +63,7 @@ struct BatchPlan {
   std::string owner;
   int32_t priority = 0;
   uint32_t max_running = 0;
+  uint32_t limit_of = 0;  // Batches with the same one have the same max_running.
   v1::Needs needs;
   uint32_t greedy_percent = 0;  // of its tasks use more memory than they get at first
   RangeSet numbers;             // of its tasks, as in a retry; empty: from 1 on

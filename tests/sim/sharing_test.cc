@@ -52,6 +52,15 @@ Coverage HoldsThroughCrashes(const ClusterPlan& plan) {
   return met;
 }
 
+TEST(SharedCluster, KeepsToASharedLimitThroughCrashes) {  // R163
+  ClusterPlan plan = SharedPlan(2, 50);
+  for (BatchPlan& batch : plan.batches) {
+    batch.max_running = 3;
+    batch.limit_of = UINT32_MAX;
+  }
+  EXPECT_GT(HoldsThroughCrashes(plan).Of("seen.at_max_running"), 100u);
+}
+
 TEST(SharedCluster, KeepsToMaxRunningThroughCrashes) {  // R163
   ClusterPlan plan = SharedPlan(2, 100);
   plan.batches[0].max_running = 3;

@@ -192,6 +192,7 @@ void Lanes::Forget(uint32_t batch) {
     }
     shares_.Recount(shares_.recounted(), lane);
   }
+  if (shares->limited->size() > 1) mill_.feed_all = true;  // R163
   shares_.Forget(batch);
 }
 

@@ -12,6 +12,10 @@ constexpr int64_t kLongestTaskKept = 8;  // times its own run time
 
 int64_t InParts(double units) { return static_cast<int64_t>(units * Holding::kWhole); }
 
+uint32_t OriginOfLimit(const Batch& batch) {
+  return batch.spec.limit_of() != 0 ? batch.spec.limit_of() : batch.id;
+}
+
 void CountReservation(const Reservation& reservation, int64_t sign) {
   reservation.shares->awaited += static_cast<uint64_t>(sign) * reservation.awaited;
   for (Sharer* sharer = reservation.shares; sharer != nullptr; sharer = sharer->group) {
@@ -72,6 +76,8 @@ BatchShares& Shares::Of(Batch& batch) {
   ++owner.batches;
   shares.batch = &batch;
   shares.group = shares.owner = &owner;
+  shares.limited = &limited_[OriginOfLimit(batch)];
+  shares.limited->push_back(&shares);
   for (const auto& [name, count] : batch.needs.amounts.items) {
     shares.items.try_emplace(name);
     owner.items.try_emplace(name);
@@ -96,6 +102,8 @@ void Shares::Forget(uint32_t batch) {
   if (--shares.owner->batches == 0 && owners_.size() > kOwnersKeptMax) {
     owners_.erase(shares.batch->spec.owner());
   }
+  std::erase(*shares.limited, &shares);
+  if (shares.limited->empty()) limited_.erase(OriginOfLimit(*shares.batch));
   batches_.erase(batch);
   // Only batches name resources, so this limits the number of names.
   if (batches_.empty() && cluster_.items.size() > kResourcesMax) {

@@ -75,6 +75,8 @@ struct OwnerShares : Sharer {
 struct BatchShares : Sharer {
   Batch* batch = nullptr;
   OwnerShares* owner = nullptr;
+  // The batches that count for its max_running, also itself. R163
+  std::vector<BatchShares*>* limited = nullptr;
   uint64_t tasks = 0;           // that wait or run on lanes
   std::set<uint64_t> lanes;     // These lanes have a window of the batch.
   std::set<uint64_t> reserved;  // These lanes have a reservation for it.
@@ -118,6 +120,7 @@ class Shares {
   Sharer cluster_;
   std::map<std::string, OwnerShares> owners_;
   absl::node_hash_map<uint32_t, BatchShares> batches_;
+  std::map<uint32_t, std::vector<BatchShares*>> limited_;  // by the batch that has set the limit
 };
 
 // Returns the slots as which these resources count on the lane.

@@ -28,8 +28,13 @@ bool HasTasksToStart(const Batch& batch) {
 
 uint64_t RoomUnderLimit(const Batch& batch, const BatchShares* shares) {
   if (batch.spec.max_running() == 0) return UINT64_MAX;
-  if (batch.waiting.resting() > 0) return 0;  // Workers that are not back yet may run these.
-  return LeftOf(batch.spec.max_running(), shares == nullptr ? 0 : shares->tasks);
+  uint64_t room = batch.spec.max_running();
+  if (shares == nullptr) return batch.waiting.resting() > 0 ? 0 : room;
+  for (const BatchShares* each : *shares->limited) {
+    if (each->batch->waiting.resting() > 0) return 0;  // Absent workers may still run these.
+    room = LeftOf(room, each->tasks);
+  }
+  return room;
 }
 
 uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks) {

@@ -104,6 +104,10 @@ void Feeder::ListWaiting(Instant now, Outbox& outbox) {
   const uint64_t previous = lists_++;
   has_unlisted_ = false;
   owners_.clear();
+  // A batch that shares a limit has to see the resting tasks of the others. R163
+  for (const auto& [id, batch] : mill_.active) {
+    if (batch->spec.max_running() != 0 && batch->life.IsRunning()) lanes_.shares().Of(*batch);
+  }
   for (const auto& [id, batch] : mill_.active) {
     EndWaits(now, *batch, outbox);
     if (!HasTasksToStart(*batch)) continue;
@@ -389,7 +393,9 @@ bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
   lane.windows.Find(batch.id)->tasks_per_place = made.tasks_per_place;
   lanes_.shares().Release(lane, shares);
   lanes_.shares().Recount(now, lane);
-  if (!HasTasksToStart(batch) || RoomUnderLimit(batch, &shares) == 0) Unlist(shares);
+  for (BatchShares* each : *shares.limited) {
+    if (!HasTasksToStart(*each->batch) || RoomUnderLimit(*each->batch, each) == 0) Unlist(*each);
+  }
   return true;
 }
 
