@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -20,18 +19,17 @@
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
 #include "cli/base/stdout.h"
+#include "cli/batch/array_pairs.h"
 #include "cli/batch/caller_variables.h"
+#include "cli/batch/earlier_batch.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/measured_times.h"
 #include "cli/batch/retry_files.h"
 #include "cli/batch/retry_order.h"
 #include "cli/batch/send_batch.h"
 #include "cli/output/family_words.h"
-#include "cli/output/follow.h"
-#include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
-#include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/count_text.h"
@@ -73,68 +71,6 @@ struct RetryOptions {
   BatchOptions settings;
   WaitOptions waiting;
 };
-
-// The batch whose tasks are repeated.
-struct EarlierBatch {
-  uint32_t batch = 0;
-  client::BatchStatus status;
-  client::TaskEnds ends;
-  pb::Spec spec;
-  TaskNumbers numbers;
-};
-
-absl::StatusOr<client::BatchStatus> AwaitStop(client::Cluster& cluster, uint32_t batch) {
-  client::WaitingReasons reasons;
-  const auto print_reason = [&reasons](const pb::BatchProgress& now) {
-    if (reasons.IsNew(now)) SayWaiting(now.batch(), now.waiting());
-  };
-  const client::WaitObserver observer{print_reason, std::bind_front(SayOutage, batch)};
-  auto stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; });
-  cluster.SetPatience(client::Options().patience);
-  return stopped;
-}
-
-// The sink closes a cancelled batch while its tasks may still use their grace period. A halted
-// retry decides only at its end which tasks it leaves undone.
-absl::StatusOr<client::Family> ReadSettledFamily(client::Cluster& cluster, uint32_t batch) {
-  const auto listed = client::ListFamily(cluster, batch);
-  if (!listed.ok()) return listed.status();
-  for (const auto& [id, status] : *listed) {
-    const bool stops = status.is_cancelled() || (id > batch && status.progress.has_halted());
-    if (!stops || status.ended()) continue;
-    if (const auto stopped = AwaitStop(cluster, id); !stopped.ok()) return stopped.status();
-  }
-  return client::ReadFamily(cluster, batch);
-}
-
-absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch) {
-  absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  if (!status.ok()) return status.status();
-  absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
-  const bool is_cancelled =
-      status->is_cancelled() || (ends.ok() && ends->end.value_or(client::BatchEnd()).cancelled);
-  if (is_cancelled && !status->ended()) {
-    status = AwaitStop(cluster, batch);
-    if (!status.ok()) return status.status();
-    ends = client::ReadEnds(cluster, batch);
-  }
-  // The sink does not know a batch before its start.
-  if (absl::IsNotFound(ends.status()) && !status->ended()) ends = client::TaskEnds();
-  if (!ends.ok()) return ends.status();
-  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
-  if (!spec.ok()) return spec.status();
-  // The controller's count may be late, or it may have forgotten the count.
-  uint64_t tasks = status->progress.tasks();
-  if (const auto& end = ends->end) tasks = end->ok + end->failed + end->cancelled_tasks;
-  for (const RangeSet* ended : {&ends->ok, &ends->failed}) {
-    if (!ended->empty()) tasks = std::max(tasks, ended->ranges().rbegin()->second);
-  }
-  status->progress.set_tasks(tasks);
-  if (status->progress.only_phase()) status->progress.set_sealed(true);  // It probably was.
-  status->progress.set_only_phase(false);
-  return EarlierBatch{batch, *std::move(status), *std::move(ends), *spec,
-                      TaskNumbers(spec->numbers())};
-}
 
 // Returns the positions of the tasks to repeat.
 absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBatch& named,
@@ -306,20 +242,6 @@ class RetryCosts {
   std::optional<Duration> usual_;  // for the other tasks, if some have a measured time
 };
 
-// Calls `take` with the position and the payload of each task, and stops at its first error.
-absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
-                            absl::FunctionRef<absl::Status(uint64_t, const std::string&)> take) {
-  for (const auto& [begin, end] : tasks.ranges()) {
-    for (uint64_t task = begin; task < end; ++task) {
-      values.SkipTo(task);
-      const absl::StatusOr<std::string> payload = values.Of(task);
-      if (!payload.ok()) return payload.status();
-      if (absl::Status taken = take(task, *payload); !taken.ok()) return taken;
-    }
-  }
-  return absl::OkStatus();
-}
-
 int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
                        client::ValueReader& values) {
   const Template command(RecipeOf(earlier.spec));
@@ -335,30 +257,20 @@ int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
   return printed.ok() ? kExitOk : Complain(printed);
 }
 
-// Reads the common files for --resend. Without that option, it names the files that have changed.
-absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
-                          const RangeSet& chosen, bool resends, pb::Spec& spec, Parcel& common) {
-  if (!spec.has_files()) return absl::OkStatus();
-  RetryFiles files(cluster, spec);
-  if (absl::Status opened = files.Open(); !opened.ok()) return opened;
-  if (resends) return files.ReadCommon(common);
-  absl::Status compared = files.CompareCommon();
-  if (compared.ok() && !spec.files().sent().empty()) {
-    client::ValueReader values(cluster, earlier.batch);
-    compared = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
-      return files.CompareTask(payload, earlier.numbers.NumberOf(task), values.AttachmentOf(task));
-    });
-  }
-  if (compared.ok()) files.PrintChanges();
-  return compared;
-}
-
 int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options,
-              client::Cluster& cluster, const EarlierBatch& earlier, const RangeSet& chosen,
-              pb::Spec spec) {
+              client::Cluster& cluster, const EarlierBatch& earlier, const client::Family& family,
+              const RangeSet& numbers, pb::Spec spec) {
+  pb::Order inherited = spec.has_conditions() ? spec.conditions() : earlier.spec.order();
+  if (options.no_order) inherited.Clear();
+  const auto stages =
+      KeepOrder(cluster, family.batches.at(earlier.batch), inherited, numbers, spec);
+  if (!stages.ok()) return Complain(stages.status());
+  const RangeSet chosen = earlier.numbers.PositionsOf(numbers);
   Parcel common;
-  const absl::Status prepared =
-      PrepareFiles(cluster, earlier, chosen, options.resend, spec, common);
+  absl::Status prepared = AddNumbers(numbers, options, spec);
+  if (prepared.ok()) prepared = CheckRetryInputs(cluster, earlier, chosen, *stages, spec);
+  if (prepared.ok())
+    prepared = PrepareFiles(cluster, earlier, chosen, *stages, options.resend, spec, common);
   if (!prepared.ok()) return Complain(prepared);
   client::ValueReader values(cluster, earlier.batch);
   if (options.settings.dry_run) return PrintRetryCommands(earlier, chosen, values);
@@ -387,19 +299,13 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
 }
 
 absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOptions& options,
-                                     const EarlierBatch& earlier, const client::Family& family,
-                                     const RangeSet& numbers) {
+                                     const EarlierBatch& earlier) {
   pb::Spec spec = earlier.spec;
   spec.set_retry_of(earlier.batch);
-  pb::Order inherited;
-  if (!options.no_order) inherited = spec.has_conditions() ? spec.conditions() : spec.order();
   absl::Status made = ReplaceSettings(options.settings, spec);
   if (made.ok()) made = options.settings.sharing.Resolve(cluster, spec);
   if (made.ok()) made = client::RequireTerms(cluster, spec);  // before any notice
-  if (made.ok() && !numbers.empty()) {
-    made = KeepOrder(cluster, family.batches.at(earlier.batch), inherited, numbers, spec);
-  }
-  if (made.ok()) made = AddNumbers(numbers, options, spec);
+  if (made.ok() && spec.order().after_each() != 0) made = PairArrays(cluster, spec);
   if (!made.ok()) return made;
   return spec;
 }
@@ -422,14 +328,14 @@ int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   const RangeSet wanted = earlier->numbers.NumbersOf(*chosen);
   const bool insists = named->numbers.has_value() && !options.failed && !options.cancelled;
   const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
-  const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier, *family, numbers);
+  const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);
   if (!spec.ok()) return Complain(spec.status());
   const RangeSet left_out = Subtract(wanted, numbers);
   PrintRetryNotice(*earlier, *family, *named, options, *chosen);
   PrintLeftOut(*family, named->batch, left_out, numbers);
   const int code = numbers.empty() ? kExitOk
-                                   : SendRetry(cluster_options, options, cluster, *earlier,
-                                               earlier->numbers.PositionsOf(numbers), *spec);
+                                   : SendRetry(cluster_options, options, cluster, *earlier, *family,
+                                               numbers, *spec);
   const bool waits = options.waiting.wait && !options.settings.dry_run && !left_out.empty();
   return code == kExitOk && waits ? AwaitLeftOut(cluster, *family, named->batch, left_out) : code;
 }

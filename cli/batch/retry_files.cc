@@ -3,12 +3,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
+#include "lib/client/input_check.h"
+#include "lib/client/store.h"
+#include "lib/command/template.h"
 #include "lib/files/block.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
@@ -30,7 +36,36 @@ std::string PathsClause(const char* label, const std::vector<std::string>& paths
   return text;
 }
 
-}  // namespace
+class RetryFiles {
+ public:
+  // The cluster and the retry's spec outlive it.
+  RetryFiles(client::Cluster& cluster, pb::Spec& spec)
+      : spec_(spec), store_(cluster, spec.retry_of()) {}
+
+  // Call it first. Returns an error if the file of --pipe-part has changed.
+  absl::Status Open();
+
+  // Hashes the common files as they are now, and names them in the spec.
+  absl::Status ReadCommon(Parcel& parcel);
+
+  absl::Status CompareCommon();
+  absl::Status CompareTask(const std::string& payload, uint64_t number,
+                           const std::string& attachment);
+  // Names the paths that those two have found changed, deleted or new.
+  // Returns an error instead if a later retry of an earlier stage may have made the change.
+  absl::Status ReportChanges(uint32_t earlier_retry) const;
+
+ private:
+  absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
+  bool Differs(const pb::FileEntry& stored, const std::string& path) const;
+
+  pb::Spec& spec_;
+  const Recipe recipe_ = RecipeOf(spec_);
+  client::Store store_;
+  std::set<std::string> seen_;
+  std::vector<std::string> changed_;
+  std::vector<std::string> added_;
+};
 
 absl::Status RetryFiles::Open() {
   struct stat status = {};
@@ -85,11 +120,19 @@ absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number
                  ExpandPaths(spec_.files().sent(), recipe_, payload, number, ValuesAre::kPaths));
 }
 
-void RetryFiles::PrintChanges() const {
-  if (changed_.empty() && added_.empty()) return;
-  Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them",
-                   PathsClause("changed since then", changed_), PathsClause("new", added_),
+absl::Status RetryFiles::ReportChanges(uint32_t earlier_retry) const {
+  if (changed_.empty() && added_.empty()) return absl::OkStatus();
+  const std::string paths =
+      PathsClause("changed since then", changed_) + PathsClause("new", added_);
+  if (earlier_retry > spec_.retry_of() && !spec_.allow_stale()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "batch ", spec_.retry_of(), " sent its files before batch ", earlier_retry,
+        " repeated an earlier stage", paths,
+        ". To send them as they are now, add --resend; to use the old ones, add --allow-stale"));
+  }
+  Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them", paths,
                    ". To send them as they are now, add --resend"));
+  return absl::OkStatus();
 }
 
 absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<std::string>& paths) {
@@ -123,6 +166,47 @@ bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) c
   pb::FileEntry now;
   return !Parcel().AddFile(path, store_.watch(), now).ok() ||
          now.content().name() != stored.content().name();
+}
+
+}  // namespace
+
+absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earlier,
+                              const RangeSet& chosen, const EarlierStages& stages, pb::Spec spec) {
+  if (!spec.has_conditions()) return absl::OkStatus();
+  *spec.mutable_order() = stages.all;
+  const pb::Files& files = spec.files();
+  const bool sends = !files.sent().empty() || !files.common_paths().empty();
+  absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
+  if (!check.ok()) return check.status();
+  absl::Status fresh;
+  for (const std::string& path : files.common_paths()) {
+    fresh.Update(check->CheckSent(spec, spec.cwd(), path));
+  }
+  if (fresh.ok() && check->ChecksTasks(spec)) {
+    client::ValueReader values(cluster, earlier.batch);
+    fresh = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+      return check->CheckTask(spec, payload, earlier.numbers.NumberOf(task));
+    });
+  }
+  if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
+  return fresh;
+}
+
+absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
+                          const RangeSet& chosen, const EarlierStages& stages, bool resends,
+                          pb::Spec& spec, Parcel& common) {
+  if (!spec.has_files()) return absl::OkStatus();
+  RetryFiles files(cluster, spec);
+  if (absl::Status opened = files.Open(); !opened.ok()) return opened;
+  if (resends) return files.ReadCommon(common);
+  absl::Status compared = files.CompareCommon();
+  if (compared.ok() && !spec.files().sent().empty()) {
+    client::ValueReader values(cluster, earlier.batch);
+    compared = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+      return files.CompareTask(payload, earlier.numbers.NumberOf(task), values.AttachmentOf(task));
+    });
+  }
+  return compared.ok() ? files.ReportChanges(stages.newest_retry) : compared;
 }
 
 }  // namespace fanmill::cli

@@ -33,7 +33,8 @@ void AddBatchOnce(uint32_t batch, google::protobuf::RepeatedField<uint32_t>& bat
   if (std::ranges::count(batches, batch) == 0) batches.Add(batch);
 }
 
-// Returns the end of the sentence "batch 13 follows ...", or "" if all tasks may still succeed.
+// Returns the end of the sentence "the retry has to follow ...", or "" if all tasks may still
+// succeed.
 std::string WhyUnmet(const Family& family, const RangeSet& needed) {
   const RangeSet lacking = family.Unmended(needed);
   if (lacking.empty()) return "";
@@ -94,6 +95,15 @@ class RetryOrder {
     }
     return wanted.after_each() == 0 ? absl::OkStatus()
                                     : KeepAfterEach(wanted.after_each(), numbers);
+  }
+
+  EarlierStages Stages() const {
+    EarlierStages stages;
+    for (const auto& [batch, index] : family_of_) {
+      stages.all.add_after_any(batch);
+      if (batch != families_[index].first()) stages.newest_retry = batch;
+    }
+    return stages;
   }
 
  private:
@@ -253,9 +263,12 @@ class RetryOrder {
 
 }  // namespace
 
-absl::Status KeepOrder(client::Cluster& cluster, const Relative& repeated,
-                       const pb::Order& inherited, const RangeSet& numbers, pb::Spec& spec) {
-  return RetryOrder(cluster, repeated, inherited, spec).Write(numbers);
+absl::StatusOr<EarlierStages> KeepOrder(client::Cluster& cluster, const Relative& repeated,
+                                        const pb::Order& inherited, const RangeSet& numbers,
+                                        pb::Spec& spec) {
+  RetryOrder order(cluster, repeated, inherited, spec);
+  if (absl::Status written = order.Write(numbers); !written.ok()) return written;
+  return order.Stages();
 }
 
 }  // namespace fanmill::cli

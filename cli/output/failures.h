@@ -45,8 +45,14 @@ class Failures {
   // command of one of its tasks.
   void UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words);
   // The largest cause first, or else in the order of their first tasks to fail. Tasks count from 1.
+  // The last group may be advice.
   std::vector<FailureGroup> Groups() const;
   uint64_t shown() const { return shown_; }  // tasks that Groups covers
+
+  // Returns the advice for tasks that lacked access to files, if they ran as another user than the
+  // owner of the batch. `status` is that of the batch.
+  std::string AdviceAboutUser(const pb::CommandReply& status) const;
+  bool lacked_access() const { return !denying_workers_.empty(); }
 
   // A task, by its number, left processes in the background that its worker killed.
   void AddLeft(uint64_t number);
@@ -60,13 +66,17 @@ class Failures {
     std::set<std::string> hosts;            // where they ran
     std::vector<std::string> tool_lines;    // of the first of them
   };
+  std::vector<FailureGroup> FirstGroups() const;
+
   std::vector<Cause> causes_;
   uint64_t shown_ = 0;
+  bool has_empty_search_ = false;
   std::set<std::string> example_keys_;
   std::map<uint64_t, std::vector<std::string>> examples_;  // FailureGroup::commands, by task
   std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing
   std::map<uint64_t, std::string> left_;                   // the first tasks of AddLeft
   uint64_t left_count_ = 0;
+  std::set<uint32_t> denying_workers_;
 };
 
 }  // namespace fanmill::cli

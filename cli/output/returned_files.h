@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "cli/base/exit_code.h"
 #include "cli/base/transfer_line.h"
+#include "cli/output/family_files.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 #include "lib/transfer/target_folder.h"
@@ -21,7 +22,7 @@ namespace fanmill::cli {
 class ReturnedFiles {
  public:
   // Creates the folder. Without this call, no file is written, and a notice names the option.
-  absl::Status WriteTo(const std::string& folder);
+  absl::Status OpenTarget(const std::string& folder, const pb::Spec& spec);
   // Likewise with TargetOf, if the batch returns files.
   absl::Status WriteTo(const std::string& return_to, const pb::Spec& spec);
 
@@ -41,6 +42,8 @@ class ReturnedFiles {
   absl::Status Note(const absl::Status& status, uint64_t number);
 
   std::optional<TargetFolder> target_;
+  std::optional<FamilyFiles> family_;
+  bool is_retry_ = false;
   std::optional<client::Store> store_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;

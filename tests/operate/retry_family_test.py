@@ -162,6 +162,16 @@ class RetryFamilyTest(rig.ClusterTest):
                       self.fanmill("retry", "--wait", 1, code=1).stderr)
         self.assertEqual(self.printed("retry", "--wait", "--resend", 2), ["new", "same", "x", "x"])
 
+    def test_a_retry_gets_no_file_from_before_the_retry_of_its_earlier_stage(self):  # R192, R194
+        self.write("mid", "old")
+        self.ended("--return={}", "--shell", 'test "$V" && echo new > {}', ":::", "mid")
+        self.ended("--after-each=1", "--send={}", "cat", ":::", "mid")
+        self.fanmill("wait", self.retry("--env=V=1", 1))
+        self.assert_refused(2, "results --return-to . 3", "retry", "--resend", 2)
+        self.fanmill("results", "--return-to=.", 3)
+        self.assert_refused(2, "changed since then: 'mid'", "retry", 2)
+        self.assertEqual(self.printed("retry", "--wait", "--resend", 2), ["new"])
+
     def test_the_script_of_exec_is_sent_again_if_it_exists(self):  # R192
         self.write("job", "exit 1")
         self.fanmill("exec", "--script", "--stdin", "job", stdin="x" * 300, code=1)

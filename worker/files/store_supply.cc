@@ -3,10 +3,13 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
 #include "lib/transfer/download.h"
 #include "lib/transfer/upload.h"
 
@@ -69,17 +72,29 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   pb::Attachment attachment;
   for (int i = 0; i < returned.list.files_size(); ++i) {
     pb::FileEntry& entry = *returned.list.mutable_files(i);
-    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, entry); !read.ok())
+    if (entry.is_link()) continue;
+    pb::FileEntry hashed;
+    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, hashed); !read.ok())
       return read;
-    entry.clear_modified_ns();
+    *entry.mutable_content() = hashed.content();
   }
-  if (!returned.list.files().empty()) {
+  if (returned.list.ByteSizeLong() > 0) {
     *attachment.mutable_files() = parcel.AddBytes(returned.list.SerializeAsString());
   }
   if (returned.value.has_value())
     *attachment.mutable_value() = parcel.AddBytes(*std::move(returned.value));
   const Shipment shipment{pb::Hold::RETURNED, returned.task, &parcel};
   const absl::Status sent = Upload(link_, errand.batch, {&shipment, 1}, errand.watch).status();
+  if (absl::IsResourceExhausted(sent)) {
+    const auto& files = returned.list.files();
+    const auto largest =
+        std::max_element(files.begin(), files.end(), [](const auto& one, const auto& other) {
+          return one.content().size() < other.content().size();
+        });
+    return absl::ResourceExhaustedError(
+        absl::StrCat("cannot return ", files.empty() ? "the result" : PathText(largest->path()),
+                     ": ", sent.message()));
+  }
   if (!sent.ok()) return sent;
   errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
   return attachment.SerializeAsString();
