@@ -48,6 +48,7 @@
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
+#include "worker/process/spawn.h"
 #include "worker/process/usable_cpus.h"
 #include "worker/session.h"
 
@@ -195,6 +196,8 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
   options.slots = flags.slots;
+  const char* search_path = std::getenv("PATH");
+  options.search_path = search_path != nullptr ? search_path : kDefaultSearchPath;
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);

@@ -125,6 +125,7 @@ struct Job {
   std::chrono::milliseconds start_timeout{0};  // After this time, one worker is enough; 0: never.
   bool hold = false;         // The batch waits for Batch::Start or `fanmill start`.
   std::string ok_exit = {};  // the exit codes of a command that count as 0: "1", "1,3-5"
+  bool allow_stale = false;  // Accepts input files that an earlier batch has yet to update.
 };
 
 // The end of one task.
