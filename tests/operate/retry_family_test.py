@@ -46,7 +46,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.touch("ok3")
         self.assertEqual(self.printed("results", self.retry(1)), ["3"])
         said = self.fanmill("wait", 1, code=1).stderr
-        self.assertIn("1.1,3 have succeeded in batches 2,4; task 1.2 has not ended in batch 3", said)
+        self.assertIn("1,3 have succeeded in batches 2,4; task 1.2 has not ended in batch 3", said)
         self.assertNotIn("fanmill retry", said)
         waiting = self.start("retry", "fanmill", "retry", "--wait", "1")
         self.until(lambda: "batch 3: waiting" in (self.folder / "retry.log").read_text())
@@ -85,7 +85,8 @@ class RetryFamilyTest(rig.ClusterTest):
 
     def test_the_tasks_that_a_halt_left_undone_count(self):  # R191
         self.submit("--hold", "--max-running=1", "--halt=now,fail=1", "--shell",
-                    f"test {{}} = 1 || {AWAIT_GO}; test -e go && echo {{}} > out{{}}", ":::", 1, 2, 3)
+                    f"test {{}} = 1 || {AWAIT_GO}; test -e go && echo {{}} > out{{}}",
+                    ":::", 1, 2, 3)
         self.fanmill("exec", "--detach", "--after=1", "sh", "-c", "cat out*")
         self.fanmill("start", 1)
         self.fanmill("wait", 2, code=3)
