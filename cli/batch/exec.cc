@@ -31,6 +31,7 @@
 #include "cli/batch/size_warning.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -226,6 +227,7 @@ class Execution {
     if (!found.ok()) return found;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
+    NoteIfPartial(*cluster_, spec_.order());
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
     may_stop_ = true;
     if (!writer.ok()) return writer.status();

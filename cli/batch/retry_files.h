@@ -1,0 +1,23 @@
+// Compares the files that a batch has sent with those on the disk, and reads them again for
+// `retry --resend`. R192
+#ifndef FANMILL_CLI_BATCH_RETRY_FILES_H_
+#define FANMILL_CLI_BATCH_RETRY_FILES_H_
+
+#include "cli/batch/earlier_batch.h"
+#include "cli/batch/retry_order.h"
+#include "lib/transfer/parcel.h"
+
+namespace fanmill::cli {
+
+// Refuses an input that an earlier stage has yet to bring up to date. R194
+absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earlier,
+                              const RangeSet& chosen, const EarlierStages& stages, pb::Spec spec);
+
+// Reads the common files for --resend. Without that option, it names the files that have changed.
+absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
+                          const RangeSet& chosen, const EarlierStages& stages, bool resends,
+                          pb::Spec& spec, Parcel& common);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_RETRY_FILES_H_
