@@ -106,6 +106,11 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   }
   if (HasTasksToStart(batch)) {  // R162
     std::string why = TurnText(lanes, batch);
+    const RangeSet& again = batch.waiting.again();
+    if (!why.empty() && !again.empty() &&
+        batch.troubles.AvoidsItems(again.ranges().begin()->first)) {
+      why += "; a retry avoids the items with which it has failed, for a minute or more";  // R201
+    }
     return {why.empty() ? pb::WAIT_NONE : pb::WAIT_TURN, std::move(why)};
   }
   if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170

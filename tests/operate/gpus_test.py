@@ -27,7 +27,7 @@ class Cases:
         self.batch("--need", "gpu=2", "--retries", 1, *BROKEN)
 
     def test_a_broken_gpu_is_set_aside_and_named(self):  # R202
-        done = self.batch("--need", "gpu", "--jsonl", *BROKEN, code=1)
+        done = self.batch("--need", "gpu", "--output", "jsonl", *BROKEN, code=1)
         rows = [json.loads(line) for line in done.stdout.splitlines()]
         for row in rows:
             self.assertEqual(row["items"] == {"gpu": ["1"]}, row["status"] == "failed")
@@ -70,6 +70,8 @@ class ClusterGpusTest(Cases, rig.ClusterTest):
         self.assertEqual(running[0]["items"], {"gpu": ["1", "2"]})
         self.assertRegex(self.fanmill("ps", "--wide").stdout, "ITEMS    VALUE\n.* gpu=1,2  999")
         self.assertNotIn("gpu", self.fanmill("ps").stdout)
+        self.submit("--need", "gpu=2", "--retries", 1, "false", ":::", "a")
+        self.until(lambda: "a retry avoids the items" in self.fanmill("status", 3).stdout)
 
     def test_the_job_and_the_gpus_of_the_worker_win_over_those_of_exec(self):  # R203
         self.env |= {"SLURM_JOB_ID": "1", "CUDA_VISIBLE_DEVICES": "2"}

@@ -37,6 +37,9 @@ class Troubles {
 
   // The hosts that its next attempt should avoid. R115
   TriedHosts& Tried(uint64_t task) { return of_[task].tried; }
+  bool AvoidsItems(uint64_t task) const {
+    return of_.contains(task) && !of_.at(task).tried.items.empty();
+  }
   TriedHosts* FindTried(uint64_t task) { return of_.contains(task) ? &Tried(task) : nullptr; }
   // The first task of [begin, end) that the host should not get, or `end`; after a few tasks with
   // an entry, the next one without a look. R115
