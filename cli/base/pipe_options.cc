@@ -113,6 +113,10 @@ void PipeOptions::AddTo(CommandSpec& app) {
       app.AddFlag("--pipe-part", part,
                   "like --pipe, but each task reads its block from -a FILE, without a copy");
   in_place->Excludes(whole);
+  app.AddFlag("--may-grow", may_grow,
+              "with --pipe-part, accept a file that grows or has another time, such as a log or "
+              "a host's own copy; its old bytes must stay the same")
+      ->Needs(in_place);
   Option* const block = app.AddOption("--block", block_bytes,
                                       "with --pipe, put at most SIZE bytes into a block; a longer "
                                       "record is a block of its own")
@@ -152,6 +156,7 @@ absl::Status AddPipe(const PipeOptions& pipe, v1::Spec& spec) {
         "text, add -I @@");
   }
   spec.mutable_files()->set_has_blocks(true);
+  spec.mutable_files()->set_part_may_grow(pipe.may_grow);
   return absl::OkStatus();
 }
 

@@ -17,6 +17,7 @@ struct BatchOptions;
 struct PipeOptions {
   bool stream = false;  // --pipe
   bool part = false;    // --pipe-part
+  bool may_grow = false;
   std::optional<uint64_t> block_bytes;
   uint64_t records = 0;  // -n; 0: it is not given
   std::optional<std::string> recend;

@@ -42,7 +42,8 @@ ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", 
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.
-NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart", "--header-prefix"}
+NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart", "--header-prefix",
+                   "--may-grow"}
 # These need --hosts in run, and not in the other commands that have them.
 NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
 

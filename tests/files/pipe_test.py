@@ -122,6 +122,11 @@ class Pipe(unittest.TestCase):
                                 f"cat; {change}", code=1)
             self.assertRegex(done.stderr, b"(?s)2 of 2 tasks failed.*input'? has changed")
 
+    def test_may_grow_accepts_a_longer_part_file(self):  # R197
+        words = ("run", "-j1", "--pipe-part", "--may-grow", "-a", "input", "--block=60", "--shell")
+        self.assertEqual(self.fanmill(*words, "cat; echo >> input").stdout, LINES)
+        self.assertIn(b"has changed", self.fanmill(*words, "cat; : > input", code=1).stderr)
+
     def test_a_file_may_grow_while_pipe_reads_it_but_not_change(self):
         for change, code in ("echo >> input", 0), ("printf x 1<> input", 2), (": > input", 2):
             self.input.write_bytes(LINES * 200_000)  # The run holds only a part of it in memory.
