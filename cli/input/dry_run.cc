@@ -50,6 +50,10 @@ std::string OwnFileLines(const pb::Spec& spec, std::string_view payload, uint64_
                                                 ValuesAre::kLiteralInPatterns)) {
     absl::StrAppend(&lines, "#   returns ", PathText(pattern), "\n");
   }
+  for (const std::string& pattern : ExpandPaths(spec.files().returned_failed(), recipe, payload,
+                                                number, ValuesAre::kLiteralInPatterns)) {
+    absl::StrAppend(&lines, "#   returns after a failure ", PathText(pattern), "\n");
+  }
   return lines;
 }
 

@@ -76,8 +76,11 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
                         std::vector<std::string>& findings) {
   std::vector<std::string> words = recipe.words;
   words.push_back(options.ValueOf("--expect"));
-  words.insert(words.end(), options.files.sent.begin(), options.files.sent.end());
-  words.insert(words.end(), options.files.returned.begin(), options.files.returned.end());
+  const FileOptions& files = options.files;
+  for (const auto* paths :
+       {&files.sent, &files.returned, &files.returned_failed, &files.return_excluded}) {
+    words.insert(words.end(), paths->begin(), paths->end());
+  }
   const std::vector<std::string> written = recipe.names;
   AcceptLookAlikes(words, recipe.names);
   if (rules >= InputRules::kThird && (options.csv || !options.colsep.empty())) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <ctime>
 #include <filesystem>
 #include <memory>
 #include <system_error>
@@ -24,11 +25,20 @@ namespace {
 
 constexpr Duration kAwaitOtherReader = Millis(10);
 constexpr int kFolderFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
+// These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
+constexpr int kReturnedLinkNs = 326'400;
 
 // Returns the target of the link, or "" if the path is no link.
 std::string LinkTargetAt(const std::string& path) {
   std::error_code error;
   return std::filesystem::read_symlink(path, error);
+}
+
+// A file system with whole seconds loses the mark.
+bool MayBeReturnedLink(const std::string& path) {
+  struct stat status = {};
+  return lstat(path.c_str(), &status) == 0 &&
+         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
 }
 
 // The next reader uses the same name, and so deletes what a killed one has left.
@@ -169,6 +179,8 @@ absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number,
     const std::string temporary = TemporaryNameOf(name + "/link", number);
     unlinkat(folder, temporary.c_str(), 0);
     if (symlinkat(target.c_str(), folder, temporary.c_str()) != 0) return false;
+    const timespec times[2] = {{0, UTIME_OMIT}, {time(nullptr), kReturnedLinkNs}};
+    utimensat(folder, temporary.c_str(), times, AT_SYMLINK_NOFOLLOW);
     if (renameat(folder, temporary.c_str(), folder, name.c_str()) == 0) return true;
     unlinkat(folder, temporary.c_str(), 0);
     return false;
@@ -240,6 +252,9 @@ absl::StatusOr<TargetFolder::Place> TargetFolder::FollowLinks(const pb::FileEntr
     const fs::path link = JoinPath(place.base, place.below);
     const std::string target = LinkTargetAt(link);
     if (target.empty() || IsOfOtherTask(start, number)) continue;
+    // A file replaces the link of an earlier run, which may point to an input.
+    if (start == file.path() && PathBehindLink(place.below, target) && MayBeReturnedLink(link))
+      continue;
     const auto refusal = [&](const char* why) {
       return absl::PermissionDeniedError(absl::StrCat(
           "cannot return files through the link ", PathText(JoinPath(path_, start)),

@@ -96,6 +96,38 @@ TEST(Patterns, ExcludeAtAnyDepthUnlessTheyHaveASlash) {
   EXPECT_EQ(PathPattern::OfExclude("x/*.o").Matches("src/x/a.o"), Match::kNo);
 }
 
+TEST(Patterns, ExcludeOnlyFoldersIfTheyEndInASlash) {
+  EXPECT_TRUE(PathPattern::OfExclude("build/").Excludes("bin/build", true));
+  EXPECT_FALSE(PathPattern::OfExclude("build/").Excludes("bin/build", false));
+}
+
+TEST(Patterns, ReturnAnExcludedPathOnlyIfTheyNameIt) {  // R184
+  const ReturnPatterns patterns{{}, {}, {PathPattern::OfExclude("tmp/")}};
+  const auto selects = [&patterns](const char* pattern, const char* path) {
+    return patterns.Selects(*PathPattern::Parse(pattern), path, false);
+  };
+  EXPECT_FALSE(selects(".", "a/tmp/b"));
+  EXPECT_TRUE(selects(".", "a/tmp"));
+  EXPECT_TRUE(selects("a/tmp/*", "a/tmp/b"));
+  EXPECT_FALSE(selects("a/*", "a/__pycache__/m.pyc"));
+  EXPECT_TRUE(selects("**/__pycache__", "a/__pycache__/m.pyc"));
+  EXPECT_TRUE(selects("**/*.pyc", "a/__pycache__/m.pyc"));
+}
+
+TEST(Content, ListsOnlyLinksThatStayInsideTheFolder) {  // R185
+  const auto is_valid = [](const char* target, bool is_link = true) {
+    pb::FileList list;
+    pb::FileEntry& link = *list.add_files();
+    link.set_path("a/link");
+    link.set_is_link(is_link);
+    link.mutable_content()->set_name(target);
+    return ParseFileList(list.SerializeAsString()).has_value();
+  };
+  for (const char* target : {"b", ".", "..", "./../b/c/"}) EXPECT_TRUE(is_valid(target)) << target;
+  for (const char* target : {"", "/b", "../..", "b/../c"}) EXPECT_FALSE(is_valid(target)) << target;
+  EXPECT_FALSE(is_valid("b", false));  // A reader of revision 3 sees this.
+}
+
 TEST(Content, HasANameWhoseLengthFollowsFromItsSize) {  // R176
   const auto is_valid = [](uint64_t size, size_t name) {
     pb::Content content;

@@ -96,6 +96,12 @@ class PrivateTest(rig.FilesTest):
             done = self.shell("--return .", "echo 2 > e2; ln -s /bin/sh a", code=1)
             self.assertIn("--return-exclude", done.stderr)
             self.assertEqual(self.tree(), {"best": b"1\n", "e2": b"2\n"})
+            self.shell("--send e2 --return best", "ln -s e2 best")
+            self.shell("--return best", "echo 3 > best")
+            (self.work / "mine").symlink_to("e4")
+            self.shell("--return mine", "echo 4 > mine")
+            self.assertEqual([self.tree()[name] for name in ("e2", "best", "e4")],
+                             [b"2\n", b"3\n", b"4\n"])
 
     def test_only_a_link_of_the_user_that_a_pattern_names_leads_outside(self):  # R186
         for _ in self.ways():

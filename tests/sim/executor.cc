@@ -203,7 +203,8 @@ void Executor::End(uint32_t slot_number) {
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.outcomes.push_back(OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;
-  if (plan.has_files && ran.outcomes.back().status == v1::OK)
+  const v1::Status status = ran.outcomes.back().status;
+  if (plan.has_files && (status == v1::OK || status == v1::FAILED))  // R184
     StartUpload(slot, ran.outcomes.back());
   checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
   ran.idle = ++slot.next == slot.work.tasks.size();
@@ -218,8 +219,8 @@ void Executor::StartUpload(const Slot& slot, TaskOutcome& outcome) {
   const FileChecker::Upload upload{incarnation_, outcome.chunk, task};
   outcome.upload = next_handle_++;
   uploads_[outcome.upload] = false;
-  files_.OnUploadBegins(upload, slot.work.batch);
-  const bool fails = OneIn(random_, 200);
+  files_.OnUploadBegins(upload, slot.work.batch, outcome.status == v1::OK);
+  const bool fails = outcome.status == v1::OK && OneIn(random_, 200);
   if (fails) checker_.OnOutputLost(PlanOf(*slot.work.spec).index, task);
   const uint64_t most_us = OneIn(random_, 200) ? 8'000'000 : 100'000;
   scheduler_.In(Micros(1 + static_cast<int64_t>(random_.Uniform(most_us))),

@@ -21,9 +21,13 @@ std::string BytesOfPiece(std::string_view name) {
 
 }  // namespace
 
-void FileChecker::OnUploadBegins(const Upload& upload, uint32_t batch) {
+void FileChecker::OnUploadBegins(const Upload& upload, uint32_t batch, bool is_success) {
   uploads_[upload].reset();
-  ended_.emplace(batch, std::get<2>(upload));
+  if (is_success) {
+    ended_.emplace(batch, std::get<2>(upload));
+  } else {
+    of_failures_.insert(upload);
+  }
 }
 
 void FileChecker::OnUploaded(const Upload& upload, const Uploaded& uploaded) {
@@ -44,10 +48,12 @@ void FileChecker::OnWorkerSends(uint64_t incarnation, const Message& message) { 
     const int at = static_cast<int>(index);
     const bool is_ok = chunk.status().empty() || chunk.status(at) == pb::OK;
     const std::string attachment = chunk.attachment().empty() ? "" : chunk.attachment(at);
-    if (is_ok != uploaded->error.empty() || attachment != uploaded->attachment) {
+    const bool has_files = uploaded->error.empty();
+    if (is_ok != (has_files && !of_failures_.contains(upload->first)) ||
+        attachment != uploaded->attachment) {
       checker_.Fail("a result does not match the end of its upload");
     }
-    coverage_.Count(is_ok ? "seen.result_with_files" : "fault.upload_failed");
+    coverage_.Count(has_files ? "seen.result_with_files" : "fault.upload_failed");
   });
 }
 

@@ -25,7 +25,7 @@ class FileChecker {
 
   // An upload is named by the worker's incarnation, the chunk and the task.
   using Upload = std::tuple<uint64_t, uint64_t, uint64_t>;
-  void OnUploadBegins(const Upload& upload, uint32_t batch);
+  void OnUploadBegins(const Upload& upload, uint32_t batch, bool is_success);
   void OnUploaded(const Upload& upload, const Uploaded& uploaded);
   void OnUploadStopped() { coverage_.Count("seen.upload_stopped"); }
   void OnWorkerSends(uint64_t incarnation, const Message& message);
@@ -39,6 +39,7 @@ class FileChecker {
   Checker& checker_;
   Coverage& coverage_;
   std::map<Upload, std::optional<Uploaded>> uploads_;
+  std::set<Upload> of_failures_;
   std::set<std::pair<uint32_t, uint64_t>> ended_;  // batch and task
   std::set<uint32_t> closed_;
   std::set<uint32_t> forgotten_;

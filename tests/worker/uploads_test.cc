@@ -9,12 +9,12 @@ class Uploads : public ::testing::Test {
  protected:
   static constexpr uint64_t kUpload = 99;
 
-  // One task succeeds, and its files are on their way.
-  void Succeed() {
+  // One task ends, and its files are on their way.
+  void End(pb::Status status = pb::OK) {
     stage_.Join();
     stage_.HearChunk(1, 0, 1);
     stage_.HearSpec(1);
-    TaskOutcome outcome = Outcome(1, 0, pb::OK, "text");
+    TaskOutcome outcome = Outcome(1, 0, status, "text");
     outcome.upload = kUpload;
     stage_.HearOutcome(0, outcome);
     ASSERT_FALSE(stage_.Said(pb::Envelope::kResults).has_results());
@@ -45,7 +45,7 @@ TEST_F(Uploads, TasksWithAttachmentsAreAnnouncedAndRunOneByOne) {  // R181
 }
 
 TEST_F(Uploads, AResultWaitsForItsFilesButItsSlotDoesNot) {  // R183
-  Succeed();
+  End();
   EXPECT_FALSE(IsReportedAsFinished());
   stage_.HearChunk(2, 1, 1);
   EXPECT_EQ(stage_.SaidLocal<RunTasks>().size(), 1U);
@@ -57,15 +57,22 @@ TEST_F(Uploads, AResultWaitsForItsFilesButItsSlotDoesNot) {  // R183
 }
 
 TEST_F(Uploads, ATaskFailsIfItsFilesCannotBeSent) {  // R183
-  Succeed();
+  End();
   const pb::ResultChunk result = ResultAfter({kUpload, Chunk(1), "", 0, "unreadable"});
   EXPECT_EQ(result.status(0), pb::FAILED);
   EXPECT_EQ(result.code(0), kOutputLostCode);
   EXPECT_EQ(result.bytes(), "textunreadable\n");
 }
 
+TEST_F(Uploads, AFailedTaskKeepsItsStatusIfItsFilesCannotBeSent) {  // R184
+  End(pb::TIMED_OUT);
+  const pb::ResultChunk result = ResultAfter({kUpload, Chunk(1), "", 0, "unreadable"});
+  EXPECT_EQ(result.status(0), pb::TIMED_OUT);
+  EXPECT_EQ(result.bytes(), "textunreadable\n");
+}
+
 TEST_F(Uploads, ADroppedChunkStopsItsUpload) {  // R183
-  Succeed();
+  End();
   stage_.HearVerdict(1, pb::DROP);
   EXPECT_EQ(stage_.SaidLocal<OutputDone>().at(0).handle, kUpload);
   EXPECT_EQ(ResultAfter({kUpload, Chunk(1), "files"}).batch(), 0U);
