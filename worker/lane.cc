@@ -321,6 +321,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
     running.set_slot(slot + 1);
     running.set_chunk(bite->chunk);
     running.set_index(bite->next);
+    running.set_has_not_begun(bite->awaits_begin);
     running.set_batch(bite->batch);
     const HeldChunk& chunk = *held_.Find(bite->chunk);
     running.set_task(chunk.source->tasks.task(bite->next));

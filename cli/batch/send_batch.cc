@@ -10,9 +10,11 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/batch/size_warning.h"
 #include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/family_words.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -239,9 +241,11 @@ int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTask
   auto cluster = Connect(options, OnSignal::kStopWaiting, over);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  if (spec.retry_of() == 0) NoteIfPartial(**cluster, spec.order());
   auto writer = client::BatchWriter::Open(**cluster, spec);
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();
+  WarnOfLargestSize(**cluster, spec);
   (*writer)->OnFull([&](const std::string& why) { SayWhyFull(**cluster, batch, why); });
   (*writer)->OnOutage([batch](bool silent) { SayIntakeOutage(batch, silent); });
   std::optional<BatchProgressLine> line;

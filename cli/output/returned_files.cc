@@ -45,6 +45,7 @@ absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec
     has_conflict_ = true;
     Say(conflict);
   });
+  is_retry_ = spec.retry_of() != 0;
   return target_->Open(spec);
 }
 
@@ -61,6 +62,7 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
     return Note(absl::DataLossError("its attachment is invalid"), number);
   if (!store_.has_value()) {
     batch_ = batch;
+    if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
     const auto on_news = [this](const TransferNews& news) {
       if (line_.has_value()) line_->Add(news);
       return absl::OkStatus();
@@ -80,7 +82,9 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
     if (!target_.has_value()) return absl::OkStatus();
     const absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
     if (!list.ok()) return Note(list.status(), number);
-    absl::Status written = Deliver(*list, number);
+    absl::Status written =
+        family_ ? family_->Protect(*list, number, store_->watch()) : absl::OkStatus();
+    if (written.ok()) written = Deliver(*list, number);
     line_.reset();
     is_left_in_store_ = is_left_in_store_ || is_list_unwritten_;
     if (!written.ok() || is_list_unwritten_) return written;

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "cli/base/exit_code.h"
 #include "cli/base/transfer_line.h"
+#include "cli/output/family_files.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 #include "lib/transfer/target_folder.h"
@@ -52,6 +53,8 @@ class ReturnedFiles {
   std::string folder_;
   std::string spare_folder_;
   std::optional<TargetFolder> target_;
+  std::optional<FamilyFiles> family_;
+  bool is_retry_ = false;
   std::optional<client::Store> store_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;

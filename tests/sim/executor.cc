@@ -107,10 +107,10 @@ void Executor::Begin(uint32_t slot_number) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
       if (!plan.plain) copies_.OnStart({incarnation_, slot_number}, slot.work.batch, task.task);
+      if (std::exchange(slot.work.reports_begin, false)) seams_.reply(TasksBegan{slot_number});
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
-      copies_.OnNotStarted({incarnation_, slot_number}, slot.work.batch, task.task);
     }
   }
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));
@@ -207,7 +207,8 @@ void Executor::End(uint32_t slot_number) {
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.outcomes.push_back(OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;
-  if (plan.has_files && ran.outcomes.back().status == v1::OK)
+  const v1::Status status = ran.outcomes.back().status;
+  if (plan.has_files && (status == v1::OK || status == v1::FAILED))  // R184
     StartUpload(slot, ran.outcomes.back());
   checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
   ran.idle = ++slot.next == slot.work.tasks.size();
@@ -222,8 +223,8 @@ void Executor::StartUpload(const Slot& slot, TaskOutcome& outcome) {
   const FileChecker::Upload upload{incarnation_, outcome.chunk, task};
   outcome.upload = next_handle_++;
   uploads_[outcome.upload] = false;
-  files_.OnUploadBegins(upload, slot.work.batch);
-  const bool fails = OneIn(random_, 200);
+  files_.OnUploadBegins(upload, slot.work.batch, outcome.status == v1::OK);
+  const bool fails = outcome.status == v1::OK && OneIn(random_, 200);
   if (fails) checker_.OnOutputLost(PlanOf(*slot.work.spec).index, task);
   const uint64_t most_us = OneIn(random_, 200) ? 8'000'000 : 100'000;
   scheduler_.In(Micros(1 + static_cast<int64_t>(random_.Uniform(most_us))),

@@ -9,8 +9,15 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr int64_t kLongestTaskKept = 8;  // times its own run time
+constexpr Duration kToolTurnMin = Seconds(5);
+constexpr Duration kToolTurnMax = Seconds(300);
+constexpr int64_t kStartsPerToolTurn = 10;
 
 int64_t InParts(double units) { return static_cast<int64_t>(units * Holding::kWhole); }
+
+uint32_t OriginOfLimit(const Batch& batch) {
+  return batch.spec.limit_of() != 0 ? batch.spec.limit_of() : batch.id;
+}
 
 void CountReservation(const Reservation& reservation, int64_t sign) {
   reservation.shares->awaited += static_cast<uint64_t>(sign) * reservation.awaited;
@@ -64,6 +71,19 @@ void OwnerShares::SetOverdue(Instant now, const BatchShares* batch) {
   overdue_changed = now;
 }
 
+void ToolTurn::Begin(Instant now) {
+  if (Lasts(now)) return;
+  starting_since_ = now;
+  ends_ = now + kToolTurnMin;
+}
+
+void ToolTurn::OnRan(Instant now, Duration run) {
+  if (starting_since_ == kNever) return;
+  const Duration start = now - starting_since_ - run;
+  ends_ = starting_since_ + std::clamp(start * kStartsPerToolTurn, kToolTurnMin, kToolTurnMax);
+  starting_since_ = kNever;
+}
+
 BatchShares& Shares::Of(Batch& batch) {
   BatchShares& shares = batches_[batch.id];
   if (shares.batch != nullptr) return shares;
@@ -72,6 +92,8 @@ BatchShares& Shares::Of(Batch& batch) {
   ++owner.batches;
   shares.batch = &batch;
   shares.group = shares.owner = &owner;
+  shares.limited = &limited_[OriginOfLimit(batch)];
+  shares.limited->push_back(&shares);
   for (const auto& [name, count] : batch.needs.amounts.items) {
     shares.items.try_emplace(name);
     owner.items.try_emplace(name);
@@ -96,6 +118,8 @@ void Shares::Forget(uint32_t batch) {
   if (--shares.owner->batches == 0 && owners_.size() > kOwnersKeptMax) {
     owners_.erase(shares.batch->spec.owner());
   }
+  std::erase(*shares.limited, &shares);
+  if (shares.limited->empty()) limited_.erase(OriginOfLimit(*shares.batch));
   batches_.erase(batch);
   // Only batches name resources, so this limits the number of names.
   if (batches_.empty() && cluster_.items.size() > kResourcesMax) {

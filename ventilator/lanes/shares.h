@@ -72,9 +72,23 @@ struct OwnerShares : Sharer {
   void SetOverdue(Instant now, const BatchShares* batch);
 };
 
+// The turn of a batch whose tool displaces another one. It lasts much longer than the start. R199
+class ToolTurn {
+ public:
+  void Begin(Instant now);  // It does nothing while a turn lasts.
+  void OnRan(Instant now, Duration run);
+  bool Lasts(Instant now) const { return now < ends_; }
+
+ private:
+  Instant starting_since_ = kNever;
+  Instant ends_{};
+};
+
 struct BatchShares : Sharer {
   Batch* batch = nullptr;
   OwnerShares* owner = nullptr;
+  // The batches that count for its max_running, also itself. R163
+  std::vector<BatchShares*>* limited = nullptr;
   uint64_t tasks = 0;           // that wait or run on lanes
   std::set<uint64_t> lanes;     // These lanes have a window of the batch.
   std::set<uint64_t> reserved;  // These lanes have a reservation for it.
@@ -84,6 +98,7 @@ struct BatchShares : Sharer {
   Instant reserved_since{};     // No reservation has been served since then.
   uint64_t awaited = 0;         // the sum over its reservations
   std::string scarce;           // Its next task lacked this on a lane with an idle slot.
+  ToolTurn tool_turn;
 };
 
 class Shares {
@@ -118,6 +133,7 @@ class Shares {
   Sharer cluster_;
   std::map<std::string, OwnerShares> owners_;
   absl::node_hash_map<uint32_t, BatchShares> batches_;
+  std::map<uint32_t, std::vector<BatchShares*>> limited_;  // by the batch that has set the limit
 };
 
 // Returns the slots as which these resources count on the lane.

@@ -28,8 +28,13 @@ bool HasTasksToStart(const Batch& batch) {
 
 uint64_t RoomUnderLimit(const Batch& batch, const BatchShares* shares) {
   if (batch.spec.max_running() == 0) return UINT64_MAX;
-  if (batch.waiting.resting() > 0) return 0;  // Workers that are not back yet may run these.
-  return LeftOf(batch.spec.max_running(), shares == nullptr ? 0 : shares->tasks);
+  uint64_t room = batch.spec.max_running();
+  if (shares == nullptr) return batch.waiting.resting() > 0 ? 0 : room;
+  for (const BatchShares* each : *shares->limited) {
+    if (each->batch->waiting.resting() > 0) return 0;  // Absent workers may still run these.
+    room = LeftOf(room, each->tasks);
+  }
+  return room;
 }
 
 uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks) {
@@ -106,12 +111,16 @@ std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
                         bid.memory_bytes > batch.needs.amounts.memory_bytes;
   if (bid.fits() || !is_wider) return bid;
   // The batch's own narrower tasks must not overtake this one for ever. R54, R167
-  std::optional<Bid> narrower = FirstBid(now, shares, &memory_bytes_, nullptr);
+  std::optional<Bid> narrower = NarrowBidOf(now, shares);
   if (!narrower.has_value() && bid.next.from != NextTask::From::kLonely) return bid;
   bid.insists = shares.reserved.contains(lane_.token) ||
                 shares.reserved.size() < ReservationsMax(now, shares, 1);
   if (bid.insists) return bid;
   return narrower;
+}
+
+std::optional<Bid> LaneRoom::NarrowBidOf(Instant now, BatchShares& shares) const {
+  return FirstBid(now, shares, &memory_bytes_, nullptr);
 }
 
 // A retry that waits for other items leaves the free ones to the next tasks. R201
