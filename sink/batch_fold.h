@@ -79,6 +79,7 @@ class BatchFold {
   const SparseBitmap& failed() const { return failed_; }
   const FailedAttempts& attempts() const { return attempts_; }
   const OutputParts& parts() const { return parts_; }
+  OutputParts& parts() { return parts_; }
   bool opened() const { return opened_; }
   bool sealed() const { return sealed_; }
   uint64_t tasks() const { return tasks_; }  // when sealed

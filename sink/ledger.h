@@ -148,6 +148,7 @@ class Ledger final : public Node {
 
   // rows.cc: what is written, and what is done when it is durable
   void OnResults(Instant now, const Wire& wire, Outbox& outbox);
+  Wire WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Outbox& outbox);
   void OnPart(Instant now, const Wire& wire, Outbox& outbox);
   bool Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox);
   void Open(uint32_t number, Instant now, Outbox& outbox);

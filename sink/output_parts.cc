@@ -1,6 +1,7 @@
 #include "sink/output_parts.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace fanmill {
 
@@ -63,6 +64,15 @@ void OutputParts::Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk) {
        at != outputs_.end() && at->first.task == task && at->first.chunk == chunk;) {
     at = at->second.claimed_by == sequence ? outputs_.erase(at) : std::next(at);
   }
+}
+
+std::vector<uint64_t> OutputParts::Discard(uint64_t chunk, const pb::LargeOutput& large) {
+  const auto found = outputs_.find(Key{large.task(), chunk, large.stream()});
+  if (found == outputs_.end() || found->second.claimed_by != 0) return {};
+  std::vector<uint64_t> rows = std::move(found->second.rows);
+  outputs_.erase(found);
+  std::erase(rows, 0);
+  return rows;
 }
 
 void OutputParts::Save(absl::FunctionRef<void(const pb::KeptOutput&)> take) const {

@@ -47,6 +47,9 @@ class OutputParts {
   void KeepOnly(uint64_t task, uint64_t chunk);
   // Forgets what the row claimed for the task: it came late.
   void Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk);
+  bool IsWhole(uint64_t chunk, const pb::LargeOutput& large) const;
+  // Forgets the output unless it is claimed, and returns the rows of its parts.
+  std::vector<uint64_t> Discard(uint64_t chunk, const pb::LargeOutput& large);
   bool empty() const { return outputs_.empty(); }
   // For a checkpoint, entry by entry.
   void Save(absl::FunctionRef<void(const pb::KeptOutput&)> take) const;
@@ -63,7 +66,6 @@ class OutputParts {
     std::vector<uint64_t> rows;  // by part; 0: not there
     uint64_t claimed_by = 0;     // 0: no row yet
   };
-  bool IsWhole(uint64_t chunk, const pb::LargeOutput& large) const;
 
   absl::btree_map<Key, Output> outputs_;
 };

@@ -140,6 +140,11 @@ uint64_t SinkRoom::WantedForUpload(uint32_t batch, const pb::Unsent& unsent) con
   return unsent.bytes() + ReserveBytes() + std::min(files, ReserveBytes() / 2);
 }
 
+uint64_t SinkRoom::WantedForPart(uint64_t bytes) const {
+  const uint64_t waiting = commit_.held_bytes() - commit_.store_bytes();
+  return waiting < kOutputPartBytesMax || journal_beyond_ > 0 ? 0 : waiting + bytes;
+}
+
 bool SinkRoom::TakesRow(uint64_t bytes) {  // R65
   const uint64_t room = FreeBytes();
   if (room > options_.memory_bytes / 2) told_of_full_ = false;  // told once each time it fills
@@ -169,7 +174,10 @@ bool SinkRoom::RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& uns
   CountInputs(now);
   const HeldPieces::Inputs& inputs = inputs_[batch];
   uint64_t beside = inputs.common;
-  if (unsent.kind() != pb::Hold::COMMON) beside += held_.InputBytesOf(batch, unsent.task());
+  uint64_t needed = unsent.bytes();
+  if (unsent.kind() != pb::Hold::COMMON) {
+    (is_input ? needed : beside) += held_.InputBytesOf(batch, unsent.task());
+  }
   if (!is_input && unsent.waited_us() >= kInputsStayAfterUs) beside = std::max(beside, inputs.all);
   const Batch* const owner = batches_.Find(batch);
   const bool is_held = unsent.is_held() && (owner == nullptr || !owner->begun);
@@ -177,10 +185,10 @@ bool SinkRoom::RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& uns
       ", but the sink has only ", SizeText(most),
       is_input ? " for inputs (half of its space)" : " for files", " in ", FolderText(), ". ");
   const char* const cure = HasLimit() ? "raise fanmill-sink --disk" : "use a larger disk";
-  if (unsent.bytes() + beside > most) {
+  if (needed + beside > most) {
     reply.set_shortage(pb::StoreReply::TOO_LARGE);
     reply.set_no_room(absl::StrCat(
-        "the files need ", SizeText(unsent.bytes()),
+        "the files need ", SizeText(needed),
         beside == 0 ? "" : " beside " + SizeText(beside) + " of the batch's other inputs", limit,
         is_input ? "Send" : "Return", " less, or ", cure));
   } else if (is_held && unsent.bytes() + inputs.all > most) {
@@ -223,6 +231,14 @@ std::vector<uint32_t> SinkRoom::ToDelete(uint64_t wanted,
     }
   }
   return chosen;
+}
+
+// `fanmill run`, which has its own text, stops at a full disk and can be resumed.
+std::string SinkRoom::WhyNoOutputOf(uint64_t bytes) const {
+  if (bytes <= ReturnedBytesMax() || !options_.full_text.empty()) return "";
+  return absl::StrCat("the output needs ", SizeText(bytes), ", but the sink has only ",
+                      SizeText(ReturnedBytesMax()), " in ", FolderText(),
+                      ". Write it to a file, or give the sink more space");
 }
 
 std::string SinkRoom::WhyNoInputs(Instant now, uint32_t batch) {

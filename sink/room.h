@@ -50,8 +50,10 @@ class SinkRoom {
   uint64_t Lack(uint64_t wanted) const { return wanted - std::min(wanted, journal_room_); }
   bool LacksMemoryAlone() const { return FreeBytes() < journal_room_; }
 
-  // These three return how many bytes should be free.
+  // These four return how many bytes should be free.
   uint64_t WantedForRow(uint64_t bytes) const;
+  // Parts can arrive much faster than the journal reports, so the waiting ones count too.
+  uint64_t WantedForPart(uint64_t bytes) const;
   uint64_t WantedForTasks() const { return std::max({lacked_, ReserveBytes(), uint64_t{1}}); }
   uint64_t WantedForUpload(uint32_t batch, const pb::Unsent& unsent) const;
 
@@ -66,6 +68,8 @@ class SinkRoom {
   // none if all are too few. REQUIRES: `ended` is in the order of the ends.
   std::vector<uint32_t> ToDelete(uint64_t wanted, const std::vector<const Batch*>& ended) const;
 
+  // Returns the reason if the sink can never store an output of this size, or "".
+  std::string WhyNoOutputOf(uint64_t bytes) const;
   std::string WhyFull() const;
   std::string WhyNoInputs(Instant now, uint32_t batch);
 

@@ -1,4 +1,6 @@
 // The ledger's rows: what is written down, and what is done about each once it is durable.
+#include <sysexits.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -28,6 +30,35 @@ TaskBounds BoundsOf(const LedgerRow& row) {
   return {row.record->final_failed().task(), row.record->final_failed().task()};
 }
 
+// Turns the task's result into a failure without large outputs, as a worker does in R147.
+void FailOutput(pb::ResultChunk& chunk, uint64_t task, const std::string& why) {
+  const int count = static_cast<int>(chunk.tasks().count());
+  chunk.mutable_status()->Resize(count, pb::OK);
+  chunk.mutable_code()->Resize(count, 0);
+  for (auto* sizes :
+       {chunk.mutable_value_size(), chunk.mutable_stdout_size(), chunk.mutable_stderr_size()}) {
+    sizes->Resize(count, 0);
+  }
+  size_t offset = 0;
+  ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t each) {
+    const int at = static_cast<int>(index);
+    const size_t bytes =
+        size_t{chunk.value_size(at)} + chunk.stdout_size(at) + chunk.stderr_size(at);
+    offset += bytes;
+    if (each != task) return;
+    chunk.mutable_bytes()->replace(offset - bytes, bytes, why + "\n");
+    chunk.set_value_size(at, 0);
+    chunk.set_stdout_size(at, 0);
+    chunk.set_stderr_size(at, static_cast<uint32_t>(why.size() + 1));
+    chunk.set_status(at, pb::FAILED);
+    chunk.set_code(at, EX_IOERR);
+    if (!chunk.error_line().empty()) chunk.set_error_line(at, MarkErrorLine(why));
+  });
+  for (int i = chunk.large_size(); i-- > 0;) {
+    if (chunk.large(i).task() == task) chunk.mutable_large()->DeleteSubrange(i, 1);
+  }
+}
+
 }  // namespace
 
 // ---- Arriving -----------------------------------------------------------------------------------
@@ -40,8 +71,31 @@ void Ledger::OnResults(Instant now, const Wire& wire, Outbox& outbox) {
   if (batch->fold.sealed() && BoundsOf(chunk.tasks()).highest >= batch->fold.tasks()) {
     return Count("stray_task");
   }
-  if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
-  commit_.WriteFrame(chunk.batch(), wire, now, outbox);
+  const Wire kept = WithoutHugeOutputs(wire, *batch, now, outbox);
+  if (!HasRoomFor(Commit::BytesOf(kept), now, outbox)) return;
+  commit_.WriteFrame(chunk.batch(), kept, now, outbox);
+}
+
+// The parts of an output that can never fit would fill the sink for ever. R188
+Wire Ledger::WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Outbox& outbox) {
+  const pb::ResultChunk& chunk = wire.envelope->results();
+  Wire kept = wire;
+  for (const pb::LargeOutput& large : chunk.large()) {
+    const std::string why = room_.WhyNoOutputOf(large.size());
+    if (why.empty() || batch.fold.parts().IsWhole(chunk.chunk(), large)) continue;
+    const bool is_stuck = batch.arriving.empty() && room_.ReportedBytes() == 0;
+    if (!is_stuck && !batch.fold.IsTerminal(large.task())) continue;
+    Count("R188");
+    auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
+    FailOutput(*failed->mutable_results(), large.task(), "fanmill: " + why);
+    kept = {failed, Encode(Wire{failed, {}})};
+    SpentRows parts{chunk.batch(), batch.fold.parts().Discard(chunk.chunk(), large)};
+    if (parts.rows.empty()) continue;
+    parts.bytes = std::min<uint64_t>(parts.rows.size() * kOutputPartBytesMax, batch.RowBytes());
+    room_.OnRowsDeleted(parts.bytes);
+    Release(std::move(parts), now, outbox);
+  }
+  return kept;
 }
 
 void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
@@ -55,6 +109,9 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
     return Count("needless_part");
   }
   if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
+  const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
+  MakeRoom(wanted, now, outbox);
+  if (room_.Lack(wanted) > 0) return Count("R65");
   batch->arriving.insert(PartKey(part));
   commit_.WriteFrame(part.batch(), wire, now, outbox);
 }

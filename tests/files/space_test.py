@@ -110,6 +110,13 @@ class SmallSinkTest(rig.FilesTest):
         self.assertRegex(bad["stderr"], r"'out'.* need 20 MiB, but the sink has only 1[34]\b")
         self.assertEqual((good["status"], len(self.tree()["out"])), ("ok", 20 * MIB))
 
+    def test_an_output_above_the_space_fails_its_task(self):
+        bad, good = self.results("submit", "--wait", "--max-running", 1, "--shell",
+                                 "yes | head -c {}", ":::", "30M", "2M", code=1)
+        self.assertRegex(bad["stderr"], r"needs 30 MiB, but the sink has only 1\d MiB")
+        self.assertEqual((bad["code"], bad["stdout"], len(good["stdout"])), (74, "", 2 * MIB))
+        self.verify()
+
     def test_an_input_that_can_never_fit_fails_only_its_task(self):
         for name, size in {"common": 5, "huge": 9, "large": 4, "a": 2, "b": 2}.items():
             self.write(name, noise(size * MIB))
@@ -124,7 +131,7 @@ class SmallSinkTest(rig.FilesTest):
             self.write(name, noise(3 * MIB))
         words = ("--send", "{}", "true", ":::")
         done = self.fanmill("submit", "--hold", *words, *"abc", code=5)
-        self.assertRegex(done.stderr, r"9 MiB.* only [78]\b.*Drop --hold")
+        self.assertRegex(done.stderr, r"at least [89] MiB.* only [78]\b.*Drop --hold")
         self.submit("--hold", *words, *"ab")
         self.start_command("next", "submit", "--wait", *words, "c")
         self.until(lambda: "fanmill cancel 2" in self.logs())
@@ -162,7 +169,7 @@ class RunTest(rig.FilesTest):
             ran = (self.folder / name).read_text().split()
             self.assertLess(len(ran), 1000)
             (self.work / name / "out").unlink()
-            for command in re.findall(r": (cp -.*)", done.stderr):
+            for command in re.findall(r": (cp -r \S+ \S+)$", done.stderr, re.M):
                 subprocess.run(command.replace(" DIR", " " + name), shell=True, cwd=self.work)
             self.assertEqual(self.tree(name), {f"out/{n}": f"{n}\n".encode() for n in ran},
                              done.stderr)
