@@ -65,7 +65,9 @@ void Ledger::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb::St
   reply.set_no_room(room_.WhyFull());
   if (unsent.waited_us() < kUploadWaitsAfterUs) return;
   upload_waits_until_ = now + kUploadAsksWithin;
-  if (Batch* const batch = batches_.Find(number)) batch->upload_waits_until = upload_waits_until_;
+  Batch* const batch = batches_.Find(number);
+  if (batch != nullptr && !IsBeingUsed(*batch, now))
+    batch->upload_waits_until = upload_waits_until_;
 }
 
 // While there is no space, no tasks are handed out, so no result comes that could ask for space.
@@ -153,6 +155,7 @@ void Ledger::LetGo(Instant now, Outbox& outbox) {  // R105
   const bool many_at_once =
       options_.journal_lasts && room_.ReportedBytes() > 0 && now >= upload_waits_until_;
   for (SpentRows& spent : reads_.TakeSpent(many_at_once ? options_.release_rows : 1)) {
+    if (options_.has_store) room_.OnRowsDeleted(spent.bytes);
     Release(std::move(spent), now, outbox);
   }
 }

@@ -72,6 +72,7 @@ std::string SpaceText(const Batches& batches, bool has_limit) {
 // Without the correction, each such report would delete another batch.
 void SinkRoom::OnReport(const JournalRoom& room) {
   if (commit_.durable() >= dropped_row_) dropped_bytes_ = 0;
+  if (commit_.durable() > dropped_row_) space_min_ = 0;
   const auto less_pieces = [this](uint64_t bytes) {
     return bytes - std::min(bytes, commit_.store_bytes());
   };
@@ -92,6 +93,7 @@ void SinkRoom::OnReport(const JournalRoom& room) {
 }
 
 void SinkRoom::OnRowsDeleted(uint64_t bytes) {
+  space_min_ = SpaceBytes();
   result_bytes_ -= std::min(result_bytes_, bytes);
   OnFreed(bytes);
 }
@@ -125,7 +127,9 @@ uint64_t SinkRoom::ReportedBytes() const {
   return free < lacked_ || journal_room_ < ReserveBytes() ? 0 : std::min(free, journal_room_);
 }
 
-uint64_t SinkRoom::SpaceBytes() const { return journal_room_ + result_bytes_ + held_.bytes(); }
+uint64_t SinkRoom::SpaceBytes() const {
+  return std::max(space_min_, journal_room_ + result_bytes_ + held_.bytes());
+}
 
 // If a smaller row found no space, the ventilator's requests try again, and not each row.
 uint64_t SinkRoom::WantedForRow(uint64_t bytes) const {

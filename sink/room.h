@@ -93,6 +93,8 @@ class SinkRoom {
   uint64_t journal_room_max_ = 0;           // the most it ever had
   uint64_t journal_beyond_ = 0;             // for what comes though there is no room
   uint64_t space_max_ = 0;
+  // A report between a deletion's record and the deletion itself must not shrink the space.
+  uint64_t space_min_ = 0;
   uint64_t result_bytes_ = 0;
   uint64_t dropped_bytes_ = 0;                     // freed since the journal last reported its room
   uint64_t dropped_row_ = 0;                       // a report from before it may not contain them

@@ -91,7 +91,8 @@ Wire Ledger::WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Out
     kept = {failed, Encode(Wire{failed, {}})};
     SpentRows parts{chunk.batch(), batch.fold.parts().Discard(chunk.chunk(), large)};
     if (parts.rows.empty()) continue;
-    parts.bytes = std::min<uint64_t>(parts.rows.size() * kOutputPartBytesMax, batch.RowBytes());
+    parts.bytes =
+        std::min<uint64_t>(parts.rows.size() * (large.size() / large.parts()), batch.RowBytes());
     room_.OnRowsDeleted(parts.bytes);
     Release(std::move(parts), now, outbox);
   }

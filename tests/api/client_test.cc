@@ -412,6 +412,19 @@ TEST_F(Client, CarriesValuesAndResultsAbove1MiB) {  // R177, R183
   EXPECT_TRUE(ByTask(cluster.Attach(batch.id()))[0].value == large);
 }
 
+TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
+  LocalCluster servers;
+  setenv("FANMILL_CACHE", (servers.folder() + "/cache").c_str(), 1);
+  servers.StartController();
+  servers.StartVentilator();
+  servers.StartSink({"--disk", "16M"});
+  servers.StartWorker();
+  Cluster cluster({.controller = servers.address(), .patience = kPatience});
+  const std::vector<std::string> tasks(10, "head -c 3M /dev/urandom");
+  auto results = ByTask(cluster.Submit(kEvaluates, tasks));
+  for (size_t i = 0; i < tasks.size(); ++i) EXPECT_EQ(results[i].value.size(), 3u << 20);
+}
+
 TEST_F(Client, GivesTasksCommonFilesAndTheirOwn) {  // R175, R176
   const std::string large = Numbers(300'000);
   Job job = kEvaluates;

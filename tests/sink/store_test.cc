@@ -374,6 +374,14 @@ TEST_F(StoreTest, RefusesInputsForGoodOnlyIfNoEndOfATaskCanHelp) {  // R188
   EXPECT_THAT(Put(2, "d", rest).no_room(), testing::EndsWith("fanmill cancel 1"));
 }
 
+TEST_F(StoreTest, KeepsTheLimitForInputsIfAReportOvertakesADeletion) {  // R188
+  RunBatch(rig_, 1, 30'000);
+  GiveRoom(rig_, 40'000);
+  Prune(1);
+  GiveRoom(rig_, 40'000);
+  EXPECT_GE(Hold(2, pb::Hold::COMMON, "a").value().input_bytes_max(), kAll / 2);
+}
+
 TEST_F(StoreTest, LetsReturnedFilesWaitWhileOtherFilesFillTheDisk) {  // R188
   GiveRoom(rig_, 64 << 20);
   GiveRoom(rig_, 1 << 20);
