@@ -419,6 +419,7 @@ TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
   servers.StartVentilator();
   servers.StartSink({"--disk", "16M"});
   servers.StartWorker();
+  ASSERT_TRUE(servers.AwaitReadyWorkers(1));
   Cluster cluster({.controller = servers.address(), .patience = kPatience});
   const std::vector<std::string> tasks(10, "head -c 3M /dev/urandom");
   auto results = ByTask(cluster.Submit(kEvaluates, tasks));
