@@ -73,6 +73,25 @@ TEST(SharedCluster, GivesOnlyGreedyTasksMoreMemory) {  // R167
   EXPECT_GT(met.Of("seen.final_out_of_memory"), 0u);
 }
 
+TEST(SharedCluster, TriesTheSizeOfTheLargestWorker) {  // R167
+  ClusterPlan plan = SharedPlan(1, 100);
+  plan.batches[0].needs.set_memory_bytes(200);
+  plan.batches[0].needs.set_memory_max_bytes(3200);
+  plan.batches[0].greedy_percent = 30;
+  EXPECT_GT(HoldsThroughCrashes(plan).Of("seen.ok_with_more_memory"), 0u);
+}
+
+TEST(SharedCluster, LendsReservedRoomThroughCrashes) {  // R198
+  ClusterPlan plan = SharedPlan(4, 100);
+  plan.workers.resize(1);
+  plan.batches[0].tasks = plan.batches[1].tasks = 1;
+  plan.batches[0].run_min = plan.batches[0].run_max = Seconds(20);
+  plan.batches[1].needs.set_cpus(4);
+  plan.batches[1].opens = Seconds(4);
+  plan.batches[3].no_rerun = true;
+  EXPECT_GT(HoldsThroughCrashes(plan).Of("node.R198"), 100u);
+}
+
 // These failures once set the host aside, and each further task then waited for up to a minute.
 TEST(SharedCluster, KeepsUsingTheOnlyLargeHostWhenTasksOutgrowItToo) {  // R116, R167
   Scenario run;
