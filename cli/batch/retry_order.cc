@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/output/family_words.h"
 #include "lib/client/result_reader.h"
@@ -49,6 +50,12 @@ std::string WhyUnmet(const Family& family, const RangeSet& needed) {
   const std::string command = RetryCommand(family, failed);
   return absl::StrCat(TasksText(first, failed), ", which ", failed.size() == 1 ? "has" : "have",
                       " not succeeded", command.empty() ? "" : "; first run: ", command);
+}
+
+std::string HowToRepeatOnly(uint32_t batch, const RangeSet& tasks) {
+  if (tasks.empty()) return "";
+  return absl::StrCat(". To repeat only the tasks that can run, name them: ", batch, ".",
+                      NumbersText(tasks));
 }
 
 // Returns the numbers of the tasks that have run, which proves that their condition was met.
@@ -179,7 +186,8 @@ class RetryOrder {
       needed = Subtract(std::move(needed), Intersect(family.unknown, PartnersOf(spec_, *ran)));
     }
     if (const std::string why = WhyUnmet(family, needed); !why.empty()) {
-      return ReplaceOrRefuse(batch, why);
+      const RangeSet others = Subtract(numbers, FollowersOf(spec_, family.Unmended(needed)));
+      return ReplaceOrRefuse(batch, why + HowToRepeatOnly(spec_.retry_of(), others));
     }
     spec_.mutable_conditions()->set_after_each(batch);
     // The ventilator pairs tasks with only one batch, so the retry awaits the others as a whole.

@@ -48,7 +48,10 @@ absl::Status FamilyFiles::Protect(const pb::FileList& list, uint64_t number,
       is_known = true;
       if (writer != number) target_.NoteWritten(file.path(), writer);
     }
-    if (!is_known && status.st_ctime >= doubtful_since_s_) target_.NoteWritten(file.path(), 0);
+    // The first note of a path stands. A task may replace the file of its own earlier run.
+    if (is_known || status.st_ctime >= doubtful_since_s_) {
+      target_.NoteWritten(file.path(), is_known ? number : 0);
+    }
   }
   return absl::OkStatus();
 }

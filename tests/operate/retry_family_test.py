@@ -132,6 +132,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.submit("--array=1-4", *MENDED)
         self.ended("--array=3-4", "--after-each=1", "cat", "out{}")
         self.assert_refused(2, "task 1.4,", "retry", 2)
+        self.assert_refused(2, "name them: 2.1.", "retry", "2.1-2")
         self.touch("ok4")
         first, second = self.retry("--hold", "1.4"), self.retry("2.1-2")
         self.fanmill("start", first)
@@ -201,6 +202,12 @@ class RetryFamilyTest(rig.ClusterTest):
         self.fanmill("prune", 1)
         self.fanmill("results", "--return-to=new", 2, code=1)
         self.assertEqual(self.files("new/*"), {"out": "1", "out.task-2": "2b"})
+
+    def test_a_task_replaces_its_own_version_of_a_sent_file(self):  # R192
+        self.write("log", "sent ")
+        self.fanmill("exec", "--send=log", "--return=log", "sh", "-c", "echo $V >> log")
+        self.fanmill("retry", "--wait", "--env=V=again", "1.1")
+        self.assertEqual(self.files("log*"), {"log": "sent again"})
 
     def test_a_running_batch_spares_the_file_of_its_retry(self):  # R192
         script = f'echo {{}} > out; test {{}} = 1 && exec test "$V"; cd {self.folder}; {AWAIT_GO}'
