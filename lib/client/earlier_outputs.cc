@@ -36,8 +36,10 @@ absl::Status UnlessDeleted(const absl::Status& status) {
 // missing file of a batch that was read went to another folder.
 bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
   struct stat status = {};
-  if (stat(path.c_str(), &status) != 0) return is_read;
+  if ((file.is_link() ? lstat : stat)(path.c_str(), &status) != 0) return is_read;
   if (Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000) > ended) return true;
+  std::error_code error;
+  if (file.is_link()) return std::filesystem::read_symlink(path, error) == file.content().name();
   if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
   pb::FileEntry here;
   const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };

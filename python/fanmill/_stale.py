@@ -110,7 +110,7 @@ class InputCheck:
                     listed = store.get(pb.Attachment.FromString(row.attachment).files)
                     for file in pb.FileList.FromString(listed).files:
                         path = os.fsdecode(os.path.realpath(os.path.join(spec.cwd, file.path)))
-                        if not _is_fetched(path, file.content, end_us):
+                        if not file.is_link and not _is_fetched(path, file.content, end_us):
                             self._paths[path], self._unfetched = _RETURNS.format(batch), batch
             if not page.more:
                 return ended

@@ -70,6 +70,16 @@ class StaleInputs(OrderRig):  # R194
         self.finish(first)
         self.assertEqual(self.fanmill("exec", "--after", first, "cat", "a").stdout, "old\n")
 
+    def test_a_fetched_link_is_up_to_date(self):
+        self.write("a")
+        self.fanmill("exec", "--send", "a", "--return", ".", "ln", "-s", "a", "b")
+        self.assertEqual(self.fanmill("exec", "--after", "last", "cat", "b").stdout, "old\n")
+
+    def test_files_that_went_to_another_folder_are_not_missed(self):
+        self.write("out/b")
+        self.fanmill("exec", "--return", "out", "--return-to", "other", "touch", "out/a")
+        self.assertEqual(self.fanmill("exec", "--after", "last", "ls", "out").stdout, "b\n")
+
     def test_folders_globs_links_and_programs_overlap(self):
         self.write("out/a.csv")
         self.write("out/run", "true\n", 0o755)
