@@ -4,14 +4,15 @@ add_library(ventilator_core STATIC
             ready_hosts.cc round_trips.cc visitors.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/gate.cc
             batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc
-            batch/waiting_tasks.cc
+            batch/item_record.cc batch/waiting_tasks.cc
             intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc intake/refill.cc
             intake/room.cc intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
             lanes/reports.cc lanes/shares.cc
             order/copy_check.cc order/earlier_batches.cc order/followers.cc
             schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
-            schedule/overdue.cc schedule/recalls.cc schedule/turn_text.cc schedule/turns.cc
+            schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc
+            schedule/turn_text.cc schedule/turns.cc
             steering/holders.cc steering/steering.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::flat_hash_map)
 

@@ -106,6 +106,11 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   }
   if (HasTasksToStart(batch)) {  // R162
     std::string why = TurnText(lanes, batch);
+    const RangeSet& again = batch.waiting.again();
+    if (!why.empty() && !again.empty() &&
+        batch.troubles.AvoidsItems(again.ranges().begin()->first)) {
+      why += "; a retry avoids the items with which it has failed, for a minute or more";  // R201
+    }
     return {why.empty() ? pb::WAIT_NONE : pb::WAIT_TURN, std::move(why)};
   }
   if (batch.blocked() > 0 && batch.Startable() == 0) {  // R170
@@ -217,6 +222,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_waiting(why.text);
   progress.set_wait_kind(why.kind);  // R152
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
+  for (std::string& text : batch.items.Describe()) progress.add_set_aside(std::move(text));
   if (!progress.set_aside().empty()) progress.set_no_host_left(!batch.hosts.HasHostLeft());
   return progress;
 }

@@ -28,8 +28,10 @@
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
+#include "cli/batch/size_warning.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -41,6 +43,7 @@
 #include "lib/command/values.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -51,7 +54,8 @@ constexpr char kAboutExec[] =
     "COMMAND runs as typed: it has no placeholders, and no stdin without --stdin. It runs in this "
     "directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
-    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. The "
+    "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
+    "worker's own Slurm job and GPUs replace those of the caller. The "
     "output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
@@ -78,6 +82,7 @@ constexpr size_t kExecReasonBytesMax = 1000;
 constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
 constexpr Duration kExecFirstWait = Millis(50);
 constexpr Duration kExecWaitSlice = Millis(400);
+constexpr Duration kExecQuietWait = Seconds(2);  // A shorter wait in the queue needs no line.
 
 struct ExecOptions {
   BatchOptions batch;
@@ -127,7 +132,9 @@ void AddCallerVariables(pb::Spec& spec) {
   const auto typed = std::exchange(*spec.mutable_env(), {});
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::optional<std::string> sent = VariableForTask(*entry);
-    if (sent.has_value() && !IsSetByWorker(*sent, spec.needs())) spec.add_env(*sent);
+    if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
+    spec.add_env(*sent);
+    if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
   }
   spec.mutable_env()->MergeFrom(typed);
 }
@@ -220,10 +227,12 @@ class Execution {
     if (!found.ok()) return found;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
+    NoteIfPartial(*cluster_, spec_.order());
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
     may_stop_ = true;
     if (!writer.ok()) return writer.status();
     batch_ = (*writer)->batch();
+    WarnOfLargestSize(*cluster_, spec_);
     (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
     FileSender sender(**writer, spec_);
     absl::Status added = spec_.has_files() ? sender.SendCommon(files.common) : absl::OkStatus();
@@ -279,7 +288,13 @@ class Execution {
     watch.on_result = [this](const client::Result& result) {
       if (!result.part) result_ = result;
     };
-    watch.on_pause = [](const std::string&, pb::WaitKind) {};  // A passing wait needs no line.
+    watch.on_pause = [this, quiet_until = Now() + kExecQuietWait](const std::string& why,
+                                                                  pb::WaitKind kind) mutable {
+      const bool is_queued = kind == pb::WAIT_TURN || kind == pb::WAIT_EARLIER_BATCH;
+      if (!is_queued || Now() < quiet_until) return;
+      quiet_until = kNever;
+      SayWaiting(batch_, why);
+    };
     watch.reword = std::bind_front(WaitingInFleet, options_.controller);
     watch.on_outage = [](uint32_t batch, const char* server, bool silent) {
       SayAbout(batch, client::OutageText(server, silent));

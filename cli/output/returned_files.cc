@@ -27,6 +27,7 @@ absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec
     has_conflict_ = true;
     Say(conflict);
   });
+  is_retry_ = spec.retry_of() != 0;
   return target_->Open(spec);
 }
 
@@ -43,6 +44,7 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
     return Note(absl::DataLossError("its attachment is invalid"), number);
   if (!store_.has_value()) {
     batch_ = batch;
+    if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
     const auto on_news = [this](const TransferNews& news) {
       if (line_.has_value()) line_->Add(news);
       return absl::OkStatus();
@@ -66,6 +68,10 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
 absl::Status ReturnedFiles::WriteList(const pb::Content& content, uint64_t number) {
   const absl::StatusOr<pb::FileList> list = store_->downloader().List(content);
   if (!list.ok()) return Note(list.status(), number);
+  if (family_.has_value()) {
+    if (absl::Status kept = family_->Protect(*list, number, store_->watch()); !kept.ok())
+      return kept;
+  }
   line_.emplace(TransferLine::Work::kReceiving, BytesOf(*list));
   target_->WriteFolders(*list, number).IgnoreError();  // The second call reports it.
   std::vector<const pb::FileEntry*> small;

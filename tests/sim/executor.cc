@@ -107,10 +107,10 @@ void Executor::Begin(uint32_t slot_number) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
       if (!plan.plain) copies_.OnStart({incarnation_, slot_number}, slot.work.batch, task.task);
+      if (std::exchange(slot.work.reports_begin, false)) seams_.reply(TasksBegan{slot_number});
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
-      copies_.OnNotStarted({incarnation_, slot_number}, slot.work.batch, task.task);
     }
   }
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));
@@ -169,7 +169,11 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     return outcome;
   }
   const Fate fate = plan.FateOf(task.task);
-  if (fate == Fate::kFails || (fate == Fate::kFlaky && task.attempt == 1)) {
+  const bool is_unlucky = plan.broken_gpu.empty() || grant == nullptr
+                              ? task.attempt == 1
+                              : std::ranges::count(grant->items.at("gpu"), plan.broken_gpu) > 0;
+  if (fate == Fate::kFails || (fate == Fate::kFlaky && is_unlucky)) {
+    if (grant != nullptr) grants_.OnFailure(incarnation_, plan, task.task, *grant);
     outcome.status = v1::FAILED;
     outcome.code = fate == Fate::kFails ? BatchPlan::kFailsCode : BatchPlan::kFlakyCode;
     outcome.err = std::string(task.payload) + ": failed";

@@ -42,6 +42,7 @@ struct BatchPlan {
   bool is_tool = false;  // All workers offer the tool.
   uint32_t fails_percent = 0;
   uint32_t flaky_percent = 0;  // fails at its first attempt of an epoch
+  std::string broken_gpu;      // If it is set, a flaky task instead fails whenever it has this GPU.
   uint32_t poison = 0;         // this many tasks kill their worker
   uint32_t large_percent = 0;  // output larger than a result chunk takes
   uint32_t retries = 0;
@@ -63,6 +64,7 @@ struct BatchPlan {
   std::string owner;
   int32_t priority = 0;
   uint32_t max_running = 0;
+  uint32_t limit_of = 0;  // Batches with the same one have the same max_running.
   v1::Needs needs;
   uint32_t greedy_percent = 0;  // of its tasks use more memory than they get at first
   RangeSet numbers;             // of its tasks, as in a retry; empty: from 1 on

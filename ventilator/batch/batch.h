@@ -27,7 +27,9 @@
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/gate.h"
+#include "ventilator/batch/item_record.h"
 #include "ventilator/batch/outcomes.h"
+#include "ventilator/batch/served_pauses.h"
 #include "ventilator/batch/task_costs.h"
 #include "ventilator/batch/waiting_tasks.h"
 #include "ventilator/options.h"
@@ -147,9 +149,11 @@ struct Batch {
   uint64_t awaited_heartbeat = 0;
   BatchLife life;
   HaltState halt;
+  ServedPauses pauses;
   PayloadBlocks blocks;
   Troubles troubles;
   HostRecord hosts;
+  ItemRecord items;
   Copies copies;
   TaskStates states;
   const std::unique_ptr<Gate> gate;  // null without Order.after_each

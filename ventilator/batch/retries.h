@@ -37,6 +37,10 @@ class Troubles {
 
   // The hosts that its next attempt should avoid. R115
   TriedHosts& Tried(uint64_t task) { return of_[task].tried; }
+  bool AvoidsItems(uint64_t task) const {
+    return of_.contains(task) && !of_.at(task).tried.items.empty();
+  }
+  TriedHosts* FindTried(uint64_t task) { return of_.contains(task) ? &Tried(task) : nullptr; }
   // The first task of [begin, end) that the host should not get, or `end`; after a few tasks with
   // an entry, the next one without a look. R115
   uint64_t FirstBarred(Instant now, uint64_t begin, uint64_t end, const std::string& host,
@@ -44,8 +48,14 @@ class Troubles {
 
   // A kill doubles the memory of its task up to the largest size, and is no failure then. R167
   bool MayRaiseMemory() const { return memory_max_bytes_ > memory_bytes_; }
+  // Decides that for an attempt that had `bytes` on a worker with `worker_bytes`. It follows
+  // Failed.
+  void JudgeKill(const pb::AttemptFailure& failure, uint64_t bytes, uint64_t worker_bytes);
   bool HasRaisedMemory(const pb::AttemptFailure& failure) const;
+  // Sets the memory of the largest suiting worker. Returns true if MemoryOf may have changed.
+  bool SetLargestWorker(uint64_t bytes) { return std::exchange(largest_bytes_, bytes) != bytes; }
   uint64_t MemoryOf(uint64_t task) const;
+  std::vector<uint64_t> Raised() const;  // Returns the tasks that want more than the first size.
   uint64_t memory_bytes() const { return memory_bytes_; }  // of a first attempt
   uint64_t memory_retries() const { return memory_retries_; }
 
@@ -68,6 +78,8 @@ class Troubles {
     const char* given_up = nullptr;
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
     std::vector<std::pair<uint64_t, uint32_t>> kills;   // likewise; each has raised the memory
+    uint64_t wanted_bytes = 0;                          // 0: the first size
+    uint64_t outgrown_bytes = 0;                        // This size is known to be too small.
     pb::AttemptFailure last;
     TriedHosts tried;
 
@@ -77,13 +89,15 @@ class Troubles {
     }
     std::string Cause() const;
   };
-  uint64_t MemoryAfter(size_t kills) const;
+  void CountFailure(const pb::AttemptFailure& failure, Trouble& trouble) const;
+  void Double(const pb::AttemptFailure& kill, uint64_t bytes, Trouble& trouble);
 
   uint32_t retries_;
   RetryOn retry_on_;
   uint64_t epoch_;
   uint64_t memory_bytes_;
   uint64_t memory_max_bytes_;
+  uint64_t largest_bytes_ = 0;
   uint64_t memory_retries_ = 0;
   std::map<uint64_t, Trouble> of_;
 };

@@ -81,8 +81,10 @@ void Lanes::CountHost(Instant now, Lane& lane) {
   const bool counts = lane.ready && !lane.draining && !mill_.IsLeaving(lane.number);
   if (lane.is_counted == counts) return;
   lane.is_counted = counts;
-  if (counts) return mill_.ready_hosts.Add(now, lane.host, lane.offer, lane.ends, lane.name);
-  mill_.ready_hosts.Remove(now, lane.host, lane.offer, lane.ends, lane.name);
+  if (counts)
+    return mill_.ready_hosts.Add(now, lane.host, lane.offer, lane.ends, lane.name,
+                                 lane.incarnation);
+  mill_.ready_hosts.Remove(now, lane.host, lane.offer, lane.ends, lane.name, lane.incarnation);
   shares_.ReleaseAll(lane);
   mill_.feed_all = true;  // tasks may have waited for this host
 }
@@ -134,6 +136,8 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   chunk.sent = now;
   Copies& copies = mill_.Find(chunk.batch)->copies;
   for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.Note(chunk.tasks[i], chunk.id, now);
+  envelope.mutable_tasks()->set_may_be_copy(!copies.suspects().empty() &&
+                                            !chunk.IndexesOf(copies.suspects()).empty());
   AddChunk(lane, std::move(chunk));
   Changed(now, lane);
   outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));
@@ -192,6 +196,7 @@ void Lanes::Forget(uint32_t batch) {
     }
     shares_.Recount(shares_.recounted(), lane);
   }
+  if (shares->limited->size() > 1) mill_.feed_all = true;  // R163
   shares_.Forget(batch);
 }
 

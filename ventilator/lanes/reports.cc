@@ -126,13 +126,14 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
     lane.running.push_back(
-        {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task()});
+        {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task(), task.items()});
     if (task.batch() == 0) continue;
     lane.busy_with.Add(task.batch());
     Batch* batch = mill_.Find(task.batch());
     if (batch != nullptr && !batch->life.closed()) {
       Copies& copies = batch->copies;
       copies.Note(task.task(), task.chunk(), since);
+      if (!task.has_not_begun()) copies.OnBegun(task.task(), task.chunk());
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
       if (later == 0) {
@@ -276,8 +277,10 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
   if (const auto* window = lane->windows.Find(finished.batch()); window && finished.tasks() > 0) {
     const uint64_t mean_us = std::min(finished.run_us() / finished.tasks(), kRunUsMax);
     window->shares->owner->OnRan(now, Micros(static_cast<int64_t>(mean_us)));
+    window->shares->tool_turn.OnRan(now, Micros(static_cast<int64_t>(mean_us)));
   }
   if (batch != nullptr) batch->OnFinished(now, lane->host, finished);
+  if (batch != nullptr) batch->items.OnFinished(now, incarnation, finished);  // R202
   lanes_.MarkHungry(*lane);
 }
 

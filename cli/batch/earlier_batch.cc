@@ -1,0 +1,79 @@
+#include "cli/batch/earlier_batch.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "cli/base/command.h"
+#include "cli/output/follow.h"
+#include "lib/client/await.h"
+
+namespace fanmill::cli {
+
+absl::StatusOr<client::BatchStatus> AwaitStop(client::Cluster& cluster, uint32_t batch) {
+  client::WaitingReasons reasons;
+  const auto print_reason = [&reasons](const pb::BatchProgress& now) {
+    if (reasons.IsNew(now)) SayWaiting(now.batch(), now.waiting());
+  };
+  const client::WaitObserver observer{print_reason, std::bind_front(SayOutage, batch)};
+  auto stopped = client::AwaitEnd(cluster, batch, observer, [] { return false; });
+  cluster.SetPatience(client::Options().patience);
+  return stopped;
+}
+
+// The sink closes a cancelled batch while its tasks may still use their grace period. A halted
+// retry decides only at its end which tasks it leaves undone.
+absl::StatusOr<client::Family> ReadSettledFamily(client::Cluster& cluster, uint32_t batch) {
+  const auto listed = client::ListFamily(cluster, batch);
+  if (!listed.ok()) return listed.status();
+  for (const auto& [id, status] : *listed) {
+    const bool stops = status.is_cancelled() || (id > batch && status.progress.has_halted());
+    if (!stops || status.ended()) continue;
+    if (const auto stopped = AwaitStop(cluster, id); !stopped.ok()) return stopped.status();
+  }
+  return client::ReadFamily(cluster, batch);
+}
+
+absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch) {
+  absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  if (!status.ok()) return status.status();
+  absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+  const bool is_cancelled =
+      status->is_cancelled() || (ends.ok() && ends->end.value_or(client::BatchEnd()).cancelled);
+  if (is_cancelled && !status->ended()) {
+    status = AwaitStop(cluster, batch);
+    if (!status.ok()) return status.status();
+    ends = client::ReadEnds(cluster, batch);
+  }
+  // The sink does not know a batch before its start.
+  if (absl::IsNotFound(ends.status()) && !status->ended()) ends = client::TaskEnds();
+  if (!ends.ok()) return ends.status();
+  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
+  if (!spec.ok()) return spec.status();
+  // The controller's count may be late, or it may have forgotten the count.
+  uint64_t tasks = status->progress.tasks();
+  if (const auto& end = ends->end) tasks = end->ok + end->failed + end->cancelled_tasks;
+  for (const RangeSet* ended : {&ends->ok, &ends->failed}) {
+    if (!ended->empty()) tasks = std::max(tasks, ended->ranges().rbegin()->second);
+  }
+  status->progress.set_tasks(tasks);
+  if (status->progress.only_phase()) status->progress.set_sealed(true);  // It probably was.
+  status->progress.set_only_phase(false);
+  return EarlierBatch{batch, *std::move(status), *std::move(ends), *spec,
+                      TaskNumbers(spec->numbers())};
+}
+
+absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
+                            absl::FunctionRef<absl::Status(uint64_t, const std::string&)> take) {
+  for (const auto& [begin, end] : tasks.ranges()) {
+    for (uint64_t task = begin; task < end; ++task) {
+      values.SkipTo(task);
+      const absl::StatusOr<std::string> payload = values.Of(task);
+      if (!payload.ok()) return payload.status();
+      if (absl::Status taken = take(task, *payload); !taken.ok()) return taken;
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace fanmill::cli

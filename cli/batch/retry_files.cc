@@ -1,0 +1,212 @@
+#include "cli/batch/retry_files.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/batch/exec_files.h"
+#include "cli/batch/file_sender.h"
+#include "lib/client/input_check.h"
+#include "lib/client/store.h"
+#include "lib/command/template.h"
+#include "lib/files/block.h"
+#include "lib/files/paths.h"
+#include "lib/os/file.h"
+#include "lib/transfer/listing.h"
+
+namespace fanmill::cli {
+namespace {
+
+// A larger file counts as unchanged if its size and its time are the same.
+constexpr uint64_t kAlwaysComparedBytes = 1 << 20;
+constexpr size_t kChangesNamedMax = 10;
+
+std::string PathsClause(const char* label, const std::vector<std::string>& paths) {
+  std::string text;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (i == kChangesNamedMax) return absl::StrCat(text, " and ", paths.size() - i, " more");
+    absl::StrAppend(&text, i == 0 ? absl::StrCat("; ", label, ": ") : ", ", PathText(paths[i]));
+  }
+  return text;
+}
+
+class RetryFiles {
+ public:
+  // The cluster and the retry's spec outlive it.
+  RetryFiles(client::Cluster& cluster, pb::Spec& spec)
+      : spec_(spec), store_(cluster, spec.retry_of()) {}
+
+  // Call it first. Returns an error if the file of --pipe-part has changed.
+  absl::Status Open();
+
+  // Hashes the common files as they are now, and names them in the spec.
+  absl::Status ReadCommon(Parcel& parcel);
+
+  absl::Status CompareCommon();
+  absl::Status CompareTask(const std::string& payload, uint64_t number,
+                           const std::string& attachment);
+  // Names the paths that those two have found changed, deleted or new.
+  // Returns an error instead if a later retry of an earlier stage may have made the change.
+  absl::Status ReportChanges(uint32_t earlier_retry) const;
+
+ private:
+  absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
+  bool Differs(const pb::FileEntry& stored, const std::string& path) const;
+
+  pb::Spec& spec_;
+  const Recipe recipe_ = RecipeOf(spec_);
+  client::Store store_;
+  std::set<std::string> seen_;
+  std::vector<std::string> changed_;
+  std::vector<std::string> added_;
+};
+
+absl::Status RetryFiles::Open() {
+  struct stat status = {};
+  // Only the workers need to see that file.
+  if (stat(spec_.files().part_file().c_str(), &status) != 0) return store_.Connect();
+  const absl::Status same =
+      CheckPartFile(spec_.files(), static_cast<uint64_t>(status.st_size), ModifiedNs(status));
+  return same.ok() ? store_.Connect() : absl::InvalidArgumentError(same.message());
+}
+
+absl::Status RetryFiles::ReadCommon(Parcel& parcel) {
+  const pb::Files& files = spec_.files();
+  std::vector<std::string> paths(files.common_paths().begin(), files.common_paths().end());
+  if (!paths.empty() && files.script_path().empty()) return HashCommonFiles(paths, spec_, parcel);
+  // An older command has recorded no paths, so the stored list supplies them.
+  const absl::StatusOr<pb::FileList> stored = store_.downloader().List(files.common());
+  if (!stored.ok()) return stored.status();
+  pb::FileEntry script;
+  for (const pb::FileEntry& file : stored->files()) {
+    if (file.path().starts_with(kScriptPrefix)) {
+      script = file;
+    } else if (!files.scratch()) {
+      return absl::InvalidArgumentError(
+          "--resend: a program has supplied the files of this batch; run that program again");
+    } else if (files.common_paths().empty()) {
+      paths.push_back(file.path());
+    }
+  }
+  if (script.path().empty()) return HashCommonFiles(paths, spec_, parcel);
+  pb::FileEntry now;
+  if (parcel.AddFile(files.script_path(), store_.watch(), now).ok()) {
+    *script.mutable_content() = now.content();
+    script.set_modified_ns(now.modified_ns());
+  } else {  // The caller of `exec --script` may delete it at once.
+    absl::StatusOr<std::string> names = store_.downloader().Names(script.content(), "the script");
+    if (!names.ok()) return names.status();
+    parcel.AddNames(*std::move(names));
+  }
+  return HashCommonFiles(paths, spec_, parcel, &script);
+}
+
+absl::Status RetryFiles::CompareCommon() {
+  const auto& paths = spec_.files().common_paths();
+  return Compare(spec_.files().common(), {paths.begin(), paths.end()});
+}
+
+absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number,
+                                     const std::string& attachment) {
+  const pb::Attachment had = ParseAttachment(attachment).value_or(pb::Attachment());
+  if (!had.error().empty()) return absl::OkStatus();  // The retry reads these files anyway.
+  return Compare(had.files(),
+                 ExpandPaths(spec_.files().sent(), recipe_, payload, number, ValuesAre::kPaths));
+}
+
+absl::Status RetryFiles::ReportChanges(uint32_t earlier_retry) const {
+  if (changed_.empty() && added_.empty()) return absl::OkStatus();
+  const std::string paths =
+      PathsClause("changed since then", changed_) + PathsClause("new", added_);
+  if (earlier_retry > spec_.retry_of() && !spec_.allow_stale()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "batch ", spec_.retry_of(), " sent its files before batch ", earlier_retry,
+        " repeated an earlier stage", paths,
+        ". To send them as they are now, add --resend; to use the old ones, add --allow-stale"));
+  }
+  Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them", paths,
+                   ". To send them as they are now, add --resend"));
+  return absl::OkStatus();
+}
+
+absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<std::string>& paths) {
+  if (access(spec_.cwd().c_str(), X_OK) != 0) return absl::OkStatus();  // on another machine
+  const absl::StatusOr<pb::FileList> list = store_.downloader().List(stored);
+  // The FileSender reports deleted files.
+  if (!list.ok()) return absl::IsDataLoss(list.status()) ? absl::OkStatus() : list.status();
+  for (const pb::FileEntry& file : list->files()) {
+    if (!seen_.insert(file.path()).second || file.is_folder()) continue;
+    const bool is_script = file.path().starts_with(kScriptPrefix);
+    if (!is_script && !spec_.files().scratch()) continue;  // A library chooses any names.
+    const std::string path =
+        is_script ? spec_.files().script_path() : JoinPath(spec_.cwd(), file.path());
+    if (Differs(file, path)) changed_.push_back(is_script ? path : file.path());
+  }
+  const pb::FileList now = ListFiles(spec_, paths).value_or(pb::FileList());
+  for (const pb::FileEntry& file : now.files()) {
+    if (seen_.insert(file.path()).second) added_.push_back(file.path());
+  }
+  return absl::OkStatus();
+}
+
+bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) const {
+  const bool is_script = stored.path().starts_with(kScriptPrefix);
+  struct stat status = {};
+  if (stat(path.c_str(), &status) != 0) return !is_script;
+  const auto size = static_cast<uint64_t>(status.st_size);
+  const bool is_executable = is_script || (status.st_mode & S_IXUSR) != 0;
+  if (size != stored.content().size() || is_executable != stored.is_executable()) return true;
+  if (size > kAlwaysComparedBytes && ModifiedNs(status) == stored.modified_ns()) return false;
+  pb::FileEntry now;
+  return !Parcel().AddFile(path, store_.watch(), now).ok() ||
+         now.content().name() != stored.content().name();
+}
+
+}  // namespace
+
+absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earlier,
+                              const RangeSet& chosen, const EarlierStages& stages, pb::Spec spec) {
+  if (!spec.has_conditions()) return absl::OkStatus();
+  *spec.mutable_order() = stages.all;
+  const pb::Files& files = spec.files();
+  const bool sends = !files.sent().empty() || !files.common_paths().empty();
+  absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
+  if (!check.ok()) return check.status();
+  absl::Status fresh;
+  for (const std::string& path : files.common_paths()) {
+    fresh.Update(check->CheckSent(spec, spec.cwd(), path));
+  }
+  if (fresh.ok() && check->ChecksTasks(spec)) {
+    client::ValueReader values(cluster, earlier.batch);
+    fresh = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+      return check->CheckTask(spec, payload, earlier.numbers.NumberOf(task));
+    });
+  }
+  if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
+  return fresh;
+}
+
+absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
+                          const RangeSet& chosen, const EarlierStages& stages, bool resends,
+                          pb::Spec& spec, Parcel& common) {
+  if (!spec.has_files()) return absl::OkStatus();
+  RetryFiles files(cluster, spec);
+  if (absl::Status opened = files.Open(); !opened.ok()) return opened;
+  if (resends) return files.ReadCommon(common);
+  absl::Status compared = files.CompareCommon();
+  if (compared.ok() && !spec.files().sent().empty()) {
+    client::ValueReader values(cluster, earlier.batch);
+    compared = ForEachPayload(chosen, values, [&](uint64_t task, const std::string& payload) {
+      return files.CompareTask(payload, earlier.numbers.NumberOf(task), values.AttachmentOf(task));
+    });
+  }
+  return compared.ok() ? files.ReportChanges(stages.newest_retry) : compared;
+}
+
+}  // namespace fanmill::cli
