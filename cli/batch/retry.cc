@@ -19,7 +19,6 @@
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
 #include "cli/base/stdout.h"
-#include "cli/batch/array_pairs.h"
 #include "cli/batch/caller_variables.h"
 #include "cli/batch/earlier_batch.h"
 #include "cli/batch/file_sender.h"
@@ -305,7 +304,6 @@ absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOption
   absl::Status made = ReplaceSettings(options.settings, spec);
   if (made.ok()) made = options.settings.sharing.Resolve(cluster, spec);
   if (made.ok()) made = client::RequireTerms(cluster, spec);  // before any notice
-  if (made.ok() && spec.order().after_each() != 0) made = PairArrays(cluster, spec);
   if (!made.ok()) return made;
   return spec;
 }

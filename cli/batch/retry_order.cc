@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "cli/batch/array_pairs.h"
 #include "cli/output/family_words.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_algebra.h"
@@ -179,8 +180,13 @@ class RetryOrder {
   absl::Status KeepAfterEach(uint32_t batch, const RangeSet& numbers) {
     const Family& family = FamilyOf(batch);
     if (IsRelaxed(batch)) return absl::OkStatus();
+    const bool is_inherited = family.batches.contains(inherited_.after_each());
+    if (!is_inherited) {
+      spec_.mutable_order()->set_after_each(batch);
+      if (absl::Status paired = PairArrays(cluster_, spec_); !paired.ok()) return paired;
+    }
     RangeSet needed = PartnersOf(spec_, numbers);
-    if (!family.unknown.empty() && family.batches.contains(inherited_.after_each())) {
+    if (!family.unknown.empty() && is_inherited) {
       const absl::StatusOr<RangeSet> ran = ReadTasksThatRan(cluster_, repeated_);
       if (!ran.ok()) return ran.status();
       needed = Subtract(std::move(needed), Intersect(family.unknown, PartnersOf(spec_, *ran)));

@@ -137,6 +137,8 @@ class RetryFamilyTest(rig.ClusterTest):
         first, second = self.retry("--hold", "1.4"), self.retry("2.1-2")
         self.fanmill("start", first)
         self.assertEqual(self.printed("results", second), ["3", "4"])
+        self.assert_refused(2, ".3-4,", "retry", "--after-each", self.ended("--array=1-4", "false"),
+                            "2.1-2")
 
     def test_a_typed_batch_replaces_a_failed_or_a_deleted_one(self):  # R191
         self.touch("ok1")

@@ -110,7 +110,8 @@ void DrawSharing(ClusterPlan& plan, Random& random) {
     batch.owner = std::string(random.Uniform(owners), 'a');  // An older client names none.
     if (OneIn(random, 3)) batch.priority = static_cast<int32_t>(random.Uniform(4)) - 1;
     if (OneIn(random, 4)) batch.max_running = DrawUpTo(random, 3);
-    if (batch.max_running == 2) batch.limit_of = UINT32_MAX;
+    const bool may_stop = batch.cancel_after.has_value() || batch.MayHalt();  // R163
+    if (batch.max_running == 2 && !may_stop) batch.limit_of = UINT32_MAX;
     if (!OneIn(random, 3)) DrawNeeds(plan.workers[0], batch, random);
     // A ventilator without its manifest gives the numbers of batches out again.
     if (batch.index > 0 && !plan.forgetful) DrawOrder(batch, random);
