@@ -94,6 +94,7 @@ class RetryOrder {
     if (absl::Status read = ReadFamilies(BatchesNamedBy(wanted)); !read.ok()) return read;
     stand_ins_ = BatchesNamedBy(typed_);
     for (const uint32_t batch : BatchesNamedBy(inherited_)) {
+      if (!family_of_.contains(batch)) continue;  // A typed --after-each has replaced it.
       for (const auto& [id, each] : FamilyOf(batch).batches) stand_ins_.erase(id);
     }
     if (inherited_.after_each() != 0) stand_ins_.erase(typed_.after_each());

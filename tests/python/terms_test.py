@@ -96,8 +96,11 @@ class Terms(rig.LocalTest):
         self.assertIn(f"limits:    {typed}\n", self.command("status", str(own.id)).stdout)
         for line, limits in (
                 (f"submit {typed} true ::: a", typed), (f"retry --cancelled {own.id}", typed),
-                (f"retry --cancelled --timeout 1h --grace 5s --no-rerun --retry-on any "
+                (f"retry --cancelled --timeout 1h --grace 5s --retry-on any "
                  f"--retry-delay 3 --halt never {own.id}",
+                 "--timeout 1h --expect 50ms --start-timeout 1m --retries 2 --retry-delay 3s "
+                 "--min-workers 9"),
+                ("retry --cancelled --no-rerun last",
                  "--timeout 1h --expect 50ms --start-timeout 1m --retry-delay 3s --no-rerun "
                  "--min-workers 9")):
             batch = self.command(*line.split()).stdout.strip()
