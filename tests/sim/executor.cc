@@ -165,6 +165,7 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     checker_.OnOutOfMemory(plan.index, task.task);
     outcome.status = v1::SIGNALLED;
     outcome.code = SIGKILL;
+    outcome.note = v1::OVER_MEMORY;
     outcome.err = "it used too much memory";
     return outcome;
   }
