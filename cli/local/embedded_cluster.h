@@ -82,7 +82,9 @@ class EmbeddedCluster {
   // How a client in this process reaches it.
   client::Options ForClients();
   // The worker ends what runs, begins nothing more, and leaves.
-  void DrainWorker() { eventfd_write(stops_.get(), 1); }
+  void DrainWorker() {
+    if (!is_draining_.exchange(true)) eventfd_write(stops_.get(), 1);  // A second stop would kill.
+  }
   // It kills what runs, and does not wait for who reads lines that are not printed yet.
   void KillWorker() {
     executor_->AbandonLines();
@@ -120,6 +122,7 @@ class EmbeddedCluster {
   // Other threads ask the worker to stop as a person would: it drains at the first request, and
   // kills at the second.
   const FileDescriptor stops_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  std::atomic<bool> is_draining_{false};
   Person person_{stops_.get(), [this] { return TakeStops(); }};
 };
 

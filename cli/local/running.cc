@@ -295,6 +295,7 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   if (progress_.has_value()) tally_->Begin(progress_->last().ok, progress_->last().failed);
   const bool is_new_round = input.again().has_value() && tally_->Facts().done == 0;
   resumed_ = goes_on() && !is_new_round;
+  files_.OnFailure([&cluster] { cluster.DrainWorker(); });
   cluster.StartWorker();
   stopping_.Begin({.drain = [&cluster] { cluster.DrainWorker(); },
                    .kill = [&cluster] { cluster.KillWorker(); },

@@ -64,6 +64,8 @@ void FileChecker::OnSinkWrites(uint32_t batch, const pb::LedgerRecord& record) {
 }
 
 bool FileChecker::IsNeeded(uint32_t batch, const pb::Hold& hold) const {  // R180
+  // The client reports such a hold as delivered, which counts once its task has ended. R187
+  if (hold.is_task_known()) return !ended_.contains({batch, hold.task()}) && !HasClosed(batch);
   if (hold.kind() == pb::Hold::RETURNED) return !forgotten_.contains(batch);
   if (hold.kind() == pb::Hold::OF_TASK && ended_.contains({batch, hold.task()})) return false;
   return !closed_.contains(batch);
@@ -81,6 +83,7 @@ FileClient::FileClient(const BatchPlan& plan, Checker& checker, const FileChecke
                                     pb::Hold::OF_TASK, pb::Hold::OF_TASK, pb::Hold::OF_TASK}) {
     pb::Hold& hold = holds_.emplace_back();
     hold.set_kind(kind);
+    hold.set_is_task_known(kind == pb::Hold::RETURNED && plan.seed % 2 == 0);
     hold.set_task(random.Uniform(plan.tasks + 1));
     for (int i = 0; i < kPiecesPerHold; ++i) {
       const auto letter = static_cast<char>('a' + random.Uniform(kPieceNames));
@@ -115,6 +118,14 @@ void FileClient::Ask(Outbox& outbox) {
     Send(request, outbox);
     request.Clear();
   }
+  for (size_t i = 0; i < durable_; ++i) {
+    if (!holds_[i].is_task_known()) continue;
+    pb::Hold& delivered = *request.add_holds() = holds_[i];
+    delivered.clear_names();
+    delivered.set_is_delivered(true);
+    request.set_release(plan_.seed % 4 == 0);
+    Send(std::exchange(request, {}), outbox);
+  }
   if (durable_ == holds_.size()) return;
   *request.add_holds() = holds_[durable_];
   Send(std::move(request), outbox);
@@ -146,6 +157,13 @@ void FileClient::OnHeld(const pb::StoreReply& reply, Outbox& outbox) {
   if (request.put().empty()) {
     ++durable_;
   } else {
+    if (plan_.seed % 2 == 0) {  // R188
+      pb::Unsent& unsent = *request.mutable_unsent();
+      unsent.set_kind(holds_[durable_].kind());
+      unsent.set_task(holds_[durable_].task());
+      unsent.set_bytes(request.ByteSizeLong());
+      unsent.set_is_exact(true);
+    }
     Send(std::move(request), outbox);
   }
   Ask(outbox);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/check.h"
 #include "lib/core/handlers.h"
 #include "worker/exec/handler.h"
 
@@ -71,6 +72,7 @@ bool FileStage::OnRun(RunTasks work) {
   Slot& slot = slots_[work.slot];
   slot = {work.batch, nullptr};
   const pb::Files& files = work.spec->files();
+  if (files.large_values()) slot.tasks = work.tasks;
   const std::string_view attachment = work.tasks.front().attachment;
   const bool has_process = work.spec->handler() == "exec" || IsTool(work.spec->handler());
   const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
@@ -167,6 +169,12 @@ void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
     if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
     auto returned = std::make_shared<Returned>(tools_.root);
+    const std::vector<TaskToRun>& tasks = slots_[ran.slot].tasks;
+    const auto task = std::ranges::find_if(tasks, [&outcome](const TaskToRun& each) {
+      return each.chunk == outcome.chunk && each.index == outcome.index;
+    });
+    FANMILL_CHECK(task != tasks.end(), "a large value must belong to a task of its slot");
+    returned->task = task->task;
     returned->value = std::exchange(outcome.value, {});
     StartUpload(slots_[ran.slot].batch, std::move(returned), outcome);
   }
