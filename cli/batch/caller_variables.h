@@ -18,7 +18,7 @@ std::optional<std::string> VariableForTask(std::string_view entry);
 // would replace the worker's, so the task must not get it.
 bool IsSetByWorker(std::string_view entry, const v1::Needs& needs);
 
-// Returns true if the entry describes the caller's Slurm job or GPUs, as in Spec.weak_env. R203
+// Returns true if the entry describes the caller's Slurm job or GPUs, as in Spec.weak_env. R200
 bool IsWeakVariable(std::string_view entry);
 
 }  // namespace fanmill::cli

@@ -14,7 +14,7 @@ inline constexpr uint32_t kProtocolVersion = 1;
 inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
 inline constexpr uint32_t kRevisionSharing = 2;   // R162 to R174
 inline constexpr uint32_t kRevisionFiles = 3;     // R175 to R183
-inline constexpr uint32_t kRevisionRepeats = 4;   // R184 and later
+inline constexpr uint32_t kRevisionRepeats = 4;   // R184 to R202
 inline constexpr uint32_t kRevision = kRevisionRepeats;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
@@ -79,7 +79,7 @@ inline constexpr size_t kResourcesMax = 16;  // kinds of items, of a worker or a
 inline constexpr uint32_t kItemsMax = 4096;  // of one kind
 inline constexpr size_t kResourceNameBytesMax = 32;
 inline constexpr size_t kItemBytesMax = 64;
-inline constexpr size_t kItemsTextBytesMax = 512;  // It names the items of one attempt. R201
+inline constexpr size_t kItemsTextBytesMax = 512;   // It names the items of one attempt. R201
 inline constexpr size_t kTagsMax = 256;             // of a worker, or in all of --on and --not-on
 inline constexpr size_t kTagsBytesMax = 4096;       // likewise, in sum
 inline constexpr int32_t kPriorityMax = 1'000'000;  // and its negative

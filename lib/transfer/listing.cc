@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <filesystem>
 #include <map>
+#include <optional>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -31,6 +33,13 @@ class FileLister {
     for (const std::string& glob : spec.files().excluded()) {
       excluded_.push_back(PathPattern::OfExclude(glob));
     }
+    for (const std::string& word : spec.files().returned()) {
+      // A value is unknown here, and `{}.out` returns no sent folder.
+      const size_t end = word.find_first_of("*?[{");
+      if (end == 0 && word.find('/') == std::string::npos && word != "{}" && word.back() != '*')
+        continue;
+      returned_starts_.push_back(CleanPath(word.substr(0, end)).value_or(""));
+    }
   }
 
   absl::Status Add(const std::string& path) {
@@ -54,16 +63,30 @@ class FileLister {
 
   pb::FileList Take() {
     pb::FileList list;
+    for (const std::string& path : linked_folders_) KeepLinkIfTargetIsSent(path);
     for (auto& [path, entry] : entries_) *list.add_files() = std::move(entry);
-    for (const auto& [path, mode] : private_folders_) {
-      pb::FileEntry& folder = *list.add_folders();
+    for (auto& [path, folder] : folders_) {
       folder.set_path(path);
-      folder.set_mode(mode);
+      *list.add_folders() = std::move(folder);
     }
     return list;
   }
 
  private:
+  // A link such as `latest` may have returned from an earlier run. As a folder, it could not return
+  // again. R185
+  void KeepLinkIfTargetIsSent(const std::string& path) {
+    const std::string text = LinkTargetAt(JoinPath(root_, path));
+    const std::optional<std::string> target = PathBehindLink(path, text);
+    if (!target || !listed_folders_.contains(*target) || folders_.size() == kFilesPerListMax)
+      return;
+    for (std::string_view above = FolderOf(path); !above.empty(); above = FolderOf(above)) {
+      if (linked_folders_.contains(above)) return;
+    }
+    folders_[path].set_is_link(true);
+    folders_[path].mutable_content()->set_name(text);
+  }
+
   absl::Status Unreadable(const std::string& path, int error) const {
     std::string why = ErrorText(error);
     std::error_code ignored;
@@ -96,9 +119,14 @@ class FileLister {
       if (std::ranges::none_of(excluded_, matches)) paths.push_back(std::move(below));
     }
     if (error) return Unreadable(path, error.value());
-    if ((status.st_mode & S_IROTH) == 0 && !path.empty() &&
-        private_folders_.size() < kFilesPerListMax) {
-      private_folders_[path] = status.st_mode & ACCESSPERMS;
+    if ((status.st_mode & S_IROTH) == 0 && !path.empty() && folders_.size() < kFilesPerListMax) {
+      folders_[path].set_mode(status.st_mode & ACCESSPERMS);
+    }
+    listed_folders_.insert(path);
+    const auto may_return = [&](const std::string& start) { return path.starts_with(start); };
+    if (!path.empty() && std::ranges::any_of(returned_starts_, may_return) &&
+        std::filesystem::is_symlink(JoinPath(root_, path), error)) {
+      linked_folders_.insert(path);
     }
     if (paths.empty() && !path.empty()) {
       pb::FileEntry entry;
@@ -127,7 +155,10 @@ class FileLister {
   std::vector<PathPattern> excluded_;
   std::vector<std::pair<dev_t, ino_t>> above_;
   std::map<std::string, pb::FileEntry> entries_;
-  std::map<std::string, mode_t> private_folders_;
+  std::vector<std::string> returned_starts_;
+  std::set<std::string> listed_folders_;
+  std::set<std::string, std::less<>> linked_folders_;  // that a task may return
+  std::map<std::string, pb::FileEntry> folders_;
 };
 
 }  // namespace
@@ -143,6 +174,18 @@ absl::StatusOr<pb::FileList> ListFiles(const pb::Spec& spec,
     if (absl::Status added = lister.Add(*clean); !added.ok()) return added;
   }
   return lister.Take();
+}
+
+std::string LinkTargetAt(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::read_symlink(path, error);
+}
+
+// A file system with whole seconds loses the mark.
+bool MayBeReturnedLink(const std::string& path) {
+  struct stat status = {};
+  return lstat(path.c_str(), &status) == 0 &&
+         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
 }
 
 }  // namespace fanmill

@@ -16,6 +16,9 @@ namespace fanmill {
 // links, or the limit that the files exceed.
 absl::StatusOr<pb::FileList> ListFiles(const pb::Spec& spec, const std::vector<std::string>& paths);
 
+// Returns the target of the link, or "" if the path is no link.
+std::string LinkTargetAt(const std::string& path);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_TRANSFER_LISTING_H_

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/transfer/listing.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
@@ -27,19 +28,6 @@ constexpr Duration kAwaitOtherReader = Millis(10);
 constexpr int kFolderFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 // These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
 constexpr int kReturnedLinkNs = 326'400;
-
-// Returns the target of the link, or "" if the path is no link.
-std::string LinkTargetAt(const std::string& path) {
-  std::error_code error;
-  return std::filesystem::read_symlink(path, error);
-}
-
-// A file system with whole seconds loses the mark.
-bool MayBeReturnedLink(const std::string& path) {
-  struct stat status = {};
-  return lstat(path.c_str(), &status) == 0 &&
-         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
-}
 
 // The next reader uses the same name, and so deletes what a killed one has left.
 std::string TemporaryNameOf(const std::string& name, uint64_t number) {

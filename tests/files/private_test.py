@@ -36,6 +36,27 @@ class PrivateTest(rig.FilesTest):
         return self.fanmill(*self.verb, "-k", *options.split(), "--shell", ": {}; " + script,
                             ":::", *values or [1], code=code)
 
+    def test_a_returned_link_to_a_folder_serves_the_next_run(self):  # R185
+        for _ in self.ways():
+            for run in "aab":
+                self.shell("--send . --return .",
+                           "mkdir -p r/{}; ln -sfn {} r/last; echo {} >> r/last/log", run)
+            self.shell("--send . --return .", "[ {} != 2 ] || ln -sfn a r/last", 1, 2, 3)
+            self.assertEqual(os.readlink(self.work / "r/last"), "a")
+            self.assertEqual(self.tree("r/a") | {"b": self.tree("r/b")},
+                             {"log": b"a\na\n", "b": {"log": b"b\n"}})
+
+    def test_sees_a_write_through_mmap_on_tmpfs(self):  # R184
+        self.cache.mkdir()
+        self.start_host("far", script="mount -t tmpfs -o mode=700 none cache")
+        self.write("model", "0")
+        os.utime(self.work / "model", (1, 1))
+        add = "import mmap, os; m = mmap.mmap(os.open('model', 2), 0); m[0] += 1; print(chr(m[0]))"
+        words = ("--send", "model", "python3", "-c", add, ":::", 1, 2)
+        self.assertEqual(self.wait(*words).stdout, "1\n1\n")
+        self.wait("--return", ".", *words)
+        self.assertEqual(self.tree(), {"model": b"1"})
+
     def test_a_task_changes_only_its_own_regular_copy(self):  # R184
         for _ in self.ways():
             sent = {"d/big": self.write("d/big", noise(2 * MIB), 0o400)}

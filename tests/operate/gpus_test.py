@@ -73,7 +73,7 @@ class ClusterGpusTest(Cases, rig.ClusterTest):
         self.submit("--need", "gpu=2", "--retries", 1, "false", ":::", "a")
         self.until(lambda: "a retry avoids the items" in self.fanmill("status", 3).stdout)
 
-    def test_the_job_and_the_gpus_of_the_worker_win_over_those_of_exec(self):  # R203
+    def test_the_job_and_the_gpus_of_the_worker_win_over_those_of_exec(self):  # R200
         self.env |= {"SLURM_JOB_ID": "1", "CUDA_VISIBLE_DEVICES": "2"}
         self.start_worker("job", 1)
         names = ("SLURM_JOB_ID", "SLURM_NTASKS", "SLURM_ARRAY_TASK_ID", LISTS[0], LISTS[2])

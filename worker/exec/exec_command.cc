@@ -34,7 +34,7 @@ bool IsEntry(std::string_view entry) {
 }
 
 // Returns true if the worker has its own value of a weak entry, or its own job or GPUs. A mix of
-// the variables of two jobs would describe neither. R203
+// the variables of two jobs would describe neither. R200
 bool YieldsTo(const Variables& worker, const std::string& entry) {
   if (IsGpuVariable(entry)) return std::ranges::any_of(worker, IsGpuVariable);
   // The variables of an array select no job, and scripts read their index from them.

@@ -79,7 +79,9 @@ class ReturnList {
       entry.set_mode(ChosenMode(file.stamp.mode));
       return absl::OkStatus();
     }
-    if (const SentCopy* copy = CopyOf(file)) *entry.mutable_sent() = copy->entry.content();
+    if (const SentCopy* copy = CopyOf(file); copy != nullptr && !copy->entry.is_link()) {
+      *entry.mutable_sent() = copy->entry.content();
+    }
     if (S_ISLNK(file.stamp.mode)) return TakeLink(file, entry);
     if (S_ISREG(file.stamp.mode)) return TakeFile(file, entry);
     return CannotReturn(file.path, absl::StrCat("it is a device, a FIFO or a socket", kLeaveItOut));

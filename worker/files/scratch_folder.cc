@@ -27,6 +27,11 @@ bool ForbidsPrograms(const std::string& path) {
   return statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_NOEXEC) != 0;
 }
 
+bool IsWithinAny(std::string_view path, const std::set<std::string_view>& folders) {
+  while (!path.empty() && !folders.contains(path)) path = FolderOf(path);
+  return !path.empty();
+}
+
 }  // namespace
 
 absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* own,
@@ -43,7 +48,8 @@ absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* 
       for (auto next = copies_.lower_bound(literal); next != copies_.end(); ++next) {
         auto& [file, copy] = *next;
         if (!file.starts_with(literal)) break;
-        if (copy.IsHashed() || !patterns.Selects(pattern, file, false)) continue;
+        if (copy.IsHashed() || copy.entry.is_link() || !patterns.Selects(pattern, file, false))
+          continue;
         placed.Update(copy.Hash(JoinPath(path(), file), watch));
       }
     }
@@ -58,6 +64,7 @@ absl::Status ScratchFolder::MakeRoot() {
   if (mkdir(path().c_str(), ACCESSPERMS) == 0) {
     default_mode_ = Stamp::Of(path()).mode & ACCESSPERMS;  // umask(2) is not thread-safe.
     chmod(path().c_str(), S_IRWXU);
+    if (!is_of_tool_ && MappedWrites::AreUnrecordedIn(path())) mapped_writes_.emplace();
   } else if (errno != EEXIST) {
     return Error();
   }
@@ -81,14 +88,21 @@ void ScratchFolder::DropUsedCopies() {
 
 absl::Status ScratchFolder::PlaceAll(const Furnishing& files, bool is_own,
                                      const TransferWatch& watch) {
+  std::set<std::string_view> links;
+  for (const pb::FileEntry& folder : files.folders) {
+    if (!folder.is_link()) continue;
+    if (absl::Status placed = PlaceLink(folder); !placed.ok()) return placed;
+    links.insert(folder.path());
+  }
   for (const Source& source : files.sources) {
+    if (IsWithinAny(source.entry.path(), links)) continue;
     const auto kept = copies_.find(source.entry.path());
     if (!is_own && kept != copies_.end() && !kept->second.IsOutdated(source)) continue;
     if (kept != copies_.end()) copies_.erase(kept);
     if (absl::Status placed = Place(source, is_own, watch); !placed.ok()) return placed;
   }
   for (const pb::FileEntry& folder : files.folders) {
-    chmod(JoinPath(path(), folder.path()).c_str(), folder.mode() | S_IRWXU);
+    if (!folder.is_link()) chmod(JoinPath(path(), folder.path()).c_str(), folder.mode() | S_IRWXU);
   }
   return absl::OkStatus();
 }
@@ -113,8 +127,18 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own, const Trans
     absl::Status copied = copy.Write(source, to, folder_.root(), watch);
     if (!copied.ok()) unlink(to.c_str());
     if (!copied.ok()) return copied;
+    if (mapped_writes_.has_value()) mapped_writes_->Watch(to);
   }
   copies_.emplace(entry.path(), std::move(copy));
+  return absl::OkStatus();
+}
+
+absl::Status ScratchFolder::PlaceLink(const pb::FileEntry& link) {
+  if (absl::Status made = MakeFolder(FolderOf(link.path())); !made.ok()) return made;
+  const std::string to = JoinPath(path(), link.path());
+  RemoveTree(to);
+  if (symlink(link.content().name().c_str(), to.c_str()) != 0) return Error();
+  copies_.insert_or_assign(link.path(), SentCopy{.entry = link, .is_own = true});
   return absl::OkStatus();
 }
 
@@ -163,6 +187,12 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
 absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
                                   Returned& returned) {
   RemoveTree(temporary());
+  if (mapped_writes_.has_value()) {
+    for (const std::string& written : mapped_writes_->TakeWritten()) {
+      const auto copy = copies_.find(written.substr(path().size() + 1));
+      if (copy != copies_.end()) copy->second.stamp.changed_s = 0;  // as after a recorded write
+    }
+  }
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
     const std::string why = ErrorText(errno);

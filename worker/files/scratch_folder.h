@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "lib/files/paths.h"
 #include "worker/files/file_supply.h"
+#include "worker/files/mapped_writes.h"
 #include "worker/files/return_list.h"
 #include "worker/files/sent_copy.h"
 
@@ -42,6 +43,7 @@ class ScratchFolder {
   void DropUsedCopies();
   absl::Status PlaceAll(const Furnishing& files, bool is_own, const TransferWatch& watch);
   absl::Status Place(const Source& source, bool is_own, const TransferWatch& watch);
+  absl::Status PlaceLink(const pb::FileEntry& link);
   void KeepSpare(const std::string& from, SentCopy copy);
   std::optional<SentCopy> TakeSpare(const pb::FileEntry& entry, const std::string& to);
   absl::Status MakeFolder(std::string_view folder);
@@ -55,6 +57,7 @@ class ScratchFolder {
   bool is_changed_by_tool_ = false;
   mode_t default_mode_ = 0;  // of a new folder, by the umask
   SentCopies copies_;
+  std::optional<MappedWrites> mapped_writes_;
   std::set<std::string> seen_contents_;                  // of a tool's large files of single tasks
   std::deque<std::pair<std::string, SentCopy>> spares_;  // with their paths, the oldest first
   std::optional<std::string> made_folder_;               // the last one

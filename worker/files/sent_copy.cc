@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/partial_file.h"
 
@@ -64,6 +65,7 @@ absl::Status SentCopy::Hash(const std::string& path, const TransferWatch& watch)
 
 bool SentCopy::HasSentBytes(const std::string& path, const Stamp& now) const {
   if (IsProvenBy(now)) return true;
+  if (entry.is_link()) return LinkTargetAt(path) == entry.content().name();
   return S_ISREG(now.mode) &&
          (IsHashed() ? HasContent(path, entry.content()) : now.HasDataOf(stamp));
 }
