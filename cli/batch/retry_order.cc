@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "cli/batch/array_pairs.h"
 #include "cli/output/family_words.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_algebra.h"
@@ -51,6 +53,12 @@ std::string WhyUnmet(const Family& family, const RangeSet& needed) {
                       " not succeeded", command.empty() ? "" : "; first run: ", command);
 }
 
+std::string HowToRepeatOnly(uint32_t batch, const RangeSet& tasks) {
+  if (tasks.empty()) return "";
+  return absl::StrCat(". To repeat only the tasks that can run, name them: ", batch, ".",
+                      NumbersText(tasks));
+}
+
 // Returns the numbers of the tasks that have run, which proves that their condition was met.
 absl::StatusOr<RangeSet> ReadTasksThatRan(client::Cluster& cluster, const Relative& batch) {
   RangeSet ran = batch.ok;
@@ -86,6 +94,7 @@ class RetryOrder {
     if (absl::Status read = ReadFamilies(BatchesNamedBy(wanted)); !read.ok()) return read;
     stand_ins_ = BatchesNamedBy(typed_);
     for (const uint32_t batch : BatchesNamedBy(inherited_)) {
+      if (!family_of_.contains(batch)) continue;  // A typed --after-each has replaced it.
       for (const auto& [id, each] : FamilyOf(batch).batches) stand_ins_.erase(id);
     }
     if (inherited_.after_each() != 0) stand_ins_.erase(typed_.after_each());
@@ -172,14 +181,20 @@ class RetryOrder {
   absl::Status KeepAfterEach(uint32_t batch, const RangeSet& numbers) {
     const Family& family = FamilyOf(batch);
     if (IsRelaxed(batch)) return absl::OkStatus();
+    const bool is_inherited = family.batches.contains(inherited_.after_each());
+    if (!is_inherited) {
+      spec_.mutable_order()->set_after_each(batch);
+      if (absl::Status paired = PairArrays(cluster_, spec_); !paired.ok()) return paired;
+    }
     RangeSet needed = PartnersOf(spec_, numbers);
-    if (!family.unknown.empty() && family.batches.contains(inherited_.after_each())) {
+    if (!family.unknown.empty() && is_inherited) {
       const absl::StatusOr<RangeSet> ran = ReadTasksThatRan(cluster_, repeated_);
       if (!ran.ok()) return ran.status();
       needed = Subtract(std::move(needed), Intersect(family.unknown, PartnersOf(spec_, *ran)));
     }
     if (const std::string why = WhyUnmet(family, needed); !why.empty()) {
-      return ReplaceOrRefuse(batch, why);
+      const RangeSet others = Subtract(numbers, FollowersOf(spec_, family.Unmended(needed)));
+      return ReplaceOrRefuse(batch, why + HowToRepeatOnly(spec_.retry_of(), others));
     }
     spec_.mutable_conditions()->set_after_each(batch);
     // The ventilator pairs tasks with only one batch, so the retry awaits the others as a whole.
