@@ -181,11 +181,4 @@ std::string LinkTargetAt(const std::string& path) {
   return std::filesystem::read_symlink(path, error);
 }
 
-// A file system with whole seconds loses the mark.
-bool MayBeReturnedLink(const std::string& path) {
-  struct stat status = {};
-  return lstat(path.c_str(), &status) == 0 &&
-         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
-}
-
 }  // namespace fanmill

@@ -29,6 +29,13 @@ constexpr int kFolderFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 // These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
 constexpr int kReturnedLinkNs = 326'400;
 
+// A file system with whole seconds loses the mark.
+bool MayBeReturnedLink(const std::string& path) {
+  struct stat status = {};
+  return lstat(path.c_str(), &status) == 0 &&
+         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
+}
+
 // The next reader uses the same name, and so deletes what a killed one has left.
 std::string TemporaryNameOf(const std::string& name, uint64_t number) {
   return absl::StrCat(".fanmill-", absl::BytesToHexString(Sha256(name).substr(0, 8)), "-", number);
