@@ -41,6 +41,7 @@ struct Batch {
   uint64_t used_below = 0;
   std::optional<Instant> used_at;
   uint64_t swept_below = 1;
+  uint64_t failures_swept_through = 0;
   uint64_t released_bytes = 0;
   uint64_t RowBytes() const { return bytes - std::min(bytes, released_bytes); }
   uint64_t AllBytes() const { return RowBytes() + file_bytes; }

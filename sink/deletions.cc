@@ -1,5 +1,6 @@
 // The order in which the ledger deletes files and results, and the rows that record it.
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,8 @@ constexpr uint64_t kCachedInputBytesMax = uint64_t{50} << 30;
 constexpr Duration kFilesReadWithin = Seconds(10);
 // An upload that waits for space asks again within this time.
 constexpr Duration kUploadAsksWithin = Seconds(1);
+// A worker repeats the parts of an output within this time.
+constexpr Duration kPartsRepeatWithin = Seconds(10);
 // A sweep frees so many reserves more than it must, because a full sink delays tasks.
 constexpr uint64_t kSweptReserves = 4;
 
@@ -34,6 +37,54 @@ bool Ledger::HasRoomFor(uint64_t bytes, Instant now, Outbox& outbox) {
   const bool fits = room_.TakesRow(bytes);
   if (!fits) Count("R65");
   return fits;
+}
+
+bool Ledger::TakesPart(const Wire& wire, const Batch& batch, Instant now, Outbox& outbox) {  // R188
+  const pb::OutputPart& part = wire.envelope->output();
+  const Batch* const first = now < turn_.until ? batches_.Find(turn_.batch) : nullptr;
+  if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task)) {
+    if (!turn_.Has(part)) return false;
+    turn_.until = now + kPartsRepeatWithin;
+  }
+  if (HasRoomFor(Commit::BytesOf(wire), now, outbox)) {
+    const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
+    MakeRoom(wanted, now, outbox);
+    if (room_.Lack(wanted) == 0) return true;
+    Count("R65");
+  }
+  const bool may_pass = room_.LacksMemoryAlone() || sweep_.is_running() || IsBeingUsed(batch, now);
+  if (!may_pass && options_.has_store) GiveTurn(*wire.envelope, now, outbox);
+  return false;
+}
+
+// The other outputs go only after a row records it, because a checkpoint may name their parts.
+void Ledger::GiveTurn(const pb::Envelope& refused, Instant now, Outbox& outbox) {
+  const pb::OutputPart& part = refused.output();
+  const OutputTurn turn{part.batch(), part.chunk(), part.task(), now + kPartsRepeatWithin};
+  for (auto& [number, batch] : batches_.all()) {
+    if (batch.closing || batch.fold.closed()) continue;
+    for (pb::OutputPart& other : batch.fold.parts().Unclaimed()) {
+      if (turn.Has(other) || !batch.arriving.insert(PartKey(other)).second) continue;
+      Count("R188");
+      turn_ = turn;
+      other.set_batch(number);
+      auto envelope = std::make_shared<pb::Envelope>(refused);  // A part needs a worker's header.
+      *envelope->mutable_output() = std::move(other);
+      commit_.WriteFrame(number, {envelope, Encode(Wire{envelope, {}})}, now, outbox);
+    }
+  }
+}
+
+void Ledger::DiscardParts(Batch& batch, uint64_t task, uint64_t chunk, uint32_t stream) {
+  auto [rows, bytes] = batch.fold.parts().Discard(task, chunk, stream);
+  if (!rows.empty()) discarded_.push_back({batch.fold.batch(), std::move(rows), bytes});
+}
+
+void Ledger::DeleteDiscarded(Instant now, Outbox& outbox) {
+  for (SpentRows& spent : std::exchange(discarded_, {})) {
+    room_.OnRowsDeleted(spent.bytes);
+    Release(std::move(spent), now, outbox);
+  }
 }
 
 // The whole rest of the upload has to fit, or several could share the space and none would end.
@@ -105,8 +156,14 @@ void Ledger::MakeRoom(uint64_t wanted, Instant now, Outbox& outbox) {
     const uint64_t bytes = room_.Lack(wanted) + kSweptReserves * room_.ReserveBytes();
     if (sweep_.Begin(batch, bytes, outbox)) return;
   }
-  if (reader_frees_enough || evict(Need::kUnfinished) || evict(Need::kRetry)) return;
-  DropEnded(wanted, false, now, outbox);
+  if (reader_frees_enough || evict(Need::kUnfinished)) return;
+  for (const auto& [number, batch] : batches_.all()) {
+    const bool is_worth_it = !batch.fold.closed() && batch.RowBytes() >= room_.ReserveBytes();
+    if (is_worth_it && now >= readers_return_by_ &&
+        sweep_.BeginWithFailures(batch, room_.ReserveBytes(), outbox))
+      return;
+  }
+  if (!evict(Need::kRetry)) DropEnded(wanted, false, now, outbox);
 }
 
 void Ledger::Evict(Need need, absl::FunctionRef<bool(uint64_t)> is_enough, Instant now,

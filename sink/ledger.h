@@ -93,6 +93,17 @@ class Ledger final : public Node {
     pb::FactsRequest request;
   };
 
+  // Outputs have not fitted together, so the sink takes only the parts of this attempt. R188
+  struct OutputTurn {
+    uint32_t batch = 0;
+    uint64_t chunk = 0;
+    uint64_t task = 0;
+    Instant until{};
+    bool Has(const pb::OutputPart& part) const {
+      return part.chunk() == chunk && part.task() == task;
+    }
+  };
+
   // What happened, by name; a rule of PROTOCOL.md that fired goes by its number.
   void Count(const char* what, uint64_t times = 1) { counters_[what] += times; }
 
@@ -136,6 +147,10 @@ class Ledger final : public Node {
              Outbox& outbox);
   bool DropEnded(uint64_t wanted, bool only_read_successes, Instant now, Outbox& outbox);
   absl::btree_set<uint32_t> BeingRead(Instant now, Outbox& outbox);
+  bool TakesPart(const Wire& wire, const Batch& batch, Instant now, Outbox& outbox);
+  void GiveTurn(const pb::Envelope& refused, Instant now, Outbox& outbox);
+  void DiscardParts(Batch& batch, uint64_t task, uint64_t chunk, uint32_t stream);
+  void DeleteDiscarded(Instant now, Outbox& outbox);
   void OnSwept(Instant now, const JournalRows& rows, Outbox& outbox);
   void Release(SpentRows spent, Instant now, Outbox& outbox);
   void Drop(uint32_t number, const std::string& why, Instant now, Outbox& outbox);
@@ -188,6 +203,8 @@ class Ledger final : public Node {
   Reads reads_;
   Store store_{batches_, commit_};
   Sweep sweep_{batches_, reads_};
+  OutputTurn turn_;
+  std::vector<SpentRows> discarded_;
   CheckpointPace pace_;
   uint64_t loaded_bytes_ = 0;                // of the checkpoint that is read
   bool refused_checkpoint_ = false;          // and it cannot be

@@ -10,7 +10,9 @@ bool OutputParts::Add(uint64_t sequence, const pb::OutputPart& part) {
   Output& output = outputs_[Key{part.task(), part.chunk(), part.stream()}];
   if (output.claimed_by != 0) return true;
   if (output.rows.size() <= part.part()) output.rows.resize(part.part() + 1);
-  if (output.rows[part.part()] == 0) output.rows[part.part()] = sequence;
+  if (output.rows[part.part()] != 0) return true;
+  output.rows[part.part()] = sequence;
+  output.bytes += part.bytes().size();
   return true;
 }
 
@@ -66,13 +68,29 @@ void OutputParts::Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk) {
   }
 }
 
-std::vector<uint64_t> OutputParts::Discard(uint64_t chunk, const pb::LargeOutput& large) {
-  const auto found = outputs_.find(Key{large.task(), chunk, large.stream()});
+std::pair<std::vector<uint64_t>, uint64_t> OutputParts::Discard(uint64_t task, uint64_t chunk,
+                                                                uint32_t stream) {
+  const auto found = outputs_.find(Key{task, chunk, stream});
   if (found == outputs_.end() || found->second.claimed_by != 0) return {};
-  std::vector<uint64_t> rows = std::move(found->second.rows);
+  Output output = std::move(found->second);
   outputs_.erase(found);
-  std::erase(rows, 0);
-  return rows;
+  std::erase(output.rows, 0);
+  return {std::move(output.rows), output.bytes};
+}
+
+std::vector<pb::OutputPart> OutputParts::Unclaimed() const {
+  std::vector<pb::OutputPart> parts;
+  for (const auto& [key, output] : outputs_) {
+    if (output.claimed_by != 0) continue;
+    pb::OutputPart& part = parts.emplace_back();
+    part.set_task(key.task);
+    part.set_chunk(key.chunk);
+    part.set_stream(key.stream);
+    part.set_part(kDiscardingPart);
+    part.set_attempt(1);  // A valid part needs these two.
+    part.set_bytes("-");
+  }
+  return parts;
 }
 
 void OutputParts::Save(absl::FunctionRef<void(const pb::KeptOutput&)> take) const {

@@ -5,6 +5,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -17,6 +18,9 @@ namespace pb = ::fanmill::v1;
 
 // 1 GiB in parts of 64 KiB; a part of a higher number is dropped and counted.
 inline constexpr uint32_t kPartsPerStreamMax = 16384;
+
+// A row with this part number records that the sink has discarded the output's earlier parts. R188
+inline constexpr uint32_t kDiscardingPart = kPartsPerStreamMax;
 
 // Which part of which output of which attempt.
 struct PartKey {
@@ -48,8 +52,11 @@ class OutputParts {
   // Forgets what the row claimed for the task: it came late.
   void Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk);
   bool IsWhole(uint64_t chunk, const pb::LargeOutput& large) const;
-  // Forgets the output unless it is claimed, and returns the rows of its parts.
-  std::vector<uint64_t> Discard(uint64_t chunk, const pb::LargeOutput& large);
+  // Forgets the output unless it is claimed, and returns the rows of its parts and their bytes.
+  std::pair<std::vector<uint64_t>, uint64_t> Discard(uint64_t task, uint64_t chunk,
+                                                     uint32_t stream);
+  // Returns a kDiscardingPart for each output that no result has claimed.
+  std::vector<pb::OutputPart> Unclaimed() const;
   bool empty() const { return outputs_.empty(); }
   // For a checkpoint, entry by entry.
   void Save(absl::FunctionRef<void(const pb::KeptOutput&)> take) const;
@@ -65,6 +72,7 @@ class OutputParts {
   struct Output {
     std::vector<uint64_t> rows;  // by part; 0: not there
     uint64_t claimed_by = 0;     // 0: no row yet
+    uint64_t bytes = 0;          // of the parts since the loaded checkpoint
   };
 
   absl::btree_map<Key, Output> outputs_;

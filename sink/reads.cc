@@ -107,7 +107,9 @@ void Reads::Remember(PeerId from, const pb::ReadRequest& request, Instant now) {
     places_.erase(std::ranges::min_element(places_, {},
                                            [](const auto& entry) { return entry.second.asked; }));
   }
-  places_[from.id] = {request.batch(), request.request(), request.cursor(), request.cursor(), now};
+  // A reader of chosen tasks may never ask again, so no sweep waits for it. R189
+  const uint64_t needs_from = request.has_tasks() ? UINT64_MAX : request.cursor();
+  places_[from.id] = {request.batch(), request.request(), needs_from, request.cursor(), now};
 }
 
 absl::btree_set<uint32_t> Reads::BeingRead(const Scene& scene) {
@@ -288,6 +290,11 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
         return false;
       }
       source = &*reader.source_row;
+    }
+    if (item.stream == 0 && item.source != 0 && source == nullptr &&
+        scene.batches.Find(fold.batch())->released_row != 0) {
+      // A lost part tells the reader that the outputs of this failure are gone. R189
+      *reader.reply.add_rows() = RenderItem({item.task, 1, item.source, 0}, row.row, nullptr);
     }
     pb::TerminalRow rendered = RenderItem(item, row.row, source);
     reader.bytes += rendered.ByteSizeLong() + 4;

@@ -81,7 +81,9 @@ Wire Ledger::WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Out
   const pb::ResultChunk& chunk = wire.envelope->results();
   Wire kept = wire;
   for (const pb::LargeOutput& large : chunk.large()) {
-    const std::string why = room_.WhyNoOutputOf(large.size());
+    uint64_t bytes = 0;  // of both streams
+    for (const auto& each : chunk.large()) bytes += each.task() == large.task() ? each.size() : 0;
+    const std::string why = room_.WhyNoOutputOf(bytes);
     if (why.empty() || batch.fold.parts().IsWhole(chunk.chunk(), large)) continue;
     const bool is_stuck = batch.arriving.empty() && room_.ReportedBytes() == 0;
     if (!is_stuck && !batch.fold.IsTerminal(large.task())) continue;
@@ -89,12 +91,8 @@ Wire Ledger::WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Out
     auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
     FailOutput(*failed->mutable_results(), large.task(), "fanmill: " + why);
     kept = {failed, Encode(Wire{failed, {}})};
-    SpentRows parts{chunk.batch(), batch.fold.parts().Discard(chunk.chunk(), large)};
-    if (parts.rows.empty()) continue;
-    parts.bytes =
-        std::min<uint64_t>(parts.rows.size() * (large.size() / large.parts()), batch.RowBytes());
-    room_.OnRowsDeleted(parts.bytes);
-    Release(std::move(parts), now, outbox);
+    for (const uint32_t stream : {1u, 2u}) DiscardParts(batch, large.task(), chunk.chunk(), stream);
+    DeleteDiscarded(now, outbox);
   }
   return kept;
 }
@@ -109,10 +107,7 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
   if (!batch->fold.NeedsPart(part) || batch->arriving.contains(PartKey(part))) {
     return Count("needless_part");
   }
-  if (!HasRoomFor(Commit::BytesOf(wire), now, outbox)) return;
-  const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
-  MakeRoom(wanted, now, outbox);
-  if (room_.Lack(wanted) > 0) return Count("R65");
+  if (!TakesPart(wire, *batch, now, outbox)) return;
   batch->arriving.insert(PartKey(part));
   commit_.WriteFrame(part.batch(), wire, now, outbox);
 }
@@ -236,6 +231,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
 
 void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   while (const std::optional<LedgerRow> row = commit_.TakeDurable(through)) Apply(*row, now);
+  DeleteDiscarded(now, outbox);
   CloseComplete(now, outbox);
   KeepNewest(now, outbox);
   reads_.Advance(SceneNow(now, outbox));  // first, for people wait there
@@ -308,6 +304,8 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
 void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
   const pb::OutputPart& part = row.envelope->output();
   batch.arriving.erase(PartKey(part));
+  if (part.part() == kDiscardingPart)
+    return DiscardParts(batch, part.task(), part.chunk(), part.stream());
   if (!batch.fold.ApplyPart(row.sequence, part)) Count("stray_part");
 }
 
@@ -316,6 +314,10 @@ void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
   BatchFold::Applied applied = batch.fold.ApplyResults(row.sequence, chunk, now);
   if (phase_ == Phase::kRecovering) return;
   if (!applied.counts) return Count("R64");
+  if (chunk.chunk() == turn_.chunk &&
+      std::ranges::count(chunk.large(), turn_.task, &pb::LargeOutput::task) > 0) {
+    turn_ = {};
+  }
   if (applied.late > 0) Count("R61"), Count("late", applied.late);
   if (applied.late == chunk.tasks().count()) Count("R60");
   if (!applied.failed.empty()) Count("R62");

@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "lib/core/task_set.h"
+
 namespace fanmill {
 namespace {
 
@@ -26,21 +28,66 @@ void AddIfOutputs(const LedgerRow& row, const BatchFold& fold, SpentRows& spent)
   }
 }
 
+bool HasOutputsOnlyOf(const LedgerRow& row, const RangeSet& tasks) {
+  if (row.envelope == nullptr) return false;
+  if (row.envelope->has_output()) return tasks.Contains(row.envelope->output().task());
+  const pb::ResultChunk& chunk = row.envelope->results();
+  return (!chunk.bytes().empty() || !chunk.large().empty()) &&
+         std::ranges::all_of(Unpack(chunk.tasks()),
+                             [&](uint64_t task) { return tasks.Contains(task); });
+}
+
 }  // namespace
 
 bool Sweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
   if (batch.swept_below >= EndOf(batch)) return false;
-  batch_ = batch.fold.batch();
   wanted_bytes_ = bytes;
-  outbox.Send(PeerId{Channel::kJournal},
-              JournalRead{kToken, batch_, batch.swept_below, kSweptPageBytes});
+  Read(batch.fold.batch(), batch.swept_below, outbox);
   return true;
+}
+
+bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& outbox) {
+  const uint64_t last = batch.fold.last_terminal_row();
+  if (last <= batch.failures_swept_through || last >= EndOf(batch)) return false;
+  const pb::ReleasedFact ends = batch.fold.Released();
+  RangeSet ended;
+  RangeSet failed;
+  RangeSet::Unpack(ends.ok(), UINT64_MAX, &ended);
+  RangeSet::Unpack(ends.failed(), UINT64_MAX, &failed);
+  for (const auto& [begin, end] : failed.ranges()) ended.Add(begin, end);
+  wanted_bytes_ = bytes_min;
+  with_failures_ = {std::move(ended), last, {batch.fold.batch()}};
+  Read(batch.fold.batch(), 1, outbox);
+  return true;
+}
+
+void Sweep::Read(uint32_t batch, uint64_t from, Outbox& outbox) {
+  batch_ = batch;
+  outbox.Send(PeerId{Channel::kJournal}, JournalRead{kToken, batch, from, kSweptPageBytes});
 }
 
 SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
   SpentRows spent{std::exchange(batch_, 0)};
   Batch* const batch = batches_.Find(spent.batch);
+  std::optional<WithFailures> all = std::exchange(with_failures_, std::nullopt);
   if (batch == nullptr || batch->forgotten()) return spent;
+  if (all.has_value()) {
+    for (const JournalRow& row : page.rows) {
+      const std::optional<LedgerRow> parsed = ParseRow(row, now);
+      if (parsed.has_value() && row.sequence <= all->through &&
+          HasOutputsOnlyOf(*parsed, all->ended)) {
+        all->spent.Add(row.sequence, parsed->bytes);
+      }
+    }
+    if (!page.rows.empty() && page.rows.back().sequence < all->through) {
+      with_failures_ = std::move(all);
+      Read(spent.batch, page.rows.back().sequence + 1, outbox);
+      return spent;
+    }
+    batch->failures_swept_through = all->through;
+    if (all->spent.bytes >= wanted_bytes_) spent = std::move(all->spent);
+    return spent;
+  }
   const uint64_t end = EndOf(*batch);
   if (page.rows.empty() || page.rows.front().sequence >= end) {
     batch->swept_below = std::max(batch->swept_below, std::min(end, page.next));

@@ -103,6 +103,7 @@ absl::Status FamilyFiles::ReadNew(const pb::BatchProgress& batch) {
       returned_.insert({file.path(), {source.numbers.NumberOf(result->task), file.content()}});
     }
   }
+  if (source.results.has_gaps()) read.Update(absl::DataLossError("results were deleted"));  // R189
   return read;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <deque>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "cli/output/family_words.h"
 #include "cli/output/reading_pause.h"
 #include "cli/output/returned_files.h"
+#include "lib/client/activity_reader.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
@@ -117,14 +119,47 @@ class Follower {
  private:
   absl::Status Show() {
     absl::Status shown = output_.Flush();
-    if (shown.ok() && watch_.files != nullptr) results_.reader().SetUsed(watch_.files->Report());
+    if (shown.ok() && watch_.files != nullptr) ReportUsed(watch_.files->Report());
     if (!shown.ok() || !watch_.on_shown) return shown;
     const bool all = !output_.HoldsBack();
     results_.reader().MayGo(all);
     return watch_.on_shown(all ? std::optional(results_.reader().place()) : std::nullopt);
   }
 
+  // A lasting sink keeps the outputs that -k holds back, because this process may be killed. R189
+  void ReportUsed(bool has_files) {
+    client::ResultReader& reader = results_.reader();
+    const client::Options& options = cluster_.connection().options();
+    if (std::exchange(is_stuck_, false) || !has_files || output_.held() == 0 ||
+        options.is_temporary || options.only_reader) {
+      unprinted_.clear();
+      printed_ = reader.place().cursor;
+      return reader.SetUsed(has_files);
+    }
+    if (!std::exchange(has_news_, false))
+      return reader.SetUsed(false);  // The sink must not wait for it.
+    unprinted_.emplace_back(highest_, reader.place().cursor);
+    for (; !unprinted_.empty() && unprinted_.front().first < output_.turn();
+         unprinted_.pop_front()) {
+      printed_ = unprinted_.front().second;
+    }
+    reader.SetUsedBefore(printed_);
+  }
+
+  // Returns true if the task that -k waits for does not run, so it may need the others' space.
+  bool IsStuck() {
+    if (unprinted_.empty()) return false;
+    RangeSet awaited;
+    awaited.Add(output_.turn());
+    pb::ActivityRequest request;
+    request.set_batch(batch_);
+    *request.mutable_tasks() = awaited.Pack();
+    const absl::StatusOr<pb::ActivityReply> running = client::ReadActivity(cluster_, request);
+    return running.ok() && running->tasks().empty();
+  }
+
   void OnReason(const pb::BatchProgress& batch) {
+    is_stuck_ = client::WaitKindOf(batch) == pb::WAIT_SINK_FULL && IsStuck();
     if (watch_.on_pause) {
       is_still_ = !batch.waiting().empty();
       watch_.on_pause(batch.waiting(), client::WaitKindOf(batch));
@@ -142,6 +177,8 @@ class Follower {
       if (!taken.ok()) return taken;
     }
     if (std::exchange(is_still_, false)) watch_.on_pause("", pb::WAIT_NONE);
+    has_news_ = true;
+    highest_ = std::max(highest_, result.task);
     if (!result.part) pause_.OnTaken();
     if (watch_.on_result) watch_.on_result(result);
     const bool failed = !result.part && !result.ok();
@@ -162,6 +199,13 @@ class Follower {
     output_.TakeNoMore();
     if (output_.Due()) return absl::OkStatus();
     followed.missing = results_.missing();
+    if (followed.missing > 0 && end.has_gaps) {
+      const RangeSet swept = results_.ReadMissing().value_or(RangeSet());
+      for (const auto& [first, after] : swept.ranges()) {
+        for (uint64_t task = first; task < after; ++task)
+          followed.swept.Add(output_.NumberOf(task));
+      }
+    }
     followed.ended = followed.over = true;
     followed.end = end;
     return Show();
@@ -176,6 +220,12 @@ class Follower {
   bool is_still_ = false;  // as the watch was told
   Duration wait_ = watch_.first_wait;
   Pause pause_;
+  // For each page that is not printed yet, the highest task so far and the cursor after the page.
+  std::deque<std::pair<uint64_t, uint64_t>> unprinted_;
+  uint64_t printed_ = 0;  // a cursor
+  uint64_t highest_ = 0;
+  bool has_news_ = false;
+  bool is_stuck_ = false;
 };
 
 // Adds the facts that the sink lacks. The controller learns of the last tasks after the reader, and
@@ -292,7 +342,12 @@ int Conclude(uint32_t batch, const Followed& followed) {
   const client::BatchEnd& end = followed.end;
   const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
   if (problem.cause == "lost") {
-    SayAbout(0, problem.text, problem.advice);
+    std::string retry;
+    for (const auto& [first, after] : followed.swept.ranges()) {
+      absl::StrAppend(&retry, retry.empty() ? absl::StrCat(": fanmill retry ", batch, ".") : ",",
+                      first, after - first > 1 ? absl::StrCat("-", after - 1) : "");
+    }
+    SayAbout(0, problem.text, problem.advice + retry);
     return kExitUnable;
   }
   if (end.failed > 0) {

@@ -67,6 +67,7 @@ struct Followed {
   client::BatchEnd end;
   uint64_t failed = 0;   // results that were read
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
+  RangeSet swept;        // their numbers, if the sink has deleted the results. R189
   Failures failures;
   std::string user_advice;     // as in Failures::AdviceAboutUser
   pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled

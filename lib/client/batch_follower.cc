@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::client {
@@ -81,7 +82,17 @@ absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
 uint64_t BatchFollower::missing() const {
   const BatchEnd end = (unread_.has_value() ? end_ : reader_.end()).value_or(BatchEnd());
   const uint64_t ended = options_.only_failed ? end.failed : end.ok + end.failed;
-  return ended - std::min(ended, intact_);
+  return ended - std::min(ended, intact_.size() + run_.second - run_.first);
+}
+
+absl::StatusOr<RangeSet> BatchFollower::ReadMissing() {
+  const std::optional<RangeSet>& only = options_.only_tasks;
+  const absl::StatusOr<TaskEnds> ends = ReadEnds(cluster_, batch_, only ? &*only : nullptr);
+  if (!ends.ok()) return ends.status();
+  RangeSet ended = options_.only_failed ? RangeSet() : ends->ok;
+  for (const auto& [begin, end] : ends->failed.ranges()) ended.Add(begin, end);
+  if (run_.first < run_.second) ended.Remove(run_.first, run_.second);
+  return Subtract(ended, intact_);
 }
 
 absl::Status BatchFollower::OnSilence() {
@@ -100,7 +111,13 @@ void BatchFollower::OnResult(const Result& result) {
   reported_end_.reset();
   if (result.part && result.status == pb::LOST) torn_ = result.task;
   if (result.part) return;
-  if (torn_ != result.task) ++intact_;
+  if (torn_ != result.task) {
+    if (result.task != run_.second) {
+      if (run_.first < run_.second) intact_.Add(run_.first, run_.second);
+      run_.first = result.task;
+    }
+    run_.second = result.task + 1;
+  }
   if (!result.ok()) ++failed_;
   if (unread_.has_value()) unread_->Remove(result.task);
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "lib/client/await.h"
@@ -40,6 +41,8 @@ class BatchFollower {
   bool caught_up() const { return !absl::IsUnavailable(reply_); }
   // The number of ended tasks whose results are damaged. It is 0 until the end.
   uint64_t missing() const;
+  // Returns the positions of those tasks.
+  absl::StatusOr<RangeSet> ReadMissing();
   ResultReader& reader() { return reader_; }
 
  private:
@@ -67,9 +70,10 @@ class BatchFollower {
   bool seemed_lost_ = false;  // likewise, for a batch that the sink does not know
   std::optional<BatchEnd> end_;
   std::optional<RangeSet> unread_ = options_.only_tasks;
-  uint64_t failed_ = 0;           // results
-  uint64_t intact_ = 0;           // results without damage
-  std::optional<uint64_t> torn_;  // the last task with a damaged part of its output
+  uint64_t failed_ = 0;                // results
+  RangeSet intact_;                    // tasks whose results have no damage
+  std::pair<uint64_t, uint64_t> run_;  // the latest of them, which the set still lacks
+  std::optional<uint64_t> torn_;       // the last task with a damaged part of its output
 };
 
 }  // namespace fanmill::client

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -32,12 +33,16 @@ absl::Status UnlessDeleted(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsDataLoss(status) ? absl::OkStatus() : status;
 }
 
+Duration ChangedAt(const struct stat& status) {
+  return Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000);
+}
+
 // A file that has changed after the end of its task was fetched, and perhaps edited since. A
 // missing file of a batch that was read went to another folder.
 bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
   struct stat status = {};
   if ((file.is_link() ? lstat : stat)(path.c_str(), &status) != 0) return is_read;
-  if (Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000) > ended) return true;
+  if (ChangedAt(status) > ended) return true;
   std::error_code error;
   if (file.is_link()) return std::filesystem::read_symlink(path, error) == file.content().name();
   if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
@@ -83,6 +88,7 @@ class OutputsOfBatch {
 
  private:
   absl::Status AddUnfetched(const TaskEnds& ends) {
+    RangeSet unlisted = ends.ok;
     RangeSet all;
     all.Add(0, kTasksPerBatchMax);
     ResultReader reader(cluster_, batch_);
@@ -92,8 +98,10 @@ class OutputsOfBatch {
     const Duration submitted = Micros(static_cast<int64_t>(spec_.submitted_unix_us()));
     while (true) {
       const absl::StatusOr<std::optional<Result>> next = reader.Next(Duration{0});
-      if (!next.ok() || !next->has_value()) return next.status();
+      if (!next.ok()) return next.status();
+      if (!next->has_value()) return reader.has_gaps() ? AddUnlisted(unlisted) : absl::OkStatus();
       const Result& result = **next;
+      unlisted.Remove(result.task);
       const absl::StatusOr<pb::FileList> list = store.downloader().List(
           ParseAttachment(result.attachment).value_or(pb::Attachment()).files());
       if (!UnlessDeleted(list.status()).ok()) return list.status();
@@ -104,6 +112,45 @@ class OutputsOfBatch {
         Keep(file.path(), "", OutputKind::kReturned);
         outputs_.unfetched = batch_;
       }
+    }
+  }
+
+  // The sink has deleted the lists of these tasks with their printed outputs. A file here that
+  // matches a pattern, and is older than the batch, was not fetched to this folder. R189
+  absl::Status AddUnlisted(const RangeSet& tasks) {
+    ValueReader values(cluster_, batch_);
+    std::set<std::string> patterns;
+    for (const auto& [begin, end] : tasks.ranges()) {
+      for (uint64_t task = begin; task < std::min(end, kTasksExpandedMax); ++task) {
+        values.SkipTo(task);
+        const absl::StatusOr<std::string> payload = values.Of(task);
+        if (!payload.ok()) return payload.status();
+        const auto own = ExpandPaths(spec_.files().returned(), recipe_, *payload,
+                                     numbers_.NumberOf(task), ValuesAre::kLiteralInPatterns);
+        patterns.insert(own.begin(), own.end());
+      }
+    }
+    for (const std::string& text : patterns) {
+      if (const auto pattern = PathPattern::Parse(text); pattern.ok())
+        AddOld(*pattern, pattern->Literal());
+    }
+    return absl::OkStatus();
+  }
+
+  void AddOld(const PathPattern& pattern, const std::string& path) {
+    const std::string whole = JoinPath(spec_.cwd(), path);
+    struct stat status = {};
+    if (lstat(whole.c_str(), &status) != 0) return;
+    if (S_ISDIR(status.st_mode)) {
+      std::error_code error;
+      for (std::filesystem::directory_iterator next(whole, error), end; !error && next != end;
+           next.increment(error)) {
+        AddOld(pattern, JoinPath(path, next->path().filename().string()));
+      }
+    } else if (std::cmp_less(ChangedAt(status).count(), spec_.submitted_unix_us()) &&
+               pattern.Matches(path) != PathPattern::Match::kNo) {
+      Keep(path, "", pattern.Literal() == path ? OutputKind::kReturned : OutputKind::kAnyBelow);
+      outputs_.unfetched = batch_;
     }
   }
 

@@ -101,10 +101,10 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_max_bytes(kPageBytes);
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
   read.set_request(asked_);
-  const bool is_used = is_used_ && !only_failed_ && !tasks_.has_value();
+  const bool is_used = used_ != 0 && !only_failed_ && !tasks_.has_value();
   const Options& options = connection.options();
   read.set_release(options.only_reader ? may_go_ : options.is_temporary && is_used);
-  read.set_used(is_used && !read.release() ? std::max<uint64_t>(next_cursor_, 1) : 0);
+  read.set_used(is_used && !read.release() ? std::clamp<uint64_t>(next_cursor_, 1, used_) : 0);
   read.set_failed(only_failed_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
   absl::StatusOr<v1::Envelope> answer =
@@ -122,6 +122,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
   for (v1::TerminalRow& row : *reply.mutable_rows())
     fetched_.push_back({ToResult(row), row.more()});
+  has_gaps_ = reply.has_gaps();
   next_cursor_ = reply.next();
   sink_epoch_ = answer->epoch();
   if (fetched_.empty()) place_.cursor = next_cursor_;

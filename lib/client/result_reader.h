@@ -83,7 +83,9 @@ class ResultReader {
   void MayGo(bool may_go) { may_go_ = may_go; }
   // Sets whether the caller has passed on all results so far, when Next asks the sink. The sink may
   // then delete their outputs if it needs space, and a temporary one does so at once. R189
-  void SetUsed(bool is_used) { is_used_ = is_used; }
+  void SetUsed(bool is_used) { used_ = is_used ? UINT64_MAX : 0; }
+  // Does the same for only the results before the cursor of a place.
+  void SetUsedBefore(uint64_t cursor) { used_ = cursor == 0 ? 1 : cursor; }
   // Next returns only tasks that failed. Such a reader does not count as one, so the sink goes on
   // treating the results as unread. R68
   void OnlyFailed() { only_failed_ = true; }
@@ -94,6 +96,8 @@ class ResultReader {
   bool buffered() const { return !fetched_.empty(); }
   // How the batch ended, once every result was returned.
   std::optional<BatchEnd> end() const { return buffered() ? std::nullopt : end_; }
+  // Returns true if the sink has deleted results that another reader had used. R189
+  bool has_gaps() const { return has_gaps_; }
   // Everything before it was returned, parts of outputs counted as results too.
   ReadPlace place() const { return place_; }
 
@@ -114,7 +118,8 @@ class ResultReader {
   uint64_t sink_epoch_ = 0;  // of who gave it
   uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
   bool may_go_ = true;
-  bool is_used_ = false;
+  uint64_t used_ = 0;
+  bool has_gaps_ = false;
   bool only_failed_ = false;
   std::optional<pb::Ranges> tasks_;
   std::deque<Fetched> fetched_;

@@ -93,7 +93,8 @@ class ResultDecoder:
             first, status = row.task, _STATUS_NAMES.get(row.status, "failed")
             if row.part:
                 if status != "ok":
-                    raise Error(f"the sink has lost output of item {first} of batch {page.batch}")
+                    verb = "deleted, to make room, the" if page.has_gaps else "lost"
+                    raise Error(f"the sink has {verb} output of item {first} of batch {page.batch}")
                 self._parts.setdefault((first, row.stream), []).append(row.bytes)
                 continue
             out, err = row.stdout_bytes, row.stderr_bytes

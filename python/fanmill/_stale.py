@@ -12,12 +12,11 @@ from . import fanmill_pb2 as pb
 from ._connection import REVISION_FILES, Connection
 from ._errors import Error
 from ._inputs import Block, unpack
-from ._store import Files, Lost, Parcel, Store
+from ._store import ALL_TASKS, Files, Lost, Parcel, Store
 from ._watch import ENDS, Watch, log
 
 _INDIRECT_BATCHES_MAX = 256
 _TASKS_EXPANDED_MAX = 100_000
-_ALL_TASKS = pb.Ranges(step=[0, 1 << 40])
 _WORD = r"""[^\s;&|<>()`'"=\0]+"""
 _RETURNS = ("batch {0} returns it, and returned files stay in the cluster. Fetch them first: "
             "fanmill results --return-to . {0}")
@@ -85,7 +84,7 @@ class InputCheck:
             spec, has_ended = page.spec, any(state.phase in ENDS for state in status.states)
             returns = bool(spec.files.returned or spec.files.returned_failed)
             has_returns |= returns
-            ended = self._read_results(batch, spec) if returns else set()
+            ended = self._read_results(page) if returns else set()
             if not has_ended and spec.argv:
                 self._has_fetch |= b"--return-to" in page.SerializeToString()
                 if returns or (self._sends and not spec.files.scratch):
@@ -96,10 +95,11 @@ class InputCheck:
             batches.extend(more - {0, *batches})
         self._spec.follows_no_returns = not has_returns and len(batches) <= most
 
-    def _read_results(self, batch: int, spec: pb.Spec) -> set[int]:
+    def _read_results(self, values: pb.ValuesReply) -> set[int]:
         """Notes the returned files that are not here. Returns the tasks that have ended."""
+        spec, batch = values.spec, values.batch
         store = Store(self._connection, Watch(self._connection, batch, None, None))
-        request = pb.ReadRequest(batch=batch, tasks=_ALL_TASKS)  # the results stay unread
+        request = pb.ReadRequest(batch=batch, tasks=ALL_TASKS)  # the results stay unread
         ended: set[int] = set()
         while True:
             page = self._ask("sink", "read", request)
@@ -113,8 +113,24 @@ class InputCheck:
                         if not file.is_link and not _is_fetched(path, file.content, end_us):
                             self._paths[path], self._unfetched = _RETURNS.format(batch), batch
             if not page.more:
+                if page.has_gaps:
+                    self._note_unlisted(values, ended)
                 return ended
             request.cursor = page.next
+
+    def _note_unlisted(self, page: pb.ValuesReply, listed: set[int]) -> None:
+        """Notes the old files that match the patterns of tasks whose results are deleted (R189)."""
+        spec, folder = page.spec, glob.escape(os.fsdecode(page.spec.cwd))
+        tasks, since = zip(_numbers(spec.numbers), self._values(page)), spec.submitted_unix_us / 1e6
+        patterns = {each for number, (task, value) in tasks if task not in listed
+                    for each in _expand(spec, spec.files.returned, value, number, glob.escape)}
+        for pattern in patterns:
+            paths = self._paths if pattern.strip("./*") else self._sent_paths
+            for inside in "", "/**":
+                for path in glob.iglob(f"{folder}/{pattern}{inside}", recursive=True):
+                    if os.path.isfile(path) and os.path.getctime(path) < since:
+                        paths[os.path.realpath(path)] = _RETURNS.format(page.batch)
+                        self._unfetched = page.batch
 
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <random>
 #include <ranges>
 #include <thread>
 
@@ -424,6 +425,20 @@ TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
   const std::vector<std::string> tasks(10, "head -c 3M /dev/urandom");
   auto results = ByTask(cluster.Submit(kEvaluates, tasks));
   for (size_t i = 0; i < tasks.size(); ++i) EXPECT_EQ(results[i].value.size(), 3u << 20);
+
+  Job job = kEvaluates;
+  job.use_store = true;
+  Batch batch = cluster.Open(job);
+  const auto add_many = [&batch] {
+    for (int i = 0; i < 20; ++i) {
+      std::string noise(1 << 20, '\0');
+      std::ranges::generate(noise, std::mt19937(i));
+      batch.Add("head -c 3M /dev/urandom", {{"in", batch.Put(noise)}});
+      while (i < 3 && std::cmp_less_equal(batch.Progress().ok, i)) batch.Flush();
+    }
+  };
+  ExpectError(Error::Kind::kRefused, "the unread results of batch", add_many);
+  EXPECT_EQ(batch.Next().value().value.size(), 3u << 20);
 }
 
 TEST_F(Client, GivesTasksCommonFilesAndTheirOwn) {  // R175, R176

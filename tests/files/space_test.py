@@ -27,6 +27,18 @@ with fanmill.connect() as cluster:
     assert list(cluster.map(fanmill.Tool(sys.executable, "tool.py"), seeds)) == items
     with fanmill.Executor(cluster=cluster) as executor:
         assert list(executor.map(bytes.upper, items)) == [each.upper() for each in items]
+        calls = [executor.submit(random.Random(n).randbytes, 3 << 20) for n in range(8)]
+        assert executor.submit(len, executor.share(items[0] + items[1])).result() == 6 << 20
+        assert [len(call.result()) for call in calls] == [3 << 20] * 8
+"""
+SUBMITTER = """
+import fanmill, os, sys
+tool = fanmill.Tool(sys.executable, "-c", "import fanmill; fanmill.serve(bytes)")
+with fanmill.connect() as cluster:
+    try:
+        cluster.submit(tool, (os.urandom(3 << 20) for _ in range(16)))
+    except fanmill.Error as error:
+        print(error)
 """
 
 
@@ -103,6 +115,56 @@ class SmallSinkTest(rig.FilesTest):
         self.verify()
         self.assertIn("an earlier reader", self.fanmill("results", 1, code=5).stderr)
 
+    def fill_behind_the_first_task(self):
+        script = ('until [ {} != 1 ] || [ -e "$HOME/go" ]; do sleep 0.1; done; '
+                  "yes {} | head -n 1500000")
+        words = ("submit", "--wait", "-k", "--array", "1-7", "--shell", script)
+        expected = "".join(f"{task}\n" * 1_500_000 for task in range(1, 8))
+        self.start_command("first", *words)
+        self.until(lambda: "no space left" in self.fanmill("status", 1, code=None).stdout)
+        return expected
+
+    def test_outputs_that_wait_for_their_turn_give_way_to_the_awaited_one(self):
+        expected = self.fill_behind_the_first_task()
+        (self.folder / "go").touch()
+        self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
+
+    def test_outputs_that_wait_for_their_turn_outlast_their_reader(self):
+        expected = self.fill_behind_the_first_task()
+        self.kill("first")
+        (self.folder / "go").touch()
+        self.assertTrue(self.fanmill("results", "-k", 1).stdout == expected)
+
+    def test_outputs_that_fit_only_alone_take_turns(self):
+        for name in "node2", "node3":
+            self.start_host(name, slots=1, sees_work=True)
+        done = self.wait("--array", "1-5", "--shell", "sleep 0.3; yes {} | head -c 11M")
+        self.assertEqual([done.stdout.count(f"{n}\n") for n in range(1, 6)], [11 * MIB // 2] * 5)
+        self.verify()
+
+    def test_printed_outputs_of_failures_make_room(self):
+        done = self.fanmill("submit", "--wait", "--array", "1-8", "--shell",
+                            "yes {} | head -c 3M; false", code=1)
+        self.assertEqual(len(done.stdout), 24 * MIB)
+        self.verify()
+        self.restart("sink")
+        self.until(lambda: "fanmill retry 1.1" in self.fanmill("results", 1, code=5).stderr)
+
+    def test_the_checks_of_files_outlast_the_printed_outputs(self):
+        self.write("a", b"old")
+        self.fanmill("submit", "--wait", "--max-running", 1, "--return", "{}", "--return-to",
+                     "../other", "--shell", "echo {#} > {}; yes | head -c 3M", ":::", *"abcdefga",
+                     code=None)
+        done = self.fanmill("submit", "--after", 1, "--send", "a", "true", ":::", 1, code=2)
+        self.assertIn("'a' would be out of date", done.stderr)
+        program = ("import fanmill; fanmill.connect().submit(fanmill.Command('true'), ['x'], "
+                   "after=[1], files={'a': 'a'})")
+        done = subprocess.run(["/usr/bin/python3", "-c", program], env=self.env, cwd=self.work,
+                              capture_output=True, text=True)
+        self.assertIn("out of date", done.stderr)
+        self.fanmill("retry", "--wait", "--return-to", "../other", "1.8", code=None)
+        self.assertEqual((self.work / "../other/a").read_text(), "1\n")
+
     def test_a_returned_file_above_the_space_fails_its_task_unless_it_compresses(self):
         bad, good = self.results("submit", "--wait", "--return", "out", "--shell",
                                  "eval {} | head -c 20M > out", ":::", "cat /dev/urandom",
@@ -143,6 +205,10 @@ class SmallSinkTest(rig.FilesTest):
         self.start("program", "/usr/bin/python3", "-c", PROGRAM, cwd=self.work)
         self.assert_ends("program")
         self.verify()
+
+    def test_a_python_submit_behind_its_own_results_fails_with_the_cure(self):
+        self.start("program", "/usr/bin/python3", "-c", SUBMITTER, cwd=self.work)
+        self.assertRegex(self.assert_ends("program"), r"unread results .* \d+ MiB.*Use map")
 
 
 class RunTest(rig.FilesTest):

@@ -276,9 +276,32 @@ TEST(Dropping, TakesTheUsedOutputsOfALiveBatchThatNoReaderStillNeeds) {  // R189
   DroppedForAStart(rig);
   rig.Restart();
   const pb::ReadReply rest = ReadBatch(rig, kBatch).at(0);
-  EXPECT_THAT(Jot(rest), ElementsAre(StartsWith("task 1 failed"), StartsWith("part 2 x"), "task 2 ok"));
+  EXPECT_THAT(Jot(rest),
+              ElementsAre(StartsWith("task 1 failed"), StartsWith("part 2 x"), "task 2 ok"));
   EXPECT_TRUE(rest.has_gaps());
   EXPECT_EQ(rig.Summary().ok(), 2u);
+}
+
+TEST(Dropping, DiscardsTheOtherUnfinishedOutputsAndTakesThemAgainAfterARestart) {  // R188
+  Rig rig;
+  rig.Join();
+  GiveRoom(rig, kAll);
+  const auto send = [&rig](const pb::Envelope& envelope) {
+    rig.Say(Channel::kResults, envelope);
+    rig.Sync();
+  };
+  send(Part(1, 0, "discarded"));
+  GiveRoom(rig, 0);
+  send(Part(0, 0, "refused"));
+  GiveRoom(rig, kAll);
+  send(Part(1, 0, "early"));
+  send(Part(0, 0, "first"));
+  send(WithLarge(0, 1));
+  rig.Restart();
+  send(Part(1, 0, "second"));
+  send(WithLarge(1, 1));
+  EXPECT_THAT(Jot(ReadBatch(rig, kBatch).at(0)),
+              ElementsAre("part 0 first", "task 0 ok", "part 1 second", "task 1 ok"));
 }
 
 // ---- What is left, and where it shows -----------------------------------------------------------

@@ -53,7 +53,7 @@ class PackSource:
             blobs.delete(f"{self._private_folder}/{self._files.pop(task)}")
 
     def _send(self, blob: Blob) -> Reference:
-        """A shared value is sent at once and stays. The Writer sends the others with their task."""
+        """The Writer sends each value with its task. A shared one goes only once, and stays."""
         if blob not in self._references:
             parcel = Parcel()
             content = parcel.add(blob.path)
@@ -61,7 +61,7 @@ class PackSource:
         reference = self._references[blob]
         if blob.is_shared and reference.unsent:
             assert self.store
-            self.store.send(reference.unsent)
+            self.store.shared.append(reference.unsent)
             reference = self._references[blob] = Reference(reference.size, reference.name)
         return reference
 
