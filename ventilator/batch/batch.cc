@@ -11,6 +11,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr uint64_t kTasksCheckedOneByOne = 100'000;
+constexpr uint64_t kTasksCheckedOfLargeBatch = 64;  // from the first one that has not ended
 
 void ForgetEnded(Batch& batch, uint64_t task) {
   batch.states.Release(task);
@@ -275,19 +276,22 @@ void Batch::CheckInvariants() const {
   FANMILL_CHECK(states.terminal() == states.ok() + states.failed());
   FANMILL_CHECK(states.ended_through() <= states.ok() + states.failed() &&
                 !states.IsTerminal(states.ended_through()));
-  if (accepted() > kTasksCheckedOneByOne) return;
-  std::vector<uint8_t> places(accepted(), 0);
-  for (uint64_t task = 0; task < accepted(); ++task) {
-    places[task] += states.IsTerminal(task) + states.IsHeld(task) + waiting.CountPlaces(task);
-    if (gate != nullptr) places[task] += gate->CountPlaces(task);
-    FANMILL_CHECK(places[task] <= 1, "a task is in one place");
-    FANMILL_CHECK(places[task] == 1 || !states.cancels().Contains(task));
-  }
+  const bool is_large = accepted() > kTasksCheckedOneByOne;
+  const uint64_t first = is_large ? states.ended_through() : 0;
+  const uint64_t end =
+      is_large ? std::min(accepted(), first + kTasksCheckedOfLargeBatch) : accepted();
+  std::vector<bool> is_ahead(end - first);
   for (const LookAhead::Entry& entry : fresh.ahead().entries()) {
-    if (places[entry.task] == 0) places[entry.task] = 1;
+    if (entry.task >= first && entry.task < end) is_ahead[entry.task - first] = true;
   }
-  for (uint64_t task = 0; task < (gate == nullptr ? fresh.next() : gate->admitted()); ++task) {
-    FANMILL_CHECK(places[task] == 1, "every task must be in a place");
+  const uint64_t reached = gate == nullptr ? fresh.next() : gate->admitted();
+  for (uint64_t task = first; task < end; ++task) {
+    int places = states.IsTerminal(task) + states.IsHeld(task) + waiting.CountPlaces(task);
+    if (gate != nullptr) places += gate->CountPlaces(task);
+    FANMILL_CHECK(places <= 1, "a task is in one place");
+    FANMILL_CHECK(places == 1 || !states.cancels().Contains(task));
+    FANMILL_CHECK(places == 1 || is_ahead[task - first] || task >= reached,
+                  "every task must be in a place");
   }
 }
 
