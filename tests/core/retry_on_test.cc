@@ -3,8 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "lib/core/limits.h"
-
-#include "lib/core/limits.h"
 #include "lib/core/suits.h"
 
 namespace fanmill {

@@ -276,7 +276,8 @@ TEST(Dropping, TakesTheUsedOutputsOfALiveBatchThatNoReaderStillNeeds) {  // R189
   DroppedForAStart(rig);
   rig.Restart();
   const pb::ReadReply rest = ReadBatch(rig, kBatch).at(0);
-  EXPECT_THAT(Jot(rest), ElementsAre(StartsWith("task 1 failed"), StartsWith("part 2 x"), "task 2 ok"));
+  EXPECT_THAT(Jot(rest),
+              ElementsAre(StartsWith("task 1 failed"), StartsWith("part 2 x"), "task 2 ok"));
   EXPECT_TRUE(rest.has_gaps());
   EXPECT_EQ(rig.Summary().ok(), 2u);
 }

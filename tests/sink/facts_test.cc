@@ -58,11 +58,12 @@ TEST(Facts, TellFailedAttemptsOfTasksWithoutEnd) {  // R71
   rig.Say(Channel::kFacts, Facts(Ask(0, 10)), 8);
   EXPECT_THAT(
       rig.Sent(),
-      ElementsAre("facts/8 facts_reply { sequence: 1 batches { batch: 3 ok { step: 6 step: 1 } "
-                  "failed { } attempts { batch: 3 task: 4 epoch: 1 attempt: 1 status: FAILED code: "
-                  "9 } attempts { batch: 3 task: 4 epoch: 2 attempt: 2 status: FAILED code: 9 } "
-                  "answered_through: 10 } ledger_sequence: 7 room_bytes: " +
-                  kRoom + " }"));
+      ElementsAre(
+          "facts/8 facts_reply { sequence: 1 batches { batch: 3 ok { step: 6 step: 1 } failed { } "
+          "attempts { batch: 3 task: 4 epoch: 1 attempt: 1 status: FAILED code: 9 note: NO_NOTE } "
+          "attempts { batch: 3 task: 4 epoch: 2 attempt: 2 status: FAILED code: 9 note: NO_NOTE } "
+          "answered_through: 10 } ledger_sequence: 7 room_bytes: " +
+          kRoom + " }"));
 }
 
 TEST(Facts, WriteFinalFailedWhenAskedAndSayItWhenItIsDurable) {  // R63 R72

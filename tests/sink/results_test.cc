@@ -84,11 +84,10 @@ TEST(Ledger, TellsAFailedAttemptWithoutEndingTheTask) {  // R62
   rig.Join();
   rig.Say(Channel::kResults, Failed(4));
   rig.Sync();
-  EXPECT_THAT(rig.Sent(),
-              ElementsAre("acks ack { whole: " + kChunkText +
-                          " failed { batch: 3 task: 4 epoch: 1 attempt: 1 status: FAILED code: 9 "
-                          "} sequence: 1 room_bytes: " +
-                          kRoom + " }"));
+  EXPECT_THAT(rig.Sent(), ElementsAre("acks ack { whole: " + kChunkText +
+                                      " failed { batch: 3 task: 4 epoch: 1 attempt: 1 status: "
+                                      "FAILED code: 9 note: NO_NOTE } sequence: 1 room_bytes: " +
+                                      kRoom + " }"));
   EXPECT_EQ(rig.Summary().ok() + rig.Summary().failed(), 0u);
   rig.Say(Channel::kResults, Oks(4, 1, ChunkId(1, 2)));
   rig.Sync();
@@ -113,10 +112,11 @@ TEST(Ledger, TellsWhatAHostLacksAndOnceForEachChunkInWords) {  // R114
   EXPECT_THAT(
       rig.Sent(),
       ElementsAre("acks ack { whole: " + kChunkText + failed +
-                  "4 epoch: 1 attempt: 1 status: FAILED code: 1 }" + failed +
-                  "5 epoch: 1 attempt: 1 status: NOT_STARTED cause: \"no tool\" host_error: "
-                  "2 }" +
-                  failed + "6 epoch: 1 attempt: 1 status: NOT_STARTED host_error: 2 } " +
+                  "4 epoch: 1 attempt: 1 status: FAILED code: 1 note: NO_NOTE }" + failed +
+                  "5 epoch: 1 attempt: 1 status: NOT_STARTED cause: \"no tool\" host_error: 2 "
+                  "note: NO_NOTE }" +
+                  failed +
+                  "6 epoch: 1 attempt: 1 status: NOT_STARTED host_error: 2 note: NO_NOTE } " +
                   "sequence: 1 room_bytes: " + kRoom + " }"));
 }
 
