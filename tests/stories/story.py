@@ -49,7 +49,7 @@ class User:
 class Story:
     """The user runs one command two or three times. Something happens in each of these rounds."""
     can_be_far = [False]
-    sources = ["values", "values", "array", "pipe", "pipe -a", "pipe-part"]
+    sources = ["values", "array", "pipe-part"] * 2 + ["pipe", "pipe -a"]
 
     def __init__(self, dice):
         self.dice = dice
@@ -314,7 +314,7 @@ class Submit(OnCluster):
         return f"fanmill retry --wait{self.k} {words}"
 
     def events(self):
-        events = super().events() + ["pause", "restart", "killed_reader"]
+        events = super().events() + ["pause", "restart", "killed_reader"] + ["bad_input"] * 3
         if self.has_small_sink:  # A full sink may delete the results of a cancelled batch.
             return events
         return events + ["cancel"] + (["stale_stage"] if self.is_private else ["stages"] * 4)
