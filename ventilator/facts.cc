@@ -161,7 +161,10 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
   if (mill_.sink_room == 0 && reply.room_bytes() > 0) mill_.feed_all = true;
   mill_.sink_room = reply.room_bytes();
   mill_.sink_full = reply.full();
-  mill_.lack_sink_room.assign(reply.lack_room().begin(), reply.lack_room().end());
+  for (const auto& [id, batch] : mill_.active) {
+    const bool lacks = std::ranges::count(reply.lack_room(), id) > 0;
+    if (std::exchange(batch->lacks_sink_room, lacks) != lacks) mill_.feed_all = true;
+  }
   std::vector<pb::BatchClosed> closed;
   // One that an ack has overtaken does not tell what is lost, and is asked for again.
   const bool has_pages = reply.sequence() > pages_since_ && reply.ledger_sequence() >= acked_;

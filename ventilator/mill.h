@@ -39,9 +39,8 @@ struct Mill {
   std::map<std::string, uint64_t> counters;
   std::vector<std::string> notices;
 
-  uint64_t sink_room = 0;                // R65; 0 until it said so
-  std::string sink_full;                 // its words for why there is none
-  std::vector<uint32_t> lack_sink_room;  // batches whose uploads wait for space. R188
+  uint64_t sink_room = 0;  // R65; 0 until it said so
+  std::string sink_full;   // its words for why there is none
   Instant sink_heard{};
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
   uint64_t last_read_token = 0;            // of a JournalRead

@@ -82,7 +82,7 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.life.IsStopped()) return WhyStopped(batch);
   if (!batch.life.started()) return {};
   if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
-      (mill.sink_room == 0 || std::ranges::count(mill.lack_sink_room, batch.id) > 0)) {  // R65
+      (mill.sink_room == 0 || batch.lacks_sink_room)) {  // R65
     if (mill.sink_heard == Instant{}) {
       return {pb::WAIT_SERVER, "no reply from a sink yet; is fanmill-sink running?"};
     }

@@ -74,6 +74,12 @@ class SmallSinkTest(rig.FilesTest):
         self.assertEqual(self.fanmill("results", unread).stdout, "unread\n")
         self.verify()
 
+    def test_unfetched_files_leave_the_slots_to_other_batches(self):  # R188
+        self.submit("--priority", 1, "--array", "1-30", *making("3M"))
+        self.until(lambda: "results --return-to DIR 1" in self.fanmill("status", 1).stdout)
+        self.assertEqual(self.fanmill("exec", "--scratch", "echo", "hi").stdout, "hi\n")
+        self.assert_files(self.fanmill("results", "--return-to", ".", 1).stdout, 30)
+
     def test_unfetched_files_stop_only_their_batch_and_a_cancel_allows_a_retry(self):
         self.submit("--max-running", 1, "--array", "1-7", *making("3M"))
         self.until(lambda: "results --return-to DIR 1" in self.fanmill("status", 1).stdout)

@@ -126,13 +126,13 @@ pb::Frontier Batch::RewindGate() {  // R151
 // ---- handing out --------------------------------------------------------------------------------
 
 bool Batch::HasWork() const {
-  if (!life.HandsOut() || copies.AwaitsSink()) return false;
+  if (!life.HandsOut() || copies.AwaitsSink() || lacks_sink_room) return false;
   if (waiting.finalising().size() >= kFinalisingMax || MayHaltSoon(0, 0)) return false;
   return waiting.HasWork() || fresh.HasWork();
 }
 
 bool Batch::AwaitsFrontier() const {
-  if (!life.HandsOut() || !spec.no_rerun()) return false;
+  if (!life.HandsOut() || !spec.no_rerun() || lacks_sink_room) return false;
   if (gate != nullptr) return gate->open().empty() && gate->released() > 0;
   return fresh.allowed() <= fresh.next() && fresh.next() < life.durable();
 }

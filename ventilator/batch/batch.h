@@ -147,6 +147,7 @@ struct Batch {
   // No task is finalised before the controller has answered this heartbeat, because the reply may
   // show that the batch is cancelled.
   uint64_t awaited_heartbeat = 0;
+  bool lacks_sink_room = false;  // Its uploads wait for space. R188
   BatchLife life;
   HaltState halt;
   ServedPauses pauses;

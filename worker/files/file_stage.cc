@@ -11,6 +11,7 @@
 namespace fanmill {
 namespace {
 
+constexpr Duration kUploadStall = Seconds(1);
 constexpr uint32_t kUploadsPerSlotMax = 2;
 constexpr size_t kFetchesAheadMax = 4;
 constexpr size_t kHintsMax = 4096;
@@ -221,7 +222,12 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
   const Batch& batch = batches_.at(transfer.batch);
   const uint32_t uploads = transfer.is_ahead ? 0 : 1;
   const bool has_started = jobs_.Start([=, this, spec = batch.spec, files = batch.files] {
-    const TransferWatch watch = [&transfer](const TransferNews&) {
+    Instant refused = kNever;
+    const TransferWatch watch = [&](const TransferNews& news) {
+      if (!news.no_room.empty()) {
+        refused = std::min(refused, Now());
+        if (Now() - refused >= kUploadStall) files->stalled_until = Now() + kUploadStall;
+      }
       return *transfer.is_stopped ? absl::CancelledError("stopped") : absl::OkStatus();
     };
     pb::FileBytes bytes;

@@ -55,7 +55,11 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
 }
 
 absl::Status StagedRun::AwaitUploads() const {
-  while (batch_->uploads >= tools_.uploads_max && !is_stopped_) WaitFor(kStagedWait);
+  while (batch_->uploads >= tools_.uploads_max && !is_stopped_) {
+    WaitFor(kStagedWait);
+    // The tasks go back, because other batches may need the slot.
+    if (Now() < batch_->stalled_until.load()) return absl::CancelledError("the sink is full");
+  }
   return watch_({});
 }
 

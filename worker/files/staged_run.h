@@ -25,6 +25,7 @@ struct BatchFiles {
   std::mutex mutex;                          // One slot fetches the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
   std::atomic<uint32_t> uploads{0};
+  std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
 };
 
 class StagedRun {
