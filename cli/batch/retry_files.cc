@@ -198,6 +198,9 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
   if (!spec.has_files()) return absl::OkStatus();
   RetryFiles files(cluster, spec);
   if (absl::Status opened = files.Open(); !opened.ok()) return opened;
+  if (spec.files().has_blocks() && spec.files().part_file().empty()) {
+    Say("the tasks get their stored blocks; if the input has changed, submit it again");
+  }
   if (resends) return files.ReadCommon(common);
   absl::Status compared = files.CompareCommon();
   if (compared.ok() && !spec.files().sent().empty()) {

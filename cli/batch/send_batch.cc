@@ -214,7 +214,7 @@ void SayHowToCopy(const std::string& options) {
   if (!options.empty()) Say("to copy the files there, add: " + options);
 }
 
-int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
+int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& tasks,
               const WaitOptions& wanted) {
   TaskValues values;
   WorkerHosts hosts;

@@ -48,7 +48,7 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result);
 void SayHowToCopy(const std::string& options);
 
 // Prints the number of the batch, or with --wait its outputs. Returns the exit code.
-int SendBatch(const ClusterOptions& options, const pb::Spec& spec, const NewTasks& tasks,
+int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& tasks,
               const WaitOptions& wanted);
 
 }  // namespace fanmill::cli

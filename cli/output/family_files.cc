@@ -7,7 +7,9 @@
 #include <optional>
 #include <system_error>
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
+#include "cli/base/command.h"
 #include "lib/client/family.h"
 #include "lib/client/store.h"
 #include "lib/files/paths.h"
@@ -29,8 +31,8 @@ absl::StatusOr<pb::Content> ContentOnDisk(const std::string& path, const Transfe
 
 }  // namespace
 
-absl::Status FamilyFiles::Protect(const pb::FileList& list, uint64_t number,
-                                  const TransferWatch& watch) {
+absl::Status FamilyFiles::Protect(pb::FileList& list, uint64_t number, const TransferWatch& watch) {
+  std::set<std::string> outdated;
   for (const pb::FileEntry& file : list.files()) {
     const std::string path = JoinPath(target_.path(), file.path());
     struct stat status = {};
@@ -43,16 +45,26 @@ absl::Status FamilyFiles::Protect(const pb::FileList& list, uint64_t number,
     if (!content.ok()) return content.status();
     bool is_known = false;
     for (auto at = begin; at != end; ++at) {
-      const auto& [writer, theirs] = at->second;
+      const auto& [batch, writer, theirs] = at->second;
       if (theirs.size() != content->size() || theirs.name() != content->name()) continue;
       is_known = true;
       if (writer != number) target_.NoteWritten(file.path(), writer);
+      if (writer == number && batch > batch_ && !AreEqual(theirs, file.content()) &&
+          outdated.insert(file.path()).second) {
+        Say(absl::StrCat(PathText(file.path()), " stays as the retry in batch ", batch,
+                         " has returned it; for the older file, choose another --return-to"));
+      }
     }
     // The first note of a path stands. A task may replace the file of its own earlier run.
     if (is_known || status.st_ctime >= doubtful_since_s_) {
       target_.NoteWritten(file.path(), is_known ? number : 0);
     }
   }
+  auto& files = *list.mutable_files();
+  const auto is_outdated = [&](const pb::FileEntry& file) {
+    return outdated.contains(file.path());
+  };
+  files.erase(std::remove_if(files.begin(), files.end(), is_outdated), files.end());
   return absl::OkStatus();
 }
 
@@ -100,7 +112,8 @@ absl::Status FamilyFiles::ReadNew(const pb::BatchProgress& batch) {
       continue;
     }
     for (const pb::FileEntry& file : list->files()) {
-      returned_.insert({file.path(), {source.numbers.NumberOf(result->task), file.content()}});
+      returned_.insert(
+          {file.path(), {batch.batch(), source.numbers.NumberOf(result->task), file.content()}});
     }
   }
   return read;

@@ -23,10 +23,16 @@ class FamilyFiles {
   FamilyFiles(client::Cluster& cluster, uint32_t batch, bool is_retry, TargetFolder& target)
       : cluster_(cluster), batch_(batch), is_retry_(is_retry), target_(target) {}
 
-  // Keeps task `number` from replacing the files of other tasks with those of the list.
-  absl::Status Protect(const pb::FileList& list, uint64_t number, const TransferWatch& watch);
+  // Keeps task `number` from replacing the files of other tasks with those of the list. Removes
+  // the entries that would replace the files of its own later run.
+  absl::Status Protect(pb::FileList& list, uint64_t number, const TransferWatch& watch);
 
  private:
+  struct Version {
+    uint32_t batch;
+    uint64_t number;
+    pb::Content content;
+  };
   struct Source {
     client::ResultReader results;
     TaskNumbers numbers;
@@ -40,7 +46,7 @@ class FamilyFiles {
   const bool is_retry_;
   TargetFolder& target_;
   std::map<uint32_t, Source> sources_;
-  std::multimap<std::string, std::pair<uint64_t, pb::Content>> returned_;  // with the task's number
+  std::multimap<std::string, Version> returned_;
   std::set<std::string> judged_;  // The target knows the writers of these paths.
   std::time_t refreshed_ = 0;
   // A file that has changed since then may be that of a batch whose lists are unreadable.

@@ -5,7 +5,9 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -28,7 +30,7 @@ constexpr Duration kDeliverAgainAfter = Seconds(1);
 }  // namespace
 
 absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to) {
-  if (ReturnsFiles(spec)) return return_to.empty() ? spec.cwd() : return_to;
+  if (ReturnsFiles(spec)) return return_to.empty() ? ReturnFolderOf(spec) : return_to;
   if (return_to.empty()) return "";
   return absl::InvalidArgumentError("--return-to needs --return, which names the files");
 }
@@ -36,7 +38,8 @@ absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& re
 ReturnedFiles::~ReturnedFiles() {
   if (!has_set_aside() || access(spare_folder_.c_str(), F_OK) != 0) return;
   Say(absl::StrCat("the files that could not be written are kept. Remove the cause, then fetch ",
-                   "them: cp -r ", ShellQuote(spare_folder_), "/*/. ", ShellQuote(folder_)));
+                   "them: cp -r --preserve=timestamps ", ShellQuote(spare_folder_), "/*/. ",
+                   ShellQuote(folder_)));
 }
 
 absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec& spec) {
@@ -49,9 +52,13 @@ absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec
   return target_->Open(spec);
 }
 
-absl::Status ReturnedFiles::WriteTo(const std::string& return_to, const pb::Spec& spec) {
+absl::Status ReturnedFiles::WriteTo(const std::string& return_to, pb::Spec& spec) {
   const absl::StatusOr<std::string> folder = TargetOf(spec, return_to);
-  return folder.ok() && !folder->empty() ? OpenTarget(*folder, spec) : folder.status();
+  if (!folder.ok() || folder->empty()) return folder.status();
+  std::error_code error;
+  if (!return_to.empty())
+    spec.mutable_files()->set_return_to(std::filesystem::absolute(return_to, error));
+  return OpenTarget(*folder, spec);
 }
 
 absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
@@ -80,7 +87,7 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
   if (attachment->has_files()) {
     is_left_in_store_ = is_left_in_store_ || !target_.has_value();
     if (!target_.has_value()) return absl::OkStatus();
-    const absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
+    absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
     if (!list.ok()) return Note(list.status(), number);
     absl::Status written =
         family_ ? family_->Protect(*list, number, store_->watch()) : absl::OkStatus();

@@ -26,7 +26,8 @@ class ReturnedFiles {
   // Creates the folder. Without this call, no file is written, and a notice names the option.
   absl::Status OpenTarget(const std::string& folder, const pb::Spec& spec);
   // Likewise with TargetOf, if the batch returns files.
-  absl::Status WriteTo(const std::string& return_to, const pb::Spec& spec);
+  // It records the folder in the spec, for retries and later stages.
+  absl::Status WriteTo(const std::string& return_to, pb::Spec& spec);
 
   // Writes the files of a result, and gives it its value. The cluster is the same in each call.
   absl::Status Take(client::Cluster& cluster, uint32_t batch, uint64_t number,

@@ -37,7 +37,8 @@ absl::Status UnlessDeleted(const absl::Status& status) {
 bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
   struct stat status = {};
   if ((file.is_link() ? lstat : stat)(path.c_str(), &status) != 0) return is_read;
-  if (Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000) > ended) return true;
+  const timespec changed = is_read ? status.st_ctim : status.st_mtim;  // A chmod fetches nothing.
+  if (Seconds(changed.tv_sec) + Micros(changed.tv_nsec / 1000) > ended) return true;
   std::error_code error;
   if (file.is_link()) return std::filesystem::read_symlink(path, error) == file.content().name();
   if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
@@ -100,7 +101,8 @@ class OutputsOfBatch {
       if (!list.ok()) continue;
       const Duration ended = std::max(submitted, result.start + result.run);
       for (const pb::FileEntry& file : list->files()) {
-        if (IsFetched(JoinPath(spec_.cwd(), file.path()), file, ended, ends.is_read)) continue;
+        if (IsFetched(JoinPath(ReturnFolderOf(spec_), file.path()), file, ended, ends.is_read))
+          continue;
         Keep(file.path(), "", OutputKind::kReturned);
         outputs_.unfetched = batch_;
       }
@@ -144,7 +146,7 @@ class OutputsOfBatch {
   }
 
   void Keep(const std::string& path, const std::string& rest, OutputKind kind) {
-    auto& patterns = outputs_.paths[RealPath(spec_.cwd(), path)];
+    auto& patterns = outputs_.paths[RealPath(ReturnFolderOf(spec_), path)];
     if (patterns.size() < kPatternsPerFolderMax) {
       patterns.insert({rest, {batch_, kind}});
     } else {

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/command/placeholders.h"
+#include "proto/fanmill.pb.h"
 
 namespace fanmill {
 
@@ -30,6 +31,11 @@ bool IsWithin(std::string_view path, std::string_view folder);
 // Returns the clean path to which a link at `path` points. Returns nullopt if the target leaves the
 // folder, or has ".." behind a name, which might be a link itself.
 std::optional<std::string> PathBehindLink(std::string_view path, std::string_view target);
+
+// Returns the folder that gets the batch's returned files, unless a reader names another one.
+inline const std::string& ReturnFolderOf(const v1::Spec& spec) {
+  return spec.files().return_to().empty() ? spec.cwd() : spec.files().return_to();
+}
 
 bool HasPlaceholder(std::string_view word, const Recipe& recipe);
 

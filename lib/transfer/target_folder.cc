@@ -136,7 +136,9 @@ absl::Status TargetFolder::Write(const pb::FileEntry& file, uint64_t number,
   const std::string whole = JoinPath(place->base, place->below);
   // Only a link that a task could have returned is replaced.
   const std::string link = LinkTargetAt(whole);
-  if (!link.empty() && !PathBehindLink(place->below, link)) return CannotWrite(path, ELOOP);
+  if (!link.empty() &&
+      (!PathBehindLink(place->below, link) || !(file.is_link() || MayBeReturnedLink(whole))))
+    return CannotWrite(path, ELOOP);
   const auto is_edited = [&] {
     return is_origin_ && file.has_sent() && link.empty() && access(whole.c_str(), F_OK) == 0 &&
            !HasContent(whole, file.sent());

@@ -101,6 +101,7 @@ class InputCheck:
         store = Store(self._connection, Watch(self._connection, batch, None, None))
         request = pb.ReadRequest(batch=batch, tasks=_ALL_TASKS)  # the results stay unread
         ended: set[int] = set()
+        folder = spec.files.return_to or spec.cwd
         while True:
             page = self._ask("sink", "read", request)
             for row in page.rows:
@@ -109,7 +110,7 @@ class InputCheck:
                 with contextlib.suppress(Lost):
                     listed = store.get(pb.Attachment.FromString(row.attachment).files)
                     for file in pb.FileList.FromString(listed).files:
-                        path = os.fsdecode(os.path.realpath(os.path.join(spec.cwd, file.path)))
+                        path = os.fsdecode(os.path.realpath(os.path.join(folder, file.path)))
                         if not file.is_link and not _is_fetched(path, file.content, end_us):
                             self._paths[path], self._unfetched = _RETURNS.format(batch), batch
             if not page.more:
@@ -118,7 +119,7 @@ class InputCheck:
 
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch
-        folder = os.fsdecode(os.path.realpath(spec.cwd))
+        folder = os.fsdecode(os.path.realpath(spec.files.return_to or spec.cwd))
         patterns = [*spec.files.returned, *spec.files.returned_failed]
         if patterns:
             self._unfetched = batch
@@ -208,6 +209,6 @@ def _matches(path: str, pattern: str) -> bool:
 def _is_fetched(path: str, content: pb.Content, end_us: int) -> bool:
     """A file that has changed after the end of its task was fetched, and perhaps edited since."""
     try:
-        return os.stat(path).st_ctime_ns > end_us * 1000 or Parcel().add(path) == content
+        return os.stat(path).st_mtime_ns > end_us * 1000 or Parcel().add(path) == content
     except (OSError, ValueError):
         return False

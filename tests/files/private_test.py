@@ -46,6 +46,29 @@ class PrivateTest(rig.FilesTest):
             self.assertEqual(self.tree("r/a") | {"b": self.tree("r/b")},
                              {"log": b"a\na\n", "b": {"log": b"b\n"}})
 
+    def test_a_touched_stamp_returns_and_the_link_of_the_user_stays(self):
+        for _ in self.ways():
+            self.write("done", "")
+            os.utime(self.work / "done", (1, 1))
+            self.shell("--send . --return .", "touch done")
+            self.assertGreater((self.work / "done").stat().st_mtime, 1)
+            (self.work / "link").symlink_to("done")
+            self.shell("--send . --return .", "echo >> link", code=5)
+            self.assertEqual(os.readlink(self.work / "link"), "done")
+
+    def test_a_retry_keeps_the_target_and_its_file_outlasts_the_older_one(self):  # R192
+        self.start_host("far")
+        self.write("a", "1")
+        self.wait(*"--send {} --return {} --return-to res sed -i s/$/x/ ::: a".split())
+        self.write("a", "2")
+        self.fanmill("retry", "--wait", "--resend", "1.1")
+        self.assertIn("stays", self.fanmill("results", "--return-to", "res", 1).stderr)
+        self.assertEqual(self.tree(), {"a": b"2", "res/a": b"2x"})
+        self.fanmill("wait", self.fanmill("retry", "1.1").stdout.strip())
+        (self.work / "res/a").chmod(0o600)
+        later = self.fanmill("exec", "--after", "last", "--send", "res", "true", code=125)
+        self.assertIn("'res/a' would be out of date", later.stderr)
+
     def test_sees_a_write_through_mmap_on_tmpfs(self):  # R184
         self.cache.mkdir()
         self.start_host("far", script="mount -t tmpfs -o mode=700 none cache")

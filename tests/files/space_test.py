@@ -175,7 +175,7 @@ class RunTest(rig.FilesTest):
             ran = (self.folder / name).read_text().split()
             self.assertLess(len(ran), 1000)
             (self.work / name / "out").unlink()
-            for command in re.findall(r": (cp -r \S+ \S+)$", done.stderr, re.M):
+            for command in re.findall(r": (cp -r \S+ \S+ \S+)$", done.stderr, re.M):
                 subprocess.run(command.replace(" DIR", " " + name), shell=True, cwd=self.work)
             self.assertEqual(self.tree(name), {f"out/{n}": f"{n}\n".encode() for n in ran},
                              done.stderr)

@@ -58,7 +58,8 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
   return absl::Status(
       delivered.code(),
       absl::StrCat(delivered.message(), ". The task's files are in ", PathText(folder),
-                   "; to fetch them: cp -r ", ShellQuote(folder + "/."), " DIR"));
+                   "; to fetch them: cp -r --preserve=timestamps ", ShellQuote(folder + "/."),
+                   " DIR"));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(

@@ -41,9 +41,9 @@ class ReturnList {
     for (auto file = std::ranges::lower_bound(folder_.found, literal, {}, &FoundFile::path);
          file != folder_.found.end() && file->path.starts_with(literal); ++file) {
       const bool is_named = !pattern.has_wildcard() && file->path == literal;
-      if (!is_named &&
-          (IsUntouched(*file) ||
-           !patterns.Selects(pattern, file->path, S_ISDIR(file->stamp.mode)) || IsAsSent(*file)))
+      if (!is_named && (IsUntouched(*file) ||
+                        !patterns.Selects(pattern, file->path, S_ISDIR(file->stamp.mode)) ||
+                        (IsAsSent(*file) && !IsTouchedMark(*file))))
         continue;
       chosen_[file->path] = std::max(chosen_[file->path], literal.size());
     }
@@ -141,6 +141,13 @@ class ReturnList {
   bool IsUntouched(const FoundFile& file) const {
     const SentCopy* const copy = CopyOf(file);
     return copy != nullptr && copy->IsProvenBy(file.stamp);
+  }
+
+  // The time of an empty file is all that it records, as in a stamp of make.
+  bool IsTouchedMark(const FoundFile& file) const {
+    const SentCopy* const copy = CopyOf(file);
+    return copy != nullptr && file.stamp.size == 0 &&
+           file.stamp.modified_ns != copy->stamp.modified_ns;
   }
 
   bool IsAsSent(const FoundFile& file) const {
