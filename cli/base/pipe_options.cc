@@ -115,8 +115,7 @@ void PipeOptions::AddTo(CommandSpec& app) {
   in_place->Excludes(whole);
   app.AddFlag("--may-grow", may_grow,
               "with --pipe-part, accept a file that grows or has another time, such as a log or "
-              "a host's own copy; its old bytes must stay the same")
-      ->Needs(in_place);
+              "a host's own copy; its old bytes must stay the same");
   Option* const block = app.AddOption("--block", block_bytes,
                                       "with --pipe, put at most SIZE bytes into a block; a longer "
                                       "record is a block of its own")
@@ -141,6 +140,8 @@ void PipeOptions::AddTo(CommandSpec& app) {
 }
 
 absl::Status CheckPipe(const BatchOptions& options) {
+  if (options.pipe.may_grow && !options.pipe.part)
+    return absl::InvalidArgumentError("--may-grow needs --pipe-part");
   const std::string why = options.pipe.any() ? WhyNotForBlocks(options) : WhyNotForValues(options);
   return why.empty() ? absl::OkStatus() : absl::InvalidArgumentError(why);
 }

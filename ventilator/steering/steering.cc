@@ -10,6 +10,8 @@
 namespace fanmill::ventilator {
 namespace {
 
+constexpr Duration kHaltAwaitsSeal = Seconds(1);
+
 pb::Steered Refuse(const std::string& error) {
   pb::Steered reply;
   reply.set_error(error);
@@ -217,6 +219,8 @@ void Steering::CheckHalts(Instant now, Outbox& outbox) {
     mill_.has_halts = true;
     HaltIfDue(now, *batch, outbox);
     if (!batch->halt.is_durable || batch->halt.wants_cancel || batch->HasAllEnds()) continue;
+    // Only a batch that has all its input can be retried as a whole.
+    if (!batch->life.sealed() && now < batch->opened + kHaltAwaitsSeal) continue;
     const bool is_busy =
         batch->states.held() > 0 || batch->waiting.resting() > 0 || batch->waiting.AwaitsEnds();
     if (is_busy && !batch->spec.halt().now()) continue;
