@@ -33,8 +33,8 @@ absl::Status UnlessDeleted(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsDataLoss(status) ? absl::OkStatus() : status;
 }
 
-Duration ChangedAt(const struct stat& status) {
-  return Seconds(status.st_ctim.tv_sec) + Micros(status.st_ctim.tv_nsec / 1000);
+Duration SinceEpoch(const timespec& time) {
+  return Seconds(time.tv_sec) + Micros(time.tv_nsec / 1000);
 }
 
 // A file that has changed after the end of its task was fetched, and perhaps edited since. A
@@ -42,7 +42,8 @@ Duration ChangedAt(const struct stat& status) {
 bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ended, bool is_read) {
   struct stat status = {};
   if ((file.is_link() ? lstat : stat)(path.c_str(), &status) != 0) return is_read;
-  if (ChangedAt(status) > ended) return true;
+  const timespec changed = is_read ? status.st_ctim : status.st_mtim;  // A chmod fetches nothing.
+  if (SinceEpoch(changed) > ended) return true;
   std::error_code error;
   if (file.is_link()) return std::filesystem::read_symlink(path, error) == file.content().name();
   if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
@@ -108,7 +109,8 @@ class OutputsOfBatch {
       if (!list.ok()) continue;
       const Duration ended = std::max(submitted, result.start + result.run);
       for (const pb::FileEntry& file : list->files()) {
-        if (IsFetched(JoinPath(spec_.cwd(), file.path()), file, ended, ends.is_read)) continue;
+        if (IsFetched(JoinPath(ReturnFolderOf(spec_), file.path()), file, ended, ends.is_read))
+          continue;
         Keep(file.path(), "", OutputKind::kReturned);
         outputs_.unfetched = batch_;
       }
@@ -147,7 +149,7 @@ class OutputsOfBatch {
            next.increment(error)) {
         AddOld(pattern, JoinPath(path, next->path().filename().string()));
       }
-    } else if (std::cmp_less(ChangedAt(status).count(), spec_.submitted_unix_us()) &&
+    } else if (std::cmp_less(SinceEpoch(status.st_ctim).count(), spec_.submitted_unix_us()) &&
                pattern.Matches(path) != PathPattern::Match::kNo) {
       Keep(path, "", pattern.Literal() == path ? OutputKind::kReturned : OutputKind::kAnyBelow);
       outputs_.unfetched = batch_;
@@ -191,7 +193,7 @@ class OutputsOfBatch {
   }
 
   void Keep(const std::string& path, const std::string& rest, OutputKind kind) {
-    auto& patterns = outputs_.paths[RealPath(spec_.cwd(), path)];
+    auto& patterns = outputs_.paths[RealPath(ReturnFolderOf(spec_), path)];
     if (patterns.size() < kPatternsPerFolderMax) {
       patterns.insert({rest, {batch_, kind}});
     } else {

@@ -86,6 +86,12 @@ class SmallSinkTest(rig.FilesTest):
         self.assertEqual(self.fanmill("results", unread).stdout, "unread\n")
         self.verify()
 
+    def test_unfetched_files_leave_the_slots_to_other_batches(self):  # R188
+        self.submit("--priority", 1, "--array", "1-30", *making("3M"))
+        self.until(lambda: "results --return-to DIR 1" in self.fanmill("status", 1).stdout)
+        self.assertEqual(self.fanmill("exec", "--scratch", "echo", "hi").stdout, "hi\n")
+        self.assert_files(self.fanmill("results", "--return-to", ".", 1).stdout, 30)
+
     def test_unfetched_files_stop_only_their_batch_and_a_cancel_allows_a_retry(self):
         self.submit("--max-running", 1, "--array", "1-7", *making("3M"))
         self.until(lambda: "results --return-to DIR 1" in self.fanmill("status", 1).stdout)
@@ -235,7 +241,7 @@ class RunTest(rig.FilesTest):
             ran = (self.folder / name).read_text().split()
             self.assertLess(len(ran), 1000)
             (self.work / name / "out").unlink()
-            for command in re.findall(r": (cp -r \S+ \S+)$", done.stderr, re.M):
+            for command in re.findall(r": (cp -r \S+ \S+ \S+)$", done.stderr, re.M):
                 subprocess.run(command.replace(" DIR", " " + name), shell=True, cwd=self.work)
             self.assertEqual(self.tree(name), {f"out/{n}": f"{n}\n".encode() for n in ran},
                              done.stderr)
