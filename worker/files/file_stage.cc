@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/core/handlers.h"
+#include "lib/os/clock.h"
 #include "worker/exec/handler.h"
 
 namespace fanmill {
