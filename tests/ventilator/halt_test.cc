@@ -32,6 +32,17 @@ TEST_F(HaltBatch, WantsTheCancelOnceTheHaltIsDurable) {  // R156
   EXPECT_EQ(Counted("R156"), 1u);
 }
 
+TEST_F(HaltBatch, AwaitsTheSealOfAYoungBatch) {  // R156
+  const uint32_t batch = Open(AtFirstFailure(true));
+  Append(batch, 0, 9);
+  StartBatch(batch);
+  FailWhole(Chunks().at(0));
+  Finalise(batch);
+  EXPECT_FALSE(Progress(batch).wants_cancel());
+  Seal(batch, 9);
+  EXPECT_TRUE(Progress(batch).wants_cancel());
+}
+
 TEST_F(HaltBatch, LetsRunningTasksEndIfItIsSoon) {  // R156
   const uint32_t batch = Submit(AtFirstFailure(false), 9);
   const auto chunks = Chunks();
