@@ -42,8 +42,8 @@ class BatchFold {
   void Open(Instant arrived);
   void Seal(uint64_t tasks);  // the first count stands
   Applied ApplyResults(uint64_t sequence, const pb::ResultChunk& chunk, Instant now);
-  bool ApplyPart(uint64_t sequence, const pb::OutputPart& part) {
-    return parts_.Add(sequence, part);
+  bool ApplyPart(uint64_t sequence, const pb::OutputPart& part, uint64_t row_bytes = 0) {
+    return parts_.Add(sequence, part, row_bytes);
   }
   // Whether the part is of use: its task has no end yet, and the part is not there.
   bool NeedsPart(const pb::OutputPart& part) const {

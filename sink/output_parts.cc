@@ -5,14 +5,14 @@
 
 namespace fanmill {
 
-bool OutputParts::Add(uint64_t sequence, const pb::OutputPart& part) {
+bool OutputParts::Add(uint64_t sequence, const pb::OutputPart& part, uint64_t row_bytes) {
   if (part.part() >= kPartsPerStreamMax) return false;
   Output& output = outputs_[Key{part.task(), part.chunk(), part.stream()}];
   if (output.claimed_by != 0) return true;
   if (output.rows.size() <= part.part()) output.rows.resize(part.part() + 1);
   if (output.rows[part.part()] != 0) return true;
   output.rows[part.part()] = sequence;
-  output.bytes += part.bytes().size();
+  output.bytes += row_bytes;  // The commit has removed the part's own bytes.
   return true;
 }
 

@@ -37,7 +37,7 @@ class OutputParts {
  public:
   // False when the part number is above the limit. A part that is there already stays, and nothing
   // is added to an output that a result has claimed.
-  bool Add(uint64_t sequence, const pb::OutputPart& part);
+  bool Add(uint64_t sequence, const pb::OutputPart& part, uint64_t row_bytes);
   // Whether adding it would change nothing.
   bool Has(const pb::OutputPart& part) const;
   // If all parts of all large outputs of the chunk are there, claims them for it: from now on its

@@ -306,7 +306,7 @@ void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
   batch.arriving.erase(PartKey(part));
   if (part.part() == kDiscardingPart)
     return DiscardParts(batch, part.task(), part.chunk(), part.stream());
-  if (!batch.fold.ApplyPart(row.sequence, part)) Count("stray_part");
+  if (!batch.fold.ApplyPart(row.sequence, part, row.bytes)) Count("stray_part");
 }
 
 void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {

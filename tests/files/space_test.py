@@ -158,9 +158,9 @@ class SmallSinkTest(rig.FilesTest):
 
     def test_the_checks_of_files_outlast_the_printed_outputs(self):
         self.write("a", b"old")
-        self.fanmill("submit", "--wait", "--max-running", 1, "--return", "{}", "--return-to",
-                     "../other", "--shell", "echo {#} > {}; yes | head -c 3M", ":::", *"abcdefga",
-                     code=None)
+        self.submit("--max-running", 1, "--return", "{}", "--shell",
+                    "echo {#} > {}; yes | head -c 3M", ":::", *"abcdefga")
+        self.fanmill("results", "--return-to", "../other", 1, code=1)
         done = self.fanmill("submit", "--after", 1, "--send", "a", "true", ":::", 1, code=2)
         self.assertIn("'a' would be out of date", done.stderr)
         program = ("import fanmill; fanmill.connect().submit(fanmill.Command('true'), ['x'], "
@@ -183,6 +183,8 @@ class SmallSinkTest(rig.FilesTest):
                                  "yes | head -c {}", ":::", "30M", "2M", code=1)
         self.assertRegex(bad["stderr"], r"needs 30 MiB, but the sink has only 1\d MiB")
         self.assertEqual((bad["code"], bad["stdout"], len(good["stdout"])), (74, "", 2 * MIB))
+        again = self.fanmill("exec", "sh", "-c", "yes | head -c 20M", code=74)
+        self.assertRegex(again.stderr, r"only 1\d MiB")  # The deleted parts count no more.
         self.verify()
 
     def test_an_input_that_can_never_fit_fails_only_its_task(self):
