@@ -40,7 +40,7 @@ struct Mill {
   std::vector<std::string> notices;
 
   uint64_t sink_room = 0;  // R65; 0 until it said so
-  std::string sink_full;   // its words for why there is none
+  std::string sink_full;   // why it has no space at all, or none for the files of some batch
   Instant sink_heard{};
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
   uint64_t last_read_token = 0;            // of a JournalRead
@@ -72,6 +72,7 @@ struct Mill {
   bool IsOwnChunk(uint64_t chunk) const {
     return ChunkEpoch(chunk) == ChunkEpoch(ChunkId(options.epoch, 0));
   }
+  bool IsSinkFull() const { return sink_room == 0 && !sink_full.empty(); }
   bool IsShuttingDown() const { return member.state().wish() != pb::RUN; }
   // The whole cluster drains or dies, or this worker does: nothing more is handed out.
   bool IsLeaving(uint32_t worker) const;

@@ -81,8 +81,8 @@ Reason WhyStopped(const Batch& batch) {
 Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
   if (batch.life.IsStopped()) return WhyStopped(batch);
   if (!batch.life.started()) return {};
-  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
-      (mill.sink_room == 0 || batch.lacks_sink_room)) {  // R65
+  const bool needs_sink = batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0;
+  if ((needs_sink && mill.sink_room == 0) || batch.lacks_sink_room) {  // R65, R188
     if (mill.sink_heard == Instant{}) {
       return {pb::WAIT_SERVER, "no reply from a sink yet; is fanmill-sink running?"};
     }

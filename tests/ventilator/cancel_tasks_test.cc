@@ -224,12 +224,24 @@ TEST_F(CancelTasks, SurvivesARestartOfTheVentilator) {  // R154
 TEST_F(CancelTasks, AsksAFullSinkForNoEnds) {  // R154, R65
   const uint32_t batch = Submit(ExecSpec(), 3);
   sink_full = "no space left";
+  const uint64_t room = std::exchange(sink_room, 0);
   Finalise(batch);
   EXPECT_TRUE(Cancel(batch, 2, 3).complete());
   sink_full.clear();
+  sink_room = room;
   EXPECT_EQ(FinaliseCancelled(batch), List{});
   Pass(RigOptions().facts_every);
   EXPECT_EQ(FinaliseCancelled(batch), List{2});
+}
+
+TEST_F(CancelTasks, EndsTasksWhileTheFilesOfAnotherBatchLackSpace) {  // R154, R188
+  batch_without_room = Submit(ExecSpec(), 3);
+  const uint32_t batch = Submit(ExecSpec(), 3);
+  sink_full = "no space left";
+  Finalise(batch);
+  EXPECT_FALSE(Cancel(batch, 2, 3).complete());
+  EXPECT_EQ(FinaliseCancelled(batch), List{2});
+  EXPECT_EQ(Progress(batch_without_room).waiting(), sink_full);
 }
 
 TEST_F(CancelTasks, EndsTheTaskAgainIfTheSinkLosesItsEnd) {  // R154, R110

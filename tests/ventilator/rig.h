@@ -243,6 +243,7 @@ class Rig {
   uint64_t ledger_sequence = 0;  // as it was when the sink spoke
   uint64_t sink_room = 1 << 30;
   std::string sink_full;
+  uint32_t batch_without_room = 0;
   bool confirms_keep_open = true;  // at once, when a batch has its first loss. R148
   void Ack(pb::Ack ack) {
     ack.set_room_bytes(sink_room);
@@ -283,6 +284,7 @@ class Rig {
       *e.mutable_facts_reply()->add_batches() = known;
       e.mutable_facts_reply()->set_room_bytes(sink_room);
       e.mutable_facts_reply()->set_full(sink_full);
+      if (batch_without_room != 0) e.mutable_facts_reply()->add_lack_room(batch_without_room);
     });
   }
   void Close(uint32_t batch, bool cancelled, uint64_t ok, uint64_t failed = 0) {

@@ -150,7 +150,7 @@ pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::Ste
     return HoldsAny(lane, batch.id, cancelled) || (has_copies && lane.awaited_report != 0);
   };
   // The user's next command should find the ends, so the request waits for a sink that works.
-  const bool sink_works = !mill_.SinkIsSilent(now) && mill_.sink_full.empty();
+  const bool sink_works = !mill_.SinkIsSilent(now) && !mill_.IsSinkFull();
   const bool awaits_ends = batch.life.IsRunning() && sink_works &&
                            !Subtract(Subtract(cancelled, cancels.failed()), cancels.ok()).empty();
   reply.set_complete(ListHolders(now, lanes_, holds, reply) && !awaits_ends &&
