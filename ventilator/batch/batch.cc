@@ -1,7 +1,6 @@
 #include "ventilator/batch/batch.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "lib/core/check.h"
 #include "lib/core/halt.h"
@@ -11,7 +10,6 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr uint64_t kTasksCheckedOneByOne = 100'000;
-constexpr uint64_t kTasksCheckedOfLargeBatch = 64;  // from the first one that has not ended
 
 void ForgetEnded(Batch& batch, uint64_t task) {
   batch.states.Release(task);
@@ -34,6 +32,31 @@ std::unique_ptr<Gate> NewGate(const pb::Spec& spec, const TaskNumbers& numbers) 
   tasks.Add(0, TasksMax(spec));
   const RangeSet partners = PartnersOf(spec, numbers.NumbersOf(tasks));
   return std::make_unique<Gate>(numbers.PositionsOf(unblocked), TaskNumbers(partners.Pack()));
+}
+
+// Visits the tasks from the first unfinished one until it has found all that are in a place. The
+// counts prove that no other task is in one.
+void CheckPlaces(const Batch& batch) {
+  const TaskStates& states = batch.states;
+  const Gate* const gate = batch.gate.get();
+  const uint64_t first = states.ended_through();
+  const uint64_t reached = gate == nullptr ? batch.fresh.next() : gate->admitted();
+  if (reached > first + kTasksCheckedOneByOne) return;
+  Bitmap ahead;
+  for (const LookAhead::Entry& entry : batch.fresh.ahead().entries()) ahead.Set(entry.task);
+  uint64_t unseen = states.terminal() - first + states.held() + batch.waiting.size();
+  if (gate != nullptr) unseen += gate->blocked().size() + gate->released();
+  uint64_t task = first;
+  for (; task < reached || unseen > 0; ++task) {
+    int places = states.IsTerminal(task) + states.IsHeld(task) + batch.waiting.CountPlaces(task);
+    if (gate != nullptr) places += gate->CountPlaces(task);
+    FANMILL_CHECK(places <= 1 && task < batch.accepted(), "a task is in one place");
+    FANMILL_CHECK(places == 1 || !states.cancels().Contains(task));
+    FANMILL_CHECK(places == 1 || task >= reached || ahead.Test(task),
+                  "every task must be in a place");
+    unseen -= places;
+  }
+  FANMILL_CHECK(states.cancels().First(task, batch.accepted()) == batch.accepted());
 }
 
 }  // namespace
@@ -276,23 +299,7 @@ void Batch::CheckInvariants() const {
   FANMILL_CHECK(states.terminal() == states.ok() + states.failed());
   FANMILL_CHECK(states.ended_through() <= states.ok() + states.failed() &&
                 !states.IsTerminal(states.ended_through()));
-  const bool is_large = accepted() > kTasksCheckedOneByOne;
-  const uint64_t first = is_large ? states.ended_through() : 0;
-  const uint64_t end =
-      is_large ? std::min(accepted(), first + kTasksCheckedOfLargeBatch) : accepted();
-  std::vector<bool> is_ahead(end - first);
-  for (const LookAhead::Entry& entry : fresh.ahead().entries()) {
-    if (entry.task >= first && entry.task < end) is_ahead[entry.task - first] = true;
-  }
-  const uint64_t reached = gate == nullptr ? fresh.next() : gate->admitted();
-  for (uint64_t task = first; task < end; ++task) {
-    int places = states.IsTerminal(task) + states.IsHeld(task) + waiting.CountPlaces(task);
-    if (gate != nullptr) places += gate->CountPlaces(task);
-    FANMILL_CHECK(places <= 1, "a task is in one place");
-    FANMILL_CHECK(places == 1 || !states.cancels().Contains(task));
-    FANMILL_CHECK(places == 1 || is_ahead[task - first] || task >= reached,
-                  "every task must be in a place");
-  }
+  CheckPlaces(*this);
 }
 
 }  // namespace fanmill::ventilator

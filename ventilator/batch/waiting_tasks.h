@@ -87,6 +87,10 @@ class WaitingTasks {
   // R54: the task's end is being asked for; why. Null: it is not quarantined.
   const std::string* QuarantineOf(uint64_t task) const;
   int CountPlaces(uint64_t task) const;
+  uint64_t size() const {
+    return CountAgain() + lonely() + resting() + back_off_.size() + cancelled_.size() +
+           finalising_.size();
+  }
 
  private:
   std::pair<uint64_t, uint64_t> PeekFor(Instant now, const std::string& host,
