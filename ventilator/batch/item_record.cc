@@ -21,11 +21,12 @@ constexpr size_t kItemsKeptMax = kItemsMax;  // of each worker
 
 void ItemRecord::OnFinished(Instant now, uint64_t worker, const pb::Finished& finished) {
   if (needs_.amounts.items.empty() || !ready_.WithItems(needs_).contains(worker)) return;
+  last_ = {};
+  Items& items = workers_[worker];
   for (const std::string& text : finished.ok_items()) {
-    for (const std::string& label : ParseLabels(text)) OnItemOk(workers_[worker], label);
+    for (const std::string& label : ParseLabels(text)) OnItemOk(items, label);
     if (++successes_ % kSuccessesPerFading == 0) FadeEnds();
   }
-  Items& items = workers_[worker];
   for (const std::string& text : finished.failed_items()) {
     for (const std::string& label : ParseLabels(text)) OnItemFailed(now, items, label);
   }
@@ -75,7 +76,8 @@ void ItemRecord::FadeEnds() {
 }
 
 void ItemRecord::OnFailure(Instant now, uint64_t worker, const std::string& items,
-                           TriedHosts& tried) const {
+                           TriedHosts& tried) {
+  last_ = {};
   for (const std::string& label : ParseLabels(items)) ++tried.items[worker][label];
   tried.avoids_since = kNever;
   // Another host is no better if all its items are set aside. R115
@@ -85,11 +87,22 @@ void ItemRecord::OnFailure(Instant now, uint64_t worker, const std::string& item
 
 ItemLabels ItemRecord::Barred(Instant now, uint64_t worker, TriedHosts* tried) const {
   if (tried != nullptr && tried->avoids_since == kNever) tried->avoids_since = now;
-  for (const Caution caution : {Caution::kUnproven, Caution::kTried, Caution::kSetAside}) {
-    ItemLabels suspects = Suspects(now, worker, tried, caution);
-    if (suspects.empty() || HasPlace(now, tried, caution)) return suspects;
+  if (Suspects(now, worker, tried, Caution::kUnproven).empty()) return {};
+  const std::optional<Caution> caution = CautionFor(now, tried);
+  return caution.has_value() ? Suspects(now, worker, tried, *caution) : ItemLabels();
+}
+
+// Returns the widest set that leaves the task a place. If tasks fail everywhere, the search visits
+// all workers, so the lanes of one pass share its answer.
+std::optional<ItemRecord::Caution> ItemRecord::CautionFor(Instant now, TriedHosts* tried) const {
+  if (last_.at == now && last_.tried == tried && last_.workers == ready_.version())
+    return last_.caution;
+  last_ = {now, tried, ready_.version()};
+  for (const Caution caution : {Caution::kSetAside, Caution::kTried, Caution::kUnproven}) {
+    if (!HasPlace(now, tried, caution)) break;
+    last_.caution = caution;
   }
-  return {};
+  return last_.caution;
 }
 
 // If a task needs two of three items, only this order finds the broken one.

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ class ItemRecord {
 
   void OnFinished(Instant now, uint64_t worker, const pb::Finished& finished);
   // The task has failed with these items. REQUIRES: `tried` has the host of that failure.
-  void OnFailure(Instant now, uint64_t worker, const std::string& items, TriedHosts& tried) const;
+  void OnFailure(Instant now, uint64_t worker, const std::string& items, TriedHosts& tried);
 
   // Returns the items of the worker that the task must not get now.
   ItemLabels Barred(Instant now, uint64_t worker, TriedHosts* tried) const;
@@ -59,12 +60,19 @@ class ItemRecord {
     std::map<std::string, Ends> ends;
     std::map<std::string, Streak> streaks;
   };
+  struct Search {
+    Instant at = kNever;
+    const TriedHosts* tried = nullptr;
+    uint64_t workers = 0;  // ReadyHosts::version
+    std::optional<Caution> caution = {};
+  };
 
   void OnItemOk(Items& items, const std::string& label);
   void OnItemFailed(Instant now, Items& items, const std::string& label);
   void FadeEnds();
   const Items& ItemsOf(uint64_t worker) const;
   ItemLabels Suspects(Instant now, uint64_t worker, const TriedHosts* tried, Caution caution) const;
+  std::optional<Caution> CautionFor(Instant now, TriedHosts* tried) const;
   bool HasPlace(Instant now, TriedHosts* tried, Caution caution) const;
 
   const ReadyHosts& ready_;
@@ -73,6 +81,7 @@ class ItemRecord {
   std::map<uint64_t, Items> workers_;
   Ends ends_;  // the sum over all items
   uint64_t successes_ = 0;
+  mutable Search last_;
 };
 
 }  // namespace fanmill::ventilator
