@@ -148,7 +148,8 @@ absl::Status ChooseKey(const fleet::ClusterRecord& record, const UpOptions& opti
                      "fanmill up"));
   } else if (access(kept.c_str(), F_OK) == 0) {
     if (absl::Status copied = CopyKey(kept, file); !copied.ok()) return copied;
-    Say("using the key of the last cluster (--keep-key); --new-key ends that");
+    Say("using the key of the last cluster (--keep-key); to get a new one: fanmill down, then "
+        "fanmill up --new-key");
   } else if (absl::Status made = MakeKeyFile(file); !made.ok()) {
     return made;
   }

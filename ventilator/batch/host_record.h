@@ -25,8 +25,8 @@ struct TriedHosts {
   std::optional<std::string> failed;  // the host of its last attempt, if that ran and failed
   Instant waits_since = kNever;       // when that host had room for it and did not get it
   uint64_t memory_bytes = 0;  // if it was raised; smaller hosts are then no alternative. R167
-  std::map<uint64_t, std::map<std::string, uint32_t>> items =
-      {};                         // its failures, by worker and label
+  // The number of its failures, by worker and label.
+  std::map<uint64_t, std::map<std::string, uint32_t>> items = {};
   Instant avoids_since = kNever;  // when it first looked for other items
 };
 

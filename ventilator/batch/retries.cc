@@ -21,7 +21,7 @@ bool IsKill(const pb::AttemptFailure& failure) {
 
 // The kernel or Slurm may have been faster than the worker, so a high peak counts too.
 bool MayHaveLackedMemory(const pb::AttemptFailure& kill, uint64_t bytes) {
-  return !kill.has_note() || kill.note() == pb::OVER_MEMORY || kill.peak_kib() >= bytes / 2048;
+  return !kill.has_note() || kill.note() == pb::OVER_MEMORY || kill.peak_kib() >= bytes / 1024 / 2;
 }
 
 }  // namespace

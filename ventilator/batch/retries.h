@@ -48,8 +48,8 @@ class Troubles {
 
   // A kill doubles the memory of its task up to the largest size, and is no failure then. R167
   bool MayRaiseMemory() const { return memory_max_bytes_ > memory_bytes_; }
-  // Decides that for an attempt that had `bytes` on a worker with `worker_bytes`. It follows
-  // Failed.
+  // Raises the memory, or counts a failure, after the kill of an attempt that had `bytes` on a
+  // worker with `worker_bytes`. Call it after Failed.
   void JudgeKill(const pb::AttemptFailure& failure, uint64_t bytes, uint64_t worker_bytes);
   bool HasRaisedMemory(const pb::AttemptFailure& failure) const;
   // Sets the memory of the largest suiting worker. Returns true if MemoryOf may have changed.

@@ -55,7 +55,7 @@ class TaskEnder {
       return FailIndex(lane, chunk, index, *failure);
     }
     Batch& batch = *mill_.Find(chunk.batch);
-    batch.copies.OnBegun(task, chunk.id);
+    if (!batch.copies.suspects().empty()) batch.copies.OnBegun(task, chunk.id);
     batch.EndOk(task, task + 1);
     chunk.gone.Add(index);
   }

@@ -33,6 +33,11 @@ uint64_t LanesWanted(Instant now, const BatchShares& shares) {
 // A task that gathers items keeps no CPU and no memory back.
 double SlotsKept(const Bid& bid) { return bid.lack == Bid::Lack::kItems ? 0 : bid.slots; }
 
+// A reservation behind an older one keeps no room yet. REQUIRES: `bid` is an element of `kept`.
+bool IsBehindOlder(const LaneRoom& room, const std::vector<Bid>& kept, const Bid& bid) {
+  return std::any_of(kept.data(), &bid, [&](const Bid& older) { return room.Blocks(older, bid); });
+}
+
 Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all) {
   uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
@@ -231,8 +236,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     });
   };
   for (auto bid = kept_.begin(); bid != kept_.end() && !served.has_value(); ++bid) {
-    const auto blocks = [&](const Bid& older) { return room.Blocks(older, *bid); };
-    if (std::any_of(kept_.begin(), bid, blocks)) continue;
+    if (IsBehindOlder(room, kept_, *bid)) continue;
     keep_room(*bid);
     if (bid->fits()) served = *bid;
   }
@@ -265,10 +269,9 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   LaneRoom room(lane);
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
-  std::vector<Bid> lenders;  // A reservation behind another one keeps no room yet.
-  for (auto bid = kept_.begin(); bid != kept_.end(); ++bid) {
-    const auto blocks = [&](const Bid& older) { return room.Blocks(older, *bid); };
-    if (std::none_of(kept_.begin(), bid, blocks)) lenders.push_back(*bid);
+  std::vector<Bid> lenders;
+  for (const Bid& bid : kept_) {
+    if (!IsBehindOlder(room, kept_, bid)) lenders.push_back(bid);
   }
   const auto loan_for = [&](const Bid& bid) {
     std::optional<Loan> loan;

@@ -9,8 +9,8 @@ namespace {
 
 // A task is short if the wait has lasted so many of its run times.
 constexpr int64_t kRunsPerWait = 2;
-constexpr Duration kLoanMin = Millis(500);  // A shorter task counts as this,
-constexpr Duration kTrialRun = Seconds(4);  // and a task on trial as this.
+constexpr Duration kLoanMin = Millis(500);  // the least run time that counts
+constexpr Duration kTrialRun = Seconds(4);  // the assumed run time of a task on trial
 
 // Returns the expected run time of the bid's task, or Duration::max() if it has no known limit.
 Duration RunTimeOf(const Bid& bid) {
