@@ -168,6 +168,10 @@ void Checker::OnState(uint32_t plan_index, const v1::BatchState& state) {
 void Checker::OnRow(uint32_t plan_index, const v1::TerminalRow& row) {
   Seen& seen = seen_[plan_index];
   if (row.part()) {
+    if (row.status() == v1::LOST && !plan_.forgetful) {  // R189
+      Fail(
+          Text(plan_index, "the unused output of task " + std::to_string(row.task()) + " is gone"));
+    }
     seen.large[row.task()] += row.bytes().size();
     return;
   }
@@ -214,6 +218,9 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
   if (row.code() == kOutputLostCode && seen.output_lost.contains(row.task())) return;
+  if (row.code() == kOutputLostCode && plan.huge.Contains(row.task())) {  // R188
+    return coverage_.Count("seen.output_too_large");
+  }
   const auto starts = seen.starts.find(row.task());
   if (starts == seen.starts.end()) {
     return Fail(Text(plan_index, task + " has a result but never ran"));
@@ -274,17 +281,19 @@ void Checker::CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::Termin
   const auto large = seen.large.find(row.task());
   const uint64_t got = (large == seen.large.end() ? 0 : large->second) + row.stdout_bytes().size();
   // Who was reading it when the sink lost it is told its beginning twice.
-  const bool twice = plan.may_be_lost && got > plan.LargeBytes(row.task());
-  if (got != plan.LargeBytes(row.task()) && !twice) {
+  const bool twice = plan.may_be_lost && got > plan.OutputBytes(row.task());
+  if (got != plan.OutputBytes(row.task()) && !twice) {
     Fail(Text(plan_index, task + " has " + std::to_string(got) + " bytes of output, not " +
-                              std::to_string(plan.LargeBytes(row.task()))));
+                              std::to_string(plan.OutputBytes(row.task()))));
   }
 }
 
-// What was read once is there for ever, in the same order.
-void Checker::OnRowAgain(uint32_t plan_index, size_t number, const v1::TerminalRow& row) {
-  const Seen& seen = seen_[plan_index];
+// A second reader gets the same results in the same order. Only used successes may be gone. R189
+void Checker::OnRowAgain(uint32_t plan_index, const v1::TerminalRow& row, bool has_gaps) {
+  Seen& seen = seen_[plan_index];
   if (plan_.batches[plan_index].may_be_lost) return;
+  if (has_gaps) SkipUsed(plan_index, row.task());
+  const size_t number = seen.read_again++;
   if (number >= seen.order.size() || seen.order[number] != row.task() ||
       seen.terminal.at(row.task()).status() != row.status() ||
       seen.terminal.at(row.task()).value() != row.value()) {
@@ -292,9 +301,20 @@ void Checker::OnRowAgain(uint32_t plan_index, size_t number, const v1::TerminalR
   }
 }
 
-void Checker::OnAllRowsAgain(uint32_t plan_index, size_t rows) {
-  if (rows != seen_[plan_index].order.size() && !plan_.batches[plan_index].may_be_lost) {
+void Checker::OnAllRowsAgain(uint32_t plan_index, bool has_gaps) {
+  const Seen& seen = seen_[plan_index];
+  if (has_gaps) SkipUsed(plan_index, UINT64_MAX);
+  if (seen.read_again != seen.order.size() && !plan_.batches[plan_index].may_be_lost) {
     Fail(Text(plan_index, "results are missing when read again"));
+  }
+}
+
+void Checker::SkipUsed(uint32_t plan_index, uint64_t next_task) {
+  if (!plan_.batches[plan_index].reports_used) return;
+  for (Seen& seen = seen_[plan_index]; seen.read_again < seen.order.size(); ++seen.read_again) {
+    const uint64_t task = seen.order[seen.read_again];
+    if (task == next_task || seen.terminal.at(task).status() != v1::OK) return;
+    coverage_.Count("seen.used_result_deleted");
   }
 }
 

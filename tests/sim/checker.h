@@ -47,12 +47,13 @@ class Checker {
   // ---- what a client asks and is told ---------------------------------------------------------
   void OnBatchIs(uint32_t batch, uint32_t plan_index);
   void OnStartAsked(uint32_t plan_index);
+  bool WasStartAsked(uint32_t plan_index) { return seen_[plan_index].start_asked; }
   void OnCancelAsked(uint32_t plan_index);
   void OnAppendAcked(uint32_t plan_index, uint64_t tasks);
   void OnState(uint32_t plan_index, const v1::BatchState& state);
   void OnRow(uint32_t plan_index, const v1::TerminalRow& row);
-  void OnRowAgain(uint32_t plan_index, size_t number, const v1::TerminalRow& row);
-  void OnAllRowsAgain(uint32_t plan_index, size_t rows);
+  void OnRowAgain(uint32_t plan_index, const v1::TerminalRow& row, bool has_gaps);
+  void OnAllRowsAgain(uint32_t plan_index, bool has_gaps);
   void OnClosed(uint32_t plan_index, const v1::BatchClosed& closed);
   void OnValues(uint32_t plan_index, const v1::ValuesReply& reply);
   void OnDetails(uint32_t plan_index, const v1::BatchDetails& details);  // checker_details.cc
@@ -103,6 +104,7 @@ class Checker {
     std::set<uint64_t> had_other;  // tasks that one of these might have started instead
     std::map<uint64_t, v1::TerminalRow> terminal;
     std::vector<uint64_t> order;         // of their tasks
+    size_t read_again = 0;               // The second reader has passed so many of them.
     std::map<uint64_t, uint64_t> large;  // task -> bytes of stdout so far, from parts
     // Task, host, slot and start of each attempt that ended.
     std::set<std::tuple<uint64_t, std::string, uint32_t, int64_t>> attempts;
@@ -126,6 +128,7 @@ class Checker {
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);
   void CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
+  void SkipUsed(uint32_t plan_index, uint64_t next_task);
   void CheckTotals(uint32_t plan_index, const Seen& seen);
   void CheckTiming(uint32_t plan_index, const v1::BatchReport& report);
   void CheckAccount(uint32_t plan_index, const v1::WorkerReport& worker);

@@ -22,7 +22,8 @@ void Checker::OnDetails(uint32_t plan_index, const v1::BatchDetails& details) {
   for (const FailureCause& cause : CausesOf(details)) {
     failed += cause.failed;
     const std::string rest = cause.line.substr(std::min(cause.line.size(), cause.line.find(':')));
-    expect(cause.status != v1::FAILED || rest == ": failed", "a cause is " + cause.line);
+    const bool is_huge = !plan.huge.empty() && rest.starts_with(": the output needs");  // R188
+    expect(cause.status != v1::FAILED || rest == ": failed" || is_huge, "a cause is " + cause.line);
   }
   expect(failed == summary.failed(), "the causes do not add up to the failed tasks");
   if (dropped_.contains(summary.batch())) return;

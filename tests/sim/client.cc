@@ -56,6 +56,7 @@ void Client::Ask(Instant now, Outbox& outbox) {
   AskController(now, outbox);
   if (read_again_) return;
   MindSilence(now, Channel::kFacts, facts_, outbox);
+  UseOrLosePages();
   Read(outbox);
 }
 
@@ -71,7 +72,7 @@ void Client::MindSilence(Instant now, Channel channel, const std::string& endpoi
 }
 
 void Client::AskController(Instant now, Outbox& outbox) {
-  if (plan_.hold && !started_) {
+  if (plan_.hold && !started_ && now - began_ >= plan_.probes_for) {
     checker_.OnStartAsked(plan_.index);
     Command(pb::Command::START, outbox);
   }
@@ -181,6 +182,7 @@ void Client::Read(Outbox& outbox) {
   pb::ReadRequest& read = *envelope.mutable_read_request();
   read.set_batch(batch_);
   read.set_cursor(cursor_);
+  if (plan_.reports_used && !closed_) read.set_used(std::max<uint64_t>(used_, 1));
   read.set_max_bytes(100'000);
   read.set_wait_us(100'000);
   read.set_request(request_);  // the same, as long as it was not answered. R79
@@ -348,23 +350,16 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
     closed_at_ = now;
     return Command(pb::Command::REPORT, outbox);
   }
-  for (pb::TerminalRow row : reply.rows()) {
-    for (uint64_t more = row.more() + 1; more > 0; --more, row.set_task(row.task() + 1)) {
-      if (!closed_) {
-        checker_.OnRow(plan_.index, row);
-      } else if (!row.part()) {
-        checker_.OnRowAgain(plan_.index, rows_again_++, row);
-      }
-    }
-  }
   cursor_ = std::max<uint64_t>(reply.next(), cursor_);
+  unused_.push_back(reply);
+  if (!plan_.reports_used || closed_ || reply.has_closed()) UsePages(unused_.size());
   if (!reply.has_closed()) {
     if (reply.rows_size() > 0) Read(outbox);
     return;
   }
   checker_.OnClosed(plan_.index, reply.closed());
   if (closed_) {
-    checker_.OnAllRowsAgain(plan_.index, rows_again_);
+    checker_.OnAllRowsAgain(plan_.index, reply.has_gaps());
     read_again_ = true;
     return Command(pb::Command::REPORT, outbox);
   }
@@ -372,6 +367,32 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   closed_at_ = now;
   cursor_ = 0;
   Read(outbox);
+}
+
+// A killed reader loses the pages that it has not passed on, so the sink must still have them. R189
+void Client::UseOrLosePages() {
+  if (unused_.empty()) return;
+  if (!OneIn(random_, 4)) return UsePages(1 + random_.Uniform(unused_.size()));
+  ++counters_["reader_killed"];
+  unused_.clear();
+  cursor_ = used_;
+  ++request_;
+}
+
+void Client::UsePages(size_t pages) {
+  for (; pages > 0; --pages, unused_.pop_front()) {
+    pb::ReadReply& page = unused_.front();
+    used_ = std::max<uint64_t>(used_, page.next());
+    for (pb::TerminalRow& row : *page.mutable_rows()) {
+      for (uint64_t more = row.more() + 1; more > 0; --more, row.set_task(row.task() + 1)) {
+        if (!closed_) {
+          checker_.OnRow(plan_.index, row);
+        } else if (!row.part()) {
+          checker_.OnRowAgain(plan_.index, row, page.has_gaps());
+        }
+      }
+    }
+  }
 }
 
 void Operator::Start(Instant now, Outbox& outbox) {

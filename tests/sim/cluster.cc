@@ -50,6 +50,9 @@ class Cluster {
       StartAfter(plan.opens, clients_.back());
       if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
       if (plan.has_files) StartAfter(plan.opens, Add(FileClientSetup(plan, checker_, files_)));
+      if (plan.probes_for > Duration{0}) {
+        StartAfter(plan.opens, Add(ProberSetup(plan, run_.plan.sink_disk, checker_)));
+      }
     }
     if (run_.plan.page_batches_max > 0) StartAfter(Seconds(1), Add(ListerSetup(checker_)));
     if (run_.plan.impostors) AddImpostors();

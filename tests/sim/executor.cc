@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 
 namespace fanmill::sim {
@@ -178,6 +179,7 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     outcome.status = v1::FAILED;
     outcome.code = fate == Fate::kFails ? BatchPlan::kFailsCode : BatchPlan::kFlakyCode;
     outcome.err = std::string(task.payload) + ": failed";
+    if (plan.output_bytes > 0) Print(plan.OutputBytes(task.task), outcome);
     return outcome;
   }
   if (plan.LosesOutputOn(seams_.machine, task.task)) {  // R147
@@ -189,11 +191,14 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
   }
   checker_.OnTaskSucceeds(plan.index, task.task);
   outcome.value = plan.Payload(task.task);
-  if (const uint64_t large = plan.LargeBytes(task.task); large > 0) {
-    outcome.out_spill = SpilledOutput{next_handle_, large, 0};
-    spills_[next_handle_++] = large;
-  }
+  Print(plan.OutputBytes(task.task), outcome);
   return outcome;
+}
+
+void Executor::Print(uint64_t bytes, TaskOutcome& outcome) {
+  if (bytes <= kInlineOutputBytesMax) return outcome.out.resize(bytes, 'x');
+  outcome.out_spill = SpilledOutput{next_handle_, bytes, 0};
+  spills_[next_handle_++] = bytes;
 }
 
 void Executor::End(uint32_t slot_number) {

@@ -58,6 +58,7 @@ class Executor {
   void End(uint32_t slot);
   void EndPlainSpan(uint32_t slot);
   TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task, const Grant* grant);
+  void Print(uint64_t bytes, TaskOutcome& outcome);
   void StartUpload(const Slot& slot, TaskOutcome& outcome);
   void StopCopy(const StopAttempt& stop);
   void StopSlot(uint32_t slot, bool now);

@@ -121,7 +121,9 @@ Fate BatchPlan::FateOf(uint64_t task) const {
   return Fate::kOk;
 }
 
-uint64_t BatchPlan::LargeBytes(uint64_t task) const {
+uint64_t BatchPlan::OutputBytes(uint64_t task) const {
+  if (huge.Contains(task)) return kHugeBytes;
+  if (output_bytes > 0) return output_bytes - TaskHash(seed, task, 4) % (output_bytes / 2);
   if (TaskHash(seed, task, 3) % 100 >= large_percent) return 0;
   return kOutputPartBytesMax + TaskHash(seed, task, 4) % kOutputPartBytesMax;
 }

@@ -45,14 +45,19 @@ struct BatchPlan {
   std::string broken_gpu;      // If it is set, a flaky task instead fails whenever it has this GPU.
   uint32_t poison = 0;         // this many tasks kill their worker
   uint32_t large_percent = 0;  // output larger than a result chunk takes
+  uint64_t output_bytes =
+      0;          // Each attempt prints from half of this up to this, also a failed one.
+  RangeSet huge;  // These tasks print kHugeBytes.
+  bool reports_used = false;  // Its reader does, and is often killed. R189
   uint32_t retries = 0;
   bool hopeless = false;  // what fails at each attempt is not worth a second one
   Duration retry_delay{0};
   Duration retry_delay_max{0};
   uint32_t min_workers = 1;
   bool hold = false;
-  uint64_t lacking = 0;  // a bit for each machine that cannot start its tasks
-  uint64_t full = 0;     // a bit for each machine that cannot store some of its outputs
+  Duration probes_for{0};  // It stays held for so long, while a Prober tries uploads.
+  uint64_t lacking = 0;    // a bit for each machine that cannot start its tasks
+  uint64_t full = 0;       // a bit for each machine that cannot store some of its outputs
   bool no_rerun = false;
   bool has_files = false;    // Its tasks have attachments, and upload files when they succeed.
   bool may_be_lost = false;  // journals are forgetful: it may end without all its results
@@ -82,7 +87,8 @@ struct BatchPlan {
   Fate FateOf(uint64_t task) const;
   static constexpr int kFailsCode = 3;
   static constexpr int kFlakyCode = 4;
-  uint64_t LargeBytes(uint64_t task) const;  // 0: small
+  static constexpr uint64_t kHugeBytes = 20 << 20;
+  uint64_t OutputBytes(uint64_t task) const;
   bool CanStartOn(uint32_t machine) const { return (lacking >> machine & 1) == 0; }
   bool LosesOutputOn(uint32_t machine, uint64_t task) const;
   uint64_t MemoryUsed(uint64_t task) const;
@@ -125,17 +131,18 @@ struct ClusterPlan {
   std::vector<WorkerPlan> workers;
   std::vector<BatchPlan> batches;
   Ending ending = Ending::kNone;
-  Duration ends{0};              // when, of a midway ending
-  uint64_t sink_memory = 0;      // 0: as shipped
-  uint64_t sink_disk = 0;        // bytes that the ledger has room for; 0: no end of them
-  bool sink_has_limit = false;   // as --disk sets it: unread results make room too
-  uint64_t intake_bytes = 0;     // as sink_memory
-  uint64_t heartbeat_bytes = 0;  // for the batches in each of the ventilator's; 0: as shipped
-  uint64_t spool_bytes = 0;      // of each worker; 0: as shipped
-  uint64_t checkpoint_rows = 1;  // a checkpoint is due after so many rows
-  bool forgetful = false;        // ventilator's and sink's journals do not survive a crash
-  bool loses_book = false;       // the controller's journal does not
-  bool impostors = false;        // a second ventilator and a second sink try to join
+  Duration ends{0};               // when, of a midway ending
+  uint64_t sink_memory = 0;       // 0: as shipped
+  uint64_t sink_disk = 0;         // bytes that the ledger has room for; 0: no end of them
+  bool sink_stays_small = false;  // Otherwise a full disk grows after a while.
+  bool sink_has_limit = false;    // as --disk sets it: unread results make room too
+  uint64_t intake_bytes = 0;      // as sink_memory
+  uint64_t heartbeat_bytes = 0;   // for the batches in each of the ventilator's; 0: as shipped
+  uint64_t spool_bytes = 0;       // of each worker; 0: as shipped
+  uint64_t checkpoint_rows = 1;   // a checkpoint is due after so many rows
+  bool forgetful = false;         // ventilator's and sink's journals do not survive a crash
+  bool loses_book = false;        // the controller's journal does not
+  bool impostors = false;         // a second ventilator and a second sink try to join
   // These three are limits of the controller; 0: as shipped.
   uint32_t line_width = 0;
   uint32_t started_per_owner_max = 0;

@@ -421,6 +421,7 @@ void Process::OnSync() {
 void Process::TellRoom(Duration delay) {
   const uint64_t room = disk_.Room(setup_.disk_bytes);
   Local(delay, PeerId{Channel::kJournal}, JournalRoom{room});
+  if (world_.plan.sink_stays_small) return;
   if (room < setup_.disk_bytes / 4 && !std::exchange(disk_grows_, true)) {
     world_.scheduler.In(kFullDiskLasts, [this] { GrowDisk(); });
   }

@@ -4,6 +4,7 @@
 #include "sink/ledger.h"
 #include "tests/sim/client.h"
 #include "tests/sim/lister.h"
+#include "tests/sim/prober.h"
 #include "tests/sim/steering.h"
 #include "ventilator/dispatcher.h"
 #include "worker/session.h"
@@ -175,6 +176,15 @@ Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const Fi
   setup.make = [&plan, &checker, &files](uint64_t epoch, uint64_t, Instant) {
     return std::make_unique<FileClient>(plan, checker, files, epoch,
                                         Process::Endpoint(kSinkHost, Channel::kFacts));
+  };
+  return setup;
+}
+
+Process::Setup ProberSetup(const BatchPlan& plan, uint64_t space, Checker& checker) {
+  Process::Setup setup{kProberHost, "prober", pb::CLIENT};
+  setup.make = [&plan, space, &checker](uint64_t, uint64_t seed, Instant) {
+    return std::make_unique<Prober>(plan.index, space, checker, seed,
+                                    Process::Endpoint(kSinkHost, Channel::kFacts));
   };
   return setup;
 }

@@ -18,6 +18,7 @@ inline constexpr HostId kFirstFileClientHost = 1750;
 inline constexpr HostId kOperatorHost = 2000;
 inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kListerHost = 2002;
+inline constexpr HostId kProberHost = 2003;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 
 Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults);
@@ -27,6 +28,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const FileChecker& files);
+Process::Setup ProberSetup(const BatchPlan& plan, uint64_t space, Checker& checker);
 Process::Setup ListerSetup(Checker& checker);
 Process::Setup OperatorSetup(bool kill);
 // `times`: 1, or 2 for a person who does not wait for the running tasks any more.

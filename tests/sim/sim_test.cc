@@ -421,7 +421,7 @@ TEST_F(Checks, FailResultsThatAreDroppedWhileAClientReadsThem) {
 TEST_F(Checks, FailAResultThatIsAnotherLater) {
   checker_.OnTaskStarts(9, 1, 0, 1);
   checker_.OnRow(0, Row(1));
-  checker_.OnRowAgain(0, 0, Row(2));
+  checker_.OnRowAgain(0, Row(2), false);
   EXPECT_EQ(Failure(), "plan 0: result 0 is another when read again");
 }
 

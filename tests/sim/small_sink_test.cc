@@ -1,0 +1,113 @@
+// Scenarios in which outputs and uploads exceed the space of a sink whose disk never grows.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "tests/sim/cluster.h"
+
+namespace fanmill::sim {
+namespace {
+
+enum class Harm : uint8_t { kNone, kSinkCrashes, kAll };
+
+class SmallSink : public testing::TestWithParam<Harm> {
+ protected:
+  SmallSink() {
+    plan_.workers.resize(3);
+    plan_.sink_disk = 12 << 20;
+    plan_.sink_stays_small = true;
+  }
+
+  BatchPlan& AddBatch(uint64_t tasks, uint64_t output_bytes) {
+    BatchPlan& batch = plan_.batches.emplace_back();
+    batch.index = static_cast<uint32_t>(plan_.batches.size() - 1);
+    batch.tasks = tasks;
+    batch.run_min = Millis(5);
+    batch.run_max = Millis(100);
+    batch.output_bytes = output_bytes;
+    batch.reports_used = true;
+    return batch;
+  }
+
+  Coverage RunSeeds(uint64_t seeds) {
+    Coverage met;
+    for (uint64_t seed = 1; seed <= (GetParam() == Harm::kNone ? 2 : seeds); ++seed) {
+      const Outcome outcome = Simulate(ScenarioOf(seed));
+      if (!outcome.failures.empty())
+        ADD_FAILURE() << "seed " << seed << ": " << outcome.failures.front();
+      met.Merge(outcome.coverage);
+    }
+    EXPECT_EQ(met.Of("fault.crash.sink") > 0, GetParam() != Harm::kNone);
+    return met;
+  }
+
+  ClusterPlan plan_;
+
+ private:
+  Scenario ScenarioOf(uint64_t seed) const {
+    Random random(seed);
+    Scenario run{plan_, {}, seed};
+    for (BatchPlan& batch : run.plan.batches) batch.seed = random.Next();
+    run.plan.checkpoint_rows = seed % 2 == 0 ? 1 + random.Uniform(64) : 250'000;
+    if (GetParam() == Harm::kNone) return run;
+    if (GetParam() == Harm::kAll) run.faults = Faults::Draw(random);
+    run.faults.until = Instant{} + Seconds(30);
+    run.faults.crash_sink = true;
+    run.faults.crash_per_write = 5'000;
+    return run;
+  }
+};
+
+TEST_P(SmallSink, PassesEachSmallOutputOnce) {  // R189
+  plan_.sink_disk = 256 << 10;
+  AddBatch(200, 8 << 10);
+  const Coverage met = RunSeeds(8);
+  EXPECT_GT(met.Of("seen.used_result_deleted"), 0u);
+  EXPECT_GT(met.Of("node.reader_killed"), 0u);
+}
+
+TEST_P(SmallSink, PassesEachLargeOutputOnceAndKeepsThoseOfAnotherReader) {  // R189
+  plan_.sink_disk = 2 << 20;
+  AddBatch(60, 200 << 10);
+  AddBatch(50, 1 << 10).reports_used = false;
+  EXPECT_GT(RunSeeds(8).Of("seen.used_result_deleted"), 0u);
+}
+
+TEST_P(SmallSink, PassesTheOutputsOfFailures) {  // R189
+  plan_.sink_disk = 1 << 20;
+  BatchPlan& batch = AddBatch(60, 100 << 10);
+  batch.fails_percent = batch.flaky_percent = 30;
+  batch.retries = 1;
+  EXPECT_GT(RunSeeds(8).Of("seen.final_failed"), 0u);
+}
+
+TEST_P(SmallSink, TakesOutputsInTurnsIfTheyFitOnlyAlone) {  // R188
+  BatchPlan& batch = AddBatch(6, 10 << 20);
+  batch.min_workers = 3;
+  batch.run_max = batch.run_min;
+  EXPECT_GT(RunSeeds(8).Of("node.R188"), 0u);
+}
+
+TEST_P(SmallSink, FailsOnlyTheOutputThatCanNeverFit) {  // R188
+  AddBatch(12, 2 << 20).huge.Add(4);
+  EXPECT_GT(RunSeeds(8).Of("seen.output_too_large"), 0u);
+}
+
+TEST_P(SmallSink, RefusesAnUploadForGoodOnlyIfItCanNeverFit) {  // R188
+  AddBatch(100, 300 << 10).run_max = Seconds(1);
+  BatchPlan& held = AddBatch(2, 0);
+  held.hold = true;
+  held.probes_for = Seconds(30);
+  const Coverage met = RunSeeds(8);
+  for (const std::string answer : {"TAKEN", "FOR_NOW", "TOO_LARGE", "HELD"}) {
+    EXPECT_GT(met.Of("node.upload_" + answer), 0u) << answer;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(NoFault, SmallSink, testing::Values(Harm::kNone));
+INSTANTIATE_TEST_SUITE_P(SinkCrashes, SmallSink, testing::Values(Harm::kSinkCrashes));
+INSTANTIATE_TEST_SUITE_P(AllFaults, SmallSink, testing::Values(Harm::kAll));
+
+}  // namespace
+}  // namespace fanmill::sim
