@@ -1,5 +1,6 @@
 # The sink: a pure machine, the ledger, and the process around it.
-add_library(sink_core STATIC ack_link.cc acks.cc batch_fold.cc checkpoint_writer.cc checkpoints.cc commit.cc
+add_library(sink_core STATIC ack_link.cc acks.cc admission.cc batch_fold.cc batches.cc
+  checkpoint_writer.cc checkpoints.cc commit.cc
   deletions.cc details.cc end_rows.cc facts.cc failed_attempts.cc fold_checkpoint.cc held_pieces.cc
   known.cc ledger.cc output_parts.cc reads.cc releases.cc room.cc row_items.cc rows.cc run_totals.cc sparse_bitmap.cc
   store.cc sweep.cc)

@@ -16,8 +16,17 @@
 
 namespace fanmill {
 
+// A busy reader of results or of returned files asks again within this time.
+inline constexpr Duration kReaderAsksWithin = Seconds(10);
+
 struct Batch {
   explicit Batch(uint32_t number) : fold(number) {}
+
+  // Returns the head of the fold, with the batch's own lasting fields.
+  pb::FoldHead Head(Instant now) const;
+  bool HasReader(Instant now) const;
+  // Returns true if a reader is busy with results that can go afterwards.
+  bool IsBeingUsed(Instant now) const;
 
   BatchFold fold;          // of durable rows only
   EndRows end_rows;        // likewise
@@ -35,12 +44,16 @@ struct Batch {
   bool are_files_delivered = false;  // since the start of this process
   uint64_t file_bytes = 0;
   std::optional<Instant> files_read_at;
-  Instant upload_waits_until{};  // R188
+  // An upload of returned files waits until so many bytes are free. R188
+  uint64_t upload_wants = 0;
+  Instant upload_waits_until{};
   // A reader has used the results in the rows below the first number, as it reported last at that
   // time. The sweep has searched the rows below the second number. R189
   uint64_t used_below = 0;
   std::optional<Instant> used_at;
   uint64_t swept_below = 1;
+  uint64_t awaits_below = 0;    // as in that reader's request
+  uint64_t received_below = 0;  // the row of its cursor
   uint64_t failures_swept_through = 0;
   uint64_t released_bytes = 0;
   uint64_t RowBytes() const { return bytes - std::min(bytes, released_bytes); }

@@ -11,19 +11,6 @@ namespace {
 // Damaged rows that a checkpoint remembers. One that it does not costs another reading of all.
 constexpr int kDamagedKept = 10'000;
 
-// What of a batch is not in its fold.
-pb::FoldHead HeadOf(const Batch& batch, Instant now) {
-  pb::FoldHead head = batch.fold.Head(now);
-  head.set_begun(batch.begun);
-  head.set_bytes(batch.bytes);
-  head.set_forgotten_row(batch.forgotten_row);
-  head.set_read(batch.read);
-  head.set_released_bytes(batch.released_bytes);
-  head.set_released_row(batch.released_row);
-  batch.end_rows.Save(head);
-  return head;
-}
-
 }  // namespace
 
 // ---- Saving -------------------------------------------------------------------------------------
@@ -48,27 +35,18 @@ void Ledger::SaveWhenDue(Instant now, Outbox& outbox) {
 std::vector<std::string> Ledger::Save(Instant now) const {
   pb::LedgerCheckpoint first;
   first.set_ventilator_epoch(ventilator_epoch_);
-  first.mutable_ended()->Add(ended_.begin(), ended_.end());
-  first.mutable_forgotten()->Add(forgotten_.begin(), forgotten_.end());
+  deletions_.Save(first);
   for (const uint64_t row : damaged_) {
     if (first.damaged_size() < kDamagedKept) first.add_damaged(row);
   }
   CheckpointWriter writer(std::move(first), pace_.limits().piece_bytes);
   for (const auto& [number, batch] : batches_.all()) {
     if (batch.bytes == 0) continue;  // no row of it yet
-    const pb::FoldHead head = HeadOf(batch, now);
+    const pb::FoldHead head = batch.Head(now);
     *writer.Fold(number, head.ByteSizeLong()).mutable_head() = head;
     batch.fold.Save(writer);
   }
   return writer.Take();
-}
-
-pb::FoldCheckpoint Ledger::SavedEnd(const Batch& batch, Instant now) const {
-  pb::FoldCheckpoint end;
-  end.set_batch(batch.fold.batch());
-  *end.mutable_head() = HeadOf(batch, now);
-  end.set_details(batch.fold.details().Save());
-  return end;
 }
 
 // ---- Loading ------------------------------------------------------------------------------------
@@ -89,8 +67,7 @@ void Ledger::OnCheckpoint(Instant now, const JournalCheckpoint& piece) {
 
 bool Ledger::Load(Instant now, const pb::LedgerCheckpoint& saved) {
   ventilator_epoch_ = std::max(ventilator_epoch_, saved.ventilator_epoch());
-  ended_.insert(ended_.end(), saved.ended().begin(), saved.ended().end());
-  forgotten_.insert(forgotten_.end(), saved.forgotten().begin(), saved.forgotten().end());
+  deletions_.Load(saved);
   damaged_.insert(saved.damaged().begin(), saved.damaged().end());
   return std::ranges::all_of(saved.folds(), [&](const pb::FoldCheckpoint& fold) {
     return LoadFold(now, fold) != nullptr;
@@ -128,13 +105,11 @@ void Ledger::RefuseCheckpoint(uint64_t through) {
 void Ledger::LoadForgotten(const LedgerRow& row, Instant now, Outbox& outbox) {
   const pb::FoldCheckpoint& end = row.record->forgotten();
   batches_.Erase(end.batch());
-  std::erase(ended_, end.batch());
-  std::erase(forgotten_, end.batch());
   touched_.erase(end.batch());
   Batch* batch = LoadFold(now, end);
+  if (batch != nullptr) batch->forgotten_row = row.sequence;
+  deletions_.OnForgotten(end.batch());
   if (batch == nullptr) return Count("stray_batch");
-  batch->forgotten_row = row.sequence;
-  forgotten_.push_back(end.batch());
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{end.batch()});
 }
 

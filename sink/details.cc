@@ -32,7 +32,7 @@ void Ledger::LimitDetails(const Batch& ended) {
   if (new_details_bytes_ <= options_.details_bytes / 8) return;
   new_details_bytes_ = 0;
   uint64_t newer_bytes = 0;
-  for (const uint32_t number : ended_ | std::views::reverse) {
+  for (const uint32_t number : deletions_.ended() | std::views::reverse) {
     Batch* const batch = batches_.Find(number);
     if (batch == nullptr) continue;
     const uint64_t bytes = batch->fold.details().closed_bytes();

@@ -17,7 +17,7 @@ bool HasTaskBetween(const RangeSet& tasks, uint64_t first, uint64_t last) {
 
 void EndRows::Add(uint64_t row, uint64_t batch_bytes, uint64_t first_task, uint64_t last_task) {
   if (batch_bytes >= full_at_bytes_) {
-    spans_.push_back({row, row, first_task, last_task});
+    spans_.push_back({row, row, first_task, last_task, batch_bytes});
     full_at_bytes_ = batch_bytes + std::max(kEndSpanBytesMin, batch_bytes / kEndSpanShare);
     return;
   }
@@ -35,6 +35,11 @@ std::optional<uint64_t> EndRows::NextRow(uint64_t from, const RangeSet& tasks) c
     }
   }
   return std::nullopt;
+}
+
+uint64_t EndRows::BytesBefore(uint64_t row) const {
+  const auto later = std::ranges::lower_bound(spans_, row, {}, &Span::first_row);
+  return later == spans_.begin() ? 0 : std::prev(later)->batch_bytes;
 }
 
 void EndRows::Save(pb::FoldHead& head) const {

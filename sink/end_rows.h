@@ -27,6 +27,8 @@ class EndRows {
   void Add(uint64_t row, uint64_t batch_bytes, uint64_t first_task, uint64_t last_task);
   // Returns the first row at or after `from` that may contain the end of one of the tasks.
   std::optional<uint64_t> NextRow(uint64_t from, const RangeSet& tasks) const;
+  // Returns the size that the batch had before the row, or less.
+  uint64_t BytesBefore(uint64_t row) const;
 
   void Save(pb::FoldHead& head) const;
   void Load(const pb::FoldHead& head);
@@ -37,6 +39,7 @@ class EndRows {
     uint64_t last_row;
     uint64_t first_task;
     uint64_t last_task;
+    uint64_t batch_bytes = 0;  // with the first row; 0: not known
   };
 
   std::vector<Span> spans_;

@@ -65,7 +65,7 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
         delivered_rows_.insert(earlier);
       }
     }
-  } else if (hold.kind() == pb::Hold::RETURNED && hold.is_task_known()) {
+  } else if (hold.kind() == pb::Hold::RETURNED) {
     upload_rows_.insert(row);
   }
   holds_.emplace(row, Held{batch, hold, ++renewals_});
@@ -179,22 +179,27 @@ void HeldPieces::Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enou
 
 // No result refers to a hold that lacks pieces, and a sender that lives repeats it. R178, R188
 void HeldPieces::EvictUnfinished(Instant now, absl::FunctionRef<bool()> is_enough) {
+  bool is_later = false;  // than the upload of `undescribed_`
   for (uint64_t row = 0; upload_rows_.upper_bound(row) != upload_rows_.end() && !is_enough();) {
     row = *upload_rows_.upper_bound(row);
     const Held& held = holds_.at(row);
     const Batch* const batch = batches_.Find(held.batch);
     if (batch == nullptr) continue;
+    const bool is_spared = held.hold.is_task_known() ? now < held.protected_until : !is_later;
     bool is_whole = true;
     bool frees_space = false;
     for (uint64_t i = 0; i < NamesOfHold(held.hold); ++i) {
-      const Entry* const entry = Find(PieceName(held.hold.names(), i));
+      const std::string_view name = PieceName(held.hold.names(), i);
+      const Entry* const entry = Find(name);
+      is_later = is_later || name == undescribed_;
       is_whole = is_whole && entry->row != 0;
       frees_space = frees_space || (entry->row != 0 && entry->holds == 1);
     }
     const uint64_t task = held.hold.task();
-    if (batch->fold.ok().Test(task) || (is_whole && batch->fold.IsTerminal(task))) {
+    const bool may_have_result = !held.hold.is_task_known() || batch->fold.IsTerminal(task);
+    if (batch->fold.ok().Test(task) || (is_whole && may_have_result)) {
       upload_rows_.erase(row);
-    } else if (batch->fold.closed() || (!is_whole && frees_space && now >= held.protected_until)) {
+    } else if (batch->fold.closed() || (!is_whole && frees_space && !is_spared)) {
       DropHold(row);
     }
   }

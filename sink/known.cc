@@ -11,7 +11,8 @@ namespace fanmill {
 // The batch, made when new. Null when there is no place for it.
 Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
   if (Batch* known = batches_.Find(number)) return known;
-  if (batches_.full()) MakePlace(now, outbox);
+  const auto is_gone = [this](uint32_t each) { return IsGone(*batches_.Find(each)); };
+  if (batches_.full()) deletions_.MakePlace(is_gone, SceneNow(now, outbox));
   if (Batch* made = batches_.Make(number)) {
     told_of_no_place_ = false;
     return made;
@@ -23,26 +24,6 @@ Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
                        "results of other batches until more of these have ended");
   }
   return nullptr;
-}
-
-// Lets go of one end: the oldest of a batch that the controller lists no more.
-void Ledger::MakePlace(Instant now, Outbox& outbox) {
-  const auto is_gone = [this](uint32_t number) { return IsGone(*batches_.Find(number)); };
-  auto gone = std::ranges::find_if(forgotten_, is_gone);
-  if (gone == forgotten_.end()) {
-    if (now < readers_return_by_) return;
-    const absl::btree_set<uint32_t> being_read = BeingRead(now, outbox);
-    const auto oldest = std::ranges::find_if(
-        ended_, [&](uint32_t number) { return is_gone(number) && !being_read.contains(number); });
-    if (oldest == ended_.end() || *oldest == ended_.back()) return;
-    Drop(*oldest, "the ledger has reached its maximum number of batches", now, outbox);
-    gone = forgotten_.end() - 1;
-  }
-  Count("ends_let_go");
-  const uint64_t row = batches_.Find(*gone)->forgotten_row;
-  outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
-  batches_.Erase(*gone);
-  forgotten_.erase(gone);
 }
 
 // R17. Not of what was only heard of in results, which need not come from a worker.

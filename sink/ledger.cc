@@ -77,9 +77,9 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
         return OnDetails(now, from, envelope.read_request(), outbox);
       }
       reads_.Ask(from, envelope.read_request(), SceneNow(now, outbox));
-      return LetGo(now, outbox);
+      return deletions_.DeleteReleased(admission_.LacksRoom(now), SceneNow(now, outbox));
     case pb::Envelope::kPruneRequest:
-      return OnPrune(now, from, envelope.prune_request(), outbox);
+      return deletions_.OnPrune(from, envelope.prune_request(), SceneNow(now, outbox));
     case pb::Envelope::kStoreRequest:
       return OnStore(now, from, envelope.store_request(), outbox);
     default:
@@ -135,7 +135,7 @@ void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Out
   for (const pb::BatchFacts& facts : envelope.facts_request().batches()) {
     WriteFacts(facts, now, outbox);
   }
-  MakeRoomFor(envelope.facts_request(), now, outbox);
+  admission_.MakeRoomForTasks(envelope.facts_request(), SceneNow(now, outbox));
   const bool wrote = commit_.written() > written_before;
   if (!wrote && ventilator_epoch_row_ <= commit_.durable()) {
     return AnswerAsker(now, from.id, envelope.facts_request(), outbox);
@@ -159,20 +159,12 @@ void Ledger::AnswerAskers(Instant now, Outbox& outbox) {
 }
 
 void Ledger::AnswerAsker(Instant now, uint64_t connection, const pb::FactsRequest& request,
-                         Outbox& outbox) const {
+                         Outbox& outbox) {
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::FactsReply& reply = *envelope.mutable_facts_reply();
   reply = AnswerFacts(request, batches_, options_.facts);
   reply.set_ledger_sequence(commit_.durable());
-  reply.set_room_bytes(room_.ReportedBytes());
-  for (auto number = begun_.begin(); now < upload_waits_until_ && number != begun_.end();
-       ++number) {
-    const Batch* const batch = batches_.Find(*number);
-    if (batch != nullptr && now < batch->upload_waits_until) reply.add_lack_room(*number);  // R188
-  }
-  if ((reply.room_bytes() == 0 && !room_.LacksMemoryAlone()) || !reply.lack_room().empty()) {
-    reply.set_full(room_.WhyFull());
-  }
+  admission_.Report(reply, SceneNow(now, outbox));
   outbox.Send(PeerId{Channel::kFacts, connection}, std::move(envelope));
 }
 
@@ -189,8 +181,8 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
-  if (rows.token == Sweep::kToken) return OnSwept(now, rows, outbox);
-  if (!store_.OnRows(rows, StoreScene(now, outbox))) {
+  if (rows.token == Sweep::kToken) return deletions_.OnSwept(rows, SceneNow(now, outbox));
+  if (!store_.OnRows(rows, SceneNow(now, outbox))) {
     if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
   } else if (const uint64_t damaged = store_.TakeDamaged(); damaged > 0) {
     Count("damaged_pieces", damaged);
@@ -203,19 +195,11 @@ void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
 void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox) {
   if (!store_.is_loaded()) return Count("too_early");
   Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
-  pb::StoreReply room;
-  if (pb::Unsent put = store_.WantedBy(request); put.bytes() > 0) {
-    put.set_waited_us(kUploadWaitsAfterUs);  // An older sender does not describe its upload.
-    store_.OnPut(request, now);
-    MakeRoomForUpload(request.batch(), request.has_unsent() ? request.unsent() : put, room, now,
-                      outbox);
-    if (room.no_room().empty() && !room_.HasMemoryFor(put.bytes()))
-      room.set_no_room(kSinkWritesText);
-  }
+  const LedgerScene scene = SceneNow(now, outbox);
+  pb::StoreReply room = admission_.AdmitPut(request, scene);
   if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) Count("R187");
-  room.set_input_bytes_max(room_.InputBytesMax());
   const uint64_t piece_bytes = store_.held().bytes();
-  store_.Ask(from, request, std::move(room), StoreScene(now, outbox));
+  store_.Ask(from, request, std::move(room), scene);
   room_.OnPiecesChanged(piece_bytes);
 }
 
@@ -227,7 +211,7 @@ void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Ou
   askers_.erase(undeliverable.to.id);
 }
 
-Reads::Scene Ledger::SceneNow(Instant now, Outbox& outbox) {
+LedgerScene Ledger::SceneNow(Instant now, Outbox& outbox) {
   return {now, batches_, commit_.durable(), member_.identity(), counters_, outbox};
 }
 
@@ -238,11 +222,11 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
     heartbeat.set_leaving(phase_ == Phase::kLeaving);
     if (phase_ == Phase::kRecovering) return;
     heartbeat.set_ledger_through(LastOpened());
-    if (!forgotten_.empty()) *heartbeat.mutable_dropped() = Dropped();
+    deletions_.Report(heartbeat);
   });
   if (now >= leave_by_) done_ = true;
   if (phase_ == Phase::kRecovering) return;
-  KeepNewest(now, outbox);
+  deletions_.KeepNewest(SceneNow(now, outbox));
   reads_.Advance(SceneNow(now, outbox));
 }
 

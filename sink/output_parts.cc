@@ -101,6 +101,7 @@ void OutputParts::Save(absl::FunctionRef<void(const pb::KeptOutput&)> take) cons
     kept.set_stream(key.stream);
     kept.mutable_rows()->Add(output.rows.begin(), output.rows.end());
     kept.set_claimed_by(output.claimed_by);
+    kept.set_bytes(output.bytes);
     take(kept);
   }
 }
@@ -109,6 +110,7 @@ void OutputParts::Load(const pb::KeptOutput& kept) {
   Output& output = outputs_[Key{kept.task(), kept.chunk(), kept.stream()}];
   output.rows.assign(kept.rows().begin(), kept.rows().end());
   output.claimed_by = kept.claimed_by();
+  output.bytes = kept.bytes();
 }
 
 }  // namespace fanmill

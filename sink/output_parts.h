@@ -72,7 +72,7 @@ class OutputParts {
   struct Output {
     std::vector<uint64_t> rows;  // by part; 0: not there
     uint64_t claimed_by = 0;     // 0: no row yet
-    uint64_t bytes = 0;          // of the parts since the loaded checkpoint
+    uint64_t bytes = 0;          // of those rows
   };
 
   absl::btree_map<Key, Output> outputs_;

@@ -85,6 +85,8 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
     const uint64_t below = std::min(Cursor::Unpack(request.used()).sequence, reader.at.sequence);
     batch->used_below = std::max(batch->used_below, below);
     batch->used_at = scene.now;
+    batch->received_below = reader.at.sequence;
+    batch->awaits_below = request.awaits_below();
   }
   reader.reply.set_batch(request.batch());
   reader.reply.set_request(request.request());

@@ -24,6 +24,7 @@
 #include "sink/batches.h"
 #include "sink/releases.h"
 #include "sink/row_items.h"
+#include "sink/scene.h"
 
 namespace fanmill {
 
@@ -56,17 +57,7 @@ struct ReadLimits {
 
 class Reads {
  public:
-  // What an answer depends on, as it stands now.
-  struct Scene {
-    Instant now;
-    Batches& batches;
-    uint64_t durable;  // rows above it are not folded yet
-    const Identity& self;
-    std::map<std::string, uint64_t>& counters;
-    Outbox& outbox;
-
-    void Count(const char* what, uint64_t times = 1) const { counters[what] += times; }
-  };
+  using Scene = LedgerScene;
 
   explicit Reads(ReadLimits limits) : limits_(limits) {}
 

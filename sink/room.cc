@@ -17,6 +17,8 @@ constexpr uint64_t kMentionedBytesMin = 1 << 20;
 constexpr uint64_t kUsualSpaceBytesMin = 8 << 20;
 // A worker starts no task while its uploads wait, so the inputs of their batch may never go.
 constexpr uint64_t kInputsStayAfterUs = 30'000'000;
+// Another process has so long to start reading the results for which an upload waits.
+constexpr uint64_t kUnreadStayAfterUs = 10'000'000;
 constexpr Duration kCountInputsPause = Millis(500);
 constexpr uint64_t kIndexBytesPerPauseUs = 4;
 
@@ -82,11 +84,12 @@ void SinkRoom::OnReport(const JournalRoom& room) {
   journal_beyond_ = room.beyond;
   journal_room_max_ = std::max(journal_room_max_, less_pieces(reported + held_.bytes()));
   uint64_t used = 0;
-  result_bytes_ = 0;
+  result_bytes_ = read_bytes_ = 0;
   for (const auto& [number, batch] : batches_.all()) {
     if (batch.forgotten()) continue;
     used += batch.AllBytes();
     result_bytes_ += batch.RowBytes();
+    if (batch.IsRead()) read_bytes_ += batch.AllBytes();
   }
   space_max_ = std::max(space_max_, SpaceBytes());
   WarnIfNearlyFull(used);
@@ -202,6 +205,43 @@ bool SinkRoom::RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& uns
                                    "Drop --hold, so that ended tasks free their space, or ", cure));
   }
   return reply.shortage() != pb::StoreReply::FOR_NOW;
+}
+
+void SinkRoom::RefuseBehindUnread(Instant now, uint32_t batch, const pb::Unsent& unsent,
+                                  pb::StoreReply& reply) {  // R188
+  if (!unsent.is_exact() || unsent.waited_us() < kUnreadStayAfterUs || unsent.unread().empty())
+    return;
+  CountInputs(now);
+  // Running tasks free their inputs, unless their own results find no room.
+  const uint64_t wanted = WantedForUpload(batch, unsent) + inputs_[batch].common;
+  uint64_t lack =
+      std::max(Lack(wanted - std::min(wanted, held_.input_bytes())), Lack(WantedForTasks()));
+  const absl::btree_set<uint32_t> own(unsent.unread().begin(), unsent.unread().end());
+  uint64_t being_read = 0;
+  uint64_t unread = 0;
+  std::pair<uint64_t, uint32_t> largest;
+  for (const auto& [number, each] : batches_.all()) {
+    if (each.forgotten() || each.IsRead()) continue;
+    if (each.HasReader(now)) {
+      being_read += each.IsBeingUsed(now) || each.fold.closed() ? each.AllBytes() : 0;
+    } else if (own.contains(number)) {
+      if (now < each.upload_waits_until) lack = std::max(lack, Lack(each.upload_wants));
+      unread += each.AllBytes();
+      largest = std::max(largest, {each.AllBytes(), number});
+    }
+  }
+  if (lack <= being_read || unread < lack) return;
+  reply.set_shortage(pb::StoreReply::UNREAD);
+  reply.set_no_room(absl::StrCat(
+      "cannot send more inputs: the unread results of batch ", largest.second,
+      unread > largest.first ? " and of others" : "", " use ", SizeText(unread), " of the sink's ",
+      SizeText(SpaceBytes()), ". Read results before you send more, or give the sink more space"));
+}
+
+bool SinkRoom::HasMuchUnused(const Batch& batch) const {
+  const uint64_t unused = batch.bytes - batch.end_rows.BytesBefore(batch.used_below);
+  const uint64_t space = journal_room_ + read_bytes_ + batch.AllBytes();
+  return std::min(unused, batch.RowBytes()) > space / 2;
 }
 
 void SinkRoom::CountInputs(Instant now) {

@@ -63,6 +63,11 @@ class SinkRoom {
   uint64_t InputBytesMax() const { return SpaceBytes() / 2; }
   // Returns true, and sets the reply's `no_room` and `shortage`, if waiting cannot help.
   bool RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& unsent, pb::StoreReply& reply);
+  // Replaces the reply's refusal if only the sender could end its wait, by reading results.
+  void RefuseBehindUnread(Instant now, uint32_t batch, const pb::Unsent& unsent,
+                          pb::StoreReply& reply);
+  // Returns true if the unused rows of the batch have half of the space that it can get. R189
+  bool HasMuchUnused(const Batch& batch) const;
 
   // Returns those of the ended batches whose results have to go until `wanted` bytes are free, or
   // none if all are too few. REQUIRES: `ended` is in the order of the ends.
@@ -96,6 +101,7 @@ class SinkRoom {
   // A report between a deletion's record and the deletion itself must not shrink the space.
   uint64_t space_min_ = 0;
   uint64_t result_bytes_ = 0;
+  uint64_t read_bytes_ = 0;                        // of the batches that a client has read
   uint64_t dropped_bytes_ = 0;                     // freed since the journal last reported its room
   uint64_t dropped_row_ = 0;                       // a report from before it may not contain them
   uint64_t lacked_ = 0;                            // bytes of the row that last found no room

@@ -1,6 +1,4 @@
 // The ledger's rows: what is written down, and what is done about each once it is durable.
-#include <sysexits.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -30,35 +28,6 @@ TaskBounds BoundsOf(const LedgerRow& row) {
   return {row.record->final_failed().task(), row.record->final_failed().task()};
 }
 
-// Turns the task's result into a failure without large outputs, as a worker does in R147.
-void FailOutput(pb::ResultChunk& chunk, uint64_t task, const std::string& why) {
-  const int count = static_cast<int>(chunk.tasks().count());
-  chunk.mutable_status()->Resize(count, pb::OK);
-  chunk.mutable_code()->Resize(count, 0);
-  for (auto* sizes :
-       {chunk.mutable_value_size(), chunk.mutable_stdout_size(), chunk.mutable_stderr_size()}) {
-    sizes->Resize(count, 0);
-  }
-  size_t offset = 0;
-  ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t each) {
-    const int at = static_cast<int>(index);
-    const size_t bytes =
-        size_t{chunk.value_size(at)} + chunk.stdout_size(at) + chunk.stderr_size(at);
-    offset += bytes;
-    if (each != task) return;
-    chunk.mutable_bytes()->replace(offset - bytes, bytes, why + "\n");
-    chunk.set_value_size(at, 0);
-    chunk.set_stdout_size(at, 0);
-    chunk.set_stderr_size(at, static_cast<uint32_t>(why.size() + 1));
-    chunk.set_status(at, pb::FAILED);
-    chunk.set_code(at, EX_IOERR);
-    if (!chunk.error_line().empty()) chunk.set_error_line(at, MarkErrorLine(why));
-  });
-  for (int i = chunk.large_size(); i-- > 0;) {
-    if (chunk.large(i).task() == task) chunk.mutable_large()->DeleteSubrange(i, 1);
-  }
-}
-
 }  // namespace
 
 // ---- Arriving -----------------------------------------------------------------------------------
@@ -71,30 +40,8 @@ void Ledger::OnResults(Instant now, const Wire& wire, Outbox& outbox) {
   if (batch->fold.sealed() && BoundsOf(chunk.tasks()).highest >= batch->fold.tasks()) {
     return Count("stray_task");
   }
-  const Wire kept = WithoutHugeOutputs(wire, *batch, now, outbox);
-  if (!HasRoomFor(Commit::BytesOf(kept), now, outbox)) return;
-  commit_.WriteFrame(chunk.batch(), kept, now, outbox);
-}
-
-// The parts of an output that can never fit would fill the sink for ever. R188
-Wire Ledger::WithoutHugeOutputs(const Wire& wire, Batch& batch, Instant now, Outbox& outbox) {
-  const pb::ResultChunk& chunk = wire.envelope->results();
-  Wire kept = wire;
-  for (const pb::LargeOutput& large : chunk.large()) {
-    uint64_t bytes = 0;  // of both streams
-    for (const auto& each : chunk.large()) bytes += each.task() == large.task() ? each.size() : 0;
-    const std::string why = room_.WhyNoOutputOf(bytes);
-    if (why.empty() || batch.fold.parts().IsWhole(chunk.chunk(), large)) continue;
-    const bool is_stuck = batch.arriving.empty() && room_.ReportedBytes() == 0;
-    if (!is_stuck && !batch.fold.IsTerminal(large.task())) continue;
-    Count("R188");
-    auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
-    FailOutput(*failed->mutable_results(), large.task(), "fanmill: " + why);
-    kept = {failed, Encode(Wire{failed, {}})};
-    for (const uint32_t stream : {1u, 2u}) DiscardParts(batch, large.task(), chunk.chunk(), stream);
-    DeleteDiscarded(now, outbox);
-  }
-  return kept;
+  const std::optional<Wire> kept = admission_.AdmitResults(wire, *batch, SceneNow(now, outbox));
+  if (kept.has_value()) commit_.WriteFrame(chunk.batch(), *kept, now, outbox);
 }
 
 void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
@@ -107,7 +54,7 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
   if (!batch->fold.NeedsPart(part) || batch->arriving.contains(PartKey(part))) {
     return Count("needless_part");
   }
-  if (!TakesPart(wire, *batch, now, outbox)) return;
+  if (!admission_.AdmitPart(wire, *batch, SceneNow(now, outbox))) return;
   batch->arriving.insert(PartKey(part));
   commit_.WriteFrame(part.batch(), wire, now, outbox);
 }
@@ -214,7 +161,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   commit_.Recovered(std::max(commit_.durable(), page.written));
   reads_.Recovered(commit_.durable());
   phase_ = Phase::kServing;
-  if (commit_.durable() > 0) readers_return_by_ = now + options_.reads.check_every;
+  if (commit_.durable() > 0) deletions_.OnRestart(now);
   if (commit_.durable() > 0 && options_.has_store) store_.Load(1, outbox);
   for (const uint32_t number : touched_) {
     if (Batch* batch = batches_.Find(number)) batch->recovered = true;
@@ -231,13 +178,14 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
 
 void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   while (const std::optional<LedgerRow> row = commit_.TakeDurable(through)) Apply(*row, now);
-  DeleteDiscarded(now, outbox);
+  const LedgerScene scene = SceneNow(now, outbox);
+  deletions_.DeleteDiscarded(scene);
   CloseComplete(now, outbox);
-  KeepNewest(now, outbox);
-  reads_.Advance(SceneNow(now, outbox));  // first, for people wait there
+  deletions_.KeepNewest(scene);
+  reads_.Advance(scene);  // first, for people wait there
   acks_.Flush(member_.identity(), commit_.durable(), room_.ReportedBytes(), outbox);
   AnswerAskers(now, outbox);
-  store_.OnDurable(StoreScene(now, outbox));
+  store_.OnDurable(scene);
   SaveWhenDue(now, outbox);
 }
 
@@ -305,7 +253,7 @@ void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
   const pb::OutputPart& part = row.envelope->output();
   batch.arriving.erase(PartKey(part));
   if (part.part() == kDiscardingPart)
-    return DiscardParts(batch, part.task(), part.chunk(), part.stream());
+    return deletions_.DiscardParts(batch, part.task(), part.chunk(), part.stream());
   if (!batch.fold.ApplyPart(row.sequence, part, row.bytes)) Count("stray_part");
 }
 
@@ -314,10 +262,7 @@ void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
   BatchFold::Applied applied = batch.fold.ApplyResults(row.sequence, chunk, now);
   if (phase_ == Phase::kRecovering) return;
   if (!applied.counts) return Count("R64");
-  if (chunk.chunk() == turn_.chunk &&
-      std::ranges::count(chunk.large(), turn_.task, &pb::LargeOutput::task) > 0) {
-    turn_ = {};
-  }
+  admission_.OnCounted(chunk);
   if (applied.late > 0) Count("R61"), Count("late", applied.late);
   if (applied.late == chunk.tasks().count()) Count("R60");
   if (!applied.failed.empty()) Count("R62");
@@ -340,7 +285,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       return;
     case pb::LedgerRecord::kClosed:
       batch.closing = false;
-      if (!batch.fold.closed()) ended_.push_back(row.batch);
+      if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
       LimitDetails(batch);
       if (ack_link_.connected() && phase_ != Phase::kRecovering) {

@@ -74,6 +74,7 @@ pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
 }
 
 void Store::OnPut(const pb::StoreRequest& request, Instant now) {
+  if (!request.has_unsent()) return held_.OnUndescribedPut(request.put().rbegin()->name());
   held_.ProtectUpload(request.batch(), request.unsent(), now + kUploadSilenceMax);
 }
 

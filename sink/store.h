@@ -1,6 +1,6 @@
 // Store: replies to the requests for pieces of files. It keeps the pieces as rows of the ledger, so
 // they share its commits, its checksums and its space. It does not check their hashes: their
-// senders and receivers do. The ledger decides whether there is room. R178 to R180
+// senders and receivers do. Admission decides whether there is room. R178 to R180
 #ifndef FANMILL_SINK_STORE_H_
 #define FANMILL_SINK_STORE_H_
 
@@ -13,16 +13,13 @@
 #include "lib/core/wire.h"
 #include "sink/commit.h"
 #include "sink/held_pieces.h"
+#include "sink/scene.h"
 
 namespace fanmill {
 
 class Store {
  public:
-  struct Scene {
-    Instant now;
-    Identity self;
-    Outbox& outbox;
-  };
+  using Scene = LedgerScene;
 
   Store(Batches& batches, Commit& commit) : batches_(batches), commit_(commit), held_(batches) {}
 
@@ -35,6 +32,7 @@ class Store {
   // Returns the kind and the bytes of the pieces that a request would add.
   pb::Unsent WantedBy(const pb::StoreRequest& request) const;
   // Protects the upload of this put from eviction, until Ask refuses it.
+  // REQUIRES: the request has a piece.
   void OnPut(const pb::StoreRequest& request, Instant now);
   // `room` has the reply's fields about space. With `no_room`, the store takes no piece.
   void Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room, const Scene& scene);

@@ -171,6 +171,8 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
   for (const pb::KnownFacts& known : reply.batches()) {
     Batch* batch = mill_.Find(known.batch());
     if (batch == nullptr || batch->life.closed()) continue;
+    if (batch->fresh.awaits_below() != 0) mill_.feed_all = true;
+    batch->fresh.AwaitBelow(known.awaits_below());
     const auto page = has_pages ? asking_from_.find(known.batch()) : asking_from_.end();
     Learn(now, *batch, known, page == asking_from_.end() ? UINT64_MAX : page->second);
     if (batch->copies.AwaitsSink()) {

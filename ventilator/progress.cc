@@ -81,7 +81,8 @@ Reason WhyStopped(const Batch& batch) {
 Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& batch) {
   if (batch.life.IsStopped()) return WhyStopped(batch);
   if (!batch.life.started()) return {};
-  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0) &&
+  const bool awaits_reader = batch.fresh.awaits_below() != 0;
+  if ((batch.HasWork() || batch.AwaitsFrontier() || batch.states.held() > 0 || awaits_reader) &&
       (mill.sink_room == 0 || batch.lacks_sink_room)) {  // R65
     if (mill.sink_heard == Instant{}) {
       return {pb::WAIT_SERVER, "no reply from a sink yet; is fanmill-sink running?"};
@@ -90,6 +91,12 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
       return {pb::WAIT_SINK_FULL, Printable(mill.sink_full, kReasonBytesMax)};
     }
     return {pb::WAIT_SINK_DISK, "the sink is waiting for its disk to write results"};
+  }
+  if (awaits_reader && batch.fresh.size() > 0 && !batch.HasWork()) {  // R189
+    if (Reason silent = WhySilent(lanes, batch); silent.kind != pb::WAIT_NONE) return silent;
+    return {pb::WAIT_OTHER,
+            "-k: outputs that wait for an earlier task use half of the sink's space; more tasks "
+            "start when they are printed"};
   }
   if (batch.states.held() > 0) return WhySilent(lanes, batch);
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);

@@ -130,20 +130,31 @@ class Follower {
   void ReportUsed(bool has_files) {
     client::ResultReader& reader = results_.reader();
     const client::Options& options = cluster_.connection().options();
-    if (std::exchange(is_stuck_, false) || !has_files || output_.held() == 0 ||
+    if ((std::exchange(is_stuck_, false) && SaveHeld()) || !has_files || output_.held() == 0 ||
         options.is_temporary || options.only_reader) {
       unprinted_.clear();
       printed_ = reader.place().cursor;
       return reader.SetUsed(has_files);
     }
-    if (!std::exchange(has_news_, false))
-      return reader.SetUsed(false);  // The sink must not wait for it.
-    unprinted_.emplace_back(highest_, reader.place().cursor);
+    if (std::exchange(has_news_, false)) unprinted_.emplace_back(highest_, reader.place().cursor);
     for (; !unprinted_.empty() && unprinted_.front().first < output_.turn();
          unprinted_.pop_front()) {
       printed_ = unprinted_.front().second;
     }
-    reader.SetUsedBefore(printed_);
+    reader.SetUsedBefore(printed_, output_.turn());
+  }
+
+  // Returns true if the held-back outputs outlast this process, so that the sink may delete them.
+  bool SaveHeld() {
+    if (output_.held() == 0) return true;
+    const absl::StatusOr<std::string> folder = output_.SaveHeld();
+    const std::string notice =
+        folder.ok() ? "the sink is full; the outputs that -k holds back stay in " + *folder +
+                          " until they are printed"
+                    : absl::StrCat("the sink is full, and -k ", folder.status().message(),
+                                   ". Free some space, or read the results without -k");
+    if (notice != std::exchange(notice_, notice)) SayAbout(batch_, notice);
+    return folder.ok();
   }
 
   // Returns true if the task that -k waits for does not run, so it may need the others' space.
@@ -226,6 +237,7 @@ class Follower {
   uint64_t highest_ = 0;
   bool has_news_ = false;
   bool is_stuck_ = false;
+  std::string notice_;  // the last one about saved outputs
 };
 
 // Adds the facts that the sink lacks. The controller learns of the last tasks after the reader, and

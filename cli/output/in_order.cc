@@ -1,6 +1,9 @@
 #include "cli/output/in_order.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <optional>
@@ -13,6 +16,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/core/range_algebra.h"
+#include "lib/os/file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -114,6 +118,55 @@ absl::Status InOrder::Advance() {
   if (!packed.ok()) return packed.status();
   const UnpackedResult unpacked = UnpackResult(*packed);
   return next_.Take(unpacked.result, unpacked.payload.has_value() ? &*unpacked.payload : nullptr);
+}
+
+absl::Status InOrder::Flush(bool synced) {
+  absl::Status flushed = next_.Flush(synced);
+  while (flushed.ok() && !saved_.empty() && saved_.begin()->first < turn_) {
+    for (const char* ending : {".out", ".err"}) unlink((saved_.begin()->second + ending).c_str());
+    saved_.erase(saved_.begin());
+    if (saved_.empty()) rmdir(std::exchange(saved_folder_, {}).c_str());
+  }
+  return flushed;
+}
+
+absl::StatusOr<std::string> InOrder::Save(const TaskWords& words) {
+  if (saved_folder_.empty()) {
+    std::string folder = directory_ + "/fanmill-outputs-XXXXXX";
+    if (mkdtemp(folder.data()) == nullptr) {
+      return absl::ErrnoToStatus(errno, "cannot make a folder in " + directory_);
+    }
+    saved_folder_ = folder;
+  }
+  for (auto& [task, waiting] : waiting_) {
+    if (waiting.saved == waiting.pieces.size()) continue;
+    const std::string& stem = saved_[task] = absl::StrCat(saved_folder_, "/", words.NumberOf(task));
+    if (absl::Status saved = SaveTask(waiting, stem); !saved.ok()) return saved;
+    waiting.saved = waiting.pieces.size();
+  }
+  return saved_folder_;
+}
+
+absl::Status InOrder::SaveTask(const Waiting& waiting, const std::string& stem) {
+  FileDescriptor out;
+  FileDescriptor err;
+  const auto add = [&stem](FileDescriptor& file, const char* ending, std::string_view text) {
+    if (text.empty()) return true;
+    if (file.get() < 0)
+      file = FileDescriptor(open((stem + ending).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    return file.get() >= 0 && WriteAll(file.get(), text);
+  };
+  for (size_t i = waiting.passed; i < waiting.pieces.size(); ++i) {
+    const absl::StatusOr<std::string> packed = store_.Read(waiting.pieces[i]);
+    if (!packed.ok()) return packed.status();
+    const client::Result piece = UnpackResult(*packed).result;
+    const bool is_written =
+        piece.is_stderr
+            ? add(err, ".err", piece.text)
+            : add(out, ".out", piece.text + piece.out + piece.value) && add(err, ".err", piece.err);
+    if (!is_written) return absl::ErrnoToStatus(errno, "cannot write to " + saved_folder_);
+  }
+  return absl::OkStatus();
 }
 
 bool InOrder::Full() const {

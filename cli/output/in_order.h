@@ -35,7 +35,7 @@ class InOrder final : public Stage {
           RangeSet only = {});
 
   absl::Status Take(const client::Result& result, const std::string* payload) override;
-  absl::Status Flush(bool synced) override { return next_.Flush(synced); }
+  absl::Status Flush(bool synced) override;
 
   bool HoldsBack() const { return !waiting_.empty(); }
   uint64_t held() const { return waiting_.size(); }  // outputs of so many tasks
@@ -48,6 +48,10 @@ class InOrder final : public Stage {
   // No more tasks end: those that wait need not wait for others any longer.
   void TakeNoMore() { over_ = true; }
 
+  // Copies the waiting outputs into the files NUMBER.out and NUMBER.err of a new folder, and
+  // returns that. Each file stays until its task is printed, also if this process is killed.
+  absl::StatusOr<std::string> Save(const TaskWords& words);
+
   bool Full() const;
   // For a person, in few words. `words` gives the number of the task.
   std::string WhyFull(const TaskWords& words = {}) const;
@@ -57,10 +61,12 @@ class InOrder final : public Stage {
     std::vector<TextStore::Text> pieces;  // mostly one: a deque would take half a kilobyte for it
     size_t passed = 0;                    // of these
     bool ended = false;                   // the last of them is its end
+    size_t saved = 0;                     // pieces
   };
 
   void GiveTurn(uint64_t task);
   void LimitDisk();
+  absl::Status SaveTask(const Waiting& waiting, const std::string& stem);
 
   Stage& next_;
   std::string directory_;
@@ -68,6 +74,8 @@ class InOrder final : public Stage {
   bool disk_limited_ = false;
   TextStore store_;
   std::map<uint64_t, Waiting> waiting_;  // by task
+  std::string saved_folder_;
+  std::map<uint64_t, std::string> saved_;  // the paths without their endings, by task
   RangeSet only_;
   uint64_t turn_ = 0;  // the task that may pass
   bool over_ = false;

@@ -56,6 +56,8 @@ class Output {
   bool HoldsBack() const { return in_task_ || (order_ != nullptr && order_->HoldsBack()); }
   // Outputs that wait for their turn.
   uint64_t held() const { return order_ == nullptr ? 0 : order_->held(); }
+  // Copies them into files, and returns the folder. REQUIRES: held() > 0.
+  absl::StatusOr<std::string> SaveHeld() { return order_->Save(words_); }
   // Tasks below it were printed, where the order is kept.
   uint64_t turn() const { return order_ == nullptr ? 0 : order_->turn(); }
   // No more results come: what waits for its turn is due, whether or not those before it ended.

@@ -25,6 +25,9 @@ class TextStore {
 
   // kUnavailable: there is no more room in memory, and the file could not take it.
   absl::StatusOr<Text> Put(std::string bytes);
+  absl::StatusOr<std::string> Read(const Text& text) {
+    return text.span.size == 0 ? text.bytes : spool_.Read(text.span);
+  }
   // Gives the text back and up, once.
   absl::StatusOr<std::string> Take(Text text);
 

@@ -4,16 +4,9 @@
 #include "lib/api/errors.h"
 #include "lib/client/outage.h"
 #include "lib/core/handlers.h"
-#include "lib/core/size_text.h"
 #include "lib/files/paths.h"
-#include "lib/os/clock.h"
 
 namespace fanmill::client {
-namespace {
-
-constexpr Duration kCheckUnreadAfter = Seconds(10);
-
-}  // namespace
 
 Parcel PlanFiles(Session& session, const Job& job, pb::Spec& spec) {
   Parcel parcel;
@@ -73,38 +66,8 @@ absl::Status BatchFiles::Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_
                               bool is_held) {
   if (parcel.items().empty()) return absl::OkStatus();
   if (absl::Status connected = Connect(); !connected.ok()) return connected;
-  const Shipment shipment{kind, task, &parcel, is_held};
-  check_at_ = Now() + kCheckUnreadAfter;
-  const absl::StatusOr<uint64_t> most = store_->Upload({&shipment, 1});
-  input_bytes_max_ = most.value_or(input_bytes_max_);
-  return most.status();
-}
-
-// Returns an error if the upload waits for the space of results that its caller has to read.
-absl::Status BatchFiles::CheckUnread() {
-  if (Now() < check_at_ || input_bytes_max_ == 0) return absl::OkStatus();
-  check_at_ = Now() + kCheckUnreadAfter;
-  const absl::StatusOr<BatchStatus> status = session_.cluster().StatusOf(batch_);
-  if (!status.ok()) return absl::OkStatus();
-  const pb::BatchProgress& batch = status->progress;
-  if (batch.wait_kind() != pb::WAIT_SINK_FULL && batch.ok() + batch.failed() < batch.tasks())
-    return absl::OkStatus();
-  RangeSet all;
-  all.Add(0, kTasksPerBatchMax);
-  ResultReader reader(session_.cluster(), batch_, unread_());
-  reader.OnlyTasks(all);  // The results stay unread.
-  uint64_t bytes = 0;
-  while (bytes < input_bytes_max_ / 2) {
-    const std::optional<Result> row = reader.Next(Duration{0}).value_or(std::nullopt);
-    if (!row.has_value()) return absl::OkStatus();
-    bytes += row->text.size() + row->value.size() + row->out.size() + row->err.size() +
-             ParseAttachment(row->attachment).value_or(pb::Attachment()).value().size();
-  }
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "cannot send more inputs: the unread results of batch ", batch_, " use at least ",
-      SizeText(bytes), " of the sink's ", SizeText(2 * input_bytes_max_),
-      ". Read results with Batch::Next between the calls of Batch::Add, or give the sink more "
-      "space"));
+  const Shipment shipment{kind, task, &parcel, is_held, session_.opened()};
+  return store_->Upload({&shipment, 1}).status();
 }
 
 absl::StatusOr<std::string> BatchFiles::Get(const pb::Content& content, std::string_view label) {
@@ -142,10 +105,8 @@ absl::Status BatchFiles::Connect() {
   if (absl::Status knows = cluster.Require(kRevisionFiles, "files"); !knows.ok()) return knows;
   const auto on_news = [this](const TransferNews& news) {
     for (BatchWriter* writer : session_.writers()) writer->Poll().IgnoreError();
-    if (news.moved > 0) check_at_ = Now() + kCheckUnreadAfter;
-    if (news.no_room.empty()) return absl::OkStatus();
-    on_waiting_("cannot send files yet: " + std::string(news.no_room));
-    return CheckUnread();
+    if (!news.no_room.empty()) on_waiting_("cannot send files yet: " + std::string(news.no_room));
+    return absl::OkStatus();
   };
   const auto on_outage = [this](bool silent) { on_waiting_(OutageText("the sink", silent)); };
   return store_.emplace(cluster, batch_, on_news, on_outage).Connect();

@@ -13,7 +13,6 @@
 
 #include "fanmill/client.h"
 #include "lib/api/session.h"
-#include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 
 namespace fanmill::client {
@@ -31,13 +30,8 @@ class BatchFiles {
  public:
   using OnWaiting = std::function<void(const std::string& reason)>;
 
-  // `unread` returns the place from which the caller has not read the results.
-  BatchFiles(Session& session, uint32_t batch, OnWaiting on_waiting,
-             std::function<ReadPlace()> unread)
-      : session_(session),
-        batch_(batch),
-        on_waiting_(std::move(on_waiting)),
-        unread_(std::move(unread)) {}
+  BatchFiles(Session& session, uint32_t batch, OnWaiting on_waiting)
+      : session_(session), batch_(batch), on_waiting_(std::move(on_waiting)) {}
 
   // Returns when the store has the parcel durably.
   absl::Status Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task = 0,
@@ -54,14 +48,10 @@ class BatchFiles {
 
  private:
   absl::Status Connect();
-  absl::Status CheckUnread();
 
   Session& session_;
   const uint32_t batch_;
   const OnWaiting on_waiting_;
-  const std::function<ReadPlace()> unread_;
-  uint64_t input_bytes_max_ = 0;  // 0: not known
-  Instant check_at_ = kNever;     // if the sink lacks space until then
   std::optional<Store> store_;
   bool has_large_results_ = false;
   bool has_returned_files_ = false;  // These wait for `fanmill results`.

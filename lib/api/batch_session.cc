@@ -40,6 +40,7 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spe
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
   writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
   session_->writers().insert(writer_.get());
+  session_->OnOpened(id_);
 }
 
 // If the cancel fails, `fanmill status` shows that the batch has lost its submitter. R112

@@ -69,8 +69,7 @@ class BatchSession {
   const uint32_t id_;
   const pb::Spec spec_;  // empty if another handle has opened the batch
   InputCheck check_;
-  BatchFiles files_{*session_, id_, [this](const std::string& reason) { OnWaiting(reason); },
-                    [this] { return follower_.reader().place(); }};
+  BatchFiles files_{*session_, id_, [this](const std::string& reason) { OnWaiting(reason); }};
   bool is_new_ = writer_ != nullptr;  // the controller may not know the batch yet
   BatchFollower follower_{session_->cluster(), id_, Observer(), {.is_new = is_new_}};
   ResultJoiner joiner_;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "fanmill/client.h"
 #include "lib/client/batch_writer.h"
@@ -40,13 +41,22 @@ class Session {
   bool AllPartsKnowFiles();
   // The writers of all open batches. A wait for results keeps their tasks moving.
   std::set<BatchWriter*>& writers() { return writers_; }
+  // Returns the newest batches of the caller, which cannot read them during an upload. R188
+  const std::vector<uint32_t>& opened() const { return opened_; }
+  void OnOpened(uint32_t batch) {
+    if (opened_.size() == kOpenedMax) opened_.erase(opened_.begin());
+    opened_.push_back(batch);
+  }
 
  private:
+  static constexpr size_t kOpenedMax = 1000;
+
   const pid_t process_ = getpid();
   const Options options_;
   const std::function<void(uint32_t, const std::string&)> on_waiting_;
   const std::unique_ptr<Cluster> cluster_;
   std::set<BatchWriter*> writers_;
+  std::vector<uint32_t> opened_;
   bool all_know_files_ = false;
   Instant ask_for_parts_at_{};
   std::atomic_flag busy_;

@@ -60,33 +60,36 @@ ResultReader::ResultReader(Cluster& cluster, uint32_t batch, ReadPlace place)
       skip_(place.beyond),
       next_cursor_(place.cursor) {}
 
+// It has one return, so the result is built in its place: moves cost more than a short task does.
 absl::StatusOr<std::optional<Result>> ResultReader::Next(Duration timeout) {
+  absl::StatusOr<std::optional<Result>> next = std::nullopt;
   for (bool more = true; more && fetched_.empty() && !end_.has_value();) {
     const absl::StatusOr<bool> fetched = Fetch(timeout);
-    if (!fetched.ok()) return fetched.status();
-    more = *fetched;
+    if (!fetched.ok()) next = fetched.status();
+    more = fetched.value_or(false);
   }
-  for (; skip_ > 0 && !fetched_.empty(); --skip_) Take();
-  return fetched_.empty() ? std::optional<Result>() : Take();
+  for (; skip_ > 0 && !fetched_.empty(); --skip_) Pop();
+  if (!fetched_.empty()) {
+    Fetched& front = fetched_.front();
+    front.more > 0 ? next->emplace(front.result) : next->emplace(std::move(front.result));
+    Pop();
+  }
+  return next;
 }
 
-Result ResultReader::Take() {
+void ResultReader::Pop() {
   ++place_.beyond;
-  Fetched& front = fetched_.front();
-  if (front.more > 0) {
-    Result result = front.result;
-    ++front.result.task;
-    if (result.slot != 0) {
-      front.result.start += result.run;
-      front.result.began += result.run;
-    }
-    --front.more;
-    return result;
+  auto& [result, more] = fetched_.front();
+  if (more == 0) {
+    fetched_.pop_front();
+    if (fetched_.empty()) place_ = {next_cursor_, 0};
+    return;
   }
-  Result result = std::move(front.result);
-  fetched_.pop_front();
-  if (fetched_.empty()) place_ = {next_cursor_, 0};
-  return result;
+  --more;
+  ++result.task;
+  if (result.slot == 0) return;
+  result.start += result.run;
+  result.began += result.run;
 }
 
 absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
@@ -105,6 +108,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   const Options& options = connection.options();
   read.set_release(options.only_reader ? may_go_ : options.is_temporary && is_used);
   read.set_used(is_used && !read.release() ? std::clamp<uint64_t>(next_cursor_, 1, used_) : 0);
+  read.set_awaits_below(awaits_below_);
   read.set_failed(only_failed_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
   absl::StatusOr<v1::Envelope> answer =

@@ -83,9 +83,15 @@ class ResultReader {
   void MayGo(bool may_go) { may_go_ = may_go; }
   // Sets whether the caller has passed on all results so far, when Next asks the sink. The sink may
   // then delete their outputs if it needs space, and a temporary one does so at once. R189
-  void SetUsed(bool is_used) { used_ = is_used ? UINT64_MAX : 0; }
-  // Does the same for only the results before the cursor of a place.
-  void SetUsedBefore(uint64_t cursor) { used_ = cursor == 0 ? 1 : cursor; }
+  void SetUsed(bool is_used) {
+    used_ = is_used ? UINT64_MAX : 0;
+    awaits_below_ = 0;
+  }
+  // Does the same for only the results before the cursor of a place. The others wait for a task.
+  void SetUsedBefore(uint64_t cursor, uint64_t awaited) {
+    used_ = cursor == 0 ? 1 : cursor;
+    awaits_below_ = awaited + 1;
+  }
   // Next returns only tasks that failed. Such a reader does not count as one, so the sink goes on
   // treating the results as unread. R68
   void OnlyFailed() { only_failed_ = true; }
@@ -108,7 +114,7 @@ class ResultReader {
   };
 
   absl::StatusOr<bool> Fetch(Duration timeout);  // whether more is at hand there
-  Result Take();
+  void Pop();
 
   Cluster& cluster_;
   uint32_t batch_;
@@ -119,6 +125,7 @@ class ResultReader {
   uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
   bool may_go_ = true;
   uint64_t used_ = 0;
+  uint64_t awaits_below_ = 0;
   bool has_gaps_ = false;
   bool only_failed_ = false;
   std::optional<pb::Ranges> tasks_;

@@ -78,6 +78,7 @@ class Uploader {
     unsent_.set_kind(shipments.front().kind);
     unsent_.set_task(shipments.front().task);
     unsent_.set_is_held(shipments.front().is_held);
+    for (const uint32_t unread : shipments.front().unread) unsent_.add_unread(unread);
     for (HoldGroup& group : groups_) {
       for (Place& place : group.places) SetBytes(place, place.plain());
     }

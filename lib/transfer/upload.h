@@ -15,13 +15,14 @@ struct Shipment {
   pb::Hold::Kind kind;
   uint64_t task;
   const Parcel* parcel;
-  bool is_held = false;  // its batch has Spec.hold
+  bool is_held = false;                   // its batch has Spec.hold
+  std::span<const uint32_t> unread = {};  // as in Unsent
 };
 
 // Waits while the sink is silent or full. Returns the most bytes of inputs that the store takes.
 // Errors: those of the watch and of ReadPiece; kFailedPrecondition, the batch has ended;
-// kResourceExhausted, these files can never fit; kOutOfRange, they cannot fit while the batch is
-// held.
+// kResourceExhausted, these files can never fit, or not beside `unread`; kOutOfRange, they cannot
+// fit while the batch is held.
 absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
                                 std::span<const Shipment> shipments, const TransferWatch& watch);
 

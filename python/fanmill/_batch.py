@@ -77,6 +77,8 @@ class Batch:
         if self._check:
             self._check.check_files({"": data})
         content = parcel.add(data)
+        if self.id not in self._connection.detached:
+            self._connection.detached.append(self.id)
         store.send(parcel)
         return Reference(content.size, content.name)
 

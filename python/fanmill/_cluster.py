@@ -155,7 +155,7 @@ class Cluster:
         submission = self._prepare(work, items, sys.maxsize, codec, options)
         with self._writing(submission, timeout) as (writer, watch):
             watch.nested = None  # this call does not wait for tasks
-            writer.store.has_reader = False
+            self._connection.detached.append(writer.batch)
             durable = 0
             while (is_busy := writer.step()) or not (writer.is_sealed or writer.refusal):
                 if writer.durable > durable:

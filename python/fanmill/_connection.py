@@ -5,6 +5,7 @@ request, therefore never receive each other's replies.
 """
 from __future__ import annotations
 
+import collections
 import contextlib
 import itertools
 import math
@@ -130,6 +131,8 @@ class Connection:
         self.patience = patience
         self.cluster = 0
         self.requests = itertools.count(1)
+        # The thread cannot read the results of these batches while it waits in an upload (R188).
+        self.detached: collections.deque[int] = collections.deque(maxlen=1000)
         self._has_ended = has_ended
         self._endpoints = {"controller": access.endpoint}
         self._wish = pb.RUN

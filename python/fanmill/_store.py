@@ -30,7 +30,6 @@ _FILES_MAX = 100_000
 _WINDOW = 4
 _FIRST_REPEAT_S = 1.0
 _WARN_OF_NO_ROOM_S = 1.0
-_CHECK_UNREAD_S = 10.0
 ASK_FOR_ROOM_S = 0.05
 ALL_TASKS = pb.Ranges(step=[0, 1 << 40])  # a read with them leaves the results unread
 
@@ -126,7 +125,6 @@ class Store:
         self._has_large_results = False
         self.has_returned_files = False  # these wait for `fanmill results`
         self.releases_results = False  # no other reader needs them
-        self.has_reader = True  # the caller reads results while an upload waits
         self.shared: list[Parcel] = []  # these go before the pieces of the next task, and stay
         self._refused_at = 0.0  # the sink has lacked space for an upload since then
         self._has_warned = False
@@ -144,7 +142,8 @@ class Store:
             del self.shared[0]
         kind = pb.Hold.COMMON if task is None else pb.Hold.OF_TASK
         waited = self._refused_at and time.monotonic() - self._refused_at
-        unsent = pb.Unsent(kind=kind, task=task or 0, is_held=is_held, waited_us=int(waited * 1e6))
+        unsent = pb.Unsent(kind=kind, task=task or 0, is_held=is_held, waited_us=int(waited * 1e6),
+                           unread=self._connection.detached if waited else ())
         names = iter(parcel.pieces)
         while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
             hold = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task or 0, names=group)])
@@ -195,7 +194,8 @@ class Store:
 
     def _on_refusal(self, parcel: Parcel, reply: pb.StoreReply, waited: float) -> None:
         if reply.shortage:
-            raise Error(printable(reply.no_room))
+            cure = ". Use map(), which reads results meanwhile"
+            raise Error(printable(reply.no_room) + cure * (reply.shortage == pb.StoreReply.UNREAD))
         if parcel.size > reply.input_bytes_max:  # an older sink does not decide that
             raise Error(f"the files need {parcel.size} bytes, but the sink has only "
                         f"{reply.input_bytes_max} for inputs. Send less, or use a larger disk")
@@ -204,32 +204,6 @@ class Store:
             self._has_warned = True
             log.warning("fanmill: batch %d cannot send files yet: %s", self._watch.batch,
                         printable(reply.no_room))
-        if waited > _CHECK_UNREAD_S and not self.has_reader:
-            with contextlib.suppress(Unavailable):
-                self._check_unread(2 * reply.input_bytes_max)
-            self._refused_at = time.monotonic()
-
-    def _check_unread(self, space: int) -> None:
-        """Raises Error if the upload waits for the space of the batch's own results."""
-        connection, batch = self._connection, self._watch.batch
-        if not any(each.wait_kind == pb.WAIT_SINK_FULL or each.ok + each.failed >= each.tasks
-                   for each in connection.command(pb.Command.STATUS, batch).batches):
-            return
-        read, size = pb.ReadRequest(batch=batch, tasks=ALL_TASKS), 0
-        with connection.link("sink") as link:
-            while size < space // 4:
-                read.request = next(connection.requests)
-                page = link.ask(pb.Envelope(read_request=read),
-                                lambda reply: reply.read_reply.request == read.request,
-                                connection.patience).read_reply
-                if not page.rows and not page.more:
-                    return
-                read.cursor = page.next
-                size += sum(row.ByteSize() + pb.Attachment.FromString(row.attachment).value.size
-                            for row in page.rows)
-        raise Error(f"cannot send more inputs: the unread results of batch {batch} use at least "
-                    f"{size >> 20} MiB of the sink's {space >> 20} MiB. Use map(), which reads "
-                    "results meanwhile, or give the sink more space")
 
     def _ask(self, requests: Iterable[pb.StoreRequest]) -> Iterator[pb.StoreReply]:
         """Yields the replies in the order of the requests. It waits for a sink that restarts."""

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Batches that move more than the sink holds, and files that cannot be delivered. R187 to R189"""
 import hashlib
+import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import unittest
 
@@ -39,6 +41,24 @@ with fanmill.connect() as cluster:
         cluster.submit(tool, (os.urandom(3 << 20) for _ in range(16)))
     except fanmill.Error as error:
         print(error)
+"""
+# The results of a first batch are in the way of a put, and of the first upload of a second batch.
+PUTTER = """
+import fanmill, os, time
+with fanmill.connect() as cluster:
+    tasks = ["head -c 3M /dev/urandom"] * 3 + ["sleep 600"]
+    first = cluster.submit(fanmill.Command("sh", "-c", "{}"), tasks)
+    while first.report().ok < 3:
+        time.sleep(0.05)
+    try:
+        first.put(os.urandom(7 << 20))
+    except fanmill.Error as error:
+        print(error)
+    try:
+        cluster.submit(fanmill.Command("true"), ["x"], files={"big": os.urandom(7 << 20)})
+    except fanmill.Error as error:
+        print(error)
+    first.cancel()
 """
 
 
@@ -121,25 +141,63 @@ class SmallSinkTest(rig.FilesTest):
         self.verify()
         self.assertIn("an earlier reader", self.fanmill("results", 1, code=5).stderr)
 
-    def fill_behind_the_first_task(self):
-        script = ('until [ {} != 1 ] || [ -e "$HOME/go" ]; do sleep 0.1; done; '
-                  "yes {} | head -n 1500000")
-        words = ("submit", "--wait", "-k", "--array", "1-7", "--shell", script)
-        expected = "".join(f"{task}\n" * 1_500_000 for task in range(1, 8))
-        self.start_command("first", *words)
-        self.until(lambda: "no space left" in self.fanmill("status", 1, code=None).stdout)
+    def hold_back(self, count, lines, last):
+        """Task 1 awaits the file `go`, and then runs `last`. Each other one awaits its own file."""
+        script = ('until [ -e "$HOME/go" ] || [ -e "$HOME/go{}" ]; do sleep 0.05; done; '
+                  f"[ {{}} != 1 ] || {last}; yes {{}} | head -n {lines}")
+        self.start_command("first", "submit", "--wait", "-k", "--array", f"1-{count}",
+                           "--retries", 1, "--retry-delay", "1h", "--shell", script)
+        return "".join(f"{task}\n" * lines for task in range(1, count + 1))
+
+    def release(self, tasks, reason):
+        for task in tasks:
+            (self.folder / f"go{task}").touch()
+        self.until(lambda: reason in self.fanmill("status", 1, code=None).stdout)
+
+    def fill_behind_the_first_task(self, last=":"):
+        self.start_host("node2", slots=4, sees_work=True)
+        expected = self.hold_back(7, 1_500_000, last)
+        self.until(lambda: len(self.fanmill("ps", "--json").stdout.splitlines()) == 7)
+        self.release(range(2, 8), "no space left")
         return expected
+
+    def saved_outputs(self):
+        self.until(lambda: "until they are printed" in self.logs())
+        return pathlib.Path(re.search(r"stay in (\S+) until", self.logs())[1])
+
+    def test_outputs_that_wait_for_their_turn_leave_space_to_other_batches(self):
+        expected = self.hold_back(30, 400_000, ":")
+        self.release(range(2, 12), "half of the sink's space")
+        self.release(range(12, 31), "")
+        self.assertEqual(len(self.fanmill("exec", "sh", "-c", "yes | head -c 1M").stdout), MIB)
+        self.assertIn("half of the sink's space", self.fanmill("status", 1).stdout)
+        (self.folder / "go").touch()
+        self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
 
     def test_outputs_that_wait_for_their_turn_give_way_to_the_awaited_one(self):
         expected = self.fill_behind_the_first_task()
         (self.folder / "go").touch()
         self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
+        for folder in re.findall(r"stay in (\S+) until", self.logs()):
+            self.assertFalse(pathlib.Path(folder).exists())
 
     def test_outputs_that_wait_for_their_turn_outlast_their_reader(self):
         expected = self.fill_behind_the_first_task()
         self.kill("first")
         (self.folder / "go").touch()
         self.assertTrue(self.fanmill("results", "-k", 1).stdout == expected)
+
+    def test_outputs_that_have_given_way_outlast_their_reader(self):
+        self.fill_behind_the_first_task("exit 1")
+        (self.folder / "go").touch()
+        saved = self.saved_outputs()
+        self.addCleanup(shutil.rmtree, saved)
+        self.until(lambda: self.fanmill("status", "--json", 1).stdout.count('"ok":6') > 0)
+        self.kill("first")
+        self.fanmill("cancel", 1)
+        outputs = {path.read_text() for path in saved.glob("*.out")}
+        outputs |= {task["stdout"] for task in self.results("results", 1, code=5)}
+        self.assertTrue(outputs >= {f"{task}\n" * 1_500_000 for task in range(2, 8)})
 
     def test_outputs_that_fit_only_alone_take_turns(self):
         for name in "node2", "node3":
@@ -217,6 +275,21 @@ class SmallSinkTest(rig.FilesTest):
     def test_a_python_submit_behind_its_own_results_fails_with_the_cure(self):
         self.start("program", "/usr/bin/python3", "-c", SUBMITTER, cwd=self.work)
         self.assertRegex(self.assert_ends("program"), r"unread results .* \d+ MiB.*Use map")
+
+    def test_other_python_uploads_behind_unread_results_fail_too(self):
+        self.start("program", "/usr/bin/python3", "-c", PUTTER, cwd=self.work)
+        self.assertEqual(self.assert_ends("program").count("unread results of batch 1 use 9"), 2)
+
+    def test_a_batch_whose_inputs_wait_keeps_running(self):
+        self.submit("--shell", "eval {}", ":::", "yes | head -c 9M", "sleep 600")
+        self.until(lambda: '"ok":1' in self.fanmill("status", "--json", 1).stdout)
+        for name in "abcdef":
+            self.write(name, noise(MIB + MIB // 2))
+        self.start_command("next", "submit", "--wait", "--need", "disk", "--send", "{}", "true",
+                           ":::", *"abcdef")
+        self.until(lambda: "no space left" in self.logs())
+        self.start_host("node2", "--offer", "disk=1")
+        self.assert_ends("next")
 
 
 class RunTest(rig.FilesTest):

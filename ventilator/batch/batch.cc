@@ -132,7 +132,8 @@ bool Batch::HasWork() const {
 }
 
 bool Batch::AwaitsFrontier() const {
-  if (!life.HandsOut() || !spec.no_rerun() || lacks_sink_room) return false;
+  if (!life.HandsOut() || !spec.no_rerun() || lacks_sink_room || fresh.awaits_below() != 0)
+    return false;
   if (gate != nullptr) return gate->open().empty() && gate->released() > 0;
   return fresh.allowed() <= fresh.next() && fresh.next() < life.durable();
 }

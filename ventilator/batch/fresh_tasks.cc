@@ -25,7 +25,17 @@ void LookAhead::Remove(const Entry* entry) {
   heap_.pop_back();
 }
 
+void FreshTasks::AwaitBelow(uint64_t below) {
+  const auto is_ahead = [&] {
+    return std::ranges::count(ahead_.entries(), below - 1, &LookAhead::Entry::task) > 0;
+  };
+  const bool is_fresh =
+      gate_ == nullptr ? next_ < below : gate_->admitted() < below || gate_->IsReleased(below - 1);
+  awaits_below_ = below == 0 || is_fresh || is_ahead() ? 0 : below;
+}
+
 std::pair<uint64_t, uint64_t> FreshTasks::Peek(uint64_t count) {
+  if (awaits_below_ != 0) return {0, 0};
   if (gate_ != nullptr) {
     if (gate_->open().empty()) return {0, 0};
     const auto [begin, end] = *gate_->open().ranges().begin();
@@ -55,6 +65,7 @@ void FreshTasks::FillLookAhead(uint64_t most) {
 }
 
 const LookAhead::Entry* FreshTasks::PeekLongest(uint64_t cost_us_max) {
+  if (awaits_below_ != 0) return nullptr;
   // What is more than it holds goes in its order until the rest fits. A look-ahead that always gave
   // away its longest would fill with short ones, and the long ones that come last would find too
   // little left to run beside them.

@@ -85,7 +85,11 @@ class FreshTasks {
   uint64_t Reach() const {
     return std::min(values_may_change_ ? life_.durable() : blocks_.size(), allowed_);
   }
+  // Pauses the fresh tasks, unless the task below this number is among them. 0 ends the pause. R189
+  void AwaitBelow(uint64_t below);
+  uint64_t awaits_below() const { return awaits_below_; }  // 0: they are not paused
   bool HasWork() const {
+    if (awaits_below_ != 0) return false;
     return !ahead_.empty() || (gate_ == nullptr ? next_ < Reach() : !gate_->open().empty());
   }
   uint64_t size() const { return Unsorted() + ahead_.size(); }  // without blocked tasks
@@ -117,6 +121,7 @@ class FreshTasks {
   const bool values_may_change_;
   uint64_t allowed_ = 0;
   uint64_t next_ = 0;
+  uint64_t awaits_below_ = 0;
   LookAhead ahead_;
 };
 

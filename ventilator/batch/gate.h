@@ -57,6 +57,9 @@ class Gate {
   const RangeSet& writing() const { return writing_; }
   const RangeSet& open() const { return open_; }
   uint64_t released() const { return passed_.size() + writing_.size() + open_.size(); }
+  bool IsReleased(uint64_t task) const {
+    return passed_.Contains(task) || writing_.Contains(task) || open_.Contains(task);
+  }
   // Returns the released task that goes next, or admitted() if there is none.
   uint64_t Next() const;
   int CountPlaces(uint64_t task) const;

@@ -1,0 +1,208 @@
+#include "sink/admission.h"
+
+#include <sysexits.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "lib/core/task_set.h"
+
+namespace fanmill {
+namespace {
+
+using Need = HeldPieces::Need;
+
+// Inputs that no task needs stay for later batches while all inputs have less than this.
+constexpr uint64_t kCachedInputBytesMax = uint64_t{50} << 30;
+// An upload that waits for space asks again within this time.
+constexpr Duration kUploadAsksWithin = Seconds(1);
+// A worker repeats the parts of an output within this time.
+constexpr Duration kPartsRepeatWithin = Seconds(10);
+
+// Turns the task's result into a failure without large outputs, as a worker does in R147.
+void FailOutput(pb::ResultChunk& chunk, uint64_t task, const std::string& why) {
+  const int count = static_cast<int>(chunk.tasks().count());
+  chunk.mutable_status()->Resize(count, pb::OK);
+  chunk.mutable_code()->Resize(count, 0);
+  for (auto* sizes :
+       {chunk.mutable_value_size(), chunk.mutable_stdout_size(), chunk.mutable_stderr_size()}) {
+    sizes->Resize(count, 0);
+  }
+  size_t offset = 0;
+  ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t each) {
+    const int at = static_cast<int>(index);
+    const size_t bytes =
+        size_t{chunk.value_size(at)} + chunk.stdout_size(at) + chunk.stderr_size(at);
+    offset += bytes;
+    if (each != task) return;
+    chunk.mutable_bytes()->replace(offset - bytes, bytes, why + "\n");
+    chunk.set_value_size(at, 0);
+    chunk.set_stdout_size(at, 0);
+    chunk.set_stderr_size(at, static_cast<uint32_t>(why.size() + 1));
+    chunk.set_status(at, pb::FAILED);
+    chunk.set_code(at, EX_IOERR);
+    if (!chunk.error_line().empty()) chunk.set_error_line(at, MarkErrorLine(why));
+  });
+  for (int i = chunk.large_size(); i-- > 0;) {
+    if (chunk.large(i).task() == task) chunk.mutable_large()->DeleteSubrange(i, 1);
+  }
+}
+
+}  // namespace
+
+// An output that can never fit becomes a failure, or its parts would fill the sink for ever. R188
+std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, const Scene& scene) {
+  const pb::ResultChunk& chunk = wire.envelope->results();
+  Wire kept = wire;
+  for (const pb::LargeOutput& large : chunk.large()) {
+    uint64_t bytes = 0;  // of both streams
+    for (const auto& each : chunk.large()) bytes += each.task() == large.task() ? each.size() : 0;
+    const std::string why = room_.WhyNoOutputOf(bytes);
+    if (why.empty() || batch.fold.parts().IsWhole(chunk.chunk(), large)) continue;
+    const bool is_stuck = batch.arriving.empty() && room_.ReportedBytes() == 0;
+    if (!is_stuck && !batch.fold.IsTerminal(large.task())) continue;
+    scene.Count("R188");
+    auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
+    FailOutput(*failed->mutable_results(), large.task(), "fanmill: " + why);
+    kept = {failed, Encode(Wire{failed, {}})};
+    for (const uint32_t stream : {1u, 2u})
+      deletions_.DiscardParts(batch, large.task(), chunk.chunk(), stream);
+    deletions_.DeleteDiscarded(scene);
+  }
+  if (!HasRoomFor(Commit::BytesOf(kept), scene)) return std::nullopt;
+  return kept;
+}
+
+void Admission::OnCounted(const pb::ResultChunk& chunk) {
+  if (chunk.chunk() == turn_.chunk &&
+      std::ranges::count(chunk.large(), turn_.task, &pb::LargeOutput::task) > 0) {
+    turn_ = {};
+  }
+}
+
+bool Admission::HasRoomFor(uint64_t bytes, const Scene& scene) {
+  deletions_.MakeRoom(room_.WantedForRow(bytes), scene);
+  const bool fits = room_.TakesRow(bytes);
+  if (!fits) scene.Count("R65");
+  return fits;
+}
+
+bool Admission::AdmitPart(const Wire& wire, const Batch& batch, const Scene& scene) {  // R188
+  const pb::OutputPart& part = wire.envelope->output();
+  const Batch* const first = scene.now < turn_.until ? scene.batches.Find(turn_.batch) : nullptr;
+  if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task)) {
+    if (!turn_.Has(part)) return false;
+    turn_.until = scene.now + kPartsRepeatWithin;
+  }
+  if (HasRoomFor(Commit::BytesOf(wire), scene)) {
+    const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
+    deletions_.MakeRoom(wanted, scene);
+    if (room_.Lack(wanted) == 0) return true;
+    scene.Count("R65");
+  }
+  const bool may_pass =
+      room_.LacksMemoryAlone() || deletions_.is_sweeping() || batch.IsBeingUsed(scene.now);
+  if (!may_pass && options_.has_store) GiveTurn(*wire.envelope, scene);
+  return false;
+}
+
+// The other outputs go only after a row records it, because a checkpoint may name their parts.
+void Admission::GiveTurn(const pb::Envelope& refused, const Scene& scene) {
+  const pb::OutputPart& part = refused.output();
+  const OutputTurn turn{part.batch(), part.chunk(), part.task(), scene.now + kPartsRepeatWithin};
+  for (auto& [number, batch] : scene.batches.all()) {
+    if (batch.closing || batch.fold.closed()) continue;
+    for (pb::OutputPart& other : batch.fold.parts().Unclaimed()) {
+      if (turn.Has(other) || !batch.arriving.insert(PartKey(other)).second) continue;
+      scene.Count("R188");
+      turn_ = turn;
+      other.set_batch(number);
+      auto envelope = std::make_shared<pb::Envelope>(refused);  // A part needs a worker's header.
+      *envelope->mutable_output() = std::move(other);
+      commit_.WriteFrame(number, {envelope, Encode(Wire{envelope, {}})}, scene.now, scene.outbox);
+    }
+  }
+}
+
+pb::StoreReply Admission::AdmitPut(const pb::StoreRequest& request, const Scene& scene) {
+  pb::StoreReply room;
+  if (pb::Unsent put = store_.WantedBy(request); put.bytes() > 0) {
+    put.set_waited_us(kUploadWaitsAfterUs);  // An older sender does not describe its upload.
+    store_.OnPut(request, scene.now);
+    MakeRoomForUpload(request.batch(), request.has_unsent() ? request.unsent() : put, room, scene);
+    const bool waits = !room.no_room().empty() && room.shortage() == pb::StoreReply::FOR_NOW;
+    if (waits) room_.RefuseBehindUnread(scene.now, request.batch(), request.unsent(), room);
+    if (room.no_room().empty() && !room_.HasMemoryFor(put.bytes()))
+      room.set_no_room(kSinkWritesText);
+  }
+  room.set_input_bytes_max(room_.InputBytesMax());
+  return room;
+}
+
+// The whole rest of the upload has to fit, or several could share the space and none would end.
+void Admission::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb::StoreReply& reply,
+                                  const Scene& scene) {
+  if (room_.RefusesForGood(scene.now, number, unsent, reply)) return scene.Count("R188");
+  const bool may_delete =
+      unsent.is_exact() ||
+      unsent.bytes() <= std::max<uint64_t>(room_.ReserveBytes(), 2 * kPieceBytesMax);
+  if (unsent.kind() != pb::Hold::RETURNED) {  // R180
+    const uint64_t most = room_.InputBytesMax();
+    const auto inputs = [&] { return store_.held().input_bytes() + unsent.bytes(); };
+    // The cache shrinks by an eighth more, so that not each piece needs a search.
+    if (const uint64_t aim = std::min(most, kCachedInputBytesMax); inputs() > aim) {
+      deletions_.Evict(Need::kCache, scene, [&](uint64_t) { return inputs() <= aim - aim / 8; });
+    }
+    if (may_delete)
+      deletions_.Evict(Need::kRetry, scene, [&](uint64_t) { return inputs() <= most; });
+    if (inputs() > most) {
+      scene.Count("R180");
+      return reply.set_no_room(room_.WhyNoInputs(scene.now, number));
+    }
+  }
+  const uint64_t wanted = room_.WantedForUpload(number, unsent);
+  if (may_delete) deletions_.MakeRoom(wanted, scene);
+  if (room_.Lack(wanted) == 0) return;
+  reply.set_no_room(room_.WhyFull());
+  if (unsent.waited_us() < kUploadWaitsAfterUs) return;
+  upload_waits_until_ = scene.now + kUploadAsksWithin;
+  Batch* const batch = scene.batches.Find(number);
+  // A batch whose inputs wait does not pause, because its tasks free their space.
+  if (batch == nullptr || unsent.kind() != pb::Hold::RETURNED || batch->IsBeingUsed(scene.now))
+    return;
+  batch->upload_waits_until = upload_waits_until_;
+  batch->upload_wants = wanted;
+}
+
+// While there is no space, no tasks are handed out, so no result comes that could ask for space.
+void Admission::MakeRoomForTasks(const pb::FactsRequest& request, const Scene& scene) {
+  if (room_.ReportedBytes() > 0) return;
+  const bool waits = std::ranges::any_of(request.batches(), [&](const pb::BatchFacts& facts) {
+    const Batch* batch = scene.batches.Find(facts.batch());
+    return facts.started() && batch != nullptr && !batch->fold.closed();
+  });
+  if (waits) deletions_.MakeRoom(room_.WantedForTasks(), scene);
+}
+
+void Admission::Report(pb::FactsReply& reply, const Scene& scene) const {
+  reply.set_room_bytes(room_.ReportedBytes());
+  for (pb::KnownFacts& known : *reply.mutable_batches()) {
+    const Batch* const batch = scene.batches.Find(known.batch());
+    if (batch == nullptr) continue;
+    if (scene.now < batch->upload_waits_until) reply.add_lack_room(known.batch());  // R188
+    if (batch->awaits_below == 0 || !batch->HasReader(scene.now)) continue;
+    // The awaited result never comes if an earlier reader has used it.
+    const bool will_come =
+        !batch->fold.IsTerminal(batch->awaits_below - 1) || batch->IsBeingUsed(scene.now);
+    if (will_come && room_.HasMuchUnused(*batch)) {
+      known.set_awaits_below(batch->awaits_below);  // R189
+    }
+  }
+  if ((reply.room_bytes() == 0 && !room_.LacksMemoryAlone()) || !reply.lack_room().empty()) {
+    reply.set_full(room_.WhyFull());
+  }
+}
+
+}  // namespace fanmill
