@@ -362,6 +362,35 @@ TEST_F(StoreTest, GivesTheSpaceOfASilentUploadToTheNextAttempt) {  // R188
   EXPECT_EQ(Stored(), "e");
 }
 
+TEST_F(StoreTest, LetsTheEarliestUploadOfOlderWorkersEnd) {  // R188
+  is_task_known_ = false;
+  Keep(1, pb::Hold::RETURNED, "h", 3);
+  Hold(1, pb::Hold::RETURNED, "abcd", 1);
+  Hold(1, pb::Hold::RETURNED, "efgxy", 2);
+  EXPECT_EQ(Put(1, "abc").no_room() + Put(1, "efgx").no_room(), "");
+  EXPECT_NE(Put(1, "y").no_room(), "");
+  rig_.Tick(Seconds(1));
+  EXPECT_EQ(Put(1, "d").no_room(), "");
+  rig_.Sync();
+  EXPECT_EQ(Stored(), "abcdh");
+}
+
+TEST_F(StoreTest, RefusesAnUploadThatWaitsForItsSendersUnreadResults) {  // R188
+  RunBatch(rig_, 1, 15'000);
+  RunBatch(rig_, 2, 50'000);
+  GiveRoom(rig_, 35'000);
+  Hold(3, pb::Hold::COMMON, "a");
+  pb::Unsent rest = Rest(pb::Hold::COMMON, 0, 35'000);
+  rest.add_unread(1);
+  EXPECT_EQ(Put(3, "a", rest).shortage(), pb::StoreReply::FOR_NOW) << "a reader may still come";
+  rest.set_waited_us(10'000'000);
+  EXPECT_EQ(Put(3, "a", rest).shortage(), pb::StoreReply::UNREAD);
+  rest.set_bytes(49'000);
+  const pb::StoreReply behind_another = Put(3, "a", rest);
+  EXPECT_NE(behind_another.no_room(), "");
+  EXPECT_EQ(behind_another.shortage(), pb::StoreReply::FOR_NOW);
+}
+
 TEST_F(StoreTest, RefusesInputsForGoodOnlyIfNoEndOfATaskCanHelp) {  // R188
   Keep(1, pb::Hold::COMMON, "ab");
   Keep(1, pb::Hold::OF_TASK, "ac", 0);
