@@ -43,6 +43,20 @@ TEST_F(HaltBatch, AwaitsTheSealOfAYoungBatch) {  // R156
   EXPECT_TRUE(Progress(batch).wants_cancel());
 }
 
+TEST_F(HaltBatch, AwaitsAPromisedSealWhileItCanReachTheSubmitter) {  // R156
+  pb::Spec spec = AtFirstFailure(true);
+  spec.mutable_halt()->set_awaits_seal(true);
+  const uint32_t batch = Open(spec);
+  Append(batch, 0, 9);
+  StartBatch(batch);
+  FailWhole(Chunks().at(0));
+  Finalise(batch);
+  Pass(Seconds(2));
+  EXPECT_FALSE(Progress(batch).wants_cancel());
+  Handle(PeerId{Channel::kNet}, Undeliverable{client, true});
+  EXPECT_TRUE(Progress(batch).wants_cancel());
+}
+
 TEST_F(HaltBatch, LetsRunningTasksEndIfItIsSoon) {  // R156
   const uint32_t batch = Submit(AtFirstFailure(false), 9);
   const auto chunks = Chunks();

@@ -5,12 +5,21 @@
 #include <utility>
 
 #include "lib/core/range_algebra.h"
+#include "ventilator/intake/room.h"
 #include "ventilator/steering/holders.h"
 
 namespace fanmill::ventilator {
 namespace {
 
 constexpr Duration kHaltAwaitsSeal = Seconds(1);
+
+// A retry can complete a halted batch only if that batch has all its input. A stream may never end,
+// so it gets only a moment.
+bool AwaitsSeal(const Mill& mill, const Batch& batch, Instant now) {
+  if (batch.life.sealed()) return false;
+  if (now < batch.opened + kHaltAwaitsSeal) return true;
+  return batch.spec.halt().awaits_seal() && !batch.life.deserted() && Room(mill).For(&batch) > 0;
+}
 
 pb::Steered Refuse(const std::string& error) {
   pb::Steered reply;
@@ -219,8 +228,7 @@ void Steering::CheckHalts(Instant now, Outbox& outbox) {
     mill_.has_halts = true;
     HaltIfDue(now, *batch, outbox);
     if (!batch->halt.is_durable || batch->halt.wants_cancel || batch->HasAllEnds()) continue;
-    // Only a batch that has all its input can be retried as a whole.
-    if (!batch->life.sealed() && now < batch->opened + kHaltAwaitsSeal) continue;
+    if (AwaitsSeal(mill_, *batch, now)) continue;
     const bool is_busy =
         batch->states.held() > 0 || batch->waiting.resting() > 0 || batch->waiting.AwaitsEnds();
     if (is_busy && !batch->spec.halt().now()) continue;
