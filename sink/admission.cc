@@ -56,6 +56,7 @@ void FailOutput(pb::ResultChunk& chunk, uint64_t task, const std::string& why) {
 std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, const Scene& scene) {
   const pb::ResultChunk& chunk = wire.envelope->results();
   Wire kept = wire;
+  bool frees_room = false;
   for (const pb::LargeOutput& large : chunk.large()) {
     uint64_t bytes = 0;  // of both streams
     for (const auto& each : chunk.large()) bytes += each.task() == large.task() ? each.size() : 0;
@@ -67,11 +68,12 @@ std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, cons
     auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
     FailOutput(*failed->mutable_results(), large.task(), "fanmill: " + why);
     kept = {failed, Encode(Wire{failed, {}})};
-    for (const uint32_t stream : {1u, 2u})
-      deletions_.DiscardParts(batch, large.task(), chunk.chunk(), stream);
-    deletions_.DeleteDiscarded(scene);
+    for (pb::OutputPart& output : batch.fold.parts().Unclaimed()) {
+      if (output.chunk() == chunk.chunk() && output.task() == large.task())
+        frees_room |= Discard(batch, std::move(output), *failed, scene);
+    }
   }
-  if (!HasRoomFor(Commit::BytesOf(kept), scene)) return std::nullopt;
+  if (!frees_room && !HasRoomFor(Commit::BytesOf(kept), scene)) return std::nullopt;
   return kept;
 }
 
@@ -108,22 +110,30 @@ bool Admission::AdmitPart(const Wire& wire, const Batch& batch, const Scene& sce
   return false;
 }
 
-// The other outputs go only after a row records it, because a checkpoint may name their parts.
 void Admission::GiveTurn(const pb::Envelope& refused, const Scene& scene) {
   const pb::OutputPart& part = refused.output();
   const OutputTurn turn{part.batch(), part.chunk(), part.task(), scene.now + kPartsRepeatWithin};
   for (auto& [number, batch] : scene.batches.all()) {
     if (batch.closing || batch.fold.closed()) continue;
     for (pb::OutputPart& other : batch.fold.parts().Unclaimed()) {
-      if (turn.Has(other) || !batch.arriving.insert(PartKey(other)).second) continue;
+      if (turn.Has(other) || !Discard(batch, std::move(other), refused, scene)) continue;
       scene.Count("R188");
       turn_ = turn;
-      other.set_batch(number);
-      auto envelope = std::make_shared<pb::Envelope>(refused);  // A part needs a worker's header.
-      *envelope->mutable_output() = std::move(other);
-      commit_.WriteFrame(number, {envelope, Encode(Wire{envelope, {}})}, scene.now, scene.outbox);
     }
   }
+}
+
+// The parts go only after a row records it, because a checkpoint may name them. That row needs the
+// header of a worker's message. Returns false if it is already on its way.
+bool Admission::Discard(Batch& batch, pb::OutputPart output, const pb::Envelope& header,
+                        const Scene& scene) {
+  if (!batch.arriving.insert(PartKey(output)).second) return false;
+  output.set_batch(batch.fold.batch());
+  auto envelope = std::make_shared<pb::Envelope>(header);
+  *envelope->mutable_output() = std::move(output);
+  commit_.WriteFrame(batch.fold.batch(), {envelope, Encode(Wire{envelope, {}})}, scene.now,
+                     scene.outbox);
+  return true;
 }
 
 pb::StoreReply Admission::AdmitPut(const pb::StoreRequest& request, const Scene& scene) {
@@ -179,10 +189,13 @@ void Admission::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb:
 // While there is no space, no tasks are handed out, so no result comes that could ask for space.
 void Admission::MakeRoomForTasks(const pb::FactsRequest& request, const Scene& scene) {
   if (room_.ReportedBytes() > 0) return;
-  const bool waits = std::ranges::any_of(request.batches(), [&](const pb::BatchFacts& facts) {
-    const Batch* batch = scene.batches.Find(facts.batch());
-    return facts.started() && batch != nullptr && !batch->fold.closed();
-  });
+  bool waits = false;
+  for (const pb::BatchFacts& facts : request.batches()) {
+    Batch* const batch = scene.batches.Find(facts.batch());
+    if (!facts.started() || batch == nullptr || batch->fold.closed()) continue;
+    waits = true;
+    batch->stalled_requests = facts.finalise().empty() ? batch->stalled_requests + 1 : 0;
+  }
   if (waits) deletions_.MakeRoom(room_.WantedForTasks(), scene);
 }
 

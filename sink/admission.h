@@ -49,6 +49,7 @@ class Admission {
   };
 
   bool HasRoomFor(uint64_t bytes, const Scene& scene);
+  bool Discard(Batch& batch, pb::OutputPart output, const pb::Envelope& header, const Scene& scene);
   void GiveTurn(const pb::Envelope& refused, const Scene& scene);
   void MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb::StoreReply& reply,
                          const Scene& scene);

@@ -55,6 +55,7 @@ struct Batch {
   uint64_t awaits_below = 0;    // as in that reader's request
   uint64_t received_below = 0;  // the row of its cursor
   uint64_t failures_swept_through = 0;
+  uint64_t stalled_requests = 0;  // of the ventilator to a full sink, since the last result
   uint64_t released_bytes = 0;
   uint64_t RowBytes() const { return bytes - std::min(bytes, released_bytes); }
   uint64_t AllBytes() const { return RowBytes() + file_bytes; }

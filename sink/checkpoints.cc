@@ -15,8 +15,9 @@ constexpr int kDamagedKept = 10'000;
 
 // ---- Saving -------------------------------------------------------------------------------------
 
-void Ledger::SaveWhenDue(Instant now, Outbox& outbox) {
-  if (!pace_.IsDue()) return;
+void Ledger::SaveWhenDue(Instant now, Outbox& outbox, uint64_t must_cover) {
+  if (!pace_.IsDue() && must_cover <= saved_through_) return;
+  saved_through_ = commit_.durable();
   Count("checkpoints");
   std::vector<std::string> pieces = Save(now);
   uint64_t bytes = 0;

@@ -109,6 +109,12 @@ RangeSet Commit::WaitingOks(uint32_t batch) const {
   return oks;
 }
 
+uint64_t Commit::WaitingBytes(uint32_t batch) const {
+  uint64_t bytes = 0;
+  for (const LedgerRow& row : waiting_) bytes += row.batch == batch ? row.bytes : 0;
+  return bytes;
+}
+
 std::optional<LedgerRow> Commit::TakeDurable(uint64_t through) {
   FANMILL_CHECK(through <= written_, "a durable row must have been written");
   if (waiting_.empty() || waiting_.front().sequence > through) return std::nullopt;

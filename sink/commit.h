@@ -46,6 +46,7 @@ class Commit {
 
   // Returns the tasks of the batch whose OK waits for the disk. It visits every waiting row.
   RangeSet WaitingOks(uint32_t batch) const;
+  uint64_t WaitingBytes(uint32_t batch) const;  // likewise
 
   // Takes the next row that is durable through `through`; nothing when there is none left.
   std::optional<LedgerRow> TakeDurable(uint64_t through);

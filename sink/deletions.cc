@@ -39,6 +39,12 @@ void Deletions::OnForgotten(uint32_t number) {
   }
 }
 
+void Deletions::OnReleased(uint32_t number) {
+  for (SpentRows& spent : discarded_) {
+    if (spent.batch == number) spent.bytes = 0;
+  }
+}
+
 void Deletions::Report(pb::Heartbeat& heartbeat) const {
   RangeSet dropped;
   const auto count = static_cast<int64_t>(std::min(forgotten_.size(), kDroppedReportedMax));
@@ -75,7 +81,7 @@ void Deletions::MakeRoom(uint64_t wanted, const Scene& scene) {
   for (const auto& [number, batch] : batches_.all()) {
     const bool is_worth_it = !batch.fold.closed() && batch.RowBytes() >= room_.ReserveBytes();
     if (is_worth_it && scene.now >= readers_return_by_ &&
-        sweep_.BeginWithFailures(batch, room_.ReserveBytes(), scene.outbox))
+        sweep_.BeginWithFailures(batch, room_.ReserveBytes(), scene))
       return;
   }
   if (!evict(Need::kRetry)) DropEnded(wanted, false, scene);
@@ -114,10 +120,7 @@ absl::btree_set<uint32_t> Deletions::BeingRead(const Scene& scene) {
   return numbers;
 }
 
-void Deletions::OnSwept(const JournalRows& rows, const Scene& scene) {  // R189
-  SpentRows spent = sweep_.OnRows(rows, scene.now, scene.outbox);
-  if (spent.rows.empty()) return;
-  scene.Count("R189");
+void Deletions::DeleteRows(SpentRows spent, const Scene& scene) {
   room_.OnRowsDeleted(spent.bytes);
   Release(std::move(spent), scene);
 }
@@ -138,7 +141,7 @@ void Deletions::Release(SpentRows spent, const Scene& scene) {
   if (options_.journal_lasts) {
     pb::LedgerRecord record;
     *record.mutable_released() = batch->fold.Released();
-    record.mutable_released()->set_bytes(batch->RowBytes());
+    record.mutable_released()->set_bytes(batch->RowBytes() + commit_.WaitingBytes(spent.batch));
     const uint64_t before = batch->released_row;
     batch->released_row = commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
     ForgetReleased(before, scene.outbox);
@@ -148,14 +151,16 @@ void Deletions::Release(SpentRows spent, const Scene& scene) {
 
 void Deletions::DiscardParts(Batch& batch, uint64_t task, uint64_t chunk, uint32_t stream) {
   auto [rows, bytes] = batch.fold.parts().Discard(task, chunk, stream);
-  if (!rows.empty()) discarded_.push_back({batch.fold.batch(), std::move(rows), bytes});
+  if (rows.empty()) return;
+  // One record counts all discards of a batch.
+  auto spent = std::ranges::find(discarded_, batch.fold.batch(), &SpentRows::batch);
+  if (spent == discarded_.end()) spent = discarded_.insert(spent, {batch.fold.batch()});
+  spent->rows.insert(spent->rows.end(), rows.begin(), rows.end());
+  spent->bytes += bytes;
 }
 
 void Deletions::DeleteDiscarded(const Scene& scene) {
-  for (SpentRows& spent : std::exchange(discarded_, {})) {
-    room_.OnRowsDeleted(spent.bytes);
-    Release(std::move(spent), scene);
-  }
+  for (SpentRows& spent : std::exchange(discarded_, {})) DeleteRows(std::move(spent), scene);
 }
 
 void Deletions::Drop(uint32_t number, const std::string& why, const Scene& scene) {

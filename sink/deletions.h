@@ -40,6 +40,8 @@ class Deletions {
   void OnEnded(uint32_t number) { ended_.push_back(number); }
   // Recovery has found the record of a deleted batch.
   void OnForgotten(uint32_t number);
+  // Recovery has found the record of deleted rows, which has counted the earlier discards.
+  void OnReleased(uint32_t number);
   const std::deque<uint32_t>& ended() const { return ended_; }
   // Names the newest deleted batches. The controller remembers the older ones.
   void Report(pb::Heartbeat& heartbeat) const;
@@ -50,7 +52,11 @@ class Deletions {
   void Evict(HeldPieces::Need need, const Scene& scene,
              absl::FunctionRef<bool(uint64_t)> is_enough);
   bool is_sweeping() const { return sweep_.is_running(); }
-  void OnSwept(const JournalRows& rows, const Scene& scene);
+  // Returns the rows that the sweep has found for DeleteRows.
+  SpentRows OnSwept(const JournalRows& rows, const Scene& scene) {
+    return sweep_.OnRows(rows, scene.now, scene.outbox);
+  }
+  void DeleteRows(SpentRows spent, const Scene& scene);
   // Deletes the rows that their only reader has released, many at a time unless `is_urgent`.
   void DeleteReleased(bool is_urgent, const Scene& scene);
   // Forgets an unclaimed output. Its rows stay until DeleteDiscarded.

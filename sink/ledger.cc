@@ -181,8 +181,14 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
-  if (rows.token == Sweep::kToken) return deletions_.OnSwept(rows, SceneNow(now, outbox));
-  if (!store_.OnRows(rows, SceneNow(now, outbox))) {
+  if (rows.token == Sweep::kToken) {
+    SpentRows spent = deletions_.OnSwept(rows, SceneNow(now, outbox));
+    if (spent.rows.empty()) return;
+    Count("R189");
+    // Without a checkpoint, a restart would take a late result for the first, and lose run times.
+    SaveWhenDue(now, outbox, std::ranges::max(spent.rows));
+    deletions_.DeleteRows(std::move(spent), SceneNow(now, outbox));
+  } else if (!store_.OnRows(rows, SceneNow(now, outbox))) {
     if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
   } else if (const uint64_t damaged = store_.TakeDamaged(); damaged > 0) {
     Count("damaged_pieces", damaged);

@@ -111,7 +111,7 @@ class Ledger final : public Node {
   void CloseIfComplete(Batch& batch, Instant now, Outbox& outbox);
 
   // checkpoints.cc: how much of that a restart need not read
-  void SaveWhenDue(Instant now, Outbox& outbox);
+  void SaveWhenDue(Instant now, Outbox& outbox, uint64_t must_cover = 0);
   std::vector<std::string> Save(Instant now) const;
   void OnCheckpoint(Instant now, const JournalCheckpoint& piece);
   bool Load(Instant now, const pb::LedgerCheckpoint& saved);
@@ -131,6 +131,7 @@ class Ledger final : public Node {
   Reads reads_;
   Store store_{batches_, commit_};
   CheckpointPace pace_;
+  uint64_t saved_through_ = 0;               // by the last checkpoint since the start
   uint64_t loaded_bytes_ = 0;                // of the checkpoint that is read
   bool refused_checkpoint_ = false;          // and it cannot be
   absl::btree_set<uint64_t> damaged_;        // rows that are known to be, and count for nothing

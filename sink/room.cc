@@ -82,7 +82,6 @@ void SinkRoom::OnReport(const JournalRoom& room) {
   journal_room_ =
       std::clamp(journal_room_, less_pieces(reported), less_pieces(reported + dropped_bytes_));
   journal_beyond_ = room.beyond;
-  journal_room_max_ = std::max(journal_room_max_, less_pieces(reported + held_.bytes()));
   uint64_t used = 0;
   result_bytes_ = read_bytes_ = 0;
   for (const auto& [number, batch] : batches_.all()) {
@@ -91,6 +90,8 @@ void SinkRoom::OnReport(const JournalRoom& room) {
     result_bytes_ += batch.RowBytes();
     if (batch.IsRead()) read_bytes_ += batch.AllBytes();
   }
+  journal_room_max_ =
+      std::max(journal_room_max_, less_pieces(reported + held_.bytes() + result_bytes_));
   space_max_ = std::max(space_max_, SpaceBytes());
   WarnIfNearlyFull(used);
 }

@@ -172,6 +172,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
     if (batch.begun) begun_.insert(number);
   }
   touched_.clear();
+  deletions_.DeleteDiscarded(SceneNow(now, outbox));
   if (member_.joined()) OnState(now, outbox);  // what was heard meanwhile
   SaveWhenDue(now, outbox);
 }
@@ -243,6 +244,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   batch->released_row = row.sequence;
   if (released.bytes() > 0) {  // A checkpoint may have counted the deleted rows.
     batch->released_bytes = batch->bytes - std::min(batch->bytes, released.bytes());
+    deletions_.OnReleased(released.batch());
   }
   batch->fold.ApplyReleased(released, row.arrived);
   touched_.insert(released.batch());
@@ -262,6 +264,7 @@ void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
   BatchFold::Applied applied = batch.fold.ApplyResults(row.sequence, chunk, now);
   if (phase_ == Phase::kRecovering) return;
   if (!applied.counts) return Count("R64");
+  batch.stalled_requests = 0;
   admission_.OnCounted(chunk);
   if (applied.late > 0) Count("R61"), Count("late", applied.late);
   if (applied.late == chunk.tasks().count()) Count("R60");

@@ -10,6 +10,8 @@ namespace fanmill {
 namespace {
 
 constexpr uint64_t kSweptPageBytes = 4 << 20;
+// A failed task awaits a retry if so many requests of the ventilator have not asked for its end.
+constexpr uint64_t kStalledRequestsMax = 20;
 
 void AddIfOutputs(const LedgerRow& row, const BatchFold& fold, SpentRows& spent) {
   if (row.envelope == nullptr || !row.envelope->has_results()) return;
@@ -28,13 +30,20 @@ void AddIfOutputs(const LedgerRow& row, const BatchFold& fold, SpentRows& spent)
   }
 }
 
-bool HasOutputsOnlyOf(const LedgerRow& row, const RangeSet& tasks) {
+// An unclaimed part of an open task always stays, because its result may still come.
+bool HasOnlySpentOutputs(const LedgerRow& row, const BatchFold& fold, const RangeSet& ended,
+                         bool with_retried) {
   if (row.envelope == nullptr) return false;
-  if (row.envelope->has_output()) return tasks.Contains(row.envelope->output().task());
+  if (row.envelope->has_output()) {
+    const pb::OutputPart& part = row.envelope->output();
+    return ended.Contains(part.task()) ||
+           (with_retried &&
+            fold.parts().Claimed(part.task(), part.chunk(), part.stream()) != nullptr);
+  }
   const pb::ResultChunk& chunk = row.envelope->results();
+  const auto has_ended = [&](uint64_t task) { return ended.Contains(task); };
   return (!chunk.bytes().empty() || !chunk.large().empty()) &&
-         std::ranges::all_of(Unpack(chunk.tasks()),
-                             [&](uint64_t task) { return tasks.Contains(task); });
+         (with_retried || std::ranges::all_of(Unpack(chunk.tasks()), has_ended));
 }
 
 }  // namespace
@@ -46,9 +55,11 @@ bool Sweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
   return true;
 }
 
-bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& outbox) {
+bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, const LedgerScene& scene) {
   const uint64_t last = batch.fold.last_terminal_row();
-  if (last <= batch.failures_swept_through || last >= EndOf(batch)) return false;
+  const bool with_retried =
+      batch.stalled_requests >= kStalledRequestsMax && !batch.fold.attempts().empty();
+  if ((last <= batch.failures_swept_through && !with_retried) || last >= EndOf(batch)) return false;
   const pb::ReleasedFact ends = batch.fold.Released();
   RangeSet ended;
   RangeSet failed;
@@ -56,8 +67,9 @@ bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& ou
   RangeSet::Unpack(ends.failed(), UINT64_MAX, &failed);
   for (const auto& [begin, end] : failed.ranges()) ended.Add(begin, end);
   wanted_bytes_ = bytes_min;
-  with_failures_ = {std::move(ended), last, {batch.fold.batch()}};
-  Read(batch.fold.batch(), 1, outbox);
+  with_failures_ = {
+      std::move(ended), with_retried, with_retried ? scene.durable : last, {batch.fold.batch()}};
+  Read(batch.fold.batch(), 1, scene.outbox);
   return true;
 }
 
@@ -75,7 +87,7 @@ SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
     for (const JournalRow& row : page.rows) {
       const std::optional<LedgerRow> parsed = ParseRow(row, now);
       if (parsed.has_value() && row.sequence <= all->through &&
-          HasOutputsOnlyOf(*parsed, all->ended)) {
+          HasOnlySpentOutputs(*parsed, batch->fold, all->ended, all->with_retried)) {
         all->spent.Add(row.sequence, parsed->bytes);
       }
     }
@@ -84,6 +96,10 @@ SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
       Read(spent.batch, page.rows.back().sequence + 1, outbox);
       return spent;
     }
+    // A result or an end that has come meanwhile may need these rows.
+    if (all->with_retried && (std::exchange(batch->stalled_requests, 0) < kStalledRequestsMax ||
+                              batch->fold.terminal() > all->ended.size()))
+      return spent;
     batch->failures_swept_through = all->through;
     if (all->spent.bytes >= wanted_bytes_) spent = std::move(all->spent);
     return spent;

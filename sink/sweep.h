@@ -21,10 +21,11 @@ class Sweep {
   // Starts a search for so many bytes of successes. Returns false if no row is left to search.
   // REQUIRES: no search is running.
   bool Begin(const Batch& batch, uint64_t bytes, Outbox& outbox);
-  // Starts a search for the outputs of all attempts of the ended tasks. Returns false unless the
-  // reader has used all ends, and one of them is new. Less than `bytes_min` stays.
-  // REQUIRES: no search is running.
-  bool BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& outbox);
+  // Starts a search for the outputs of all attempts of the ended tasks, and in a stalled batch also
+  // for those of the other failed attempts. Returns false unless the reader has used all ends, and
+  // the search can find more than the last one. It deletes nothing if it finds less than
+  // `bytes_min`. REQUIRES: no search is running.
+  bool BeginWithFailures(const Batch& batch, uint64_t bytes_min, const LedgerScene& scene);
   bool is_running() const { return batch_ != 0; }
   // Returns the rows to delete, and asks for the next page unless the search is over.
   SpentRows OnRows(const JournalRows& page, Instant now, Outbox& outbox);
@@ -33,6 +34,7 @@ class Sweep {
   // The rows go together, so that no failure keeps only some of its rows.
   struct WithFailures {
     RangeSet ended;
+    bool with_retried;
     uint64_t through;
     SpentRows spent;
   };

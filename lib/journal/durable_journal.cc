@@ -26,14 +26,21 @@ constexpr size_t kAtOnceBytesMax = 4096;
 // So near the end a small row was written just now, and no disk is needed to read it.
 constexpr uint64_t kAtOnceRowsMax = 64;
 
-// Returns how many of the orders share the next commit.
+// Returns how many of the orders share the next commit. It ends with a checkpoint.
 size_t CountForCommit(absl::Span<const Message> orders) {
   size_t count = 0;
   for (uint64_t bytes = 0; count < orders.size() && bytes < kCommitBytesMax; ++count) {
     const auto* write = std::get_if<JournalWrite>(&orders[count]);
     if (write != nullptr) bytes += write->record.size() + write->frame.bytes.size();
+    const auto* piece = std::get_if<JournalCheckpoint>(&orders[count]);
+    if (piece != nullptr && piece->piece + 1 == piece->pieces) return count + 1;
   }
   return count;
+}
+
+bool DeletesChosenRows(const Message& order) {
+  const auto* forget = std::get_if<JournalForget>(&order);
+  return forget != nullptr && !forget->rows.empty();
 }
 
 }  // namespace
@@ -168,6 +175,10 @@ void DurableJournal::Serve() {
 // With one commit. Then it is time for a chore. False: it is over.
 bool DurableJournal::CarryOut(absl::Span<Message> orders) {
   MakeSpace();
+  // An earlier checkpoint may have to replace those rows. R189
+  while (!pieces_.empty() && std::ranges::any_of(orders, DeletesChosenRows)) {
+    if (!DoChore()) return false;
+  }
   const uint64_t before = store_.last();
   if (!Apply(orders)) return false;
   if (store_.last() > before) Put(JournalDurable{store_.last()});

@@ -29,6 +29,18 @@ TEST(DurableJournal, HandsOutTheNewestCheckpointAndTheRowsBehindIt) {
   EXPECT_EQ(again.Read(9, 1).rows.size(), 9u) << "no row goes because of a checkpoint";
 }
 
+TEST(DurableJournal, FinishesACheckpointBeforeItDeletesChosenRows) {  // R189
+  const TempDir dir;
+  const Lines pieces(50, "piece");
+  {
+    Talk talk(dir / "x.db");
+    talk.WriteSome(1, 2);
+    talk.Save(2, pieces);
+    talk.Forget(9, {1});
+  }
+  EXPECT_EQ(Talk(dir / "x.db").checkpoint, pieces);
+}
+
 TEST(DurableJournal, UsesTheCheckpointBeforeADamagedOneOrAllRows) {
   const TempDir dir;
   {

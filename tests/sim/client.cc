@@ -13,6 +13,7 @@ constexpr Duration kAskEvery = Millis(200);
 constexpr Duration kSilence = Seconds(3);      // then the socket anew
 constexpr Duration kReportWait = Seconds(20);  // then a report without somebody's account will do
 constexpr Duration kLostWait = Seconds(10);    // then its results will not come any more
+constexpr Duration kStuckAfter = Seconds(40);  // then it saves the results that it holds back
 constexpr uint64_t kTasksPerAppend = 100;
 constexpr uint64_t kPlainTasksPerAppend = 2000;
 
@@ -56,7 +57,7 @@ void Client::Ask(Instant now, Outbox& outbox) {
   AskController(now, outbox);
   if (read_again_) return;
   MindSilence(now, Channel::kFacts, facts_, outbox);
-  UseOrLosePages();
+  UseOrLosePages(now);
   Read(outbox);
 }
 
@@ -183,6 +184,7 @@ void Client::Read(Outbox& outbox) {
   read.set_batch(batch_);
   read.set_cursor(cursor_);
   if (plan_.reports_used && !closed_) read.set_used(std::max<uint64_t>(used_, 1));
+  if (received_.size() > Turn()) read.set_awaits_below(Turn() + 1);
   read.set_max_bytes(100'000);
   read.set_wait_us(100'000);
   read.set_request(request_);  // the same, as long as it was not answered. R79
@@ -352,6 +354,11 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   }
   cursor_ = std::max<uint64_t>(reply.next(), cursor_);
   unused_.push_back(reply);
+  for (const pb::TerminalRow& row : reply.rows()) {
+    if (row.part() || !plan_.keeps_order) continue;
+    received_.Add(row.task());
+    received_at_ = now;
+  }
   if (!plan_.reports_used || closed_ || reply.has_closed()) UsePages(unused_.size());
   if (!reply.has_closed()) {
     if (reply.rows_size() > 0) Read(outbox);
@@ -370,13 +377,24 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
 }
 
 // A killed reader loses the pages that it has not passed on, so the sink must still have them. R189
-void Client::UseOrLosePages() {
+void Client::UseOrLosePages(Instant now) {
   if (unused_.empty()) return;
+  if (plan_.keeps_order) {
+    const auto is_printed = [this](const pb::TerminalRow& row) { return row.task() < Turn(); };
+    while (!unused_.empty() && std::ranges::all_of(unused_.front().rows(), is_printed)) UsePages(1);
+    if (unused_.empty() || now - received_at_ < kStuckAfter) return;
+    ++counters_["reader_stuck"];
+    return UsePages(unused_.size());
+  }
   if (!OneIn(random_, 4)) return UsePages(1 + random_.Uniform(unused_.size()));
   ++counters_["reader_killed"];
   unused_.clear();
   cursor_ = used_;
   ++request_;
+}
+
+uint64_t Client::Turn() const {
+  return received_.Contains(0) ? received_.ranges().begin()->second : 0;
 }
 
 void Client::UsePages(size_t pages) {

@@ -62,7 +62,8 @@ class Client final : public Node {
   void OnBatchOpened(const pb::BatchOpened& opened, Outbox& outbox);
   void OnAppended(const pb::Appended& appended, Outbox& outbox);
   void OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox);
-  void UseOrLosePages();
+  void UseOrLosePages(Instant now);
+  uint64_t Turn() const;
   void UsePages(size_t pages);
   void OnReport(Instant now, const pb::BatchReport& report);
   void OnKnown(Instant now, bool known);
@@ -95,6 +96,8 @@ class Client final : public Node {
   uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
   uint64_t request_ = 0;
+  RangeSet received_;  // tasks, if it keeps their order
+  Instant received_at_{};
   std::deque<pb::ReadReply> unused_;  // The checker has not seen these pages yet.
   uint64_t used_ = 0;                 // the cursor of the first one
   std::map<std::string, uint64_t> counters_;

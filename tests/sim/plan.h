@@ -49,6 +49,7 @@ struct BatchPlan {
       0;          // Each attempt prints from half of this up to this, also a failed one.
   RangeSet huge;  // These tasks print kHugeBytes.
   bool reports_used = false;  // Its reader does, and is often killed. R189
+  bool keeps_order = false;   // That reader passes the results on in the order of the tasks.
   uint32_t retries = 0;
   bool hopeless = false;  // what fails at each attempt is not worth a second one
   Duration retry_delay{0};

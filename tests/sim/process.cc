@@ -214,7 +214,8 @@ void Process::Crash(const std::string& why) {
   world_.copies.OnDied(epoch_);
   const uint64_t durable = disk_.durable();
   disk_.Crash(world_.random);
-  if (world_.random.Uniform(8) == 0 && disk_.DamageCheckpoint()) {
+  const bool needs_checkpoint = world_.plan.sink_stays_small && setup_.role == pb::SINK;  // R189
+  if (world_.random.Uniform(8) == 0 && !needs_checkpoint && disk_.DamageCheckpoint()) {
     world_.coverage.Count("fault.checkpoint_damaged");
   }
   if (world_.plan.forgetful && setup_.role != pb::CONTROLLER) {

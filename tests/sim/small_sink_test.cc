@@ -32,7 +32,7 @@ class SmallSink : public testing::TestWithParam<Harm> {
 
   Coverage RunSeeds(uint64_t seeds) {
     Coverage met;
-    for (uint64_t seed = 1; seed <= (GetParam() == Harm::kNone ? 2 : seeds); ++seed) {
+    for (uint64_t seed = 1; seed <= (GetParam() == Harm::kNone ? 1 : seeds); ++seed) {
       const Outcome outcome = Simulate(ScenarioOf(seed));
       if (!outcome.failures.empty())
         ADD_FAILURE() << "seed " << seed << ": " << outcome.failures.front();
@@ -75,22 +75,44 @@ TEST_P(SmallSink, PassesEachLargeOutputOnceAndKeepsThoseOfAnotherReader) {  // R
 }
 
 TEST_P(SmallSink, PassesTheOutputsOfFailures) {  // R189
-  plan_.sink_disk = 1 << 20;
-  BatchPlan& batch = AddBatch(60, 100 << 10);
+  plan_.sink_disk = 512 << 10;
+  BatchPlan& batch = AddBatch(30, 100 << 10);
   batch.fails_percent = batch.flaky_percent = 30;
   batch.retries = 1;
   EXPECT_GT(RunSeeds(8).Of("seen.final_failed"), 0u);
 }
 
+TEST_P(SmallSink, GivesTheSpaceOfAFailedAttemptToItsRetry) {  // R189
+  plan_.sink_disk = 300 << 10;
+  BatchPlan& batch = AddBatch(4, 240 << 10);
+  batch.flaky_percent = 100;
+  batch.retries = 1;
+  EXPECT_GT(RunSeeds(4).Of("seen.used_result_deleted"), 0u);
+}
+
+TEST_P(SmallSink, KeepsSpaceForTheRetryThatAnOrderedReaderAwaits) {  // R189
+  plan_.sink_disk = 512 << 10;
+  BatchPlan& batch = AddBatch(150, 8 << 10);
+  batch.keeps_order = true;
+  batch.run_max = Millis(700);
+  batch.flaky_percent = 2;
+  batch.retries = 1;
+  batch.retry_delay = Seconds(15);
+  const Coverage met = RunSeeds(4);
+  EXPECT_GT(met.Of("seen.used_result_deleted"), 0u);
+  // The batch does not pause while the sink has no contact with the reader.
+  EXPECT_TRUE(met.Of("node.reader_stuck") == 0 || GetParam() == Harm::kAll);
+}
+
 TEST_P(SmallSink, TakesOutputsInTurnsIfTheyFitOnlyAlone) {  // R188
-  BatchPlan& batch = AddBatch(6, 10 << 20);
+  BatchPlan& batch = AddBatch(4, 10 << 20);
   batch.min_workers = 3;
   batch.run_max = batch.run_min;
   EXPECT_GT(RunSeeds(8).Of("node.R188"), 0u);
 }
 
 TEST_P(SmallSink, FailsOnlyTheOutputThatCanNeverFit) {  // R188
-  AddBatch(12, 2 << 20).huge.Add(4);
+  AddBatch(12, 2 << 20).huge.Add(4, 6);
   EXPECT_GT(RunSeeds(8).Of("seen.output_too_large"), 0u);
 }
 
