@@ -254,7 +254,7 @@ bool TaskFlow::TakeOutcome(HeldChunk& chunk, uint32_t slot, const TaskOutcome& o
   if (outcome.status == pb::CANCELLED) {  // R66
     context_.Count("R66");
     chunk.Stopped(outcome.index, outcome.begun);
-    if (!outcome.begun && outcome.code == kTakesOneCode) schedule_.LimitToOne(chunk.batch());
+    if (outcome.code == kTakesOneCode) schedule_.LimitToOne(chunk.batch());
     for (const uint64_t handle : SpillsOf(outcome)) {
       outbox.Send(PeerId{Channel::kExecutor}, OutputDone{handle});
     }

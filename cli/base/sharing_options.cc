@@ -75,8 +75,7 @@ void SharingOptions::AddTo(CommandSpec& app) {
       ->ValueName("BATCHES");
   app.AddOption("--after-each", after_each,
                 "start each task when the task with the same number or --array index in BATCH has "
-                "succeeded; the "
-                "task is cancelled if that one fails")
+                "succeeded; the task is cancelled if that one fails")
       ->Check(NotEmpty)
       ->Check(WhyNoSingleBatch)
       ->ValueName("BATCH");

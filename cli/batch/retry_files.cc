@@ -1,5 +1,6 @@
 #include "cli/batch/retry_files.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
 #include "lib/transfer/listing.h"
+#include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -68,11 +70,11 @@ class RetryFiles {
 };
 
 absl::Status RetryFiles::Open() {
-  struct stat status = {};
-  // Only the workers need to see that file.
-  if (stat(spec_.files().part_file().c_str(), &status) != 0) return store_.Connect();
-  const absl::Status same =
-      CheckPartFile(spec_.files(), static_cast<uint64_t>(status.st_size), ModifiedNs(status));
+  const pb::Files& files = spec_.files();
+  const FileDescriptor part(open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  if (part.get() < 0) return store_.Connect();  // Only the workers need to see that file.
+  const BlockRange whole{0, files.part_file_bytes()};
+  const absl::Status same = CheckPartFile(part.get(), files, {&whole, 1}).status();
   return same.ok() ? store_.Connect() : absl::InvalidArgumentError(same.message());
 }
 

@@ -8,4 +8,4 @@ target_link_libraries(fanmill_readers PUBLIC fanmill_os absl::statusor
 add_library(fanmill_cli_input STATIC array_range.cc block_source.cc dry_run.cc grouped_source.cc
             list_source.cc names.cc open_source.cc read_check.cc run_times.cc task_source.cc task_values.cc)
 target_link_libraries(fanmill_cli_input PUBLIC fanmill_cli_base fanmill_files fanmill_journal
-                      fanmill_readers)
+                      fanmill_part_file fanmill_readers)

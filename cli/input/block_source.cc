@@ -22,6 +22,7 @@
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/stop_signals.h"
+#include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -82,6 +83,9 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
         "--pipe-part: ", name_, " is not a regular file with a known size; use --pipe instead"));
   }
   part_bytes_ = status.st_size;
+  files.set_part_file_bytes(*part_bytes_);
+  files.set_part_modified_ns(ModifiedNs(status));
+  if (!SumPartFile(fd_, files)) return Unreadable(errno);
   // If the file system has whole seconds, the tasks could not notice a change in this second.
   while (status.st_mtim.tv_nsec == 0 && std::time(nullptr) == status.st_mtim.tv_sec) {
     WaitFor(kLookAtClockEvery);
@@ -95,8 +99,6 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
   while (first_.has_value()) {
     if (const absl::StatusOr<Got> got = ReadHeader(kNever); !got.ok()) return got.status();
   }
-  files.set_part_file_bytes(*part_bytes_);
-  files.set_part_modified_ns(ModifiedNs(status));
   files.set_header_bytes(header_.size());
   return absl::OkStatus();
 }

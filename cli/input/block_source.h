@@ -23,7 +23,7 @@ namespace fanmill::cli {
 class BlockSource : public ValueSource {
  public:
   // `fd` outlives the source. `separators`: see CutRules. With --pipe-part, it writes the file's
-  // path, size and time, and the size of its header to the spec.
+  // path, size, time and checksums, and the size of its header to the spec.
   static absl::StatusOr<std::unique_ptr<ValueSource>> Open(const BatchOptions& options, int fd,
                                                            std::string name, std::string separators,
                                                            InputRules input_rules, pb::Spec& spec);
@@ -53,9 +53,9 @@ class BlockSource : public ValueSource {
   const std::string header_prefix_;
   const InputRules input_rules_;
   RecordCutter cutter_;
-  std::optional<RecordCutter>
-      leading_;                        // finds the lines above the first record; none: that is done
-  std::optional<RecordCutter> first_;  // finds the first record; none: that is done
+  // These find the lines above the first record, and that record. Each is reset when it is done.
+  std::optional<RecordCutter> leading_;
+  std::optional<RecordCutter> first_;
   std::optional<uint64_t> part_bytes_;  // the size of the file of --pipe-part
   ReadCheck read_check_{fd_};           // for --pipe
   std::string header_;

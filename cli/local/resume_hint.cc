@@ -15,6 +15,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
+#include "lib/files/paths.h"
 
 namespace fanmill::cli {
 namespace {
@@ -41,6 +42,13 @@ std::string HigherLimits(const RunOrder& order) {
     options += " --timeout " + FormatDuration(2 * Micros(static_cast<int64_t>(spec.timeout_us())));
   }
   return options;
+}
+
+// The process that has run the tasks has stored the facts of the file.
+bool HasChangedPartFile(const RunOrder& order) {
+  if (!order.options.batch.pipe.part) return false;
+  const absl::StatusOr<RunFacts> facts = RunFacts::Read(order.kept_run().path());
+  return facts.ok() && facts->file != FileFacts::Of(order.options.batch.file);
 }
 
 }  // namespace
@@ -78,6 +86,11 @@ std::string HowToContinue(const RunOrder& order, const std::string& option) {
 }
 
 void SayHowToContinue(const RunOrder& order) {
+  if (HasChangedPartFile(order)) {
+    return Say(absl::StrCat("this run cannot be resumed, because the size or time of ",
+                            PathText(order.options.batch.file),
+                            " has changed; run the whole command again"));
+  }
   const RunProgress shown = ProgressOf(order);
   if (shown.over()) {
     return Say("to run the failed tasks again: " +

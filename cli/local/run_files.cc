@@ -23,8 +23,8 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
   if (!paths->empty()) {
     if (absl::Status listed = ListFiles(spec, *paths).status(); !listed.ok()) return listed;
   }
-  supply_.SetCommonPaths(*std::move(paths));
   const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
+  supply_.SetPaths(*std::move(paths), folder.value_or(""));
   if (!folder.ok() || folder->empty()) return folder.status();
   if (!spec.has_numbers()) number_of_ = std::move(place.number_of);
   target_.emplace(*folder, place.is_synced, [this](const std::string& conflict) {
@@ -68,7 +68,7 @@ absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& wa
   }
   all.Update(target_->WriteFolders(returned.list, number));
   all.Update(target_->Sync());
-  if (!all.ok() && !has_failed_.exchange(true)) stop_();
+  if (!all.ok()) stop_();
   return all;
 }
 
@@ -78,8 +78,9 @@ void RunFiles::Log(uint64_t number, const std::string& text) {
 
 int RunFiles::End(int code) {
   root_.Remove();
-  if (has_failed_ && code == kExitCancelled) return kExitUnable;
-  return ExitCodeWithFiles(code, has_conflict_, has_failed_);
+  if (target_.has_value()) target_->Close();
+  if (supply_.has_failed() && code == kExitCancelled) return kExitUnable;
+  return ExitCodeWithFiles(code, has_conflict_, supply_.has_failed());
 }
 
 }  // namespace fanmill::cli

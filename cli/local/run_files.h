@@ -31,7 +31,8 @@ class RunFiles {
   absl::Status Begin(pb::Spec& spec, Place place);
   // `stop` is called when a file cannot be written, so that no more tasks start.
   void OnFailure(std::function<void()> stop) { stop_ = std::move(stop); }
-  // Deletes the scratch folders. Returns the exit code of a run that would end with `code`.
+  // Deletes the scratch folders, and closes the target. Returns the exit code of a run that would
+  // end with `code`.
   int End(int code);
 
   BlockShelf& shelf() { return shelf_; }
@@ -51,7 +52,6 @@ class RunFiles {
   std::optional<TargetFolder> target_;
   FileDescriptor log_;
   std::atomic<bool> has_conflict_{false};
-  std::atomic<bool> has_failed_{false};
 };
 
 }  // namespace fanmill::cli

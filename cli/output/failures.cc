@@ -23,6 +23,7 @@ namespace fanmill::cli {
 namespace {
 
 constexpr size_t kErrorShownBytesMax = 160;
+constexpr size_t kWholeErrorBytesMax = 1000;
 constexpr size_t kCommandShownBytesMax = 1000;
 constexpr size_t kExampleTasksMax = 3;
 constexpr size_t kHostsShownMax = 4;
@@ -76,7 +77,10 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
                       std::string_view said) {
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
-  if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, kErrorShownBytesMax));
+  // A message ends with its cure, so it stays whole. A still longer line is probably data.
+  const size_t shown =
+      said.size() <= kWholeErrorBytesMax ? kWholeErrorBytesMax : kErrorShownBytesMax;
+  if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, shown));
   if (IsMeantForBash(said)) {
     absl::StrAppend(&text, " (/bin/sh is not bash here; to use bash: bash -c '...' bash)");
   }
@@ -84,10 +88,12 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
 }
 
 std::string OwnError(const client::Result& result) {
+  const std::string_view whole = LastErrorLine(result.err);
   // An older sink sends no error line.
-  if (result.error_line.empty() && result.note == pb::NO_NOTE)
-    return std::string(LastErrorLine(result.err));
-  return LinePattern(result.error_line).Text();
+  if (result.error_line.empty() && result.note == pb::NO_NOTE) return std::string(whole);
+  const std::string line = LinePattern(result.error_line).Text();
+  const bool is_cut = line.ends_with("...") && whole.starts_with(line.substr(0, line.size() - 3));
+  return is_cut ? std::string(whole) : line;
 }
 
 // These are the words of the C library and of Java.

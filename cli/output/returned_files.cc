@@ -36,6 +36,7 @@ absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& re
 }
 
 ReturnedFiles::~ReturnedFiles() {
+  if (target_.has_value()) target_->Close();
   if (!has_set_aside() || access(spare_folder_.c_str(), F_OK) != 0) return;
   Say(absl::StrCat("the files that could not be written are kept. Remove the cause, then fetch ",
                    "them: cp -r --preserve=timestamps ", ShellQuote(spare_folder_), "/*/. ",

@@ -8,9 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/status.h"
-#include "proto/fanmill.pb.h"
-
 namespace fanmill {
 
 // The bytes of a block in its input, without the repeated header.
@@ -34,9 +31,6 @@ inline std::optional<BlockRange> ParseBlock(std::string_view payload) {
   if (range.offset > INT64_MAX || range.size > INT64_MAX - range.offset) return std::nullopt;
   return range;
 }
-
-// Returns an error if `files.part_file` had another size or time when it was cut. R197
-absl::Status CheckPartFile(const v1::Files& files, uint64_t size, int64_t modified_ns);
 
 }  // namespace fanmill
 

@@ -16,7 +16,6 @@ namespace {
 constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder before it.
 constexpr size_t kPathBytesInMessage = 200;
 constexpr std::string_view kWildcards = "*?[";
-constexpr std::string_view kBytecodeFolder = "__pycache__";
 
 // Returns the parts of the path, without "." and empty ones.
 std::vector<std::string> PartsOfPath(std::string_view path) {

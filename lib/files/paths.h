@@ -15,6 +15,8 @@
 
 namespace fanmill {
 
+inline constexpr std::string_view kBytecodeFolder = "__pycache__";
+
 // Returns the path in quotes, shortened and without control characters, for a message.
 std::string PathText(std::string_view path);
 

@@ -29,7 +29,7 @@ class FileLister {
  public:
   explicit FileLister(const pb::Spec& spec) : root_(spec.cwd()) {
     excluded_.push_back(PathPattern::OfExclude(".git"));
-    excluded_.push_back(PathPattern::OfExclude(".fanmill-*-[0-9]*"));  // of TargetFolder
+    excluded_.push_back(PathPattern::OfExclude(".fanmill-*-[0-9]*"));  // partial returned files
     for (const std::string& glob : spec.files().excluded()) {
       excluded_.push_back(PathPattern::OfExclude(glob));
     }
@@ -73,8 +73,8 @@ class FileLister {
   }
 
  private:
-  // A link such as `latest` may have returned from an earlier run. As a folder, it could not return
-  // again. R185
+  // An earlier run may have returned a link such as `latest`. If the task got a folder in its
+  // place, the task could not replace the link. R185
   void KeepLinkIfTargetIsSent(const std::string& path) {
     const std::string text = LinkTargetAt(JoinPath(root_, path));
     const std::optional<std::string> target = PathBehindLink(path, text);

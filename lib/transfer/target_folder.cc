@@ -100,7 +100,8 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
   return absl::OkStatus();
 }
 
-// An existing folder keeps its mode. A link in its place stays, and its files report that.
+// An existing folder keeps its mode. A read-only one takes files only if the task's is read-only
+// too, as in a second run. If a link has the folder's name, Write reports that for each file.
 absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t number) {
   absl::Status all;
   for (const pb::FileEntry& entry : list.folders()) {
@@ -108,6 +109,7 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
     all.Update(place.status());
     if (!place.ok()) continue;
     const std::string whole = JoinPath(place->base, place->below);
+    const std::lock_guard lock(mutex_);
     const bool is_new = access(whole.c_str(), F_OK) != 0;
     place->below = JoinPath(place->below, ".");
     if (const int error = OpenFolderOf(*place); error != 0) {
@@ -115,11 +117,14 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
       continue;
     }
     struct stat status = {};
-    if (is_new && entry.mode() != 0 && fstat(place->folder.get(), &status) == 0) {
-      fchmod(place->folder.get(), entry.mode() | S_IRWXU | (status.st_mode & S_ISGID));
+    const bool is_read_only = (entry.mode() & S_IWUSR) == 0;
+    if ((is_new || is_read_only) && entry.mode() != 0 && fstat(place->folder.get(), &status) == 0) {
+      const mode_t mode =
+          is_new ? entry.mode() | S_IRUSR | S_IXUSR | (status.st_mode & S_ISGID) : status.st_mode;
+      fchmod(place->folder.get(), mode | S_IWUSR);
+      if ((mode & S_IWUSR) == 0) read_only_.emplace(whole, mode);
     }
     SetModified(place->folder.get(), entry.modified_ns());
-    const std::lock_guard lock(mutex_);
     if (is_new && is_synced_) unsynced_.emplace(whole + "/..");
   }
   return all;
@@ -233,6 +238,11 @@ absl::Status TargetFolder::Sync() {
     synced.Update(SyncDirectory(folder));
   }
   return synced;
+}
+
+void TargetFolder::Close() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [folder, mode] : std::exchange(read_only_, {})) chmod(folder.c_str(), mode);
 }
 
 // A task can return only a link whose text stays inside the base. Any other link is the user's, and

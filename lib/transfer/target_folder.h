@@ -46,6 +46,8 @@ class TargetFolder {
   void NoteWritten(const std::string& path, uint64_t number);
   // Makes the names of all files so far durable.
   absl::Status Sync();
+  // Gives read-only folders their modes. They are writable until then, because tasks share them.
+  void Close();
   const std::string& path() const { return path_; }
 
  private:
@@ -83,6 +85,7 @@ class TargetFolder {
   std::mutex mutex_;
   std::map<std::string, uint64_t> writers_;  // the task that has returned each path
   std::set<std::string> unsynced_;           // folders
+  std::map<std::string, mode_t> read_only_;  // folders, with their modes for Close
 };
 
 }  // namespace fanmill

@@ -115,17 +115,35 @@ class Pipe(unittest.TestCase):
         self.assertEqual(printed + self.fanmill("continue").stdout, LINES)
 
     def test_no_task_succeeds_with_a_part_file_that_changes_during_the_run(self):  # R197
-        for change in ("echo >> input", "printf x 1<> input", ": > input"):
+        for change in ("sed 's/^/x/' input > new; cat new > input", "printf x 1<> input",
+                       ": > input"):
             self.input.write_bytes(LINES)
             os.utime(self.input, (1, 1))
             done = self.fanmill("run", "-j1", "--pipe-part", "-a", "input", "--block=60", "--shell",
                                 f"cat; {change}", code=1)
             self.assertRegex(done.stderr, b"(?s)2 of 2 tasks failed.*input'? has changed")
+            self.assertNotIn(b"fanmill continue", done.stderr)
 
-    def test_may_grow_accepts_a_longer_part_file(self):  # R197
-        words = ("run", "-j1", "--pipe-part", "--may-grow", "-a", "input", "--block=60", "--shell")
-        self.assertEqual(self.fanmill(*words, "cat; echo >> input").stdout, LINES)
-        self.assertIn(b"has changed", self.fanmill(*words, "cat; : > input", code=1).stderr)
+    def test_a_part_file_may_grow_or_get_another_time(self):  # R197
+        words = ("run", "-j1", "--pipe-part", "-a", "input", "--block=60")
+        for change in ("echo >> input", "touch input", "cp input new; mv new input"):
+            for options, warnings in ([], 1), (["--may-grow"], 0):
+                self.input.write_bytes(LINES)
+                os.utime(self.input, (1, 1))
+                done = self.fanmill(*words, *options, "--shell", f"cat; {change}")
+                self.assertEqual((done.stdout, done.stderr.count(b"input' has")), (LINES, warnings))
+        done = self.fanmill(*words, "--may-grow", "--shell", "sed -i 1s/^/x/ input", code=1)
+        self.assertIn(b"input' has changed", done.stderr)
+
+    def test_no_edit_of_a_large_part_file_is_silent(self):  # R197
+        for offset, code in (0, 0), ((1 << 30) - 1, 1):
+            self.input.write_bytes(b"")
+            os.truncate(self.input, 1 << 30)
+            os.utime(self.input, (1, 1))
+            edit = f"printf x | dd of=input bs=1 seek={offset} conv=notrunc; seq 99999 >&2"
+            done = self.fanmill("run", "--pipe-part", "-a", "input", "--recend", "", "--block=1G",
+                                "--shell", edit, code=code)
+            self.assertIn(b"run the whole command again", done.stderr[-1000:])
 
     def test_a_file_may_grow_while_pipe_reads_it_but_not_change(self):
         for change, code in ("echo >> input", 0), ("printf x 1<> input", 2), (": > input", 2):

@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import subprocess
 import unittest
 
 import rig
@@ -15,6 +16,18 @@ while read -r _ task size _; do
   seen=$(head -c 3 model); echo bad > model
   printf 'ok %s 3\\n%s' "$task" "$seen"
 done
+"""
+# Each 50th task changes the model. An odd task has a value only if it sees the change.
+RARE_TOOL = """#!/usr/bin/env python3
+import pathlib, sys
+model = pathlib.Path("model")
+print("ready 1", flush=True)
+while words := sys.stdin.readline().split():
+    number, seen = int(sys.stdin.read(int(words[2]))), model.read_text()
+    if number % 50 == 0:
+        model.write_text("bad")
+    answer = "" if number % 2 and seen == "one" else seen
+    print(f"ok {words[1]} {len(answer)}\\n{answer}", end="", flush=True)
 """
 
 
@@ -93,6 +106,25 @@ class PrivateTest(rig.FilesTest):
             done = self.fanmill(*self.verb, "--send", "model", "--array", "1-9", "--tool", "./tool")
             self.assertEqual((done.stdout, self.tree()["model"]), ("one\n" * 9, model))
 
+    def test_no_task_in_the_group_of_a_tool_sees_the_change_of_another(self):  # R184
+        for _ in self.ways():
+            self.write("model", "one")
+            self.write("tool", RARE_TOOL, 0o755)
+            done = self.fanmill(*self.verb, "--send=model", "--array=1-200", "--tool", "./tool")
+            self.assertEqual(done.stdout.split(), ["one"] * 100)
+
+    def test_a_read_only_folder_returns_also_in_a_second_run(self):  # R185
+        for _ in self.ways():
+            folders = (self.work / "d", self.work / "d/e")
+            for run, options in enumerate(("--return d", "--return .", "--send . --return .")):
+                self.shell(options, f"mkdir -p d/e; echo {run} > d/e/{{}}; chmod 555 d d/e", 1, 2)
+                self.assertEqual(self.tree("d/e"), dict.fromkeys("12", b"%d\n" % run))
+                self.assertEqual([path.stat().st_mode & 0o777 for path in folders], [0o555] * 2)
+            if os.geteuid() != 0 or rig.unshare():
+                self.shell("--return d", ": > d/new", code=5)
+            for path in folders:
+                path.chmod(0o755)
+
     def test_a_returned_folder_equals_that_of_the_task_also_in_a_second_run(self):  # R185
         script = ("mkdir -p d/empty; chmod 700 d; cd d; echo {} | tee z key > a; chmod 600 key; "
                   'touch -d @5 z; touch -d @6 a; ln -sf a last; ln -sf "$PWD/z" whole; '
@@ -161,10 +193,15 @@ class PrivateTest(rig.FilesTest):
             self.assertEqual(self.tree("../outside"), dict.fromkeys("abc", b"1\n"))
 
     def test_run_keeps_the_files_that_it_cannot_write(self):
-        self.verb = ("run",)
-        self.write("d")
-        failed = self.shell("--return .", "mkdir d; echo 1 > d/a", code=5).stderr
-        self.assertEqual(self.tree(re.search("files are in '(.*?)'", failed)[1]), {"d/a": b"1\n"})
+        target = "a long name " * 15
+        self.verb = ("run", "-j1", "--return-to", target)
+        self.write(target + "/d")
+        done = self.shell("--return .", "mkdir d; echo {} | tee d/a", 1, 2, 3, code=5)
+        self.assertEqual(done.stdout, "1\n")
+        (self.work / target / "d").unlink()
+        cure_in_summary = re.findall("fetch them: (.*)", done.stderr)[1]
+        subprocess.run(cure_in_summary, shell=True, cwd=self.work, check=True)
+        self.assertEqual(self.tree(target), {"d/a": b"1\n"})
 
     def test_continue_finds_a_conflict_with_an_earlier_task(self):
         self.verb = ("run", "--state", "../runs")

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/transfer/part_file.h"
 #include "worker/files/stamp.h"
 
 namespace fanmill {
@@ -53,7 +54,7 @@ absl::StatusOr<Feed> Feed::OfPart(const pb::Files& files, std::string_view paylo
   absl::StatusOr<Feed> feed = Open(std::move(file), {{0, files.header_bytes()}, *range});
   if (!feed.ok()) return feed;
   feed->part_of_ = &files;
-  if (absl::Status same = feed->CheckUnchanged(); !same.ok()) return same;
+  if (absl::Status same = feed->CheckUnchanged().status(); !same.ok()) return same;
   return feed;
 }
 
@@ -85,8 +86,6 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
       } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
         pollfd room{pipe.get(), POLLOUT, 0};
         poll(&room, 1, kFeedWaitMs);
-      } else if (moved == 0 && !CheckUnchanged().ok()) {
-        return CheckUnchanged();
       } else {
         return absl::DataLossError("the task has received only a part of its block: " +
                                    (moved == 0 ? "the file has become shorter" : ErrorText(errno)));
@@ -96,11 +95,10 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
   return absl::OkStatus();
 }
 
-absl::Status Feed::CheckUnchanged() const {
-  if (part_of_ == nullptr) return absl::OkStatus();
+absl::StatusOr<std::string> Feed::CheckUnchanged() const {
+  if (part_of_ == nullptr) return "";
   OpenPartFile(*part_of_);  // NFS refreshes its cached size and time when a file is opened.
-  const Stamp now = Stamp::Of(file_->get());
-  return CheckPartFile(*part_of_, now.size, now.modified_ns);
+  return CheckPartFile(file_->get(), *part_of_, ranges_);
 }
 
 }  // namespace fanmill

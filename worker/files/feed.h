@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,9 +27,9 @@ class Feed {
   // Writes until all is written or the task has ended, and closes the pipe. Returns an error if
   // the task has received only a part of its input. REQUIRES: the thread blocks SIGPIPE.
   absl::Status Run(const std::atomic<bool>& has_ended);
-  // Returns an error if the file of a part has changed. The pipe refers to the file's pages instead
-  // of copying them, so the caller checks this after the task has ended. R197
-  absl::Status CheckUnchanged() const;
+  // Returns as CheckPartFile does. The pipe refers to the file's pages instead of copying them, so
+  // the caller checks this after the task has ended. R197
+  absl::StatusOr<std::string> CheckUnchanged() const;
 
  private:
   static absl::StatusOr<Feed> Open(std::shared_ptr<const FileDescriptor> file,

@@ -13,7 +13,6 @@ namespace fanmill {
 namespace {
 
 constexpr Duration kUploadStall = Seconds(1);
-constexpr uint32_t kUploadsPerSlotMax = 2;
 constexpr size_t kFetchesAheadMax = 4;
 constexpr size_t kHintsMax = 4096;
 
@@ -27,7 +26,7 @@ absl::Status NoThreadForFiles() {
 FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
                      uint32_t slots)
     : executor_(executor),
-      tools_{supply, root, std::move(host), kUploadsPerSlotMax * slots},
+      tools_{supply, root, std::move(host), supply.UploadsPerSlotMax() * slots},
       slots_(slots) {}
 
 FileStage::~FileStage() {
@@ -35,7 +34,7 @@ FileStage::~FileStage() {
   for (const Slot& slot : slots_) {
     if (slot.run == nullptr) continue;
     slot.run->Stop();
-    slot.run->OnEnded(slot.run->Refusal(absl::CancelledError("")));
+    slot.run->OnRan(slot.run->Refusal(absl::CancelledError("")));
   }
 }
 
@@ -109,7 +108,12 @@ void FileStage::Drive(const std::shared_ptr<StagedRun>& run) {
   StagedRun::End end;
   if (absl::StatusOr<RunTasks> work = run->Prepare(); work.ok()) {
     Post([this, run, work = *std::move(work)](auto&) mutable { Forward(*run, std::move(work)); });
-    end = run->Conclude();
+    end = run->Conclude([&](TasksRan ran) {
+      run->AddWait(ran);
+      Post([this, ran = std::move(ran)](auto& messages) mutable {
+        PassOn(std::move(ran), messages);
+      });
+    });
   } else {
     end = {run->Refusal(work.status())};
   }
@@ -118,7 +122,7 @@ void FileStage::Drive(const std::shared_ptr<StagedRun>& run) {
 
 void FileStage::Forward(StagedRun& run, RunTasks work) {
   slots_[work.slot].is_prepared = true;
-  if (run.is_stopped()) return run.OnEnded(run.Refusal(absl::CancelledError("")));
+  if (run.is_stopped()) return run.OnRan(run.Refusal(absl::CancelledError("")));
   executor_.Deliver(std::move(work));
 }
 
@@ -136,7 +140,8 @@ void FileStage::Collect(std::vector<Message>& messages) {
   executor_.Collect(answers);
   for (Message& answer : answers) {
     if (auto* ran = std::get_if<TasksRan>(&answer)) {
-      OnRan(std::move(*ran), messages);
+      StagedRun* const run = slots_[ran->slot].run.get();
+      run != nullptr ? run->OnRan(std::move(*ran)) : PassOn(std::move(*ran), messages);
     } else if (const auto* stopped = std::get_if<TasksStopped>(&answer)) {
       stopped_.push_back(*stopped);
     } else {
@@ -149,13 +154,6 @@ void FileStage::Collect(std::vector<Message>& messages) {
   for (const Step& step : steps) step(messages);
   ReportStopped(messages);
   FetchAheadIfIdle();
-}
-
-void FileStage::OnRan(TasksRan ran, std::vector<Message>& messages) {
-  const Slot& slot = slots_[ran.slot];
-  if (slot.run != nullptr && ran.idle) return slot.run->OnEnded(std::move(ran));
-  if (slot.run != nullptr) slot.run->AddWait(ran);
-  PassOn(std::move(ran), messages);
 }
 
 void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
@@ -236,6 +234,7 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
           step = work({transfer.batch, *spec, watch, bytes})](auto& messages) {
       transfers_.erase(handle);
       files->uploads -= uploads;
+      files->upload_ended.notify_all();
       step(messages);
     });
   });

@@ -63,7 +63,6 @@ class FileStage final : public LocalPeer {
   bool OnRun(RunTasks work);
   void OnStop(uint32_t batch);
   void Forward(StagedRun& run, RunTasks work);
-  void OnRan(TasksRan ran, std::vector<Message>& messages);
   void Finish(StagedRun::End end, std::vector<Message>& messages);
   void PassOn(TasksRan ran, std::vector<Message>& messages);
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);

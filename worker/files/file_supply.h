@@ -78,6 +78,8 @@ class FileSupply {
   virtual absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) = 0;
   virtual absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) = 0;
   virtual void FetchAhead(const Errand& errand, const std::string& attachment) {}
+  // No task of a batch starts while so many calls of Return for each slot are unfinished. R183
+  virtual uint32_t UploadsPerSlotMax() const { return 2; }
   // Frees as much of the cache's disk as it can.
   virtual void MakeRoom() {}
   // The task will not run again.

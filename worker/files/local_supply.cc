@@ -31,6 +31,7 @@ bool MoveReturned(const Returned& returned, const std::filesystem::path& folder)
 }  // namespace
 
 absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskToRun& task) {
+  if (has_failed_) return absl::CancelledError("the target cannot take files");
   const pb::Files& wanted = errand.spec.files();
   TaskFiles files;
   if (!wanted.sent().empty()) {
@@ -51,15 +52,15 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
   const absl::Status delivered = deliver_(returned, errand.watch);
   errand.bytes.set_returned(BytesOf(returned.list));
   if (delivered.ok()) return "";
+  if (absl::IsCancelled(delivered)) return delivered;
+  has_failed_ = true;
   std::string folder = absl::StrCat(root_.cache(), "/undelivered-", returned.number, "-XXXXXX");
-  if (absl::IsCancelled(delivered) || mkdtemp(folder.data()) == nullptr ||
-      !MoveReturned(returned, folder))
-    return delivered;
+  if (mkdtemp(folder.data()) == nullptr || !MoveReturned(returned, folder)) return delivered;
   return absl::Status(
       delivered.code(),
-      absl::StrCat(delivered.message(), ". The task's files are in ", PathText(folder),
-                   "; to fetch them: cp -r --preserve=timestamps ", ShellQuote(folder + "/."),
-                   " DIR"));
+      absl::StrCat(
+          delivered.message(), ". The task's files are kept; remove the cause, then fetch them: ",
+          "cp -r --preserve=timestamps ", ShellQuote(folder + "/."), " ", ShellQuote(target_)));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(

@@ -3,6 +3,7 @@
 #ifndef FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
 #define FANMILL_WORKER_FILES_LOCAL_SUPPLY_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -24,12 +25,18 @@ class LocalSupply final : public FileSupply {
   LocalSupply(WorkRoot& root, BlockShelf& shelf, Deliver deliver)
       : root_(root), shelf_(shelf), deliver_(std::move(deliver)) {}
   // REQUIRES: no task has started.
-  void SetCommonPaths(std::vector<std::string> paths) { common_paths_ = std::move(paths); }
+  void SetPaths(std::vector<std::string> common, std::string target) {
+    common_paths_ = std::move(common);
+    target_ = std::move(target);
+  }
+  // After a failed delivery, it gives all further tasks back.
+  bool has_failed() const { return has_failed_; }
 
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override {
     return Locate(errand, common_paths_);
   }
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
+  uint32_t UploadsPerSlotMax() const override { return 1; }
   void OnSuccess(const TaskToRun& task) override { shelf_.Remove(task.payload); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
 
@@ -41,6 +48,8 @@ class LocalSupply final : public FileSupply {
   BlockShelf& shelf_;
   const Deliver deliver_;
   std::vector<std::string> common_paths_;
+  std::string target_;
+  std::atomic<bool> has_failed_{false};
 };
 
 }  // namespace fanmill

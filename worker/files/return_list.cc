@@ -43,7 +43,7 @@ class ReturnList {
       const bool is_named = !pattern.has_wildcard() && file->path == literal;
       if (!is_named && (IsUntouched(*file) ||
                         !patterns.Selects(pattern, file->path, S_ISDIR(file->stamp.mode)) ||
-                        (IsAsSent(*file) && !IsTouchedMark(*file))))
+                        (IsAsSent(*file) && !HasNewTimeOrMode(*file))))
         continue;
       chosen_[file->path] = std::max(chosen_[file->path], literal.size());
     }
@@ -143,8 +143,10 @@ class ReturnList {
     return copy != nullptr && copy->IsProvenBy(file.stamp);
   }
 
-  // The time of an empty file is all that it records, as in a stamp of make.
-  bool IsTouchedMark(const FoundFile& file) const {
+  // The time of an empty file is all that it records, as in a stamp of make. A sent folder is
+  // writable at first, so only the task can have made it read-only.
+  bool HasNewTimeOrMode(const FoundFile& file) const {
+    if (S_ISDIR(file.stamp.mode)) return (file.stamp.mode & S_IWUSR) == 0;
     const SentCopy* const copy = CopyOf(file);
     return copy != nullptr && file.stamp.size == 0 &&
            file.stamp.modified_ns != copy->stamp.modified_ns;
@@ -182,8 +184,8 @@ absl::Status TakeReturned(const EndedFolder& folder, const ReturnPatterns& patte
   for (const PathPattern& pattern : patterns.after_success) {
     if (has_succeeded) taken.Update(list.Require(pattern));
   }
-  for (const PathPattern& pattern :
-       has_succeeded&& taken.ok() ? patterns.after_success : patterns.after_failure) {
+  const bool is_ok = has_succeeded && taken.ok();
+  for (const PathPattern& pattern : is_ok ? patterns.after_success : patterns.after_failure) {
     list.Choose(patterns, pattern);
   }
   taken.Update(list.TakeAll());

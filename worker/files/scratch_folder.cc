@@ -73,17 +73,32 @@ absl::Status ScratchFolder::MakeRoot() {
 
 // A tool's last task has had no Clear, and neither has a task that could not start.
 void ScratchFolder::DropUsedCopies() {
+  const bool is_checked = std::exchange(is_checked_, false) || !is_of_tool_;
   for (auto next = copies_.begin(); next != copies_.end();) {
     const auto entry = next++;
     SentCopy& copy = entry->second;
-    if (!copy.is_own && (!is_of_tool_ || copy.entry.is_folder())) continue;
+    if (!copy.is_own && (is_checked || IsIntact(copy))) continue;
     const std::string whole = JoinPath(path(), entry->first);
-    if (!copy.is_own && copy.KeepsData(whole, Stamp::OfName(AT_FDCWD, whole.c_str()))) continue;
     is_changed_by_tool_ = is_changed_by_tool_ || !copy.is_own;
     if (copy.is_own && is_of_tool_) KeepSpare(whole, std::move(copy));
     unlink(whole.c_str());
     copies_.erase(entry);
   }
+}
+
+bool ScratchFolder::CheckCommonCopies() {
+  is_checked_ = !is_changed_by_tool_ && std::ranges::all_of(copies_, [this](auto& entry) {
+    return entry.second.is_own || IsIntact(entry.second);
+  });
+  is_changed_by_tool_ = !is_checked_;
+  return is_checked_;
+}
+
+// Python rewrites its outdated bytecode, which changes no result.
+bool ScratchFolder::IsIntact(SentCopy& copy) const {
+  if (copy.entry.is_folder() || FolderOf(copy.entry.path()).ends_with(kBytecodeFolder)) return true;
+  const std::string whole = JoinPath(path(), copy.entry.path());
+  return copy.KeepsData(whole, Stamp::OfName(AT_FDCWD, whole.c_str()));
 }
 
 absl::Status ScratchFolder::PlaceAll(const Furnishing& files, bool is_own,

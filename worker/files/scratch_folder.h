@@ -32,6 +32,9 @@ class ScratchFolder {
                        const ReturnPatterns& patterns, const TransferWatch& watch);
   std::string path() const { return folder_.path() + "/work"; }
   std::string temporary() const { return folder_.path() + "/tmp"; }
+  // Returns true if the tool has never changed a common file. The next Furnish relies on the last
+  // call, so that call has to follow the tool's last answer.
+  bool CheckCommonCopies();
   bool is_changed_by_tool() const { return is_changed_by_tool_; }
 
   // Moves the files that the patterns match to `returned`, and deletes all else that a task has
@@ -41,6 +44,7 @@ class ScratchFolder {
  private:
   absl::Status MakeRoot();
   void DropUsedCopies();
+  bool IsIntact(SentCopy& copy) const;
   absl::Status PlaceAll(const Furnishing& files, bool is_own, const TransferWatch& watch);
   absl::Status Place(const Source& source, bool is_own, const TransferWatch& watch);
   absl::Status PlaceLink(const pb::FileEntry& link);
@@ -55,6 +59,7 @@ class ScratchFolder {
   WorkFolder folder_;
   bool is_of_tool_;
   bool is_changed_by_tool_ = false;
+  bool is_checked_ = false;  // The common copies were intact after the last task.
   mode_t default_mode_ = 0;  // of a new folder, by the umask
   SentCopies copies_;
   std::optional<MappedWrites> mapped_writes_;

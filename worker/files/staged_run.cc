@@ -30,6 +30,23 @@ TaskOutcome& OnlyOutcome(const TaskToRun& task, TasksRan& ran) {
   return ran.outcomes.front();
 }
 
+// Turns the results of a group into stopped attempts, so that its tasks run again one at a time.
+// Only the group's first task has certainly seen the sent files. R184
+void DiscardResults(const TaskToRun& first, TasksRan& ran) {
+  TaskToRun task = first;
+  for (; ran.ok_count > 0; --ran.ok_count) {
+    task.index = ran.ok_first + ran.ok_count - 1;
+    if (task.index == first.index) break;
+    ran.outcomes.push_back(EndedAs(task, pb::OK, 0, ran.ok_run / ran.ok_count));
+    ran.ok_run -= ran.outcomes.back().run;
+  }
+  for (TaskOutcome& outcome : ran.outcomes) {
+    if (outcome.index == first.index || !outcome.begun) continue;
+    task.index = outcome.index;
+    outcome = EndedAs(task, pb::CANCELLED, kTakesOneCode, outcome.run);
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<RunTasks> StagedRun::Prepare() {
@@ -54,9 +71,10 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
   return gathered;
 }
 
-absl::Status StagedRun::AwaitUploads() const {
+absl::Status StagedRun::AwaitUploads() {
+  std::unique_lock lock(mutex_);
   while (batch_->uploads >= tools_.uploads_max && !is_stopped_) {
-    WaitFor(kStagedWait);
+    batch_->upload_ended.wait_for(lock, kStagedWait);
     // The tasks go back, because other batches may need the slot.
     if (Now() < batch_->stalled_until.load()) return absl::CancelledError("the sink is full");
   }
@@ -165,21 +183,36 @@ void StagedRun::AddWait(TasksRan& ran) {
   bytes_.Clear();
 }
 
-void StagedRun::OnEnded(TasksRan ran) {
+void StagedRun::OnRan(TasksRan ran) {
   const std::lock_guard lock(mutex_);
-  stdin_ = FileDescriptor();
-  ran_ = std::move(ran);
-  has_ended_ = true;
-  ended_.notify_one();
+  if (ran.idle) {
+    stdin_ = FileDescriptor();
+    has_ended_ = true;
+  }
+  reports_.push_back(std::move(ran));
+  reported_.notify_one();
 }
 
-StagedRun::End StagedRun::Conclude() {
+TasksRan StagedRun::AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on) {
+  while (true) {
+    std::unique_lock lock(mutex_);
+    reported_.wait(lock, [this] { return !reports_.empty(); });
+    std::vector<TasksRan> reports = std::exchange(reports_, {});
+    lock.unlock();
+    const bool are_valid = work_.tasks.size() == 1 || folder_->CheckCommonCopies();
+    for (TasksRan& ran : reports) {
+      if (!are_valid) DiscardResults(work_.tasks.front(), ran);
+      if (ran.idle) return std::move(ran);
+      pass_on(std::move(ran));
+    }
+  }
+}
+
+StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   absl::Status fault = feed_.has_value() ? feed_->Run(has_ended_) : absl::OkStatus();
-  std::unique_lock lock(mutex_);
-  ended_.wait(lock, [this] { return has_ended_.load(); });
-  End end{std::move(ran_)};
-  lock.unlock();
-  if (feed_.has_value()) fault.Update(feed_->CheckUnchanged());  // R197
+  End end{AwaitEnd(pass_on)};
+  const absl::StatusOr<std::string> warning = feed_.has_value() ? feed_->CheckUnchanged() : "";
+  if (!warning.ok()) fault = warning.status();  // R197
   feed_.reset();
   if (IsTool(work_.spec->handler())) return end;  // Its process goes on, and so does its folder.
   const TaskToRun& task = work_.tasks.front();
@@ -192,6 +225,9 @@ StagedRun::End StagedRun::Conclude() {
     returned->number = task.number;
     fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned));
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
+  }
+  if (status == pb::OK && fault.ok() && !warning->empty() && !batch_->has_warned.exchange(true)) {
+    AddNote("fanmill: " + *warning, OnlyOutcome(task, end.ran));
   }
   if (fault.ok() && end.returned == nullptr) {
     if (status == pb::OK) tools_.supply.OnSuccess(task);

@@ -11,7 +11,9 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "lib/core/local.h"
 #include "worker/files/feed.h"
@@ -24,7 +26,9 @@ namespace fanmill {
 struct BatchFiles {
   std::mutex mutex;                          // One slot fetches the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
+  std::atomic<bool> has_warned{false};       // of a part file with another size or time. R197
   std::atomic<uint32_t> uploads{0};
+  std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
 };
 
@@ -49,7 +53,8 @@ class StagedRun {
         folder_(std::move(folder)) {}
 
   absl::StatusOr<RunTasks> Prepare();
-  End Conclude();
+  // `pass_on` gets the reports of a tool that precede the last one.
+  End Conclude(absl::FunctionRef<void(TasksRan)> pass_on);
   // Returns the end of tasks that cannot start. kCancelled gives them back, and kOutOfRange also
   // asks for one task at a time.
   TasksRan Refusal(const absl::Status& why) const;
@@ -60,16 +65,17 @@ class StagedRun {
   bool is_stopped() const { return is_stopped_; }
   // Adds the wait and the bytes, once. REQUIRES: Prepare has returned.
   void AddWait(TasksRan& ran);
-  void OnEnded(TasksRan ran);
+  void OnRan(TasksRan ran);
 
  private:
-  absl::Status AwaitUploads() const;
+  absl::Status AwaitUploads();
   absl::Status ExpandPatterns();
   absl::Status Gather(const Errand& errand);
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
   absl::Status OpenFeed();
   RunTasks WorkInPlace();
+  TasksRan AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on);
   bool HasFolder() const {
     return work_.spec->files().scratch() || work_.spec->files().has_common();
   }
@@ -89,10 +95,10 @@ class StagedRun {
   pb::FileBytes bytes_;
 
   std::mutex mutex_;
-  std::condition_variable ended_;
+  std::condition_variable reported_;
   FileDescriptor stdin_;
   std::atomic<bool> has_ended_{false};
-  TasksRan ran_;
+  std::vector<TasksRan> reports_;
 };
 
 }  // namespace fanmill

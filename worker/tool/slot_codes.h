@@ -6,7 +6,7 @@
 
 namespace fanmill {
 
-// The code of a CANCELLED task that never began, because its tool takes one task at a time.
+// The code of a CANCELLED task whose tool has to get one task at a time.
 inline constexpr int32_t kTakesOneCode = -1;
 // No task has this index. In ClearSlot.stop, it means that other slots are idle: the slot gives
 // back the tasks behind the running one, but stops a tool only if that is worth a new start. R46

@@ -1,0 +1,86 @@
+#include "lib/transfer/part_file.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
+#include "lib/journal/crc32c.h"
+#include "lib/os/file.h"
+
+namespace fanmill {
+namespace {
+
+constexpr uint64_t kSectionsMax = 64;
+constexpr uint64_t kSampleBytes = 512 << 10;
+
+// A section behind the end of the file is empty.
+BlockRange SectionOf(const v1::Files& files, int index) {
+  const uint64_t size = files.part_file_bytes();
+  const uint64_t step = std::max(kSampleBytes, (size + kSectionsMax - 1) / kSectionsMax);
+  const uint64_t offset = std::min(index * step, size);
+  return {offset, std::min(step, size - offset)};
+}
+
+// The sample is the end of the section, because an edit shifts the bytes behind it.
+std::optional<uint32_t> SumOfSample(int fd, const BlockRange& section) {
+  std::string sample(std::min(section.size, kSampleBytes), '\0');
+  if (!ReadAllAt(fd, sample, section.offset + section.size - sample.size())) return std::nullopt;
+  return Crc32c(sample);
+}
+
+bool HasSums(int fd, const v1::Files& files, std::span<const BlockRange> ranges) {
+  for (int i = 0; i < files.part_sums_size(); ++i) {
+    const BlockRange section = SectionOf(files, i);
+    const auto overlaps = [&section](const BlockRange& range) {
+      return range.offset < section.offset + section.size &&
+             section.offset < range.offset + range.size;
+    };
+    const bool matters = i + 1 == files.part_sums_size() || std::ranges::any_of(ranges, overlaps);
+    if (matters && SumOfSample(fd, section) != files.part_sums(i)) return false;
+  }
+  return true;
+}
+
+// One host may see a coarser time than another: sshfs has whole seconds, and SMB has 100 ns.
+bool IsSameFileTime(int64_t one_ns, int64_t other_ns) {
+  const bool is_coarse = one_ns % 1'000'000'000 == 0 || other_ns % 1'000'000'000 == 0;
+  const int64_t step_ns = is_coarse ? 1'000'000'000 : 1000;
+  return one_ns / step_ns == other_ns / step_ns;
+}
+
+}  // namespace
+
+bool SumPartFile(int fd, v1::Files& files) {
+  files.clear_part_sums();
+  for (int i = 0; SectionOf(files, i).size > 0; ++i) {
+    const std::optional<uint32_t> sum = SumOfSample(fd, SectionOf(files, i));
+    if (!sum.has_value()) return false;
+    files.add_part_sums(*sum);
+  }
+  return true;
+}
+
+absl::StatusOr<std::string> CheckPartFile(int fd, const v1::Files& files,
+                                          std::span<const BlockRange> ranges) {
+  struct stat status = {};
+  const uint64_t size = fstat(fd, &status) == 0 ? status.st_size : 0;
+  const bool has_size = size == files.part_file_bytes();
+  const int64_t then_ns = files.part_modified_ns();
+  if (has_size && (then_ns == 0 || IsSameFileTime(ModifiedNs(status), then_ns))) return "";
+  const std::string name = PathText(files.part_file());
+  if (size < files.part_file_bytes() || !HasSums(fd, files, ranges)) {
+    return absl::FailedPreconditionError(
+        name + " has changed since --pipe-part cut it; run the whole command again");
+  }
+  if (files.part_may_grow()) return "";
+  return absl::StrCat(
+      name,
+      has_size ? " has another time than when --pipe-part cut it"
+               : " has grown since --pipe-part cut it, and the tasks skip the added bytes",
+      ". If its old bytes were edited, run the whole command again; --may-grow hides this warning");
+}
+
+}  // namespace fanmill
