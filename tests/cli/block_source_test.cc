@@ -1,11 +1,14 @@
 // How --pipe and --pipe-part cut their input, and what they refuse.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 #include <random>
 
 #include "lib/files/block.h"
+#include "lib/transfer/part_file.h"
+#include "lib/transfer/partial_file.h"
 #include "tests/cli/made_commands.h"
 #include "tests/files/plain_cutter.h"
 
@@ -122,17 +125,20 @@ TEST(BlockSource, CutsAStoredRunByItsOldRules) {
               ElementsAre("9+2"));
 }
 
-TEST(PartFile, MustKeepItsSizeAndItsTimeAsPreciselyAsBothHostsSeeIt) {  // R197
+TEST(PartFile, ComparesItsTimeAsPreciselyAsBothHostsSeeIt) {  // R197
+  const FileDescriptor file(memfd_create("part", MFD_CLOEXEC));
   v1::Files files;
-  files.set_part_file_bytes(5);
-  EXPECT_TRUE(CheckPartFile(files, 5, 1).ok());
-  EXPECT_FALSE(CheckPartFile(files, 6, 1).ok());
+  const auto warning_at = [&](int64_t time_ns) {
+    SetModified(file.get(), time_ns);
+    return CheckPartFile(file.get(), files, {}).value();
+  };
+  EXPECT_EQ(warning_at(1), "");
   files.set_part_modified_ns(7'123'456'789);
   for (const int64_t same : {7'123'456'789, 7'123'456'700, 7'000'000'000}) {
-    EXPECT_TRUE(CheckPartFile(files, 5, same).ok()) << same;
+    EXPECT_EQ(warning_at(same), "") << same;
   }
   for (const int64_t other : {7'124'456'789, 8'000'000'000}) {
-    EXPECT_FALSE(CheckPartFile(files, 5, other).ok()) << other;
+    EXPECT_THAT(warning_at(other), HasSubstr("another time")) << other;
   }
 }
 
