@@ -31,7 +31,6 @@
 #include "cli/batch/size_warning.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
-#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -227,7 +226,6 @@ class Execution {
     if (!found.ok()) return found;
     // Without the reply to this request, the batch would stay open and could not be cancelled.
     may_stop_ = false;
-    NoteIfPartial(*cluster_, spec_.order());
     const auto writer = client::BatchWriter::Open(*cluster_, spec_);
     may_stop_ = true;
     if (!writer.ok()) return writer.status();
@@ -365,7 +363,11 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   }
   const InputUse use{
       .waits = !options.detach, .sends = !paths.empty(), .sends_stdin = options.files.sends_stdin};
-  auto check = PrepareOrder(line.cluster, options.batch.sharing, use, spec);
+  const auto cluster = Connect(line.cluster);
+  if (!cluster.ok()) return cluster.status();
+  absl::Status found = OutlastOutage(**cluster, [&] { return (*cluster)->ConnectServers(); });
+  if (!found.ok()) return found;
+  auto check = PrepareOrder(**cluster, options.batch.sharing, use, spec);
   if (!check.ok()) return check.status();
   absl::Status fresh = spec.has_files() ? absl::OkStatus() : check->CheckTask(spec, payload, 1);
   for (const std::string& path : paths) fresh.Update(check->CheckSent(spec, spec.cwd(), path));
@@ -387,6 +389,7 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   std::vector<std::string> words = line.command;
   absl::StatusOr<ExecFiles> files = ReadExecFiles(options.files, options.batch.files, words, *spec);
   if (!files.ok()) return ExecFailed(files.status());
+  if (options.files.sends_stdin) RecordPipedFile(PathOfStdin(), *spec);
   if (options.files.script) payload = ExecPayload(words);
   if (!payload.ok()) return ExecFailed(payload.status());
   WatchSignals();

@@ -8,17 +8,20 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/batch/array_pairs.h"
+#include "cli/batch/retry_order.h"
+#include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
 #include "lib/files/paths.h"
+#include "lib/os/file.h"
 
 namespace fanmill::cli {
 namespace {
 
 absl::Status AwaitWriters(client::Cluster& cluster, const std::set<uint32_t>& batches) {
   Say(absl::StrCat("waiting for batch ", *batches.rbegin(),
-                   " to end before submitting, because it ",
-                   "may change the inputs; --allow-stale submits at once"));
+                   " to end before submitting, because it may change the inputs; --allow-stale "
+                   "submits at once"));
   client::WaitingReasons reasons;
   const auto print_reason = [&reasons](const pb::BatchProgress& now) {
     if (!now.passing() && reasons.IsNew(now)) SayWaiting(now.batch(), now.waiting());
@@ -34,16 +37,14 @@ absl::Status AwaitWriters(client::Cluster& cluster, const std::set<uint32_t>& ba
 
 }  // namespace
 
-absl::StatusOr<client::InputCheck> PrepareOrder(const ClusterOptions& options,
+absl::StatusOr<client::InputCheck> PrepareOrder(client::Cluster& cluster,
                                                 const SharingOptions& sharing, InputUse use,
                                                 pb::Spec& spec) {
-  if (!sharing.HasOrder()) return client::InputCheck();
-  const auto connected = Connect(options);
-  if (!connected.ok()) return connected.status();
-  client::Cluster& cluster = **connected;
   absl::Status ready = sharing.Resolve(cluster, spec);
   if (ready.ok()) ready = PairArrays(cluster, spec);
+  if (ready.ok()) ready = FollowRetries(cluster, spec);
   if (!ready.ok()) return ready;
+  NoteIfPartial(cluster, spec.order());
   const std::string input = use.sends_stdin ? PathOfStdin() : "";
   const bool sends = use.sends || use.sends_stdin;
   absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
@@ -66,6 +67,15 @@ std::string PathOfStdin() {
   struct stat status = {};
   const bool is_file = fstat(STDIN_FILENO, &status) == 0 && S_ISREG(status.st_mode);
   return is_file && status.st_nlink > 0 ? client::RealPath("/proc/self/fd", "0") : "";
+}
+
+void RecordPipedFile(const std::string& path, pb::Spec& spec) {
+  struct stat status = {};
+  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return;
+  pb::Files& files = *spec.mutable_files();
+  files.set_piped_file(client::RealPath(".", path));
+  files.set_part_file_bytes(static_cast<uint64_t>(status.st_size));
+  files.set_part_modified_ns(ModifiedNs(status));
 }
 
 }  // namespace fanmill::cli

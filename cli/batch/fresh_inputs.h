@@ -19,13 +19,17 @@ struct InputUse {
   bool sends_stdin = false;  // It reads its stdin for them.
 };
 
-// Writes the order to the spec, and checks stdin. Without an order, it does not connect.
-absl::StatusOr<client::InputCheck> PrepareOrder(const ClusterOptions& options,
+// Writes the order to the spec, and checks stdin.
+absl::StatusOr<client::InputCheck> PrepareOrder(client::Cluster& cluster,
                                                 const SharingOptions& sharing, InputUse use,
                                                 pb::Spec& spec);
 
 // Returns a path of stdin, or "" if it is not a regular file with a name.
 std::string PathOfStdin();
+
+// Records the file that the tasks' stdin comes from, so that a retry notices a change. Does nothing
+// if the path is not that of a regular file. R192
+void RecordPipedFile(const std::string& path, pb::Spec& spec);
 
 }  // namespace fanmill::cli
 

@@ -27,6 +27,7 @@
 #include "cli/batch/retry_order.h"
 #include "cli/batch/send_batch.h"
 #include "cli/output/family_words.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
@@ -258,7 +259,7 @@ int PrintRetryCommands(const EarlierBatch& earlier, const RangeSet& chosen,
 
 int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options,
               client::Cluster& cluster, const EarlierBatch& earlier, const client::Family& family,
-              const RangeSet& numbers, pb::Spec spec) {
+              const RangeSet& numbers, pb::Spec spec, client::Relatives& relatives) {
   pb::Order inherited = spec.has_conditions() ? spec.conditions() : earlier.spec.order();
   if (options.no_order) inherited.Clear();
   const auto stages =
@@ -277,6 +278,8 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
   if (!costs.ok()) return Complain(costs.status());
   NewTasks tasks;
+  tasks.are_at_hand = !options.resend;
+  tasks.relatives = &relatives;
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
                   TaskValues* in_flight) {
     FileSender sender(writer, spec);
@@ -308,6 +311,31 @@ absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOption
   return spec;
 }
 
+int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& options,
+                  client::Cluster& cluster, const NamedBatch& named, client::Relatives& relatives) {
+  const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named.batch);
+  if (!earlier.ok()) return Complain(earlier.status());
+  const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, named, options);
+  if (!chosen.ok()) return Complain(chosen.status());
+  const absl::StatusOr<client::Family> family = ReadSettledFamily(cluster, named.batch);
+  if (!family.ok()) return Complain(family.status());
+  for (const auto& [id, each] : family->batches) relatives.known.push_back(id);
+  const RangeSet wanted = earlier->numbers.NumbersOf(*chosen);
+  const bool insists = named.numbers.has_value() && !options.failed && !options.cancelled;
+  if (insists) relatives.known.clear();
+  const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
+  const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);
+  if (!spec.ok()) return Complain(spec.status());
+  const RangeSet left_out = Subtract(wanted, numbers);
+  PrintRetryNotice(*earlier, *family, named, options, *chosen);
+  PrintLeftOut(*family, named.batch, left_out, numbers);
+  const int code = numbers.empty() ? kExitOk
+                                   : SendRetry(cluster_options, options, cluster, *earlier, *family,
+                                               numbers, *spec, relatives);
+  const bool waits = options.waiting.wait && !options.settings.dry_run && !left_out.empty();
+  return code == kExitOk && waits ? AwaitLeftOut(cluster, *family, named.batch, left_out) : code;
+}
+
 int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
   const auto connected = Connect(cluster_options);
@@ -317,25 +345,15 @@ int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   if (!knows.ok()) return Complain(knows);
   const absl::StatusOr<NamedBatch> named = FindBatch(cluster, options.batch);
   if (!named.ok()) return Complain(named.status());
-  const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named->batch);
-  if (!earlier.ok()) return Complain(earlier.status());
-  const absl::StatusOr<RangeSet> chosen = ChooseTasks(*earlier, *named, options);
-  if (!chosen.ok()) return Complain(chosen.status());
-  const absl::StatusOr<client::Family> family = ReadSettledFamily(cluster, named->batch);
-  if (!family.ok()) return Complain(family.status());
-  const RangeSet wanted = earlier->numbers.NumbersOf(*chosen);
-  const bool insists = named->numbers.has_value() && !options.failed && !options.cancelled;
-  const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
-  const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);
-  if (!spec.ok()) return Complain(spec.status());
-  const RangeSet left_out = Subtract(wanted, numbers);
-  PrintRetryNotice(*earlier, *family, *named, options, *chosen);
-  PrintLeftOut(*family, named->batch, left_out, numbers);
-  const int code = numbers.empty() ? kExitOk
-                                   : SendRetry(cluster_options, options, cluster, *earlier, *family,
-                                               numbers, *spec);
-  const bool waits = options.waiting.wait && !options.settings.dry_run && !left_out.empty();
-  return code == kExitOk && waits ? AwaitLeftOut(cluster, *family, named->batch, left_out) : code;
+  client::Relatives relatives;
+  while (true) {
+    const int code = RetryUnmended(cluster_options, options, cluster, *named, relatives);
+    if (relatives.missed == 0) return code;
+    const absl::Status known = client::AwaitKnown(cluster, relatives.missed);
+    if (!known.ok() && !absl::IsFailedPrecondition(known)) return Complain(known);
+    // The family lacks that batch if the controller has deleted its report.
+    relatives.known.push_back(std::exchange(relatives.missed, 0));
+  }
 }
 
 }  // namespace

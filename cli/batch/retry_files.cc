@@ -57,7 +57,7 @@ class RetryFiles {
 
  private:
   absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
-  bool Differs(const pb::FileEntry& stored, const std::string& path) const;
+  static bool Differs(const pb::FileEntry& stored, const std::string& path);
 
   pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
@@ -155,7 +155,7 @@ absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<st
   return absl::OkStatus();
 }
 
-bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) const {
+bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) {
   const bool is_script = stored.path().starts_with(kScriptPrefix);
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0) return !is_script;
@@ -163,9 +163,30 @@ bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) c
   const bool is_executable = is_script || (status.st_mode & S_IXUSR) != 0;
   if (size != stored.content().size() || is_executable != stored.is_executable()) return true;
   if (size > kAlwaysComparedBytes && ModifiedNs(status) == stored.modified_ns()) return false;
-  pb::FileEntry now;
-  return !Parcel().AddFile(path, store_.watch(), now).ok() ||
-         now.content().name() != stored.content().name();
+  return !HasContent(path, stored.content());
+}
+
+// A retry cannot cut its input again, because the blocks would not fit those of the other tasks.
+absl::Status CheckPipedFile(const pb::Spec& spec, bool wants_new_input) {
+  const pb::Files& files = spec.files();
+  struct stat status = {};
+  if (stat(files.piped_file().c_str(), &status) != 0) {
+    if (files.has_blocks() && files.part_file().empty()) {
+      Say("the tasks get their stored blocks; if the input has changed, submit it again");
+    }
+    return absl::OkStatus();
+  }
+  if (CheckPartFile(files, static_cast<uint64_t>(status.st_size), ModifiedNs(status)).ok()) {
+    return absl::OkStatus();
+  }
+  const std::string change = PathText(files.piped_file()) +
+                             " has changed, but a retry gets the old stdin. To use the new file, "
+                             "run the whole command again";
+  if (wants_new_input && !spec.allow_stale()) {
+    return absl::InvalidArgumentError(change + "; to use the old one, add --allow-stale");
+  }
+  Say(change);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -175,10 +196,14 @@ absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earl
   if (!spec.has_conditions()) return absl::OkStatus();
   *spec.mutable_order() = stages.all;
   const pb::Files& files = spec.files();
-  const bool sends = !files.sent().empty() || !files.common_paths().empty();
+  const bool sends =
+      !files.sent().empty() || !files.common_paths().empty() || !files.piped_file().empty();
   absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
   if (!check.ok()) return check.status();
   absl::Status fresh;
+  for (const std::string& path : {files.piped_file(), files.part_file(), files.script_path()}) {
+    fresh.Update(check->CheckSent(spec, ".", path));
+  }
   for (const std::string& path : files.common_paths()) {
     fresh.Update(check->CheckSent(spec, spec.cwd(), path));
   }
@@ -198,9 +223,8 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
   if (!spec.has_files()) return absl::OkStatus();
   RetryFiles files(cluster, spec);
   if (absl::Status opened = files.Open(); !opened.ok()) return opened;
-  if (spec.files().has_blocks() && spec.files().part_file().empty()) {
-    Say("the tasks get their stored blocks; if the input has changed, submit it again");
-  }
+  absl::Status piped = CheckPipedFile(spec, resends || stages.newest_retry > earlier.batch);
+  if (!piped.ok()) return piped;
   if (resends) return files.ReadCommon(common);
   absl::Status compared = files.CompareCommon();
   if (compared.ok() && !spec.files().sent().empty()) {

@@ -110,6 +110,8 @@ class RetryOrder {
     EarlierStages stages;
     for (const auto& [batch, index] : family_of_) {
       stages.all.add_after_any(batch);
+      const Relative& each = families_[index].batches.at(batch);
+      if (each.open.empty() && !each.ok.empty()) stages.finished.push_back(batch);
       if (batch != families_[index].first()) stages.newest_retry = batch;
     }
     return stages;
@@ -276,6 +278,12 @@ class RetryOrder {
   std::set<uint32_t> stand_ins_;  // typed batches outside the families of inherited conditions
 };
 
+bool HasUnsuccessfulTasks(client::Cluster& cluster, uint32_t batch) {
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+  return status.ok() && (status->progress.failed() > 0 || status->is_cancelled() ||
+                         status->phase == pb::BATCH_FAILED);
+}
+
 }  // namespace
 
 absl::StatusOr<EarlierStages> KeepOrder(client::Cluster& cluster, const Relative& repeated,
@@ -284,6 +292,37 @@ absl::StatusOr<EarlierStages> KeepOrder(client::Cluster& cluster, const Relative
   RetryOrder order(cluster, repeated, inherited, spec);
   if (absl::Status written = order.Write(numbers); !written.ok()) return written;
   return order.Stages();
+}
+
+absl::Status FollowRetries(client::Cluster& cluster, pb::Spec& spec) {
+  const pb::Order typed = spec.order();
+  pb::Order failed;
+  pb::Order rest = typed;
+  rest.clear_after();
+  for (const uint32_t batch : typed.after()) {
+    (HasUnsuccessfulTasks(cluster, batch) ? failed : rest).add_after(batch);
+  }
+  RangeSet numbers;  // The ventilator cancels the other tasks of --after-each.
+  if (const uint32_t batch = typed.after_each();
+      batch != 0 && HasUnsuccessfulTasks(cluster, batch)) {
+    const absl::StatusOr<Family> family = client::ReadFamily(cluster, batch);
+    if (!family.ok()) return family.status();
+    numbers = FollowersOf(
+        spec, Intersect(family->batches.at(batch).tasks, Unite(family->ok, family->open)));
+    failed.set_after_each(batch);
+    rest.clear_after_each();
+  }
+  pb::Spec derived = spec;
+  derived.clear_order();
+  const auto stages = KeepOrder(cluster, Relative{.status = {}}, failed, numbers, derived);
+  if (!stages.ok() && !absl::IsInvalidArgument(stages.status())) return stages.status();
+  if (!stages.ok() || stages->newest_retry == 0) return absl::OkStatus();
+  // The check for stale inputs finds their returned files through the order. R194
+  for (const uint32_t batch : stages->finished) AddBatchOnce(batch, *rest.mutable_after_any());
+  derived.mutable_order()->MergeFrom(rest);
+  *derived.mutable_conditions() = typed;
+  spec = std::move(derived);
+  return absl::OkStatus();
 }
 
 }  // namespace fanmill::cli

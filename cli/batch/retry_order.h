@@ -4,6 +4,7 @@
 #define FANMILL_CLI_BATCH_RETRY_ORDER_H_
 
 #include <cstdint>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "lib/client/family.h"
@@ -11,8 +12,9 @@
 namespace fanmill::cli {
 
 struct EarlierStages {
-  pb::Order all;              // `after_any` has all their batches.
-  uint32_t newest_retry = 0;  // among these
+  pb::Order all;                   // `after_any` has all their batches.
+  uint32_t newest_retry = 0;       // among these
+  std::vector<uint32_t> finished;  // those with a success, and without tasks to run
 };
 
 // `spec.order` has the typed options, and `inherited` has the conditions of the batch `repeated`.
@@ -21,6 +23,10 @@ struct EarlierStages {
 absl::StatusOr<EarlierStages> KeepOrder(client::Cluster& cluster, const client::Relative& repeated,
                                         const pb::Order& inherited, const RangeSet& numbers,
                                         pb::Spec& spec);
+
+// Lets a new batch follow the retries of its failed earlier batches too. Leaves the order as it is
+// if they cannot mend a batch of --after. REQUIRES: the spec has its partners.
+absl::Status FollowRetries(client::Cluster& cluster, pb::Spec& spec);
 
 }  // namespace fanmill::cli
 

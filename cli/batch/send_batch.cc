@@ -14,7 +14,6 @@
 #include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
-#include "cli/output/family_words.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -241,8 +240,11 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
   auto cluster = Connect(options, OnSignal::kStopWaiting, over);
   if (!cluster.ok()) return Complain(cluster.status());
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  if (spec.retry_of() == 0) NoteIfPartial(**cluster, spec.order());
-  auto writer = client::BatchWriter::Open(**cluster, spec);
+  if (spec.has_halt()) {  // R156
+    spec.mutable_halt()->set_awaits_seal(tasks.are_at_hand && !spec.halt().on_ok());
+  }
+  auto writer = client::BatchWriter::Open(**cluster, spec, client::AsTyped, tasks.relatives);
+  if (tasks.relatives != nullptr && tasks.relatives->missed != 0) return kExitUnable;
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();
   WarnOfLargestSize(**cluster, spec);

@@ -32,7 +32,10 @@ struct NewTasks {
   std::function<absl::Status(client::BatchWriter& writer, const std::function<bool()>& interrupted,
                              TaskValues* values)>
       add;
-  bool are_typed = false;  // on the terminal, so the progress line has to wait for the last one
+  bool are_typed = false;    // on the terminal, so the progress line has to wait for the last one
+  bool are_at_hand = false;  // `add` waits for no input, and uploads no files of single tasks.
+  // For a retry. If it has missed a relative, SendBatch fails without a message.
+  client::Relatives* relatives = nullptr;
 };
 
 // Returns an error if the tasks would run in a directory that is gone.

@@ -73,6 +73,19 @@ void PrintNoTasks(const BatchOptions& options, const TaskSource& source) {
                    may_be_one ? ". To run COMMAND once, without values, use fanmill exec" : ""));
 }
 
+// Returns "" if the input is not a file with a name.
+std::string PathOfInput(const BatchOptions& batch) {
+  return batch.ReadsStdin() ? PathOfStdin() : batch.file;
+}
+
+// Returns true if the values are on the command line or in a regular file.
+bool HasValuesAtHand(const BatchOptions& batch) {
+  if (batch.pipe.any()) return false;
+  std::error_code error;
+  return (batch.file.empty() && !batch.ReadsStdin()) ||
+         std::filesystem::is_regular_file(PathOfInput(batch), error);
+}
+
 absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
                                                  const SubmitOptions& submit, pb::Spec& spec) {
   const BatchOptions& batch = submit.batch;
@@ -84,9 +97,11 @@ absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
   const InputUse use{.waits = submit.waiting.wait,
                      .sends = sends || batch.pipe.any(),
                      .sends_stdin = batch.pipe.any() && batch.ReadsStdin()};
-  absl::StatusOr<client::InputCheck> check = PrepareOrder(options, batch.sharing, use, spec);
+  const auto cluster = Connect(options);
+  if (!cluster.ok()) return cluster.status();
+  absl::StatusOr<client::InputCheck> check = PrepareOrder(**cluster, batch.sharing, use, spec);
   if (!check.ok()) return check;
-  const std::string input = batch.ReadsStdin() ? PathOfStdin() : batch.file;
+  const std::string input = PathOfInput(batch);
   const absl::Status fresh =
       batch.pipe.any() ? check->CheckSent(spec, ".", input) : check->CheckValues(spec, input);
   return fresh.ok() ? check : fresh;
@@ -98,11 +113,7 @@ absl::Status CheckInputs(const BatchOptions& batch, pb::Spec spec,
                          const std::vector<std::string>& common, client::InputCheck& check) {
   absl::Status fresh;
   for (const std::string& path : common) fresh.Update(check.CheckSent(spec, spec.cwd(), path));
-  std::error_code error;
-  if (!check.ChecksTasks(spec) || batch.ReadsStdin() || batch.pipe.any() ||
-      (!batch.file.empty() && !std::filesystem::is_regular_file(batch.file, error))) {
-    return fresh;
-  }
+  if (!check.ChecksTasks(spec) || batch.ReadsStdin() || !HasValuesAtHand(batch)) return fresh;
   spec.clear_names();
   absl::StatusOr<TaskSource> source = TaskSource::Open(batch, spec, kNewestRules, true);
   TaskSource::Task task;
@@ -126,6 +137,7 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   const absl::Status expects = ExpectEarlierTimes(options, submit, *spec, *source);
   if (!expects.ok()) return Complain(expects);
   if (submit.batch.dry_run) return DryRun(*source, *spec);
+  if (submit.batch.pipe.stream) RecordPipedFile(PathOfInput(submit.batch), *spec);
   const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(*spec);
   Parcel common;
   absl::Status read =
@@ -138,6 +150,7 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   options = *started;
   NewTasks tasks;
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
+  tasks.are_at_hand = HasValuesAtHand(submit.batch) && spec->files().sent().empty();
   tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
                   TaskValues* values) {
     if (!start) NoteOtherProgram(writer.cluster(), *spec);

@@ -9,6 +9,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
@@ -127,8 +128,14 @@ int Wait(const ClusterOptions& options, const WaitCommand& wait) {
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  BatchWaiter waiter(options, wait, **cluster, After(Now(), *timeout));
+  const Instant deadline = After(Now(), *timeout);
+  absl::Status listens;
+  OutlastOutage(**cluster, [&] {
+    listens = (*cluster)->Listen();
+    return Now() < deadline ? listens : absl::OkStatus();
+  }).IgnoreError();
+  if (!listens.ok()) return Complain(listens);
+  BatchWaiter waiter(options, wait, **cluster, deadline);
   const absl::StatusOr<std::vector<NamedBatch>> batches =
       FindBatches(**cluster, wait.batches, {.others = wait.others},
                   [](const client::BatchStatus&) { return true; });

@@ -3,9 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <optional>
-#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
@@ -13,6 +11,7 @@
 #include "lib/client/family.h"
 #include "lib/client/store.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 #include "lib/transfer/parcel.h"
 
 namespace fanmill::cli {
@@ -20,11 +19,12 @@ namespace {
 
 constexpr std::time_t kFileClockLagSeconds = 2;
 
+// Unlike HasContent, it reads a file only once for all the tasks that have returned its path.
 absl::StatusOr<pb::Content> ContentOnDisk(const std::string& path, const TransferWatch& watch) {
   pb::FileEntry entry;
-  std::error_code error;
-  entry.mutable_content()->set_name(std::filesystem::read_symlink(path, error).string());
-  const absl::Status read = error ? Parcel().AddFile(path, watch, entry) : absl::OkStatus();
+  entry.mutable_content()->set_name(LinkTargetAt(path));
+  if (!entry.content().name().empty()) return entry.content();
+  const absl::Status read = Parcel().AddFile(path, watch, entry);
   if (!read.ok() && !absl::IsInvalidArgument(read)) return read;
   return entry.content();
 }
@@ -46,7 +46,7 @@ absl::Status FamilyFiles::Protect(pb::FileList& list, uint64_t number, const Tra
     bool is_known = false;
     for (auto at = begin; at != end; ++at) {
       const auto& [batch, writer, theirs] = at->second;
-      if (theirs.size() != content->size() || theirs.name() != content->name()) continue;
+      if (!AreEqual(theirs, *content)) continue;
       is_known = true;
       if (writer != number) target_.NoteWritten(file.path(), writer);
       if (writer == number && batch > batch_ && !AreEqual(theirs, file.content()) &&

@@ -89,8 +89,7 @@ absl::StatusOr<RangeSet> BatchFollower::ReadMissing() {
   const std::optional<RangeSet>& only = options_.only_tasks;
   const absl::StatusOr<TaskEnds> ends = ReadEnds(cluster_, batch_, only ? &*only : nullptr);
   if (!ends.ok()) return ends.status();
-  RangeSet ended = options_.only_failed ? RangeSet() : ends->ok;
-  for (const auto& [begin, end] : ends->failed.ranges()) ended.Add(begin, end);
+  RangeSet ended = options_.only_failed ? ends->failed : Unite(ends->ok, ends->failed);
   if (run_.first < run_.second) ended.Remove(run_.first, run_.second);
   return Subtract(ended, intact_);
 }

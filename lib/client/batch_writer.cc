@@ -219,7 +219,8 @@ std::string OwnName() {
 }
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec,
-                                                               OptionName name) {
+                                                               OptionName name,
+                                                               Relatives* relatives) {
   if (absl::Status knows = RequireTerms(cluster, spec, name); !knows.ok()) return knows;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   spec.set_owner(OwnName());
@@ -227,18 +228,22 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   uint32_t caller = 0;
   spec.set_caller(own_batch != nullptr && absl::SimpleAtoi(own_batch, &caller) ? caller : 0);
   spec.set_submitted_unix_us(std::chrono::duration_cast<Duration>(now).count());
-  return Open(cluster, spec, BatchToken::New(), 0);
+  return Open(cluster, spec, BatchToken::New(), 0, relatives);
 }
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
                                                                const v1::Spec& spec,
-                                                               BatchToken token, uint64_t durable) {
+                                                               BatchToken token, uint64_t durable,
+                                                               Relatives* relatives) {
   Connection& connection = cluster.connection();
   v1::Envelope envelope;
   v1::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(token.high);
   open.set_token_low(token.low);
   *open.mutable_spec() = spec;
+  if (relatives != nullptr) {
+    open.mutable_relatives()->Assign(relatives->known.begin(), relatives->known.end());
+  }
   // Inside one process, no frame limits the numbers of repeated tasks.
   const size_t exempt = connection.options().inside != nullptr ? spec.numbers().ByteSizeLong() : 0;
   if (const size_t bytes = spec.ByteSizeLong() - exempt; bytes > kSpecBytesMax) {
@@ -254,6 +259,7 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
       });
   if (!answer.ok()) return answer.status();
   const v1::BatchOpened& opened = answer->batch_opened();
+  if (relatives != nullptr) relatives->missed = opened.newer_retry();
   if (opened.batch() == 0) return absl::FailedPreconditionError(opened.error());
   if (spec.no_rerun() && !opened.no_rerun()) {  // R151
     return absl::FailedPreconditionError(absl::StrCat(

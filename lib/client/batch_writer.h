@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,6 +24,12 @@ struct BatchToken {
   static BatchToken New();
 };
 
+// The ventilator refuses a retry whose submitter has missed another one of its family. R190
+struct Relatives {
+  std::vector<uint32_t> known;
+  uint32_t missed = 0;  // BatchWriter::Open sets it after such a refusal.
+};
+
 // Returns a spec with the default grace, retry delays and number of workers.
 pb::Spec NewSpec(const std::string& handler);
 
@@ -35,11 +42,13 @@ class BatchWriter {
   // Opens a new batch, with OwnName() as its owner and the present time as that of its submit. The
   // cluster outlives the writer. Refuses a spec of which an older cluster would ignore a part.
   static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, pb::Spec spec,
-                                                           OptionName name = AsTyped);
+                                                           OptionName name = AsTyped,
+                                                           Relatives* relatives = nullptr);
   // Opens the batch of this token with exactly this spec. A batch that was opened before continues
   // after the `durable` tasks that it has, and keeps its spec.
   static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const pb::Spec& spec,
-                                                           BatchToken token, uint64_t durable);
+                                                           BatchToken token, uint64_t durable,
+                                                           Relatives* relatives = nullptr);
   ~BatchWriter();
 
   uint32_t batch() const;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lib/client/await.h"
+#include "lib/client/family.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 #include "lib/client/value_reader.h"
@@ -18,6 +19,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/task_numbers.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::client {
 namespace {
@@ -30,7 +32,7 @@ constexpr uint64_t kTasksSampled = 16;
 constexpr size_t kPatternsPerFolderMax = 256;
 
 absl::Status UnlessDeleted(const absl::Status& status) {
-  return absl::IsNotFound(status) || absl::IsDataLoss(status) ? absl::OkStatus() : status;
+  return IsDeleted(status) ? absl::OkStatus() : status;
 }
 
 Duration SinceEpoch(const timespec& time) {
@@ -44,13 +46,8 @@ bool IsFetched(const std::string& path, const pb::FileEntry& file, Duration ende
   if ((file.is_link() ? lstat : stat)(path.c_str(), &status) != 0) return is_read;
   const timespec changed = is_read ? status.st_ctim : status.st_mtim;  // A chmod fetches nothing.
   if (SinceEpoch(changed) > ended) return true;
-  std::error_code error;
-  if (file.is_link()) return std::filesystem::read_symlink(path, error) == file.content().name();
-  if (std::cmp_not_equal(status.st_size, file.content().size())) return false;
-  pb::FileEntry here;
-  const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
-  return Parcel().AddFile(path, unwatched, here).ok() &&
-         here.content().name() == file.content().name();
+  return file.is_link() ? LinkTargetAt(path) == file.content().name()
+                        : HasContent(path, file.content());
 }
 
 // Adds the outputs of one batch.
@@ -60,11 +57,11 @@ class OutputsOfBatch {
       : cluster_(cluster), batch_(batch), spec_(spec), outputs_(outputs) {}
 
   absl::Status Add(bool has_ended, bool sends, ValueReader& values) {
-    const bool returns =
-        !spec_.files().returned().empty() || !spec_.files().returned_failed().empty();
+    const bool returns = ReturnsFiles(spec_);
     const bool writes = HasCommand(spec_.handler()) && !spec_.files().scratch() && !has_ended;
     if (!returns && !writes) return absl::OkStatus();
     outputs_.has_returns = outputs_.has_returns || returns;
+    outputs_.folders[batch_] = RealPath(ReturnFolderOf(spec_), ".");
     const bool is_thorough = returns || sends;
     const absl::StatusOr<TaskEnds> read = is_thorough ? ReadEnds(cluster_, batch_) : TaskEnds();
     if (!UnlessDeleted(read.status()).ok()) return read.status();
@@ -74,14 +71,20 @@ class OutputsOfBatch {
     if (!added.ok() || has_ended || ends.end.has_value()) return added;
     if (returns) outputs_.unfetched = batch_;
     if (writes) outputs_.may_write.insert(batch_);
+    for (const std::string& path : spec_.files().common_paths()) AddInput(path);
     for (uint64_t task = 0; task < (is_thorough ? kTasksExpandedMax : kTasksSampled); ++task) {
       values.SkipTo(task);
       const absl::StatusOr<bool> is_stored = values.IsStored(task);
       if (!is_stored.ok()) return UnlessDeleted(is_stored.status());
       if (!*is_stored && values.has_read_all()) return absl::OkStatus();
       if (!*is_stored) break;
-      if (ends.ok.Contains(task) || ends.failed.Contains(task)) continue;
-      AddTask(values.Of(task).value_or(""), numbers_.NumberOf(task));
+      const std::string payload = values.Of(task).value_or("");
+      const uint64_t number = numbers_.NumberOf(task);
+      for (const std::string& path :
+           ExpandPaths(spec_.files().sent(), recipe_, payload, number, ValuesAre::kPaths)) {
+        AddInput(path);
+      }
+      if (!ends.ok.Contains(task) && !ends.failed.Contains(task)) AddTask(payload, number);
     }
     if (returns) outputs_.may_return.insert(batch_);
     return absl::OkStatus();
@@ -140,7 +143,7 @@ class OutputsOfBatch {
   }
 
   void AddOld(const PathPattern& pattern, const std::string& path) {
-    const std::string whole = JoinPath(spec_.cwd(), path);
+    const std::string whole = JoinPath(ReturnFolderOf(spec_), path);
     struct stat status = {};
     if (lstat(whole.c_str(), &status) != 0) return;
     if (S_ISDIR(status.st_mode)) {
@@ -151,10 +154,12 @@ class OutputsOfBatch {
       }
     } else if (std::cmp_less(SinceEpoch(status.st_ctim).count(), spec_.submitted_unix_us()) &&
                pattern.Matches(path) != PathPattern::Match::kNo) {
-      Keep(path, "", pattern.Literal() == path ? OutputKind::kReturned : OutputKind::kAnyBelow);
+      Keep(path, "", pattern.Literal() == path ? OutputKind::kReturned : OutputKind::kLikely);
       outputs_.unfetched = batch_;
     }
   }
+
+  void AddInput(const std::string& path) { outputs_.inputs.insert(RealPath(spec_.cwd(), path)); }
 
   void AddTask(const std::string& payload, uint64_t number) {
     const pb::Files& files = spec_.files();
@@ -165,17 +170,23 @@ class OutputsOfBatch {
       }
     }
     if (files.scratch() && !returns_all_) return;
-    for (const auto* sent : {&files.sent(), &files.common_paths()}) {
-      for (const auto& path : ExpandPaths(*sent, recipe_, payload, number, ValuesAre::kPaths)) {
-        outputs_.inputs.insert(RealPath(spec_.cwd(), path));
-      }
-    }
     if (recipe_.is_tool) return;
     for (const NamedWord& word : NamedWords(command_.Expand(payload, number, 1).argv)) {
       if (word.text.starts_with("--return-to")) outputs_.has_fetch = true;
+      if (returns_all_ && words_.insert(word.text).second) AddNamed(word.text);
       if (!word.is_written || word.text.starts_with("/dev/")) continue;
       Keep(word.text, "", returns_all_ ? OutputKind::kReturned : OutputKind::kWritten);
     }
+  }
+
+  // A private folder has only the sent files, so any other path in the command is an output.
+  void AddNamed(const std::string& word) {
+    if (CleanPath(word).value_or("").empty()) return;
+    const std::string path = RealPath(spec_.cwd(), word);
+    for (std::string_view above = path; !above.empty(); above = FolderOf(above)) {
+      if (outputs_.inputs.contains(std::string(above))) return;
+    }
+    Keep(word, "", OutputKind::kLikely);
   }
 
   void AddPattern(const std::string& text) {
@@ -195,7 +206,8 @@ class OutputsOfBatch {
   void Keep(const std::string& path, const std::string& rest, OutputKind kind) {
     auto& patterns = outputs_.paths[RealPath(ReturnFolderOf(spec_), path)];
     if (patterns.size() < kPatternsPerFolderMax) {
-      patterns.insert({rest, {batch_, kind}});
+      auto& kept = patterns.insert({rest, {batch_, kind}}).first->second;
+      if (kind == OutputKind::kReturned && kept.kind != kind) kept = {batch_, kind};
     } else {
       outputs_.may_return.insert(batch_);
     }
@@ -208,6 +220,7 @@ class OutputsOfBatch {
   const Recipe recipe_ = RecipeOf(spec_);
   const Template command_{recipe_};
   const TaskNumbers numbers_{spec_.numbers()};
+  std::set<std::string> words_;  // of the commands so far
   bool returns_all_ = false;
 };
 

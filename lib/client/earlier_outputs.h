@@ -18,6 +18,7 @@ struct EarlierOutputs {
   struct Output {
     enum class Kind {
       kReturned,  // A task returns the path, or has returned it.
+      kLikely,    // A task probably returns it.
       kAnyBelow,  // A task returns all that it changes in its directory.
       kWritten,   // A task writes it in the shared folder.
     };
@@ -27,9 +28,10 @@ struct EarlierOutputs {
 
   // By the path before the first wildcard, and then by the rest of the pattern, which may be "".
   std::map<std::string, std::map<std::string, Output>> paths;
-  std::set<std::string> inputs;  // These were sent to the batches of kAnyBelow.
+  std::set<std::string> inputs;  // These were sent to unfinished batches.
   // These unfinished batches may return or write files that they do not name.
   std::set<uint32_t> may_return, may_write;
+  std::map<uint32_t, std::string> folders;  // for the returned files, by batch
   uint32_t unfetched = 0;    // a batch whose returned files are not all here; 0: none
   bool has_returns = false;  // One of the batches may have --return.
   bool has_fetch = false;    // The command of an unfinished one has --return-to.

@@ -12,9 +12,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/command/named_words.h"
+#include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::client {
@@ -24,14 +26,16 @@ bool UsesSharedFolder(const pb::Spec& spec) {
   return HasCommand(spec.handler()) && !spec.files().scratch();
 }
 
-std::string BelowDirectory(const pb::Spec& spec, const std::string& path) {
-  const std::string folder = RealPath(spec.cwd(), ".");
+std::string BelowDirectory(const std::string& directory, const std::string& path) {
+  const std::string folder = RealPath(directory, ".");
   return path == folder ? "." : std::string(absl::StripPrefix(path, folder + "/"));
 }
 
+bool ExistsHere(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
 bool IsLeftOut(const pb::Spec& spec, const std::string& path) {
   return std::ranges::any_of(spec.files().excluded(), [&](const std::string& glob) {
-    return PathPattern::OfExclude(glob).Matches(BelowDirectory(spec, path)) !=
+    return PathPattern::OfExclude(glob).Matches(BelowDirectory(spec.cwd(), path)) !=
            PathPattern::Match::kNo;
   });
 }
@@ -87,7 +91,7 @@ std::string InputCheck::Notice(const pb::Spec& spec) const {
   if (outputs_.unfetched == 0 || outputs_.has_fetch || !UsesSharedFolder(spec)) return "";
   return absl::StrCat("the files that batch ", outputs_.unfetched,
                       " returns stay in the cluster. If this batch needs them, fetch them before ",
-                      "you submit it: fanmill results --return-to . ", outputs_.unfetched);
+                      "you submit it: ", FetchCommand(outputs_.unfetched));
 }
 
 absl::Status InputCheck::CheckSent(const pb::Spec& spec, const std::string& folder,
@@ -102,7 +106,8 @@ absl::Status InputCheck::CheckValues(const pb::Spec& spec, const std::string& pa
 
 bool InputCheck::ChecksTasks(const pb::Spec& spec) const {
   if (spec.files().scratch()) return !outputs_.paths.empty() && !spec.files().sent().empty();
-  return outputs_.unfetched != 0 && !outputs_.has_fetch && UsesSharedFolder(spec);
+  // The user may fetch the files before the start of a held batch.
+  return outputs_.unfetched != 0 && !outputs_.has_fetch && UsesSharedFolder(spec) && !spec.hold();
 }
 
 absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payload,
@@ -110,9 +115,11 @@ absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payloa
   absl::Status fresh;
   if (!ChecksTasks(spec)) return fresh;
   const Recipe recipe = RecipeOf(spec);
+  const bool is_paired = spec.order().after_each() != 0 || spec.conditions().after_each() != 0;
   for (const std::string& path :
        ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths)) {
-    fresh.Update(CheckSent(spec, spec.cwd(), path));
+    if (path.empty()) continue;
+    fresh.Update(Check(spec, RealPath(spec.cwd(), path), is_paired ? Use::kPaired : Use::kSent));
   }
   if (spec.files().scratch()) return fresh;
   std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
@@ -131,7 +138,7 @@ absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payloa
 // A word that names no file here is either no path, or makes its task fail.
 absl::Status InputCheck::CheckNamed(const pb::Spec& spec, const std::string& word) const {
   const std::string path = RealPath(spec.cwd(), word);
-  if (access(path.c_str(), F_OK) == 0) {
+  if (ExistsHere(path)) {
     const bool is_directory = (RealPath(spec.cwd(), ".") + "/").starts_with(path + "/");
     return is_directory ? absl::OkStatus() : Check(spec, path, Use::kNamed);
   }
@@ -151,16 +158,20 @@ absl::Status InputCheck::Check(const pb::Spec& spec, const std::string& path, Us
     if (at->first != path && at->first[path.size()] != '/') continue;
     for (const auto& [rest, output] : at->second) {
       const std::string inside = JoinPath(at->first, rest);
-      if (Concerns(output, path, use, false) && (inside == path || !IsLeftOut(spec, inside))) {
-        return Refusal(spec, inside, output);
-      }
+      if (!Concerns(output, use)) continue;
+      if (inside == path) return Refusal(spec, path, output);
+      // Stages often share a folder for their outputs, and write logs beside their sources.
+      if (use == Use::kNamed && rest.empty() && !ExistsHere(inside)) continue;
+      if (output.kind == Output::Kind::kWritten && path == outputs_.folders.at(output.batch))
+        continue;
+      if (!IsLeftOut(spec, inside)) return Refusal(spec, inside, output);
     }
   }
   for (std::string_view above = FolderOf(path); !above.empty(); above = FolderOf(above)) {
     const auto at = paths.find(std::string(above));
     if (at == paths.end()) continue;
     for (const auto& [rest, output] : at->second) {
-      if (!Concerns(output, path, use, true)) continue;
+      if (!Concerns(output, use) || !IsStaleInside(output, path, use)) continue;
       const std::string match = rest.empty() ? path : FirstMatch(spec, at->first, rest, path);
       if (!match.empty()) return Refusal(spec, match, output);
     }
@@ -168,16 +179,22 @@ absl::Status InputCheck::Check(const pb::Spec& spec, const std::string& path, Us
   return absl::OkStatus();
 }
 
-// A batch with `--return .` seldom changes its own inputs or a program, so they get only the
-// notice.
-bool InputCheck::Concerns(const Output& output, const std::string& path, Use use,
-                          bool is_inside) const {
+bool InputCheck::Concerns(const Output& output, Use use) {
   if (output.kind == Output::Kind::kReturned) return true;
   if (output.kind == Output::Kind::kWritten) return use != Use::kNamed;
-  std::error_code error;
-  const bool is_program =
-      std::filesystem::is_regular_file(path, error) && access(path.c_str(), X_OK) == 0;
-  return use == Use::kSent && !(is_inside && (is_program || outputs_.inputs.contains(path)));
+  return use == Use::kSent || use == Use::kPaired;
+}
+
+// A batch with `--return .` leaves most files of its directory alone, so these get only the notice.
+bool InputCheck::IsStaleInside(const Output& output, const std::string& path, Use use) const {
+  if (output.kind != Output::Kind::kAnyBelow || !ExistsHere(path)) return true;
+  return use == Use::kPaired && !outputs_.inputs.contains(path);
+}
+
+std::string InputCheck::FetchCommand(uint32_t batch) const {
+  const std::string folder = BelowDirectory(".", outputs_.folders.at(batch));
+  return absl::StrCat("fanmill results --return-to ", Printable(ShellQuote(folder), PATH_MAX), " ",
+                      batch);
 }
 
 absl::Status InputCheck::Refusal(const pb::Spec& spec, const std::string& path,
@@ -188,10 +205,10 @@ absl::Status InputCheck::Refusal(const pb::Spec& spec, const std::string& path,
           ? absl::StrCat("has yet to write it. Wait for it first: fanmill wait ", batch)
           : absl::StrCat(output.kind == Output::Kind::kReturned ? "returns" : "may return",
                          " it, and returned files stay in the cluster. Fetch them first: ",
-                         "fanmill results --return-to . ", batch);
+                         FetchCommand(batch));
   return absl::InvalidArgumentError(
-      absl::StrCat(PathText(BelowDirectory(spec, path)), " would be out of date: batch ", batch,
-                   " ", why, " (", name_("--allow-stale"), " uses the file as it is)"));
+      absl::StrCat(PathText(BelowDirectory(spec.cwd(), path)), " would be out of date: batch ",
+                   batch, " ", why, " (", name_("--allow-stale"), " uses the file as it is)"));
 }
 
 }  // namespace fanmill::client

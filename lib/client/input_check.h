@@ -38,12 +38,15 @@ class InputCheck {
   absl::Status CheckValues(const pb::Spec& spec, const std::string& path) const;
 
  private:
-  enum class Use { kSent, kValues, kNamed };
+  // kPaired: a task of --after-each sends the path as its own.
+  enum class Use { kSent, kPaired, kValues, kNamed };
   using Output = EarlierOutputs::Output;
 
   absl::Status Check(const pb::Spec& spec, const std::string& path, Use use) const;
   absl::Status CheckNamed(const pb::Spec& spec, const std::string& word) const;
-  bool Concerns(const Output& output, const std::string& path, Use use, bool is_inside) const;
+  bool IsStaleInside(const Output& output, const std::string& path, Use use) const;
+  static bool Concerns(const Output& output, Use use);
+  std::string FetchCommand(uint32_t batch) const;
   absl::Status Refusal(const pb::Spec& spec, const std::string& path, const Output& output) const;
 
   EarlierOutputs outputs_;

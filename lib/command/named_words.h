@@ -13,7 +13,8 @@ struct NamedWord {
   bool is_written = false;  // It follows a > in a script.
 };
 
-// Returns the arguments, the words of a shell's script, and the VALUE of each NAME=VALUE.
+// Returns the arguments, the words of a shell's script, and the VALUE of each NAME=VALUE. Leaves
+// out the arguments of programs that neither read nor fill a file, such as echo and rm.
 std::vector<NamedWord> NamedWords(const std::vector<std::string>& argv);
 
 }  // namespace fanmill

@@ -6,6 +6,7 @@ import fnmatch
 import glob
 import os
 import re
+import shlex
 from typing import Any, Iterator
 
 from . import fanmill_pb2 as pb
@@ -17,9 +18,9 @@ from ._watch import ENDS, Watch, log
 
 _INDIRECT_BATCHES_MAX = 256
 _TASKS_EXPANDED_MAX = 100_000
+_GLOBS_MAX = 256
 _WORD = r"""[^\s;&|<>()`'"=\0]+"""
-_RETURNS = ("batch {0} returns it, and returned files stay in the cluster. Fetch them first: "
-            "fanmill results --return-to . {0}")
+_UNREAD = rf">\s*{_WORD}|(?:^|[;&|(\n]|-c )\s*(?:echo|printf|rm|mkdir) [^;&|<()`\n]*"
 _WRITES = "batch {0} has yet to write it. Wait for that batch first"
 
 
@@ -33,16 +34,17 @@ class InputCheck:
         self._paths: dict[str, str] = {}
         self._globs: dict[str, str] = {}
         self._sent_paths: dict[str, str] = {}
-        self._unfetched = self._unfinished = 0
+        self._unfetched = ""  # the reason for the returned files of the batch that was read last
+        self._unfinished = 0
         self._has_fetch = b"--return-to" in b" ".join(spec.argv)
         if spec.HasField("order") and not spec.allow_stale:
             if connection.revision() >= REVISION_FILES:
                 self._read_batches()
-        self._checks_words = bool(self._unfetched and spec.argv and not self._has_fetch)
-        if self._checks_words:
-            log.warning("fanmill: the files that batch %d returns stay in the cluster. If this "
-                        "batch needs them, fetch them first: fanmill results --return-to . %d",
-                        self._unfetched, self._unfetched)
+        may_lack_files = bool(self._unfetched and spec.argv and not self._has_fetch)
+        if may_lack_files:
+            log.warning("fanmill: a file that this batch needs may be out of date: %s",
+                        self._unfetched)
+        self._checks_words = may_lack_files and not spec.hold
 
     def check_files(self, files: Files) -> None:
         for path in files.values():
@@ -60,7 +62,7 @@ class InputCheck:
         folder = os.fsdecode(self._spec.cwd)
         for task, value in enumerate(values if self._checks_words else (), first):
             words = _expand(self._spec, self._spec.argv, value[:4096], task + 1, str)
-            text = re.sub(r">\s*" + _WORD, "", " ".join([*words, os.fsdecode(value[:4096])]))
+            text = re.sub(_UNREAD, " ", " ".join([*words, os.fsdecode(value[:4096])]))
             for word in re.findall(_WORD, text):
                 for path in glob.glob(os.path.join(glob.escape(folder), word)):
                     self._check(folder, os.path.relpath(path, folder), {})
@@ -101,7 +103,7 @@ class InputCheck:
         store = Store(self._connection, Watch(self._connection, batch, None, None))
         request = pb.ReadRequest(batch=batch, tasks=ALL_TASKS)  # the results stay unread
         ended: set[int] = set()
-        folder = spec.files.return_to or spec.cwd
+        folder, why = spec.files.return_to or spec.cwd, _why_returned(values)
         while True:
             page = self._ask("sink", "read", request)
             for row in page.rows:
@@ -112,7 +114,7 @@ class InputCheck:
                     for file in pb.FileList.FromString(listed).files:
                         path = os.fsdecode(os.path.realpath(os.path.join(folder, file.path)))
                         if not file.is_link and not _is_fetched(path, file.content, end_us):
-                            self._paths[path], self._unfetched = _RETURNS.format(batch), batch
+                            self._paths[path] = self._unfetched = why
             if not page.more:
                 if page.has_gaps:
                     self._note_unlisted(values, ended)
@@ -121,7 +123,8 @@ class InputCheck:
 
     def _note_unlisted(self, page: pb.ValuesReply, listed: set[int]) -> None:
         """Notes the old files that match the patterns of tasks whose results are deleted (R189)."""
-        spec, folder = page.spec, glob.escape(os.fsdecode(page.spec.cwd))
+        spec, why = page.spec, _why_returned(page)
+        folder = glob.escape(os.fsdecode(spec.files.return_to or spec.cwd))
         tasks, since = zip(_numbers(spec.numbers), self._values(page)), spec.submitted_unix_us / 1e6
         patterns = {each for number, (task, value) in tasks if task not in listed
                     for each in _expand(spec, spec.files.returned, value, number, glob.escape)}
@@ -130,32 +133,32 @@ class InputCheck:
             for inside in "", "/**":
                 for path in glob.iglob(f"{folder}/{pattern}{inside}", recursive=True):
                     if os.path.isfile(path) and os.path.getctime(path) < since:
-                        paths[os.path.realpath(path)] = _RETURNS.format(page.batch)
-                        self._unfetched = page.batch
+                        paths[os.path.realpath(path)] = self._unfetched = why
 
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch
         folder = os.fsdecode(os.path.realpath(spec.files.return_to or spec.cwd))
         patterns = [*spec.files.returned, *spec.files.returned_failed]
+        why = _why_returned(page) if patterns else _WRITES.format(batch)
         if patterns:
-            self._unfetched = batch
+            self._unfetched = why
         else:
             self._unfinished = batch
         for number, (task, value) in zip(_numbers(spec.numbers), self._values(page)):
             if task in ended:
                 continue
             for pattern in _expand(spec, patterns, value, number, glob.escape):
-                if not pattern.strip("./*"):
-                    self._sent_paths[folder] = _RETURNS.format(batch)
-                elif re.search(r"[*?[]", pattern):
-                    whole = os.path.normpath(os.path.join(glob.escape(folder), pattern))
-                    self._globs[whole] = _RETURNS.format(batch)
+                is_glob = re.search(r"[*?[]", pattern)
+                if not pattern.strip("./*") or (is_glob and len(self._globs) >= _GLOBS_MAX):
+                    self._unfinished = batch
+                elif is_glob:
+                    self._globs[os.path.normpath(os.path.join(glob.escape(folder), pattern))] = why
                 else:
-                    self._paths[os.path.realpath(f"{folder}/{pattern}")] = _RETURNS.format(batch)
-            script = "" if patterns else " ".join(_expand(spec, spec.argv, value, number, str))
-            for word in re.findall(rf">\s*({_WORD})", script):
-                path = os.path.realpath(os.path.join(folder, word))
-                self._sent_paths[path] = _WRITES.format(batch)
+                    self._paths[os.path.realpath(f"{folder}/{pattern}")] = why
+            if self._unfinished == batch:
+                script = " ".join(_expand(spec, spec.argv, value, number, str))
+                for word in re.findall(rf">\s*({_WORD})", script):
+                    self._sent_paths[os.path.realpath(os.path.join(folder, word))] = why
 
     def _values(self, page: pb.ValuesReply) -> Iterator[tuple[int, bytes]]:
         while True:
@@ -181,6 +184,12 @@ class InputCheck:
                 lambda each: bool(getattr(each, f"{kind}_reply").request == request.request),
                 self._connection.patience)
         return getattr(answer, f"{kind}_reply")
+
+
+def _why_returned(page: pb.ValuesReply) -> str:
+    folder = shlex.quote(os.fsdecode(page.spec.files.return_to or page.spec.cwd))
+    return (f"batch {page.batch} returns it, and returned files stay in the cluster. Fetch them "
+            f"first: fanmill results --return-to {folder} {page.batch}")
 
 
 def _awaited(order: pb.Order) -> list[int]:

@@ -91,7 +91,7 @@ class StaleInputs(OrderRig):  # R194
                 ("out/*.png", "out/*.png", "--send", "out", "ls"),
                 ("**/*.csv", "out/a.csv", "--send", "out", "ls"),
                 ("out/{#}", "out/1", "--send", ".", "ls"),
-                (".", "out/a.csv", "--send", "out/a.csv", "ls"),
+                (".", ".", "--send", ".", "ls"),
                 ("out/", "out/run", "--scratch", "out/run"),
                 ("out/r*", "out/run", "--script", "out/run")):
             with self.subTest(pattern):
@@ -100,6 +100,42 @@ class StaleInputs(OrderRig):  # R194
                 self.assert_stale(path, *after, *words)
                 self.fanmill(*after, "--send", "src", "ls")
         self.fanmill(*after, "--send", "out", "--exclude", "r*", "ls")
+
+    def test_behind_a_whole_folder_only_a_likely_output_is_refused(self):
+        for name in "a", "b", "a.mid", "a.up", "conf":
+            self.write(name)
+        first = self.submit("--hold", "--send={}", "--return=.", "cp", "{}", "{}.mid", ":::", *"ab")
+        self.fanmill("cancel", f"{first}.2")
+        tasks = (first, "true", ":::", "a", "b")
+        for path, order in (("conf", "--after"), ("conf", "--after-each"), ("{}", "--after-each")):
+            self.assertIn("read now", self.fanmill("submit", "--send", path, order, *tasks).stderr)
+        for end, order in ("mid", "--after"), ("absent", "--after"), ("up", "--after-each"):
+            self.assert_stale(f"a.{end}", "submit", "--send", "{}." + end, order, *tasks)
+
+    def test_a_command_that_reads_no_old_file_gets_a_notice(self):
+        self.write("a")
+        self.write("out/b")
+        first = self.held("tee {} out/{}", "--return={}", "--return=out/{}")
+        for words in (["rm"], ["--shell", "date; echo {} > c"], ["--shell", "cp c out/ #{#}{}"],
+                      ["--hold", "cat"]):
+            done = self.fanmill("submit", "--after", first, *words, ":::", "a")
+            self.assertIn("stay in the cluster", done.stderr)
+        for script in "echo $(cat a)", "rm c; cat a", "echo > c && wc < a":
+            self.assert_stale("a", "submit", "--after", first, ":::", script)
+        self.write("out/a")
+        self.assert_stale("out/a", "exec", "--after", first, "tar", "c", "out")
+
+    def test_a_log_beside_the_sent_sources_gets_a_notice(self):
+        self.write("work/source")
+        first = self.held("echo {} >> log", "--cwd=work")
+        done = self.fanmill("exec", "--detach", "--after", first, "--cwd=work", "--send=.", "ls")
+        self.assertIn("are read now", done.stderr)
+
+    def test_the_cure_names_the_folder_of_the_returned_files(self):
+        self.fanmill("exec", "--return=a", "--return-to=my results", "sh", "-c", "echo $V > a")
+        self.fanmill("retry", "--hold", "--env=V=1", "1.1")
+        self.assert_refused(125, "results --return-to 'my results' 2", "exec", "--after=2", "cat",
+                            "my results/a")
 
     def test_a_waiting_command_finds_out_what_a_whole_folder_returns(self):
         self.write("a.mid")

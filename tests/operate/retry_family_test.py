@@ -55,6 +55,55 @@ class RetryFamilyTest(rig.ClusterTest):
         self.assertEqual(self.printed("retry", "--wait", "1.1"), ["1"])
         self.assert_refused(2, "--retry-on requires --retries", "retry", "--retry-on=3", 1)
 
+    def test_simultaneous_retries_repeat_each_task_once(self):  # R190
+        self.ended("--shell", "test -e ok && echo {} >> runs", ":::", 1, 2)
+        self.touch("ok")
+        commands = [self.start(f"retry{at}", "fanmill", "retry", "--wait", "--failed", name)
+                    for at, name in enumerate(("1.1", "1", "1", "1", "1.2", "1"))]
+        self.assertEqual({each.wait(rig.PATIENCE_S) for each in commands}, {0}, self.logs())
+        self.assertCountEqual(self.files("runs")["runs"].split(), "12")
+
+    def test_a_new_batch_follows_the_retries_of_a_failed_one(self):  # R191
+        self.touch("ok1")
+        self.ended(*MENDED, ":::", 1, 2, 3, 4)
+        self.touch("ok2", "ok3", "ok4")
+        self.fanmill("retry", "--wait", "1.2")
+        third = self.retry("--hold", "1.3")
+        cat = ("cat", "out{}", ":::", 1, 2, 3, 4)
+        self.ended("--after=1", *cat, code=3)
+        each = self.submit("--after-each=1", *cat)
+        fourth = self.retry("--hold", 1)
+        whole = self.submit(f"--after=1,{fourth}", *cat)
+        self.fanmill("start", third)
+        self.assertEqual(self.printed("results", each, code=1), list("123"))
+        self.assert_awaits(whole, fourth)
+        self.fanmill("start", fourth)
+        self.assertEqual(self.printed("results", whole), list("1234"))
+        self.assertEqual(self.printed("retry", "--wait", each), ["4"])
+        for order in "--after=1", "--after-each=1":
+            self.assertEqual(self.printed("submit", "--wait", order, *cat), list("1234"))
+
+    def test_a_new_batch_gets_no_file_from_before_a_retry(self):  # R191, R194
+        self.write("mid", "old")
+        self.ended("--return={}", "--shell", 'test "$V" && echo new > {}', ":::", "mid")
+        self.fanmill("wait", self.retry("--env=V=1", 1))
+        for order in "--after=1", "--after-each=1":
+            self.assert_refused(2, "--return-to . 2", "submit", order, "cat", ":::", "mid")
+
+    def test_a_changed_file_of_pipe_is_named_or_refused(self):  # R192
+        self.ended("--shell", 'echo half$V > {}; test "$V"', ":::", "rows")
+        self.ended("--after-each=1", "--pipe", "-a", "rows", "cat")
+        self.ended("--pipe", "-a", "rows", "false")
+        self.assertEqual(self.fanmill("retry", "--dry-run", "--resend", 3).stderr, "")
+        again = self.retry("--hold", "--env=V=way", 1)
+        self.assert_refused(2, "'rows' would be out of date", "retry", "--cancelled", 2)
+        self.fanmill("start", again)
+        self.fanmill("wait", again)
+        self.assert_refused(2, "rows' has changed", "retry", "--cancelled", 2)
+        self.assert_refused(2, "rows' has changed", "retry", "--resend", 3)
+        self.assertIn("rows' has changed", self.fanmill("retry", 3).stderr)
+        self.fanmill("retry", "--resend", "--allow-stale", "3.1")
+
     def test_a_retry_shares_the_limit_of_its_batch(self):  # R163
         self.submit("--max-running=1", "--shell",
                     f"test {{}} = 1 && exec test -e go; touch began; {AWAIT_GO}", ":::", 1, 2)

@@ -45,18 +45,22 @@ class ShutdownTest(fleet_rig.FleetTest):
 
 
 class WorkflowTest(fleet_rig.FleetTest):
-    def test_status_and_exec_outlast_a_stall(self):
+    def test_status_wait_and_exec_outlast_a_stall(self):
         self.up("--no-restart")
         self.fanmill("exec", "true")
         self.fanmill("wait", 1)
         self.send(signal.SIGSTOP, "controller")
         word = self.start("word", "fanmill", "status", "--word", "1")
         job = self.start("job", "fanmill", "exec", "--detach", "true")
-        self.until(lambda: self.log("word") and self.log("job"))
+        later = self.start("later", "fanmill", "exec", "--after=1", "true")
+        wait = self.start("wait", "fanmill", "wait", "1")
+        self.assert_refused(5, "no controller answered", "wait", "--timeout=1s", 1)
+        self.until(lambda: all(map(self.log, ("word", "job", "later", "wait"))))
         self.send(signal.SIGCONT, "controller")
-        self.assertEqual((word.wait(rig.PATIENCE_S), job.wait(rig.PATIENCE_S)), (0, 0), self.logs())
+        for command in word, job, later, wait:
+            self.assertEqual(command.wait(rig.PATIENCE_S), 0, self.logs())
         self.assertRegex(self.log("word"), "retrying.*\nsuccess\n$")
-        self.assertRegex(self.log("job"), "\n2\n$")
+        self.assertRegex(self.log("job"), "\n[23]\n$")
 
     def test_status_does_not_wait_for_a_cluster_that_was_shut_down(self):
         self.up()

@@ -55,8 +55,11 @@ class StaleInputs(unittest.TestCase):
         with self.assertLogs("fanmill") as logs:
             for options in ("--return", "*.mid"), ("--return", "."), ():
                 self.assert_stale(CAT, ["x"], files={"x": "a.mid"}, after=self.held(*options))
-            self.cluster.submit(CAT, ["x"], files={"x": "b.mid"}, after=self.held())
-        self.assertIn("'b.mid' is read now", logs.output[-1])
+            for options in ("--return", "."), ():
+                self.cluster.submit(CAT, ["x"], files={"x": "b.mid"}, after=self.held(*options))
+                self.assertIn("'b.mid' is read now", logs.output[-1])
+            self.cluster.submit(fanmill.Command("rm"), ["a.mid"], after=self.held("--return=a.mid"))
+            self.assertIn("stay in the cluster", logs.output[-1])
 
 
 if __name__ == "__main__":

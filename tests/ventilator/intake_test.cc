@@ -392,6 +392,29 @@ TEST(Intake, AsksWhetherSubmittersOfOpenBatchesAreThereAndSaysWhoIsNot) {  // R1
   EXPECT_EQ(rig.Sent(pb::Envelope::kAppended).size(), 1u);
 }
 
+TEST(Intake, RefusesARetryThatHasMissedAnotherOfItsFamily) {  // R190
+  Rig rig;
+  const uint32_t first = rig.Open();
+  const uint32_t other = rig.Open();
+  const auto retry = [&rig](uint64_t token, const std::vector<uint32_t>& relatives) {
+    rig.Say(rig.client, pb::CLIENT, 1, [&](pb::Envelope& e) {
+      pb::OpenBatch& open = *e.mutable_open_batch();
+      open.set_token_low(token);
+      open.mutable_spec()->set_handler("noop");
+      open.mutable_spec()->set_retry_of(relatives[0]);
+      open.mutable_relatives()->Assign(relatives.begin(), relatives.end());
+    });
+    const pb::BatchOpened opened = rig.Sent(pb::Envelope::kBatchOpened).at(0).batch_opened();
+    return std::pair(opened.batch(), opened.newer_retry());
+  };
+  EXPECT_EQ(retry(1, {first}), std::pair(3u, 0u));
+  EXPECT_EQ(retry(1, {first}), std::pair(3u, 0u)) << "a repeated message";
+  EXPECT_EQ(retry(2, {first}), std::pair(0u, 3u));
+  EXPECT_EQ(retry(3, {other}), std::pair(4u, 0u));
+  EXPECT_EQ(retry(4, {3, first}), std::pair(5u, 0u));
+  EXPECT_EQ(retry(5, {first, 3}), std::pair(0u, 5u));
+}
+
 TEST(Intake, CanReachNoSubmitterAfterARestartUntilItSpeaks) {  // R112
   Rig before;
   const uint32_t batch = before.Open();

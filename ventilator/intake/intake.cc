@@ -72,6 +72,16 @@ std::string RefusalOf(const pb::Spec& spec, size_t bytes_max) {
   return {};
 }
 
+// Returns a retry in the family of the new batch that its submitter has missed, or 0. R190
+uint32_t MissedRetry(const Mill& mill, const pb::OpenBatch& open) {
+  const std::set<uint32_t> known(open.relatives().begin(), open.relatives().end());
+  if (known.empty()) return 0;
+  for (const auto& [id, batch] : mill.batches) {
+    if (known.contains(batch->spec.retry_of()) && !known.contains(id)) return id;
+  }
+  return 0;
+}
+
 // Returns a frontier far ahead of the next task, or `asked` while that is far enough.
 uint64_t FrontierAhead(const Batch& batch, uint64_t asked) {
   // The order inside the look-ahead is free, so the frontier has to lie beyond all of it, once
@@ -93,6 +103,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   if (mill_.journal_room == 0) return mill_.DiskFullText();
   const std::string spec = RefusalOf(open.spec(), mill_.options.spec_bytes_max);
   if (!spec.empty()) return spec;
+  if (MissedRetry(mill_, open) != 0) return "another retry of its batch has come first";
   const pb::Order& order = open.spec().order();
   uint32_t latest = order.after_each();
   for (const uint32_t earlier : order.after()) latest = std::max(latest, earlier);
@@ -157,6 +168,7 @@ void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
   pb::BatchOpened& opened = *envelope.mutable_batch_opened();
   opened.set_batch(batch);
   opened.set_error(error);
+  if (batch == 0) opened.set_newer_retry(MissedRetry(mill_, open));
   opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));
   opened.set_token_high(open.token_high());
   opened.set_token_low(open.token_low());
