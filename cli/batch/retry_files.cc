@@ -176,7 +176,8 @@ absl::Status CheckPipedFile(const pb::Spec& spec, bool wants_new_input) {
     }
     return absl::OkStatus();
   }
-  if (CheckPartFile(files, static_cast<uint64_t>(status.st_size), ModifiedNs(status)).ok()) {
+  if (std::cmp_equal(status.st_size, files.part_file_bytes()) &&
+      ModifiedNs(status) == files.part_modified_ns()) {
     return absl::OkStatus();
   }
   const std::string change = PathText(files.piped_file()) +
