@@ -77,7 +77,7 @@ class Deletions {
   Store& store_;
   SinkRoom& room_;
   std::vector<std::string>& notices_;
-  Sweep sweep_{batches_, reads_};
+  OutputSweep sweep_{batches_, reads_};
   std::vector<SpentRows> discarded_;
   Instant readers_return_by_{};
   std::deque<uint32_t> ended_;      // batches that may be forgotten, oldest end first

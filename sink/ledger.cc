@@ -181,7 +181,7 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
-  if (rows.token == Sweep::kToken) return deletions_.OnSwept(rows, SceneNow(now, outbox));
+  if (rows.token == OutputSweep::kToken) return deletions_.OnSwept(rows, SceneNow(now, outbox));
   if (!store_.OnRows(rows, SceneNow(now, outbox))) {
     if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
   } else if (const uint64_t damaged = store_.TakeDamaged(); damaged > 0) {

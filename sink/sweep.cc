@@ -39,14 +39,14 @@ bool HasOutputsOnlyOf(const LedgerRow& row, const RangeSet& tasks) {
 
 }  // namespace
 
-bool Sweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
+bool OutputSweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
   if (batch.swept_below >= EndOf(batch)) return false;
   wanted_bytes_ = bytes;
   Read(batch.fold.batch(), batch.swept_below, outbox);
   return true;
 }
 
-bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& outbox) {
+bool OutputSweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& outbox) {
   const uint64_t last = batch.fold.last_terminal_row();
   if (last <= batch.failures_swept_through || last >= EndOf(batch)) return false;
   const pb::ReleasedFact ends = batch.fold.Released();
@@ -61,12 +61,12 @@ bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, Outbox& ou
   return true;
 }
 
-void Sweep::Read(uint32_t batch, uint64_t from, Outbox& outbox) {
+void OutputSweep::Read(uint32_t batch, uint64_t from, Outbox& outbox) {
   batch_ = batch;
   outbox.Send(PeerId{Channel::kJournal}, JournalRead{kToken, batch, from, kSweptPageBytes});
 }
 
-SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
+SpentRows OutputSweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
   SpentRows spent{std::exchange(batch_, 0)};
   Batch* const batch = batches_.Find(spent.batch);
   std::optional<WithFailures> all = std::exchange(with_failures_, std::nullopt);
@@ -105,7 +105,7 @@ SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
   return spent;
 }
 
-uint64_t Sweep::EndOf(const Batch& batch) const {
+uint64_t OutputSweep::EndOf(const Batch& batch) const {
   return std::min(batch.used_below, reads_.FirstRowInUse(batch.fold.batch()));
 }
 

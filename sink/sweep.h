@@ -1,5 +1,5 @@
-// Sweep: finds the rows with outputs that a reader has used, when the sink needs their space. It
-// reads the rows again, so a batch costs nothing until then. R189
+// OutputSweep: finds the rows with outputs that a reader has used, when the sink needs their space.
+// It reads the rows again, so a batch costs nothing until then. R189
 #ifndef FANMILL_SINK_SWEEP_H_
 #define FANMILL_SINK_SWEEP_H_
 
@@ -11,12 +11,12 @@
 
 namespace fanmill {
 
-class Sweep {
+class OutputSweep {
  public:
   // Its reads have this token. Those of results count from 1, and those of the store from 2^63.
   static constexpr uint64_t kToken = uint64_t{1} << 62;
 
-  Sweep(Batches& batches, const Reads& reads) : batches_(batches), reads_(reads) {}
+  OutputSweep(Batches& batches, const Reads& reads) : batches_(batches), reads_(reads) {}
 
   // Starts a search for so many bytes of successes. Returns false if no row is left to search.
   // REQUIRES: no search is running.
