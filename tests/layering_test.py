@@ -181,6 +181,17 @@ class LayeringTest(unittest.TestCase):
             with self.subTest(path=path):
                 self.assertLessEqual(read(path).count("\n"), LINES_MAX)
 
+    def test_no_two_headers_define_a_class_of_one_name(self):
+        """The linker would silently merge their inline methods."""
+        homes = {}
+        pattern = r"^namespace ([\w:]+) \{|^(?:class|struct) (\w+)[^;<\n]*\{"
+        for path in filter(folder_of, tracked(".h")):
+            namespace = ""
+            for opened, name in re.findall(pattern, read(path), re.M):
+                namespace = opened or namespace
+                if name:
+                    self.assertEqual(homes.setdefault((namespace, name), path), path, name)
+
     def test_headers_say_what_they_are(self):
         for path in tracked(".h"):
             with self.subTest(path=path):

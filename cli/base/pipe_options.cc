@@ -114,7 +114,7 @@ void PipeOptions::AddTo(CommandSpec& app) {
                   "like --pipe, but each task reads its block from -a FILE, without a copy");
   in_place->Excludes(whole);
   app.AddFlag("--may-grow", may_grow,
-              "with --pipe-part, do not warn of a file that grows or has another time, such as "
+              "with --pipe-part, trust a file that grows or has another time, such as "
               "a log or a host's own copy");
   Option* const block = app.AddOption("--block", block_bytes,
                                       "with --pipe, put at most SIZE bytes into a block; a longer "

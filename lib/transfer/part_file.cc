@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/journal/crc32c.h"
 #include "lib/os/file.h"
@@ -76,11 +75,19 @@ absl::StatusOr<std::string> CheckPartFile(int fd, const v1::Files& files,
         name + " has changed since --pipe-part cut it; run the whole command again");
   }
   if (files.part_may_grow()) return "";
-  return absl::StrCat(
-      name,
-      has_size ? " has another time than when --pipe-part cut it"
-               : " has grown since --pipe-part cut it, and the tasks skip the added bytes",
-      ". If its old bytes were edited, run the whole command again; --may-grow hides this warning");
+  if (!has_size) {
+    return name +
+           " has grown since --pipe-part cut it, and the tasks skip the added bytes. If its old "
+           "bytes were edited, run the whole command again; --may-grow hides this warning";
+  }
+  if (size <= kSectionsMax * kSampleBytes) {
+    return name + " has another time than when --pipe-part cut it; --may-grow hides this warning";
+  }
+  // Samples cannot tell a touch from an edit that keeps the size.
+  return absl::FailedPreconditionError(
+      name +
+      " has changed since --pipe-part cut it (its time differs); run the whole command again. If "
+      "its bytes never change, add --may-grow");
 }
 
 }  // namespace fanmill

@@ -136,7 +136,7 @@ class Pipe(unittest.TestCase):
         self.assertIn(b"input' has changed", done.stderr)
 
     def test_no_edit_of_a_large_part_file_is_silent(self):  # R197
-        for offset, code in (0, 0), ((1 << 30) - 1, 1):
+        for offset, code in (0, 1), ((1 << 30) - 1, 1), (1 << 30, 0):
             self.input.write_bytes(b"")
             os.truncate(self.input, 1 << 30)
             os.utime(self.input, (1, 1))

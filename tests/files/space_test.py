@@ -170,7 +170,7 @@ class SmallSinkTest(rig.FilesTest):
         self.release(range(2, 12), "half of the sink's space")
         self.release(range(12, 31), "")
         self.assertEqual(len(self.fanmill("exec", "sh", "-c", "yes | head -c 1M").stdout), MIB)
-        self.assertIn("half of the sink's space", self.fanmill("status", 1).stdout)
+        self.release([], "half of the sink's space")
         (self.folder / "go").touch()
         self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
 

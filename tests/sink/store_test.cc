@@ -366,8 +366,8 @@ TEST_F(StoreTest, LetsTheEarliestUploadOfOlderWorkersEnd) {  // R188
   is_task_known_ = false;
   Keep(1, pb::Hold::RETURNED, "h", 3);
   Hold(1, pb::Hold::RETURNED, "abcd", 1);
-  Hold(1, pb::Hold::RETURNED, "efgxy", 2);
-  EXPECT_EQ(Put(1, "abc").no_room() + Put(1, "efgx").no_room(), "");
+  Hold(1, pb::Hold::RETURNED, "efgxyz", 2);
+  EXPECT_EQ(Put(1, "abc").no_room() + Put(1, "efgxz").no_room(), "");
   EXPECT_NE(Put(1, "y").no_room(), "");
   rig_.Tick(Seconds(1));
   EXPECT_EQ(Put(1, "d").no_room(), "");
@@ -376,8 +376,8 @@ TEST_F(StoreTest, LetsTheEarliestUploadOfOlderWorkersEnd) {  // R188
 }
 
 TEST_F(StoreTest, RefusesAnUploadThatWaitsForItsSendersUnreadResults) {  // R188
-  RunBatch(rig_, 1, 15'000);
-  RunBatch(rig_, 2, 50'000);
+  RunBatch(rig_, 1, 7'500);
+  RunBatch(rig_, 2, 25'000);
   GiveRoom(rig_, 35'000);
   Hold(3, pb::Hold::COMMON, "a");
   pb::Unsent rest = Rest(pb::Hold::COMMON, 0, 35'000);
