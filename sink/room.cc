@@ -213,7 +213,8 @@ void SinkRoom::RefuseBehindUnread(Instant now, uint32_t batch, const pb::Unsent&
     return;
   CountInputs(now);
   // Running tasks free their inputs, unless their own results find no room.
-  const uint64_t wanted = WantedForUpload(batch, unsent) + inputs_[batch].common;
+  uint64_t wanted = WantedForUpload(batch, unsent) + inputs_[batch].common;
+  if (unsent.kind() == pb::Hold::OF_TASK) wanted += held_.InputBytesOf(batch, unsent.task());
   uint64_t lack =
       std::max(Lack(wanted - std::min(wanted, held_.input_bytes())), Lack(WantedForTasks()));
   const absl::btree_set<uint32_t> own(unsent.unread().begin(), unsent.unread().end());
