@@ -181,7 +181,7 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
-  if (rows.token == Sweep::kToken) {
+  if (rows.token == OutputSweep::kToken) {
     SpentRows spent = deletions_.OnSwept(rows, SceneNow(now, outbox));
     if (spent.rows.empty()) return;
     Count("R189");

@@ -90,9 +90,7 @@ void SinkRoom::OnReport(const JournalRoom& room) {
     result_bytes_ += batch.RowBytes();
     if (batch.IsRead()) read_bytes_ += batch.AllBytes();
   }
-  journal_room_max_ =
-      std::max(journal_room_max_, less_pieces(reported + held_.bytes() + result_bytes_));
-  space_max_ = std::max(space_max_, SpaceBytes());
+  space_max_ = std::max(space_max_, less_pieces(reported + held_.bytes() + result_bytes_));
   WarnIfNearlyFull(used);
 }
 
@@ -122,7 +120,7 @@ uint64_t SinkRoom::FreeBytes() const {
 // Results that are already on their way still find this space when nothing more is handed out: many
 // tasks may wait for one of them.
 uint64_t SinkRoom::ReserveBytes() const {
-  return std::min(journal_room_max_ / kReserveRoomPart, kReserveRoomBytesMax);
+  return std::min(space_max_ / kReserveRoomPart, kReserveRoomBytesMax);
 }
 
 // Space that is too small for a row that came counts as none: more such rows would only be dropped.
@@ -214,7 +212,8 @@ void SinkRoom::RefuseBehindUnread(Instant now, uint32_t batch, const pb::Unsent&
     return;
   CountInputs(now);
   // Running tasks free their inputs, unless their own results find no room.
-  const uint64_t wanted = WantedForUpload(batch, unsent) + inputs_[batch].common;
+  uint64_t wanted = WantedForUpload(batch, unsent) + inputs_[batch].common;
+  if (unsent.kind() == pb::Hold::OF_TASK) wanted += held_.InputBytesOf(batch, unsent.task());
   uint64_t lack =
       std::max(Lack(wanted - std::min(wanted, held_.input_bytes())), Lack(WantedForTasks()));
   const absl::btree_set<uint32_t> own(unsent.unread().begin(), unsent.unread().end());

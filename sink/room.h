@@ -95,9 +95,8 @@ class SinkRoom {
   const HeldPieces& held_;
   std::vector<std::string>& notices_;
   uint64_t journal_room_ = UINT64_MAX / 4;  // its last report, with the later deletions and pieces
-  uint64_t journal_room_max_ = 0;           // the most it ever had
+  uint64_t space_max_ = 0;                  // free or used, by any report
   uint64_t journal_beyond_ = 0;             // for what comes though there is no room
-  uint64_t space_max_ = 0;
   // A report between a deletion's record and the deletion itself must not shrink the space.
   uint64_t space_min_ = 0;
   uint64_t result_bytes_ = 0;

@@ -48,14 +48,15 @@ bool HasOnlySpentOutputs(const LedgerRow& row, const BatchFold& fold, const Rang
 
 }  // namespace
 
-bool Sweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
+bool OutputSweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
   if (batch.swept_below >= EndOf(batch)) return false;
   wanted_bytes_ = bytes;
   Read(batch.fold.batch(), batch.swept_below, outbox);
   return true;
 }
 
-bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, const LedgerScene& scene) {
+bool OutputSweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min,
+                                    const LedgerScene& scene) {
   const uint64_t last = batch.fold.last_terminal_row();
   const bool with_retried =
       batch.stalled_requests >= kStalledRequestsMax && !batch.fold.attempts().empty();
@@ -73,12 +74,12 @@ bool Sweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min, const Ledg
   return true;
 }
 
-void Sweep::Read(uint32_t batch, uint64_t from, Outbox& outbox) {
+void OutputSweep::Read(uint32_t batch, uint64_t from, Outbox& outbox) {
   batch_ = batch;
   outbox.Send(PeerId{Channel::kJournal}, JournalRead{kToken, batch, from, kSweptPageBytes});
 }
 
-SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
+SpentRows OutputSweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
   SpentRows spent{std::exchange(batch_, 0)};
   Batch* const batch = batches_.Find(spent.batch);
   std::optional<WithFailures> all = std::exchange(with_failures_, std::nullopt);
@@ -121,7 +122,7 @@ SpentRows Sweep::OnRows(const JournalRows& page, Instant now, Outbox& outbox) {
   return spent;
 }
 
-uint64_t Sweep::EndOf(const Batch& batch) const {
+uint64_t OutputSweep::EndOf(const Batch& batch) const {
   return std::min(batch.used_below, reads_.FirstRowInUse(batch.fold.batch()));
 }
 
