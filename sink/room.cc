@@ -90,7 +90,10 @@ void SinkRoom::OnReport(const JournalRoom& room) {
     result_bytes_ += batch.RowBytes();
     if (batch.IsRead()) read_bytes_ += batch.AllBytes();
   }
-  space_max_ = std::max(space_max_, less_pieces(reported + held_.bytes() + result_bytes_));
+  // The results of `fanmill run` may exceed its space, and so may those from before a lower limit.
+  const uint64_t stored = held_.bytes() + (options_.full_text.empty() ? result_bytes_ : 0);
+  space_max_ = std::max(space_max_, less_pieces(reported + stored));
+  if (HasLimit()) space_max_ = std::min(space_max_, options_.disk_bytes);
   WarnIfNearlyFull(used);
 }
 

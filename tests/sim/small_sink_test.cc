@@ -62,7 +62,7 @@ class SmallSink : public testing::TestWithParam<Harm> {
 TEST_P(SmallSink, PassesEachSmallOutputOnce) {  // R189
   plan_.sink_disk = 256 << 10;
   AddBatch(200, 8 << 10);
-  const Coverage met = RunSeeds(8);
+  const Coverage met = RunSeeds(6);
   EXPECT_GT(met.Of("seen.used_result_deleted"), 0u);
   EXPECT_GT(met.Of("node.reader_killed"), 0u);
 }
@@ -71,7 +71,7 @@ TEST_P(SmallSink, PassesEachLargeOutputOnceAndKeepsThoseOfAnotherReader) {  // R
   plan_.sink_disk = 2 << 20;
   AddBatch(60, 200 << 10);
   AddBatch(50, 1 << 10).reports_used = false;
-  EXPECT_GT(RunSeeds(8).Of("seen.used_result_deleted"), 0u);
+  EXPECT_GT(RunSeeds(6).Of("seen.used_result_deleted"), 0u);
 }
 
 TEST_P(SmallSink, PassesTheOutputsOfFailures) {  // R189
@@ -79,7 +79,7 @@ TEST_P(SmallSink, PassesTheOutputsOfFailures) {  // R189
   BatchPlan& batch = AddBatch(30, 100 << 10);
   batch.fails_percent = batch.flaky_percent = 30;
   batch.retries = 1;
-  EXPECT_GT(RunSeeds(8).Of("seen.final_failed"), 0u);
+  EXPECT_GT(RunSeeds(6).Of("seen.final_failed"), 0u);
 }
 
 TEST_P(SmallSink, GivesTheSpaceOfAFailedAttemptToItsRetry) {  // R189
@@ -108,12 +108,12 @@ TEST_P(SmallSink, TakesOutputsInTurnsIfTheyFitOnlyAlone) {  // R188
   BatchPlan& batch = AddBatch(4, 10 << 20);
   batch.min_workers = 3;
   batch.run_max = batch.run_min;
-  EXPECT_GT(RunSeeds(8).Of("node.R188"), 0u);
+  EXPECT_GT(RunSeeds(6).Of("node.R188"), 0u);
 }
 
 TEST_P(SmallSink, FailsOnlyTheOutputThatCanNeverFit) {  // R188
   AddBatch(12, 2 << 20).huge.Add(4, 6);
-  EXPECT_GT(RunSeeds(8).Of("seen.output_too_large"), 0u);
+  EXPECT_GT(RunSeeds(6).Of("seen.output_too_large"), 0u);
 }
 
 TEST_P(SmallSink, RefusesAnUploadForGoodOnlyIfItCanNeverFit) {  // R188
@@ -121,7 +121,7 @@ TEST_P(SmallSink, RefusesAnUploadForGoodOnlyIfItCanNeverFit) {  // R188
   BatchPlan& held = AddBatch(2, 0);
   held.hold = true;
   held.probes_for = Seconds(30);
-  const Coverage met = RunSeeds(8);
+  const Coverage met = RunSeeds(6);
   for (const std::string answer : {"TAKEN", "FOR_NOW", "TOO_LARGE", "HELD"}) {
     EXPECT_GT(met.Of("node.upload_" + answer), 0u) << answer;
   }

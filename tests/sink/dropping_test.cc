@@ -304,6 +304,25 @@ TEST(Dropping, DiscardsTheOtherUnfinishedOutputsAndTakesThemAgainAfterARestart) 
               ElementsAre("part 0 first", "task 0 ok", "part 1 second", "task 1 ok"));
 }
 
+TEST(Dropping, FreesTheSpaceOfAHugeOutputThatBeganBeforeACheckpoint) {  // R188
+  LedgerOptions options;
+  options.checkpoints.rows = 1;
+  Rig rig(options);
+  rig.Join();
+  const std::string bytes(1 << 20, 'x');
+  for (uint32_t part = 0; part < 9; ++part) rig.Say(Channel::kResults, Part(0, part, bytes));
+  rig.Sync();
+  rig.Restart();
+  GiveRoom(rig, 0);
+  pb::Envelope huge = WithLarge(0, 20);
+  huge.mutable_results()->mutable_large(0)->set_size(20 << 20);
+  for (const pb::Envelope& envelope : {huge, Part(1, 0, bytes), WithLarge(1, 1)}) {
+    rig.Say(Channel::kResults, envelope);
+    rig.Sync();
+  }
+  EXPECT_EQ(rig.Summary().ok(), 1u);
+}
+
 // ---- What is left, and where it shows -----------------------------------------------------------
 
 TEST(Dropping, KeepsTheSummaryAndTheEndOfTheBatch) {  // R68
