@@ -194,7 +194,8 @@ void Admission::MakeRoomForTasks(const pb::FactsRequest& request, const Scene& s
     Batch* const batch = scene.batches.Find(facts.batch());
     if (!facts.started() || batch == nullptr || batch->fold.closed()) continue;
     waits = true;
-    batch->stalled_requests = facts.finalise().empty() ? batch->stalled_requests + 1 : 0;
+    const bool ends_tasks = !facts.finalise().empty() || facts.delays_finalise();
+    batch->stalled_requests = ends_tasks ? 0 : batch->stalled_requests + 1;
   }
   if (waits) deletions_.MakeRoom(room_.WantedForTasks(), scene);
 }

@@ -240,6 +240,7 @@ void BatchFold::ApplyReleased(const pb::ReleasedFact& released, Instant now) {
       }
     }
   }
+  for (const pb::SkippedRow& skipped : released.skipped()) Skip(skipped);
   if (terminal() > 0) StartClock(now);
   // When it was closed, as its rows tell, these were thought to have no end.
   cancelled_tasks_ -= std::min(cancelled_tasks_, terminal() - terminal_before);

@@ -67,6 +67,7 @@ class BatchFold {
   // ---- Checkpoints: fold_checkpoint.cc ----
   pb::FoldHead Head(Instant now) const;  // what is said once, beside what the ledger itself knows
   void Save(CheckpointWriter& writer) const;  // and all the rest
+  void SaveSkipped(absl::FunctionRef<void(const pb::SkippedRow&)> take) const;
   // Takes in what was saved, the head first. False: it says what no fold can.
   // REQUIRES: no row was applied yet.
   bool Load(Instant now, const pb::FoldCheckpoint& saved);
@@ -112,6 +113,9 @@ class BatchFold {
   void AddFinalFailed(const pb::AttemptFailure& failure, const FailedAttempt* known);
   void TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_t task, Applied& applied);
   void LoadHead(Instant now, const pb::FoldHead& head);
+  void Skip(const pb::SkippedRow& skipped) {
+    skipped_[skipped.row()].assign(skipped.index().begin(), skipped.index().end());
+  }
   void SkipAll(uint64_t sequence) { skipped_[sequence].clear(); }
 
   uint32_t batch_;

@@ -39,10 +39,12 @@ void Deletions::OnForgotten(uint32_t number) {
   }
 }
 
-void Deletions::OnReleased(uint32_t number) {
+void Deletions::OnReleased(const pb::ReleasedFact& released) {
   for (SpentRows& spent : discarded_) {
-    if (spent.batch == number) spent.bytes = 0;
+    if (spent.batch == released.batch()) spent.bytes = 0;
   }
+  if (released.rows().empty()) return;
+  discarded_.push_back({released.batch(), {released.rows().begin(), released.rows().end()}});
 }
 
 void Deletions::Report(pb::Heartbeat& heartbeat) const {
@@ -122,26 +124,30 @@ absl::btree_set<uint32_t> Deletions::BeingRead(const Scene& scene) {
 
 void Deletions::DeleteRows(SpentRows spent, const Scene& scene) {
   room_.OnRowsDeleted(spent.bytes);
-  Release(std::move(spent), scene);
+  Release(std::move(spent), /*is_for_space=*/true, scene);
 }
 
 void Deletions::DeleteReleased(bool is_urgent, const Scene& scene) {  // R105
   const bool many_at_once = options_.journal_lasts && !is_urgent;
   for (SpentRows& spent : reads_.TakeSpent(many_at_once ? options_.release_rows : 1)) {
     if (options_.has_store) room_.OnRowsDeleted(spent.bytes);
-    Release(std::move(spent), scene);
+    Release(std::move(spent), /*is_for_space=*/false, scene);
   }
 }
 
 // Records the ends of the tasks for recovery, and then deletes the rows.
-void Deletions::Release(SpentRows spent, const Scene& scene) {
+void Deletions::Release(SpentRows spent, bool is_for_space, const Scene& scene) {
   Batch* batch = batches_.Find(spent.batch);
   if (batch == nullptr || batch->forgotten()) return;
   batch->released_bytes += spent.bytes;
   if (options_.journal_lasts) {
     pb::LedgerRecord record;
-    *record.mutable_released() = batch->fold.Released();
-    record.mutable_released()->set_bytes(batch->RowBytes() + commit_.WaitingBytes(spent.batch));
+    pb::ReleasedFact& released = *record.mutable_released() = batch->fold.Released();
+    released.set_bytes(batch->RowBytes() + commit_.WaitingBytes(spent.batch));
+    if (is_for_space) {
+      released.mutable_rows()->Add(spent.rows.begin(), spent.rows.end());
+      batch->fold.SaveSkipped([&](const pb::SkippedRow& row) { *released.add_skipped() = row; });
+    }
     const uint64_t before = batch->released_row;
     batch->released_row = commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
     ForgetReleased(before, scene.outbox);

@@ -40,8 +40,9 @@ class Deletions {
   void OnEnded(uint32_t number) { ended_.push_back(number); }
   // Recovery has found the record of a deleted batch.
   void OnForgotten(uint32_t number);
-  // Recovery has found the record of deleted rows, which has counted the earlier discards.
-  void OnReleased(uint32_t number);
+  // Recovery has found the record of deleted rows, which has counted the earlier discards. The
+  // crash may have come before the deletion, so DeleteDiscarded repeats that.
+  void OnReleased(const pb::ReleasedFact& released);
   const std::deque<uint32_t>& ended() const { return ended_; }
   // Names the newest deleted batches. The controller remembers the older ones.
   void Report(pb::Heartbeat& heartbeat) const;
@@ -71,7 +72,7 @@ class Deletions {
  private:
   bool DropEnded(uint64_t wanted, bool only_read_successes, const Scene& scene);
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
-  void Release(SpentRows spent, const Scene& scene);
+  void Release(SpentRows spent, bool is_for_space, const Scene& scene);
   void Drop(uint32_t number, const std::string& why, const Scene& scene);
   void Forget(uint32_t number, const Scene& scene);
 

@@ -30,13 +30,19 @@ void BatchFold::Save(CheckpointWriter& writer) const {
   parts_.Save([&](const pb::KeptOutput& output) {
     *writer.Fold(batch_, output.ByteSizeLong()).add_outputs() = output;
   });
+  SaveSkipped([&](const pb::SkippedRow& skipped) {
+    *writer.Fold(batch_, skipped.ByteSizeLong()).add_skipped() = skipped;
+  });
+  writer.AddDetails(batch_, details_.Save());
+}
+
+void BatchFold::SaveSkipped(absl::FunctionRef<void(const pb::SkippedRow&)> take) const {
   for (const auto& [row, indexes] : skipped_) {
     pb::SkippedRow skipped;
     skipped.set_row(row);
     skipped.mutable_index()->Add(indexes.begin(), indexes.end());
-    *writer.Fold(batch_, skipped.ByteSizeLong()).add_skipped() = skipped;
+    take(skipped);
   }
-  writer.AddDetails(batch_, details_.Save());
 }
 
 bool BatchFold::Load(Instant now, const pb::FoldCheckpoint& saved) {
@@ -46,9 +52,7 @@ bool BatchFold::Load(Instant now, const pb::FoldCheckpoint& saved) {
   for (const pb::BitmapPage& page : saved.failed()) sound &= failed_.Load(page);
   for (const pb::KeptAttempt& attempt : saved.attempts()) attempts_.Load(attempt);
   for (const pb::KeptOutput& output : saved.outputs()) parts_.Load(output);
-  for (const pb::SkippedRow& skipped : saved.skipped()) {
-    skipped_[skipped.row()].assign(skipped.index().begin(), skipped.index().end());
-  }
+  for (const pb::SkippedRow& skipped : saved.skipped()) Skip(skipped);
   details_.Load(saved.details());
   return sound;
 }

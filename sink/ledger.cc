@@ -185,7 +185,7 @@ void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
     SpentRows spent = deletions_.OnSwept(rows, SceneNow(now, outbox));
     if (spent.rows.empty()) return;
     Count("R189");
-    // Without a checkpoint, a restart would take a late result for the first, and lose run times.
+    // Without a checkpoint, a restart would lose the run times of these tasks.
     SaveWhenDue(now, outbox, std::ranges::max(spent.rows));
     deletions_.DeleteRows(std::move(spent), SceneNow(now, outbox));
   } else if (!store_.OnRows(rows, SceneNow(now, outbox))) {

@@ -244,7 +244,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   batch->released_row = row.sequence;
   if (released.bytes() > 0) {  // A checkpoint may have counted the deleted rows.
     batch->released_bytes = batch->bytes - std::min(batch->bytes, released.bytes());
-    deletions_.OnReleased(released.batch());
+    deletions_.OnReleased(released);
   }
   batch->fold.ApplyReleased(released, row.arrived);
   touched_.insert(released.batch());

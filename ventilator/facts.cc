@@ -137,6 +137,7 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
       *facts.add_finalise() = failure;
       ask.Add(task);
     }
+    facts.set_delays_finalise(facts.finalise().empty() && !batch.waiting.finalising().empty());
     for (const auto& [begin, end] : batch.waiting.again().ranges()) {
       if (--budget < 0) break;
       ask.Add(begin, end);

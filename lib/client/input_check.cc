@@ -115,11 +115,10 @@ absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payloa
   absl::Status fresh;
   if (!ChecksTasks(spec)) return fresh;
   const Recipe recipe = RecipeOf(spec);
-  const bool is_paired = spec.order().after_each() != 0 || spec.conditions().after_each() != 0;
   for (const std::string& path :
        ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths)) {
     if (path.empty()) continue;
-    fresh.Update(Check(spec, RealPath(spec.cwd(), path), is_paired ? Use::kPaired : Use::kSent));
+    fresh.Update(Check(spec, RealPath(spec.cwd(), path), Use::kOwn));
   }
   if (spec.files().scratch()) return fresh;
   std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
@@ -182,13 +181,13 @@ absl::Status InputCheck::Check(const pb::Spec& spec, const std::string& path, Us
 bool InputCheck::Concerns(const Output& output, Use use) {
   if (output.kind == Output::Kind::kReturned) return true;
   if (output.kind == Output::Kind::kWritten) return use != Use::kNamed;
-  return use == Use::kSent || use == Use::kPaired;
+  return use == Use::kSent || use == Use::kOwn;
 }
 
 // A batch with `--return .` leaves most files of its directory alone, so these get only the notice.
 bool InputCheck::IsStaleInside(const Output& output, const std::string& path, Use use) const {
   if (output.kind != Output::Kind::kAnyBelow || !ExistsHere(path)) return true;
-  return use == Use::kPaired && !outputs_.inputs.contains(path);
+  return use == Use::kOwn && !outputs_.inputs.contains(path);
 }
 
 std::string InputCheck::FetchCommand(uint32_t batch) const {

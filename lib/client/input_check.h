@@ -38,8 +38,8 @@ class InputCheck {
   absl::Status CheckValues(const pb::Spec& spec, const std::string& path) const;
 
  private:
-  // kPaired: a task of --after-each sends the path as its own.
-  enum class Use { kSent, kPaired, kValues, kNamed };
+  // kOwn: a task sends the path as its own.
+  enum class Use { kSent, kOwn, kValues, kNamed };
   using Output = EarlierOutputs::Output;
 
   absl::Status Check(const pb::Spec& spec, const std::string& path, Use use) const;

@@ -13,19 +13,20 @@ namespace fanmill {
 namespace {
 
 constexpr uint64_t kSectionsMax = 64;
-constexpr uint64_t kSampleBytes = 512 << 10;
+constexpr uint64_t kSummedBytesMax = 512 << 10;  // A larger section gets only a sample.
+constexpr uint64_t kSampleBytes = 16 << 10;
 
 // A section behind the end of the file is empty.
 BlockRange SectionOf(const v1::Files& files, int index) {
   const uint64_t size = files.part_file_bytes();
-  const uint64_t step = std::max(kSampleBytes, (size + kSectionsMax - 1) / kSectionsMax);
+  const uint64_t step = std::max(kSummedBytesMax, (size + kSectionsMax - 1) / kSectionsMax);
   const uint64_t offset = std::min(index * step, size);
   return {offset, std::min(step, size - offset)};
 }
 
 // The sample is the end of the section, because an edit shifts the bytes behind it.
 std::optional<uint32_t> SumOfSample(int fd, const BlockRange& section) {
-  std::string sample(std::min(section.size, kSampleBytes), '\0');
+  std::string sample(section.size <= kSummedBytesMax ? section.size : kSampleBytes, '\0');
   if (!ReadAllAt(fd, sample, section.offset + section.size - sample.size())) return std::nullopt;
   return Crc32c(sample);
 }
@@ -80,7 +81,7 @@ absl::StatusOr<std::string> CheckPartFile(int fd, const v1::Files& files,
            " has grown since --pipe-part cut it, and the tasks skip the added bytes. If its old "
            "bytes were edited, run the whole command again; --may-grow hides this warning";
   }
-  if (size <= kSectionsMax * kSampleBytes) {
+  if (size <= kSectionsMax * kSummedBytesMax) {
     return name + " has another time than when --pipe-part cut it; --may-grow hides this warning";
   }
   // Samples cannot tell a touch from an edit that keeps the size.

@@ -109,7 +109,7 @@ class StaleInputs(OrderRig):  # R194
         tasks = (first, "true", ":::", "a", "b")
         for path, order in (("conf", "--after"), ("conf", "--after-each"), ("{}", "--after-each")):
             self.assertIn("read now", self.fanmill("submit", "--send", path, order, *tasks).stderr)
-        for end, order in ("mid", "--after"), ("absent", "--after"), ("up", "--after-each"):
+        for end, order in ("up", "--after"), ("absent", "--after"), ("mid", "--after-each"):
             self.assert_stale(f"a.{end}", "submit", "--send", "{}." + end, order, *tasks)
 
     def test_a_command_that_reads_no_old_file_gets_a_notice(self):

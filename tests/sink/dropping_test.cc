@@ -251,6 +251,30 @@ TEST(Dropping, RemembersSoManyClientsAndForgetsTheQuietestFirst) {  // R68, at t
   EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
 }
 
+TEST(Dropping, NeedsOnlyTheRecordOfASweepAfterACrash) {  // R189
+  for (const bool was_deleted : {true, false}) {
+    Rig rig;
+    rig.Join();
+    GiveRoom(rig, kAll);
+    SayOks(rig, kBatch, 1, 8000);
+    rig.Sync();
+    const JournalRow first = rig.rows().back();
+    const uint64_t used = ReadBatch(rig, kBatch).at(0).next();
+    SayOks(rig, kBatch, 1, 10);  // This copy of the result is late.
+    rig.Sync();
+    pb::Envelope read = Read(used);
+    read.mutable_read_request()->set_used(used);
+    rig.Say(Channel::kFacts, read, 20);
+    GiveRoom(rig, 0);
+    DroppedForAStart(rig);
+    ASSERT_EQ(rig.Count("R189"), 1u);
+    rig.checkpoint.clear();
+    if (!was_deleted) rig.rows()[first.sequence - 1] = first;
+    rig.Restart();
+    EXPECT_THAT(Jot(ReadBatch(rig, kBatch).at(0)), IsEmpty()) << was_deleted;
+  }
+}
+
 TEST(Dropping, TakesTheUsedOutputsOfALiveBatchThatNoReaderStillNeeds) {  // R189
   Rig rig;
   rig.Join();

@@ -367,7 +367,8 @@ TEST_F(StoreTest, LetsTheEarliestUploadOfOlderWorkersEnd) {  // R188
   Keep(1, pb::Hold::RETURNED, "h", 3);
   Hold(1, pb::Hold::RETURNED, "abcd", 1);
   Hold(1, pb::Hold::RETURNED, "efgxyz", 2);
-  EXPECT_EQ(Put(1, "abc").no_room() + Put(1, "efgxz").no_room(), "");
+  for (const char* piece : {"a", "b", "c", "e", "f", "g", "x", "z"})
+    EXPECT_EQ(Put(1, piece).no_room(), "");
   EXPECT_NE(Put(1, "y").no_room(), "");
   rig_.Tick(Seconds(1));
   EXPECT_EQ(Put(1, "d").no_room(), "");

@@ -395,8 +395,6 @@ class Submit(OnCluster):
 
     def stale_stage(self):
         words, names = self.follower()
-        if self.files.endswith("--return ."):  # Behind that, --after gets only a notice.
-            words = words.replace("--after ", "--after-each ")
         self.hold(self.submit())
         self.do(f"refuses out/ fanmill submit {words}", "release")
         self.fetch()
