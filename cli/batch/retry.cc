@@ -27,6 +27,8 @@
 #include "cli/batch/retry_order.h"
 #include "cli/batch/send_batch.h"
 #include "cli/output/family_words.h"
+#include "cli/output/follow.h"
+#include "cli/output/returned_files.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
@@ -138,13 +140,40 @@ void PrintLeftOut(const client::Family& family, uint32_t batch, const RangeSet& 
   }
 }
 
-// The exit code of --wait also covers the tasks that were left to another retry.
+// Writes the files that another retry returns for these tasks, unless a reader has had them.
+int FetchFilesOf(client::Cluster& cluster, uint32_t batch, const RangeSet& numbers,
+                 const std::string& return_to) {
+  pb::Spec spec = client::ValueReader(cluster, batch).ReadSpec().value_or(pb::Spec());
+  if (spec.files().returned().empty()) return kExitOk;
+  const absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
+  if (!ends.ok()) return Complain(ends.status());
+  if (ends->is_read) return kExitOk;
+  ReturnedFiles files;
+  if (absl::Status opened = files.WriteTo(return_to, spec); !opened.ok()) return Complain(opened);
+  Output unprinted(WordsOf(spec));
+  const auto followed = Follow(cluster, batch, unprinted,
+                               {.stop = [] { return SignalSeen() != 0; },
+                                .only_tasks = TaskNumbers(spec.numbers()).PositionsOf(numbers),
+                                .files = &files});
+  return followed.ok() ? files.ExitCode(kExitOk) : Complain(followed.status());
+}
+
+// The files and the exit code of --wait also cover the tasks that were left to another retry.
 int AwaitLeftOut(client::Cluster& cluster, const client::Family& before, uint32_t batch,
-                 const RangeSet& tasks) {
-  for (const auto& [id, each] : before.batches) {
-    if (Intersect(each.open, tasks).empty()) continue;
-    SayAbout(id, "waiting for its end", absl::StrCat("to print its outputs: fanmill results ", id));
-    if (const auto ended = AwaitStop(cluster, id); !ended.ok()) return Complain(ended.status());
+                 const RangeSet& tasks, const std::string& return_to) {
+  RangeSet unfetched = tasks;
+  for (auto next = before.batches.rbegin(); next != before.batches.rend(); ++next) {
+    const auto& [id, each] = *next;
+    const bool is_open = !Intersect(each.open, tasks).empty();
+    if (is_open)
+      SayAbout(id, "waiting for its end",
+               absl::StrCat("to print its outputs: fanmill results ", id));
+    const RangeSet own = Intersect(unfetched, Unite(each.ok, each.open));
+    unfetched = Subtract(unfetched, own);
+    const int code = own.empty() ? kExitOk : FetchFilesOf(cluster, id, own, return_to);
+    if (code != kExitOk) return code;
+    const absl::Status ended = is_open ? AwaitStop(cluster, id).status() : absl::OkStatus();
+    if (!ended.ok()) return Complain(ended);
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   }
   const absl::StatusOr<client::Family> family = client::ReadFamily(cluster, batch);
@@ -333,7 +362,8 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
                                    : SendRetry(cluster_options, options, cluster, *earlier, *family,
                                                numbers, *spec, relatives);
   const bool waits = options.waiting.wait && !options.settings.dry_run && !left_out.empty();
-  return code == kExitOk && waits ? AwaitLeftOut(cluster, *family, named.batch, left_out) : code;
+  if (code != kExitOk || !waits) return code;
+  return AwaitLeftOut(cluster, *family, named.batch, left_out, options.waiting.output.return_to);
 }
 
 int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {

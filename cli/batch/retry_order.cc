@@ -302,6 +302,9 @@ absl::Status FollowRetries(client::Cluster& cluster, pb::Spec& spec) {
   for (const uint32_t batch : typed.after()) {
     (HasUnsuccessfulTasks(cluster, batch) ? failed : rest).add_after(batch);
   }
+  for (const uint32_t batch : typed.after_any()) {
+    if (HasUnsuccessfulTasks(cluster, batch)) failed.add_after_any(batch);
+  }
   RangeSet numbers;  // The ventilator cancels the other tasks of --after-each.
   if (const uint32_t batch = typed.after_each();
       batch != 0 && HasUnsuccessfulTasks(cluster, batch)) {
@@ -319,6 +322,9 @@ absl::Status FollowRetries(client::Cluster& cluster, pb::Spec& spec) {
   if (!stages.ok() || stages->newest_retry == 0) return absl::OkStatus();
   // The check for stale inputs finds their returned files through the order. R194
   for (const uint32_t batch : stages->finished) AddBatchOnce(batch, *rest.mutable_after_any());
+  for (const uint32_t batch : std::exchange(*derived.mutable_order()->mutable_after_any(), {})) {
+    AddBatchOnce(batch, *rest.mutable_after_any());
+  }
   derived.mutable_order()->MergeFrom(rest);
   *derived.mutable_conditions() = typed;
   spec = std::move(derived);

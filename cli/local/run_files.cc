@@ -37,13 +37,23 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
 }
 
 // A record is a task's number, a blank, a path and a NUL. The number 0 has the text of a conflict.
+// The path of a read-only folder ends with a slash.
 absl::Status RunFiles::OpenLog(const std::string& path) {
   std::ifstream earlier(path);
   uint64_t number = 0;
   for (std::string text;
        earlier >> number && earlier.get() == ' ' && std::getline(earlier, text, '\0');) {
     has_conflict_ = has_conflict_ || number == 0;
-    number == 0 ? Say(text) : target_->NoteWritten(text, number);
+    if (number == 0) {
+      Say(text);
+    } else if (!text.ends_with('/')) {
+      target_->NoteWritten(text, number);
+    } else {
+      pb::FileList list;
+      list.add_folders()->set_path(text.substr(0, text.size() - 1));
+      list.mutable_folders(0)->set_mode(0555);
+      target_->WriteFolders(list, number).IgnoreError();  // Only its mode is at stake.
+    }
   }
   log_ = FileDescriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
   if (log_.get() >= 0) return absl::OkStatus();
@@ -67,6 +77,9 @@ absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& wa
     all.Update(written);
   }
   all.Update(target_->WriteFolders(returned.list, number));
+  for (const pb::FileEntry& folder : returned.list.folders()) {
+    if (folder.mode() != 0 && (folder.mode() & S_IWUSR) == 0) Log(number, folder.path() + "/");
+  }
   all.Update(target_->Sync());
   if (!all.ok()) stop_();
   return all;

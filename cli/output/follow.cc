@@ -157,9 +157,14 @@ class Follower {
     return folder.ok();
   }
 
-  // Returns true if the task that -k waits for does not run, so it may need the others' space.
+  // Returns true if another batch, or the task that -k awaits, may need the space of the held-back
+  // outputs.
   bool IsStuck() {
     if (unprinted_.empty()) return false;
+    const pb::CommandReply all = cluster_.Status().value_or(pb::CommandReply());
+    for (const client::BatchStatus& each : client::BatchesOf(all)) {
+      if (each.progress.batch() != batch_ && each.progress.started() && !each.ended()) return true;
+    }
     RangeSet awaited;
     awaited.Add(output_.turn());
     pb::ActivityRequest request;

@@ -170,7 +170,8 @@ absl::Status InOrder::SaveTask(const Waiting& waiting, const std::string& stem) 
 }
 
 bool InOrder::Full() const {
-  return waiting_.size() >= limits_.tasks || store_.disk_bytes() >= limits_.disk_bytes;
+  const uint64_t copies = saved_.empty() ? 1 : 2;
+  return waiting_.size() >= limits_.tasks || copies * store_.disk_bytes() >= limits_.disk_bytes;
 }
 
 std::string InOrder::WhyFull(const TaskWords& words) const {

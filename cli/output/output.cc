@@ -71,7 +71,8 @@ absl::Status Output::Take(const client::Result& result) {
 }
 
 absl::Status Output::Flush() {
-  absl::Status flushed = printer_ == nullptr ? absl::OkStatus() : printer_->Flush(synced_);
+  Stage* const first = order_ != nullptr ? order_.get() : printer_.get();
+  absl::Status flushed = first == nullptr ? absl::OkStatus() : first->Flush(synced_);
   for (const std::unique_ptr<Stage>& stage : beside_) flushed.Update(stage->Flush(synced_));
   return flushed;
 }

@@ -22,7 +22,8 @@ Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
               absl::StrCat("the results of ", CountText(lost, "task"), " of batch ", batch,
                            " are missing: an earlier reader had received them, and the sink has "
                            "deleted them to make room"),
-              "use the output of that reader, or run those tasks again"};
+              "use the output of that reader (-k may have left some in a folder fanmill-outputs-* "
+              "that it has named), or run those tasks again"};
     }
     return {"lost",
             absl::StrCat("batch ", batch, " has ended, but the results of ", lost, " of its ",

@@ -100,8 +100,9 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
   return absl::OkStatus();
 }
 
-// An existing folder keeps its mode. A read-only one takes files only if the task's is read-only
-// too, as in a second run. If a link has the folder's name, Write reports that for each file.
+// An existing folder keeps its mode, unless the task's is read-only. Only then does a read-only one
+// take files, as in a second run. If a link has the folder's name, Write reports that for each
+// file.
 absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t number) {
   absl::Status all;
   for (const pb::FileEntry& entry : list.folders()) {
@@ -119,8 +120,8 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
     struct stat status = {};
     const bool is_read_only = (entry.mode() & S_IWUSR) == 0;
     if ((is_new || is_read_only) && entry.mode() != 0 && fstat(place->folder.get(), &status) == 0) {
-      const mode_t mode =
-          is_new ? entry.mode() | S_IRUSR | S_IXUSR | (status.st_mode & S_ISGID) : status.st_mode;
+      const mode_t mode = is_new ? entry.mode() | S_IRUSR | S_IXUSR | (status.st_mode & S_ISGID)
+                                 : status.st_mode & (entry.mode() | ~mode_t{0222});
       fchmod(place->folder.get(), mode | S_IWUSR);
       if ((mode & S_IWUSR) == 0) read_only_.emplace(whole, mode);
     }

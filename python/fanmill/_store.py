@@ -168,7 +168,8 @@ class Store:
                              else each.bytes for each in reply.pieces)
             if hashlib.sha256(piece).digest() != names[at]:
                 raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was deleted, "
-                           "or the disk is damaged (see fanmill verify)")
+                           "perhaps to make room after an earlier reader had received it, or the "
+                           "disk is damaged (see fanmill verify)")
             whole.write(piece)
         return whole.getvalue()
 

@@ -113,6 +113,25 @@ class PrivateTest(rig.FilesTest):
             done = self.fanmill(*self.verb, "--send=model", "--array=1-200", "--tool", "./tool")
             self.assertEqual(done.stdout.split(), ["one"] * 100)
 
+    def test_a_tool_cannot_hide_its_change_by_restoring_the_time(self):  # R184
+        hiding = RARE_TOOL.replace('("bad")', '("bad"); import os; os.utime(model, (1, 1))')
+        for _ in self.ways():
+            self.write("model", "one")
+            os.utime(self.work / "model", (1, 1))
+            self.write("tool", hiding, 0o755)
+            done = self.fanmill(*self.verb, "--send=model", "--array=1-60", "--tool", "./tool")
+            self.assertEqual(done.stdout.split(), ["one"] * 30)
+
+    def test_a_read_only_folder_gets_its_mode_after_a_kill_too(self):
+        self.start_command("run", "run", "-j1", "--state", "../runs", "--return", ".", "--shell",
+                           'until [ {} = a -o -e "$HOME/go" ]; do sleep 0.05; done; '
+                           "mkdir -m 555 {}; echo made {}", ":::", "a", "b")
+        self.until(lambda: "made a" in self.logs())
+        self.kill("run")
+        (self.folder / "go").touch()
+        self.until(lambda: self.fanmill("continue", "--state=../runs", code=None).returncode == 0)
+        self.assertEqual([(self.work / name).stat().st_mode & 0o777 for name in "ab"], [0o555] * 2)
+
     def test_a_read_only_folder_returns_also_in_a_second_run(self):  # R185
         for _ in self.ways():
             folders = (self.work / "d", self.work / "d/e")

@@ -178,8 +178,14 @@ class SmallSinkTest(rig.FilesTest):
         expected = self.fill_behind_the_first_task()
         (self.folder / "go").touch()
         self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
-        for folder in re.findall(r"stay in (\S+) until", self.logs()):
-            self.assertFalse(pathlib.Path(folder).exists())
+
+    def test_outputs_that_wait_for_their_turn_give_way_to_another_batch(self):
+        expected = self.fill_behind_the_first_task()
+        self.assertEqual(self.fanmill("exec", "echo", "other").stdout, "other\n")
+        saved = self.saved_outputs()
+        (self.folder / "go").touch()
+        self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
+        self.assertFalse(saved.exists())
 
     def test_outputs_that_wait_for_their_turn_outlast_their_reader(self):
         expected = self.fill_behind_the_first_task()

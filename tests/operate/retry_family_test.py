@@ -87,8 +87,15 @@ class RetryFamilyTest(rig.ClusterTest):
         self.write("mid", "old")
         self.ended("--return={}", "--shell", 'test "$V" && echo new > {}', ":::", "mid")
         self.fanmill("wait", self.retry("--env=V=1", 1))
-        for order in "--after=1", "--after-each=1":
+        for order in "--after=1", "--after-each=1", "--after-any=1":
             self.assert_refused(2, "--return-to . 2", "submit", order, "cat", ":::", "mid")
+        self.fanmill("retry", "--wait", 1)  # It has nothing to run, but files to write.
+        self.assertEqual(self.files("mid"), {"mid": "new\n"})
+
+    def test_after_any_awaits_a_retry_that_may_rewrite_its_input(self):  # R191
+        self.ended("false", ":::", 1)
+        again = self.retry("--hold", 1)
+        self.assert_awaits(self.submit("--after-any=1", "true", ":::", 1), again)
 
     def test_a_changed_file_of_pipe_is_named_or_refused(self):  # R192
         self.ended("--shell", 'echo half$V > {}; test "$V"', ":::", "rows")

@@ -36,6 +36,7 @@ absl::Status SentCopy::Write(const Source& source, const std::string& path, cons
     source_stamp = Stamp(status);
     const bool is_live = source.kind == Source::Kind::kLive;
     if (is_live) {
+      source_path = source.path;
       DescribeFile(status, entry);
       entry.mutable_content()->set_size(source_stamp.size);
     } else if (!source.IsUnchanged(source_stamp)) {
@@ -71,7 +72,12 @@ bool SentCopy::HasSentBytes(const std::string& path, const Stamp& now) const {
 }
 
 bool SentCopy::KeepsData(const std::string& path, const Stamp& now) {
-  if (!now.HasDataOf(stamp) || !HasSentBytes(path, now)) return false;
+  if (!now.HasDataOf(stamp)) return false;
+  if (now != stamp && !source_path.empty() && !IsHashed()) {  // A task may have restored the time.
+    const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
+    if (Stamp::Of(source_path) != source_stamp || !Hash(source_path, unwatched).ok()) return false;
+  }
+  if (!HasSentBytes(path, now)) return false;
   stamp = now;
   return true;
 }

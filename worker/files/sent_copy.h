@@ -31,6 +31,7 @@ struct SentCopy {
   pb::FileEntry entry;
   bool is_own = false;  // It belongs to one task.
   Stamp stamp = {};
+  std::string source_path = {};  // of a live file
   Stamp source_stamp = {};
 };
 
