@@ -98,7 +98,7 @@ void SinkRoom::OnReport(const JournalRoom& room) {
 }
 
 void SinkRoom::OnRowsDeleted(uint64_t bytes) {
-  space_min_ = SpaceBytes();
+  space_min_ = std::min(SpaceBytes(), space_max_);  // A restart deletes before the first report.
   result_bytes_ -= std::min(result_bytes_, bytes);
   OnFreed(bytes);
 }

@@ -96,6 +96,7 @@ class PrivateTest(rig.FilesTest):
     def test_a_task_changes_only_its_own_regular_copy(self):  # R184
         for _ in self.ways():
             sent = {"d/big": self.write("d/big", noise(2 * MIB), 0o400)}
+            os.utime(self.work / "d/big", (1, 1))  # A file of the last 20 ms is copied again.
             done = self.shell("--send d", "find d -type f -printf '%s %n %m %C@\\n'; eval {}",
                               ":", "echo > d/big", "echo >> d/big", ":").stdout.splitlines()
             self.assertEqual([line.split()[:3] for line in done], [[str(2 * MIB), "1", "600"]] * 4)

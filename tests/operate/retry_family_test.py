@@ -90,7 +90,7 @@ class RetryFamilyTest(rig.ClusterTest):
         for order in "--after=1", "--after-each=1", "--after-any=1":
             self.assert_refused(2, "--return-to . 2", "submit", order, "cat", ":::", "mid")
         self.fanmill("retry", "--wait", 1)  # It has nothing to run, but files to write.
-        self.assertEqual(self.files("mid"), {"mid": "new\n"})
+        self.assertEqual(self.files("mid"), {"mid": "new"})
 
     def test_after_any_awaits_a_retry_that_may_rewrite_its_input(self):  # R191
         self.ended("false", ":::", 1)
