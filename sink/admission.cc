@@ -70,7 +70,7 @@ std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, cons
     kept = {failed, Encode(Wire{failed, {}})};
     for (pb::OutputPart& output : batch.fold.parts().Unclaimed()) {
       if (output.chunk() == chunk.chunk() && output.task() == large.task())
-        frees_room |= Discard(batch, std::move(output), *failed, scene);
+        frees_room |= Discard(batch, std::move(output), scene);
     }
   }
   if (!frees_room && !HasRoomFor(Commit::BytesOf(kept), scene)) return std::nullopt;
@@ -93,6 +93,7 @@ bool Admission::HasRoomFor(uint64_t bytes, const Scene& scene) {
 
 bool Admission::AdmitPart(const Wire& wire, const Batch& batch, const Scene& scene) {  // R188
   const pb::OutputPart& part = wire.envelope->output();
+  abandoned_at_.reset();
   const Batch* const first = scene.now < turn_.until ? scene.batches.Find(turn_.batch) : nullptr;
   if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task)) {
     if (!turn_.Has(part)) return false;
@@ -106,30 +107,41 @@ bool Admission::AdmitPart(const Wire& wire, const Batch& batch, const Scene& sce
   }
   const bool may_pass =
       room_.LacksMemoryAlone() || deletions_.is_sweeping() || batch.IsBeingUsed(scene.now);
-  if (!may_pass && options_.has_store) GiveTurn(*wire.envelope, scene);
+  const OutputTurn turn{part.batch(), part.chunk(), part.task(), scene.now + kPartsRepeatWithin};
+  if (!may_pass && DiscardAllBut(turn, scene)) turn_ = turn;
   return false;
 }
 
-void Admission::GiveTurn(const pb::Envelope& refused, const Scene& scene) {
-  const pb::OutputPart& part = refused.output();
-  const OutputTurn turn{part.batch(), part.chunk(), part.task(), scene.now + kPartsRepeatWithin};
+// Returns true if it has discarded an unfinished output.
+bool Admission::DiscardAllBut(const OutputTurn& spared, const Scene& scene) {
+  bool has_discarded = false;
   for (auto& [number, batch] : scene.batches.all()) {
-    if (batch.closing || batch.fold.closed()) continue;
+    if (!options_.has_store || batch.closing || batch.fold.closed()) continue;
     for (pb::OutputPart& other : batch.fold.parts().Unclaimed()) {
-      if (turn.Has(other) || !Discard(batch, std::move(other), refused, scene)) continue;
+      if (spared.Has(other) || !Discard(batch, std::move(other), scene)) continue;
       scene.Count("R188");
-      turn_ = turn;
+      has_discarded = true;
     }
   }
+  return has_discarded;
+}
+
+// The parts of dead workers may fill the sink, so that no task starts whose output could take a
+// turn.
+void Admission::DiscardAbandoned(const Scene& scene) {
+  if (!abandoned_at_.has_value()) abandoned_at_ = scene.now + kPartsRepeatWithin;
+  if (scene.now < *abandoned_at_) return;
+  abandoned_at_.reset();
+  DiscardAllBut({}, scene);
 }
 
 // The parts go only after a row records it, because a checkpoint may name them. That row needs the
 // header of a worker's message. Returns false if it is already on its way.
-bool Admission::Discard(Batch& batch, pb::OutputPart output, const pb::Envelope& header,
-                        const Scene& scene) {
+bool Admission::Discard(Batch& batch, pb::OutputPart output, const Scene& scene) {
   if (!batch.arriving.insert(PartKey(output)).second) return false;
   output.set_batch(batch.fold.batch());
-  auto envelope = std::make_shared<pb::Envelope>(header);
+  auto envelope = std::make_shared<pb::Envelope>(NewEnvelope(scene.self));
+  envelope->set_role(pb::WORKER);
   *envelope->mutable_output() = std::move(output);
   commit_.WriteFrame(batch.fold.batch(), {envelope, Encode(Wire{envelope, {}})}, scene.now,
                      scene.outbox);
@@ -177,6 +189,7 @@ void Admission::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb:
   if (room_.Lack(wanted) == 0) return;
   reply.set_no_room(room_.WhyFull());
   if (unsent.waited_us() < kUploadWaitsAfterUs) return;
+  DiscardAbandoned(scene);
   upload_waits_until_ = scene.now + kUploadAsksWithin;
   Batch* const batch = scene.batches.Find(number);
   // A batch whose inputs wait does not pause, because its tasks free their space.
@@ -197,7 +210,9 @@ void Admission::MakeRoomForTasks(const pb::FactsRequest& request, const Scene& s
     const bool ends_tasks = !facts.finalise().empty() || facts.delays_finalise();
     batch->stalled_requests = ends_tasks ? 0 : batch->stalled_requests + 1;
   }
-  if (waits) deletions_.MakeRoom(room_.WantedForTasks(), scene);
+  if (!waits) return;
+  deletions_.MakeRoom(room_.WantedForTasks(), scene);
+  if (!room_.LacksMemoryAlone()) DiscardAbandoned(scene);
 }
 
 void Admission::Report(pb::FactsReply& reply, const Scene& scene) const {

@@ -49,8 +49,9 @@ class Admission {
   };
 
   bool HasRoomFor(uint64_t bytes, const Scene& scene);
-  bool Discard(Batch& batch, pb::OutputPart output, const pb::Envelope& header, const Scene& scene);
-  void GiveTurn(const pb::Envelope& refused, const Scene& scene);
+  bool Discard(Batch& batch, pb::OutputPart output, const Scene& scene);
+  bool DiscardAllBut(const OutputTurn& spared, const Scene& scene);
+  void DiscardAbandoned(const Scene& scene);
   void MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb::StoreReply& reply,
                          const Scene& scene);
 
@@ -60,7 +61,8 @@ class Admission {
   SinkRoom& room_;
   Deletions& deletions_;
   OutputTurn turn_;
-  Instant upload_waits_until_{};  // the latest of all batches
+  std::optional<Instant> abandoned_at_;  // if no part arrives before then
+  Instant upload_waits_until_{};         // the latest of all batches
 };
 
 }  // namespace fanmill

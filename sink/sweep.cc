@@ -58,8 +58,7 @@ bool OutputSweep::Begin(const Batch& batch, uint64_t bytes, Outbox& outbox) {
 bool OutputSweep::BeginWithFailures(const Batch& batch, uint64_t bytes_min,
                                     const LedgerScene& scene) {
   const uint64_t last = batch.fold.last_terminal_row();
-  const bool with_retried =
-      batch.stalled_requests >= kStalledRequestsMax && !batch.fold.attempts().empty();
+  const bool with_retried = batch.stalled_requests >= kStalledRequestsMax;
   if ((last <= batch.failures_swept_through && !with_retried) || last >= EndOf(batch)) return false;
   const pb::ReleasedFact ends = batch.fold.Released();
   RangeSet ended;

@@ -22,9 +22,9 @@ class OutputSweep {
   // REQUIRES: no search is running.
   bool Begin(const Batch& batch, uint64_t bytes, Outbox& outbox);
   // Starts a search for the outputs of all attempts of the ended tasks, and in a stalled batch also
-  // for those of the other failed attempts. Returns false unless the reader has used all ends, and
-  // the search can find more than the last one. It deletes nothing if it finds less than
-  // `bytes_min`. REQUIRES: no search is running.
+  // for those of late results and the other failed attempts. Returns false unless the reader has
+  // used all ends, and the search can find more than the last one. It deletes nothing if it finds
+  // less than `bytes_min`. REQUIRES: no search is running.
   bool BeginWithFailures(const Batch& batch, uint64_t bytes_min, const LedgerScene& scene);
   bool is_running() const { return batch_ != 0; }
   // Returns the rows to delete, and asks for the next page unless the search is over.

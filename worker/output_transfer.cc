@@ -69,6 +69,7 @@ std::optional<uint64_t> OutputTransfer::OnRead(const Identity& identity, const O
   if (read.bytes.empty() || item.next.offset >= output.size) EndOutput(item);
   if (item.next.output < item.packet.large.size()) return std::nullopt;
   outbox.Send(kBulkResults, Wire{item.packet.envelope, {}});
+  if (!read.bytes.empty()) --parts_sent_;  // GoBack would miss a refusal of this last part.
   const uint64_t chunk = item.chunk;
   queue_.pop_front();
   return chunk;

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "tests/sim/cluster.h"
 
@@ -30,9 +32,13 @@ class SmallSink : public testing::TestWithParam<Harm> {
     return batch;
   }
 
-  Coverage RunSeeds(uint64_t seeds) {
+  // Runs the first `count` seeds, and the `rare` ones, each of which meets a rare state.
+  Coverage RunSeeds(uint64_t count, std::vector<uint64_t> rare = {}) {
+    std::vector<uint64_t> seeds = std::move(rare);
+    for (uint64_t seed = 1; seed <= (GetParam() == Harm::kNone ? 1 : count); ++seed)
+      seeds.push_back(seed);
     Coverage met;
-    for (uint64_t seed = 1; seed <= (GetParam() == Harm::kNone ? 1 : seeds); ++seed) {
+    for (const uint64_t seed : seeds) {
       const Outcome outcome = Simulate(ScenarioOf(seed));
       if (!outcome.failures.empty())
         ADD_FAILURE() << "seed " << seed << ": " << outcome.failures.front();
@@ -62,7 +68,7 @@ class SmallSink : public testing::TestWithParam<Harm> {
 TEST_P(SmallSink, PassesEachSmallOutputOnce) {  // R189
   plan_.sink_disk = 256 << 10;
   AddBatch(200, 8 << 10);
-  const Coverage met = RunSeeds(6);
+  const Coverage met = RunSeeds(6, {9});  // Late results fill the sink.
   EXPECT_GT(met.Of("seen.used_result_deleted"), 0u);
   EXPECT_GT(met.Of("node.reader_killed"), 0u);
 }
@@ -71,7 +77,7 @@ TEST_P(SmallSink, PassesEachLargeOutputOnceAndKeepsThoseOfAnotherReader) {  // R
   plan_.sink_disk = 2 << 20;
   AddBatch(60, 200 << 10);
   AddBatch(50, 1 << 10).reports_used = false;
-  EXPECT_GT(RunSeeds(6).Of("seen.used_result_deleted"), 0u);
+  EXPECT_GT(RunSeeds(6, {17}).Of("seen.used_result_deleted"), 0u);  // A socket for outputs dies.
 }
 
 TEST_P(SmallSink, PassesTheOutputsOfFailures) {  // R189
@@ -108,12 +114,12 @@ TEST_P(SmallSink, TakesOutputsInTurnsIfTheyFitOnlyAlone) {  // R188
   BatchPlan& batch = AddBatch(4, 10 << 20);
   batch.min_workers = 3;
   batch.run_max = batch.run_min;
-  EXPECT_GT(RunSeeds(6).Of("node.R188"), 0u);
+  EXPECT_GT(RunSeeds(6, {67}).Of("node.R188"), 0u);  // Abandoned parts fill the sink.
 }
 
 TEST_P(SmallSink, FailsOnlyTheOutputThatCanNeverFit) {  // R188
   AddBatch(12, 2 << 20).huge.Add(4, 6);
-  EXPECT_GT(RunSeeds(6).Of("seen.output_too_large"), 0u);
+  EXPECT_GT(RunSeeds(6, {41}).Of("seen.output_too_large"), 0u);
 }
 
 TEST_P(SmallSink, RefusesAnUploadForGoodOnlyIfItCanNeverFit) {  // R188
