@@ -18,7 +18,9 @@ using Need = HeldPieces::Need;
 constexpr uint64_t kCachedInputBytesMax = uint64_t{50} << 30;
 // An upload that waits for space asks again within this time.
 constexpr Duration kUploadAsksWithin = Seconds(1);
-// A worker repeats the parts of an output within this time.
+// So does an output that waits for its turn.
+constexpr Duration kOutputAsksWithin = Seconds(2);
+// A worker that sends no part for so long may be dead.
 constexpr Duration kPartsRepeatWithin = Seconds(10);
 
 // Turns the task's result into a failure without large outputs, as a worker does in R147.
@@ -91,12 +93,15 @@ bool Admission::HasRoomFor(uint64_t bytes, const Scene& scene) {
   return fits;
 }
 
-bool Admission::AdmitPart(const Wire& wire, const Batch& batch, const Scene& scene) {  // R188
+bool Admission::AdmitPart(const Wire& wire, Batch& batch, const Scene& scene) {  // R188
   const pb::OutputPart& part = wire.envelope->output();
   abandoned_at_.reset();
   const Batch* const first = scene.now < turn_.until ? scene.batches.Find(turn_.batch) : nullptr;
   if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task)) {
-    if (!turn_.Has(part)) return false;
+    if (!turn_.Has(part)) {
+      batch.upload_waits_until = scene.now + kOutputAsksWithin;
+      return false;
+    }
     turn_.until = scene.now + kPartsRepeatWithin;
   }
   if (HasRoomFor(Commit::BytesOf(wire), scene)) {

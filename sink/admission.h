@@ -25,7 +25,7 @@ class Admission {
   // Returns the results as the sink writes them, or nullopt if they do not fit now.
   std::optional<Wire> AdmitResults(const Wire& wire, Batch& batch, const Scene& scene);
   void OnCounted(const pb::ResultChunk& chunk);
-  bool AdmitPart(const Wire& wire, const Batch& batch, const Scene& scene);
+  bool AdmitPart(const Wire& wire, Batch& batch, const Scene& scene);
   // Returns the fields of the reply that are about space.
   pb::StoreReply AdmitPut(const pb::StoreRequest& request, const Scene& scene);
 

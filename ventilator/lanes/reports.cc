@@ -9,12 +9,17 @@ namespace {
 constexpr Duration kDoubtAfter = Millis(300);  // R34 for a chunk that the net may not have taken
 constexpr uint64_t kRunUsMax = uint64_t{1} << 48;  // A longer run time is not believed.
 
+// Returns true if the sink may refuse the chunk's results, which then are not stuck. R65, R188
+bool AwaitsSinkRoom(const Mill& mill, const Chunk& chunk) {
+  const Batch* const batch = mill.Find(chunk.batch);
+  return mill.sink_room == 0 || (batch != nullptr && batch->lacks_sink_room);
+}
+
 // A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
 // since it was last told RESEND.
 Row JudgeHeld(Instant now, const Mill& mill, const Chunk& here) {
   if (!here.finished || mill.SinkIsSilent(now)) return Row::kKeep;  // no ack can be late
-  // While the sink is full, no result can be stuck, for it is dropped there.
-  const bool may_be_stuck = here.resent && !here.late && mill.sink_room != 0;
+  const bool may_be_stuck = here.resent && !here.late && !AwaitsSinkRoom(mill, here);
   if (may_be_stuck && now >= After(here.resent_at, mill.options.lease)) return Row::kStuck;
   return now > After(here.finished_at, mill.options.resend_after) ? Row::kResend : Row::kKeep;
 }
@@ -197,7 +202,7 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
   const Row row = JudgeHeld(now, mill_, chunk);
   if (row == Row::kResend) {
-    if (!chunk.resent || mill_.sink_room == 0) chunk.resent_at = now;
+    if (!chunk.resent || AwaitsSinkRoom(mill_, chunk)) chunk.resent_at = now;
     chunk.resent = true;
     chunk.finished_at = now;
   } else if (row == Row::kStuck) {
