@@ -93,6 +93,17 @@ class PrivateTest(rig.FilesTest):
         self.wait("--return", ".", *words)
         self.assertEqual(self.tree(), {"model": b"1"})
 
+    def test_sees_the_write_of_a_tool_through_mmap_on_tmpfs(self):  # R184
+        self.cache.mkdir()
+        self.start_host("far", script="mount -t tmpfs -o mode=700 none cache")
+        self.write("model", "one")
+        os.utime(self.work / "model", (1, 1))
+        add = "import mmap, os; f = os.open(model, 2); m = mmap.mmap(f, 0); os.close(f); m[0] += 1"
+        for change in add, add + "; m.close()":
+            self.write("tool", RARE_TOOL.replace('model.write_text("bad")', change), 0o755)
+            done = self.wait("--send=model", "--array=1-120", "--tool", "./tool")
+            self.assertEqual(done.stdout.split(), ["one"] * 60)
+
     def test_a_task_changes_only_its_own_regular_copy(self):  # R184
         for _ in self.ways():
             sent = {"d/big": self.write("d/big", noise(2 * MIB), 0o400)}

@@ -1,9 +1,12 @@
 #include "worker/files/mapped_writes.h"
 
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/inotify.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+#include <csignal>
 
 namespace fanmill {
 
@@ -12,15 +15,25 @@ bool MappedWrites::AreUnrecordedIn(const std::string& folder) {
   return statfs(folder.c_str(), &disk) == 0 && disk.f_type == TMPFS_MAGIC;
 }
 
-void MappedWrites::Watch(const std::string& path) {
-  if (events_.get() < 0) events_ = FileDescriptor(inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
-  paths_.emplace(inotify_add_watch(events_.get(), path.c_str(), IN_CLOSE_WRITE | IN_ONESHOT), path);
+// The kernel grants no read lease on such a file. A writer that comes during the lease raises a
+// signal, and SIGURG is ignored by default.
+bool MappedWrites::IsOpenForWriting(const std::string& path) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  return fcntl(file.get(), F_SETSIG, SIGURG) != 0 || fcntl(file.get(), F_SETLEASE, F_RDLCK) != 0 ||
+         fcntl(file.get(), F_SETLEASE, F_UNLCK) != 0;
 }
 
-std::vector<std::string> MappedWrites::TakeWritten() {
-  std::vector<std::string> written;
+void MappedWrites::Watch(const std::string& path) {
+  if (events_.get() < 0) events_ = FileDescriptor(inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+  const int watch = inotify_add_watch(events_.get(), path.c_str(), IN_CLOSE_WRITE | IN_ONESHOT);
+  if (watch >= 0) paths_.erase(watch);  // The file may have had another name.
+  paths_.emplace(watch, path);
+}
+
+std::set<std::string> MappedWrites::TakeWritten() {
+  std::set<std::string> written;
   const auto take = [&](int watch) {
-    while (const auto entry = paths_.extract(watch)) written.push_back(entry.mapped());
+    while (const auto entry = paths_.extract(watch)) written.insert(entry.mapped());
   };
   take(-1);
   // The event of a watched file has no name behind it.

@@ -4,8 +4,8 @@
 #define FANMILL_WORKER_FILES_MAPPED_WRITES_H_
 
 #include <map>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "lib/os/file.h"
 
@@ -14,10 +14,12 @@ namespace fanmill {
 class MappedWrites {
  public:
   static bool AreUnrecordedIn(const std::string& folder);
+  // A tool may keep its mapping, and then no watch reports it. Returns true in doubt.
+  static bool IsOpenForWriting(const std::string& path);
 
   void Watch(const std::string& path);
   // Returns the paths that may have been written, and stops watching them.
-  std::vector<std::string> TakeWritten();
+  std::set<std::string> TakeWritten();
 
  private:
   FileDescriptor events_;

@@ -64,7 +64,7 @@ absl::Status ScratchFolder::MakeRoot() {
   if (mkdir(path().c_str(), ACCESSPERMS) == 0) {
     default_mode_ = Stamp::Of(path()).mode & ACCESSPERMS;  // umask(2) is not thread-safe.
     chmod(path().c_str(), S_IRWXU);
-    if (!is_of_tool_ && MappedWrites::AreUnrecordedIn(path())) mapped_writes_.emplace();
+    if (MappedWrites::AreUnrecordedIn(path())) mapped_writes_.emplace();
   } else if (errno != EEXIST) {
     return Error();
   }
@@ -74,6 +74,7 @@ absl::Status ScratchFolder::MakeRoot() {
 // A tool's last task has had no Clear, and neither has a task that could not start.
 void ScratchFolder::DropUsedCopies() {
   const bool is_checked = std::exchange(is_checked_, false) || !is_of_tool_;
+  if (!is_checked) NoteMappedWrites();
   for (auto next = copies_.begin(); next != copies_.end();) {
     const auto entry = next++;
     SentCopy& copy = entry->second;
@@ -86,7 +87,24 @@ void ScratchFolder::DropUsedCopies() {
   }
 }
 
+// Outdates the stamps of the copies that a task may have written, as a recorded write does.
+void ScratchFolder::NoteMappedWrites() {
+  if (!mapped_writes_.has_value()) return;
+  for (auto& [name, copy] : copies_) {
+    const bool may_be_mapped = is_of_tool_ && S_ISREG(copy.stamp.mode);
+    if (may_be_mapped && MappedWrites::IsOpenForWriting(JoinPath(path(), name)))
+      copy.stamp.changed_s = 0;
+  }
+  for (const std::string& written : mapped_writes_->TakeWritten()) {
+    const auto copy = copies_.find(written.substr(path().size() + 1));
+    if (copy == copies_.end()) continue;
+    copy->second.stamp.changed_s = 0;
+    if (is_of_tool_) mapped_writes_->Watch(written);  // It stays if its bytes are unchanged.
+  }
+}
+
 bool ScratchFolder::CheckCommonCopies() {
+  NoteMappedWrites();
   is_checked_ = !is_changed_by_tool_ && std::ranges::all_of(copies_, [this](auto& entry) {
     return entry.second.is_own || IsIntact(entry.second);
   });
@@ -142,8 +160,8 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own, const Trans
     absl::Status copied = copy.Write(source, to, folder_.root(), watch);
     if (!copied.ok()) unlink(to.c_str());
     if (!copied.ok()) return copied;
-    if (mapped_writes_.has_value()) mapped_writes_->Watch(to);
   }
+  if (!entry.is_folder() && mapped_writes_.has_value()) mapped_writes_->Watch(to);
   copies_.emplace(entry.path(), std::move(copy));
   return absl::OkStatus();
 }
@@ -202,12 +220,7 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
 absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
                                   Returned& returned) {
   RemoveTree(temporary());
-  if (mapped_writes_.has_value()) {
-    for (const std::string& written : mapped_writes_->TakeWritten()) {
-      const auto copy = copies_.find(written.substr(path().size() + 1));
-      if (copy != copies_.end()) copy->second.stamp.changed_s = 0;  // as after a recorded write
-    }
-  }
+  NoteMappedWrites();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
     const std::string why = ErrorText(errno);

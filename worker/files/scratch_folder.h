@@ -44,6 +44,7 @@ class ScratchFolder {
  private:
   absl::Status MakeRoot();
   void DropUsedCopies();
+  void NoteMappedWrites();
   bool IsIntact(SentCopy& copy) const;
   absl::Status PlaceAll(const Furnishing& files, bool is_own, const TransferWatch& watch);
   absl::Status Place(const Source& source, bool is_own, const TransferWatch& watch);
