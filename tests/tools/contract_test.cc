@@ -127,6 +127,15 @@ TEST_F(ToolContract, ADeathFailsTheOnlyUnansweredTask) {
   EXPECT_THAT(Of({"exit 0", "kill TERM, $$"}), ElementsAre("FAILED 1", "SIGNALLED 15"));
 }
 
+TEST_F(ToolContract, ABatchMayNameItsTool) {
+  spec_ = Marked(ExecSpec({"perl", FANMILL_PUPPET}), mark_);
+  spec_.set_handler("tool");
+  spec_.add_env("FANMILL_TOOL_NAME=resize");
+  EXPECT_THAT(Of({"exit 3"}), ElementsAre("FAILED 3"));
+  EXPECT_EQ(failure_.err, "tool 'resize' exited with code 3 without an answer\n");
+  EXPECT_THAT(Log(), ElementsAre("resize 1: exited with code 3 without an answer"));
+}
+
 TEST_F(ToolContract, ADeathWithSeveralUnansweredFailsOnlyTheTaskThatCausesIt) {
   // The first process dies with two answers in its buffer.
   Begin("$gathers = !-e 'started'; touch 'started'");

@@ -12,6 +12,7 @@
 #include "lib/os/process.h"
 #include "worker/exec/grant.h"
 #include "worker/exec/tally.h"
+#include "worker/process/variables.h"
 
 namespace fanmill {
 namespace {
@@ -26,6 +27,15 @@ std::string InPlaceOfShell(const std::string& script) {
                               first.find('=') == first.npos && !first.empty() && first != "exec" &&
                               first != ".";
   return is_one_program ? "exec " + script : script;
+}
+
+std::string NameOfTool(const pb::Spec& spec) {
+  if (spec.handler() != kToolHandler) return spec.handler();
+  std::string name;
+  for (const std::string& entry : spec.env()) {
+    if (SetsVariable(entry, "FANMILL_TOOL_NAME")) name = entry.substr(entry.find('=') + 1);
+  }
+  return name.empty() ? absl::StrJoin(spec.argv(), " ") : name;
 }
 
 // A copy, so that the batch's own spec ends with the batch.
@@ -47,8 +57,7 @@ Tool::Tool(const HandlerTools& tools, const RunTasks& work)
     : tools_(tools),
       batch_(work.spec->handler() == kToolHandler ? work.batch : 0),
       spec_(work.spec),
-      name_(Printable(batch_ == 0 ? work.spec->handler() : absl::StrJoin(work.spec->argv(), " "),
-                      kTypedBytesShown)),
+      name_(Printable(NameOfTool(*work.spec), kTypedBytesShown)),
       maker_(batch_, SpecOfTool(tools.tool, *work.spec), tools.environment, !tools.host.empty()),
       times_(tools.tool.times) {
   for (const std::string& entry : maker_.spec()->env()) {
