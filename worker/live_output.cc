@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/handlers.h"
 #include "lib/core/wire.h"
 
 namespace fanmill::worker {
@@ -15,7 +16,7 @@ void LiveOutput::OnPeek(const pb::OutputRequest& request, Outbox& outbox) {
   reply.set_request(request.request());
   if (!slot.has_value() || spec == nullptr) {
     reply.set_state(pb::OutputReply::NOT_RUNNING);
-  } else if (spec->handler() != "exec") {
+  } else if (spec->handler() != "exec" && !IsTool(spec->handler())) {
     reply.set_state(pb::OutputReply::NO_LIVE_OUTPUT);
   } else if (open_ == kOpenPeeksMax) {
     reply.set_state(pb::OutputReply::BUSY);

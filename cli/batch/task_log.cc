@@ -140,15 +140,17 @@ class TaskLog {
     }
     chunk_ = live.chunk();
     live_at_ = Now();
-    client::Result result;
-    result.out = live.stdout_bytes();
-    result.err = live.stderr_bytes();
-    if (result.out.empty() && result.err.empty()) return absl::OkStatus();
-    pause_ = {};
-    out_.AddLive(result.out);
-    err_.AddLive(result.err);
-    const absl::Status printed = printer_.Take(result, nullptr);
-    return printed.ok() ? FlushStdout() : printed;
+    for (const bool is_stderr : {false, true}) {
+      client::Result piece;
+      piece.part = true;
+      piece.is_stderr = is_stderr;
+      piece.text = is_stderr ? live.stderr_bytes() : live.stdout_bytes();
+      if (piece.text.empty()) continue;
+      pause_ = {};
+      (is_stderr ? err_ : out_).AddLive(piece.text);
+      if (absl::Status printed = printer_.Take(piece, nullptr); !printed.ok()) return printed;
+    }
+    return FlushStdout();
   }
 
   // Returns an error if the command should not wait for the task.

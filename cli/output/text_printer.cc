@@ -1,6 +1,7 @@
 #include "cli/output/text_printer.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -30,10 +31,16 @@ absl::Status TextPrinter::Take(const client::Result& result, const std::string* 
       result.status == pb::CANCELLED) {
     return absl::OkStatus();
   }
-  if ((!words_.is_tool && result.value.empty()) || result.part) return Print(result, payload);
+  const std::string& out = result.part && !result.is_stderr ? result.text : result.out;
+  if (!out.empty()) is_out_in_line_ = !out.ends_with('\n');
+  if (result.part) return Print(result, payload);
+  const bool lacks_newline = std::exchange(is_out_in_line_, false);
+  if (!words_.is_tool && result.value.empty()) return Print(result, payload);
   client::Result lines;
   lines.task = result.task;
-  if (result.ok()) lines.out = AsLine(result.out + result.value);
+  lines.out = result.out;  // R206
+  if (lacks_newline) lines.out += '\n';
+  if (result.ok()) lines.out += AsLine(result.value);
   if (!result.err.empty()) lines.err = AsLine(result.err);
   return Print(lines, payload);
 }

@@ -40,6 +40,7 @@ class TextPrinter final : public Stage {
 
   const TaskWords& words_;
   bool tag_;
+  bool is_out_in_line_ = false;  // The task's stdout so far lacks a final newline.
   TaggedLines out_;
   TaggedLines err_;
 };

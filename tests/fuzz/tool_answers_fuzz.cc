@@ -21,13 +21,15 @@ bool ReadAnswers(std::string_view input, size_t piece_bytes, std::string& answer
     }
     FANMILL_CHECK(reader.rest().size() < kToolLineBytesMax);
   }
+  FANMILL_CHECK(reader.wishes().single || !reader.wishes().output);  // R206
   return !reader.IsInAnswer();
 }
 
 }  // namespace
 
 std::vector<std::string> Samples() {
-  return {"ready 1\nok 1/1/1 3\na\nbfail 1/2/1 3 2\nno", "loading\nready 1 more\nok x 0 more\n"};
+  return {"ready 1\nok 1/1/1 3\na\nbfail 1/2/1 3 2\nno", "loading\nready 1 more\nok x 0 more\n",
+          "ready 1 single stay output\nok 1/1/1 1\na"};
 }
 
 bool Holds(std::string_view input) {

@@ -26,6 +26,15 @@ TEST_F(RunTool, PrintsEachValueAsALineAndTheLogOnStderr) {
   EXPECT_EQ(run.err, "bye\n");
 }
 
+TEST_F(RunTool, PrintsTheOutputOfATaskBeforeItsValue) {  // R206
+  Arguments words = WithPuppet({"-k"});
+  words.emplace_back("$wishes = ' output'");
+  const Finished run = Of(words,
+                          "warn qq(a\\n); 1\nprint STDERR 'b'; 2\nwarn qq(c\\n); die\n"
+                          "print STDERR 'd' x 3e6; 4\n5\n");
+  EXPECT_TRUE(run.out == "a\n1\nb\n2\nc\n" + std::string(3'000'000, 'd') + "\n4\n5\n");
+}
+
 TEST_F(RunTool, ResultFilesHaveTheExactBytes) {
   const Finished run =
       Of(WithPuppet({"--results", folder_ + "/r"}), "qq(a\\0\\xff)\ndie qq(no\\n)\n");
@@ -126,6 +135,21 @@ TEST(ClusterTool, TheToolOfABatchEndsWithItsBatch) {
     EXPECT_EQ(cluster.Fanmill(submit, "$at_end = q(touch 'ends'); ++$ENV{A}\n").out, "6\n");
     EXPECT_TRUE(WaitUntil([&] { return ReadFile(cluster.folder() + "/ends") == ends; }));
   }
+}
+
+TEST(ClusterTool, LogsFollowsTheOutputOfATaskAndPrintsItOnce) {  // R206
+  LocalCluster cluster({.workers = 1, .slots = 1});
+  cluster.StartAll();
+  Arguments submit = WithPuppet({"submit", "--cwd", cluster.folder()});
+  submit.emplace_back("$wishes = ' output'");
+  cluster.Fanmill(submit, "print STDERR 'one'; await 'go'; print STDERR ' two'; 42\n");
+  RunningCommand logs = cluster.StartFanmill({"logs", "-f", "1.1"});
+  ASSERT_TRUE(WaitUntil([&] { return logs.Out() == "one"; }));
+  EXPECT_EQ(cluster.Fanmill({"logs", "1.1"}).out, "one");
+  WriteFile(cluster.folder() + "/go", "");
+  const Finished followed = logs.Wait();
+  EXPECT_EQ(followed.out, "one two\n42\n");
+  EXPECT_THAT(followed.err, testing::Not(HasSubstr("no live output")));
 }
 
 TEST(ClusterTool, SingleTasksThatWaitForEachOtherAllStartAfterManyQuickOnes) {

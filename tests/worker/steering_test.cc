@@ -160,8 +160,13 @@ TEST_F(SessionSteering, AsksTheSlotOfATaskForItsOutput) {  // R157
   }
 }
 
-TEST_F(SessionSteering, HasNoLiveOutputOfATool) {  // R157
+TEST_F(SessionSteering, AsksTheSlotOfAToolForItsOutput) {  // R206
   Begin("resize");
+  EXPECT_EQ(Peek(1, 1), Lines{"PeekOutput slot=0"});
+}
+
+TEST_F(SessionSteering, HasNoLiveOutputOfATaskWithoutAProcess) {  // R157
+  Begin("sleep");
   EXPECT_EQ(Peek(1, 1), Lines{"OutputReply state=NO_LIVE_OUTPUT bytes=0"});
 }
 

@@ -152,8 +152,9 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
       continue;
     entries.insert_or_assign(std::string(NameOf(entry)), entry);
   }
-  for (const char* ours : {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT", "FANMILL_BATCH_ID",
-                           "FANMILL_TOOL", "FANMILL_TOOL_PROCESS", "FANMILL_MEMORY"}) {
+  for (const char* ours :
+       {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT", "FANMILL_BATCH_ID", "FANMILL_TOOL",
+        "FANMILL_TOOL_OUTPUT", "FANMILL_TOOL_PROCESS", "FANMILL_MEMORY"}) {
     entries.erase(ours);
   }
   if (batch_ != 0) entries.emplace("FANMILL_BATCH_ID", absl::StrCat("FANMILL_BATCH_ID=", batch_));
@@ -194,10 +195,9 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
     return {EINVAL, "the command is empty, or contains a NUL byte"};
   }
   if (spec_->shell()) command_.argv.insert(command_.argv.begin(), {"/bin/sh", "-c"});
-  command_.env[task_variables_] = "FANMILL_TOOL=1";
-  command_.env[task_variables_ + 1] = mark;
-  command_.env[task_variables_ + 2] = SlotVariable(slot);
-  command_.env[task_variables_ + 3] = BatchMark(batch_);
+  command_.env.resize(task_variables_);
+  command_.env.insert(command_.env.end(), {"FANMILL_TOOL=1", "FANMILL_TOOL_OUTPUT=1", mark,
+                                           SlotVariable(slot), BatchMark(batch_)});
   command_.tag = TagOf(mark);
   return FindProgram(command_.argv[0]);
 }

@@ -40,6 +40,28 @@ bool CopyLive(const CapturedStream& stream, uint64_t offset, std::string& bytes)
   return !bytes.empty() && offset + bytes.size() < stream.size();
 }
 
+OutputPeeked PeekedState(const pb::OutputRequest& request, pb::OutputReply::State state) {
+  OutputPeeked peeked;
+  peeked.reply.set_request(request.request());
+  peeked.reply.set_state(state);
+  return peeked;
+}
+
+OutputPeeked PeekedBytes(const pb::OutputRequest& request, const TaskToRun& task,
+                         const CapturedStream& out, const CapturedStream& err) {
+  OutputPeeked peeked = PeekedState(request, pb::OutputReply::RUNNING);
+  pb::OutputReply& reply = peeked.reply;
+  reply.set_chunk(task.chunk);
+  reply.set_attempt(task.attempt);
+  const bool goes_on = request.chunk() == task.chunk;
+  const bool more_out =
+      CopyLive(out, goes_on ? request.stdout_offset() : 0, *reply.mutable_stdout_bytes());
+  const bool more_err =
+      CopyLive(err, goes_on ? request.stderr_offset() : 0, *reply.mutable_stderr_bytes());
+  reply.set_more(more_out || more_err);
+  return peeked;
+}
+
 }  // namespace
 
 std::string ExecLoop::OpenOutput(Slot& slot, const TaskToRun& task) {
@@ -93,28 +115,24 @@ void ExecLoop::OnRoomForLines() {
 }
 
 OutputPeeked ExecLoop::Peek(const PeekOutput& peek) const {  // R157
-  const Slot& slot = slots_[peek.slot];
   const pb::OutputRequest& request = peek.request;
-  OutputPeeked peeked;
-  pb::OutputReply& reply = peeked.reply;
-  reply.set_request(request.request());
-  if (!slot.Runs() || slot.work.batch != request.batch()) return peeked;
-  const TaskToRun& task = slot.work.tasks[slot.next];
-  if (task.task != request.task()) return peeked;
-  if (!slot.capture || tools_.lines != nullptr) {
-    reply.set_state(pb::OutputReply::NO_LIVE_OUTPUT);
-    return peeked;
+  const Slot& slot = slots_[peek.slot];
+  if (!slot.Runs()) {
+    const ToolTasks* const tasks = tool_slots_.TasksIn(peek.slot);
+    const TaskToRun* const task =
+        tasks == nullptr ? nullptr : tasks->FindSent(request.batch(), request.task());
+    if (task == nullptr) return PeekedState(request, pb::OutputReply::NOT_RUNNING);
+    if (tasks->output() == nullptr) return PeekedState(request, pb::OutputReply::NO_LIVE_OUTPUT);
+    return PeekedBytes(request, *task, *tasks->output(), {});  // R206
   }
-  reply.set_state(pb::OutputReply::RUNNING);
-  reply.set_chunk(task.chunk);
-  reply.set_attempt(task.attempt);
-  const bool goes_on = request.chunk() == task.chunk;
-  const bool more_out = CopyLive(slot.capture->out(), goes_on ? request.stdout_offset() : 0,
-                                 *reply.mutable_stdout_bytes());
-  const bool more_err = CopyLive(slot.capture->err(), goes_on ? request.stderr_offset() : 0,
-                                 *reply.mutable_stderr_bytes());
-  reply.set_more(more_out || more_err);
-  return peeked;
+  const TaskToRun& task = slot.work.tasks[slot.next];
+  if (slot.work.batch != request.batch() || task.task != request.task()) {
+    return PeekedState(request, pb::OutputReply::NOT_RUNNING);
+  }
+  if (!slot.capture || tools_.lines != nullptr) {
+    return PeekedState(request, pb::OutputReply::NO_LIVE_OUTPUT);
+  }
+  return PeekedBytes(request, task, slot.capture->out(), slot.capture->err());
 }
 
 void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
@@ -142,16 +160,8 @@ void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
   if (outcome.status != pb::OK && output.err.spilled() && outcome.err_tail.empty()) {  // R141
     outcome.err_tail = tail();
   }
-  const auto take = [&](CapturedStream& stream, std::string* text, SpilledOutput* spill) {
-    *spill = {.handle = 0, .size = 0, .dropped = stream.dropped()};
-    if (stream.spilled()) {
-      *spill = tools_.spills.Keep(std::move(stream));
-    } else {
-      *text = std::move(stream.in_memory());
-    }
-  };
-  take(output.out, &outcome.out, &outcome.out_spill);
-  take(output.err, &outcome.err, &outcome.err_spill);
+  outcome.out_spill = tools_.spills.Keep(std::move(output.out), outcome.out);
+  outcome.err_spill = tools_.spills.Keep(std::move(output.err), outcome.err);
 }
 
 }  // namespace fanmill

@@ -5,8 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "lib/core/check.h"
-
 namespace fanmill {
 
 Spills::Spills(Mailbox<Message>& replies) : replies_(replies), thread_([this] { Serve(); }) {}
@@ -16,8 +14,11 @@ Spills::~Spills() {
   thread_.join();
 }
 
-SpilledOutput Spills::Keep(CapturedStream stream) {
-  FANMILL_CHECK(stream.spilled());
+SpilledOutput Spills::Keep(CapturedStream stream, std::string& text) {
+  if (!stream.spilled()) {
+    text = std::move(stream.in_memory());
+    return {.handle = 0, .size = 0, .dropped = stream.dropped()};
+  }
   SpilledOutput output{.handle = 0, .size = stream.size(), .dropped = stream.dropped()};
   std::lock_guard lock(mutex_);
   output.handle = next_handle_++;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
@@ -24,8 +25,8 @@ class Spills {
   explicit Spills(Mailbox<Message>& replies);
   ~Spills();
 
-  // From any thread. REQUIRES: the stream spilled.
-  SpilledOutput Keep(CapturedStream stream);
+  // Keeps a stream that has spilled, and moves any other into `text`. Any thread may call it.
+  SpilledOutput Keep(CapturedStream stream, std::string& text);
   // Answered by an OutputRead. Its bytes are empty past the end, where the disk fails, and for a
   // handle that is not known.
   void Read(const ReadOutput& read);

@@ -81,6 +81,7 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) tasks.SendTo(process, now);
   if (answers_.empty()) answered_ = now;
   std::ranges::move(busy_->Advance(now), std::back_inserter(answers_));
+  tasks.AddOutput(process.TakeOutput());
   const bool has_answers = !answers_.empty();
   // R66: a tool may answer early when it receives SIGTERM.
   const EndsWithWorker with_worker =

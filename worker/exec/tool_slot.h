@@ -35,6 +35,7 @@ class ToolSlot {
   // Returns true if the batch (0: any) still has tasks or a process here.
   bool Has(uint32_t batch) const;
   bool IsParentOf(pid_t pid) const;
+  const ToolTasks* tasks() const { return tasks_.get(); }  // null if it has none
   int TakeUnkillable() { return std::exchange(unkillable_, 0); }
 
  private:

@@ -62,6 +62,11 @@ void ToolSlots::AdvanceDue(Instant now) {
   while (const auto slot = timers_.TakeDue(now)) Advance(*slot);
 }
 
+const ToolTasks* ToolSlots::TasksIn(uint32_t slot) const {
+  const auto found = slots_.find(slot);
+  return found == slots_.end() ? nullptr : found->second.tasks();
+}
+
 bool ToolSlots::Has(uint32_t batch) const {
   return std::ranges::any_of(slots_, [batch](const auto& slot) { return slot.second.Has(batch); });
 }

@@ -40,6 +40,7 @@ class ToolSlots {
   void AdvanceIfUsed(uint32_t slot);  // It does nothing if the slot has never had a tool.
   void AdvanceDue(Instant now);
   Instant NextDeadline() const { return timers_.Next(); }
+  const ToolTasks* TasksIn(uint32_t slot) const;  // Returns null if the slot has none.
 
   // As those of ToolSlot, for all slots.
   bool Has(uint32_t batch) const;

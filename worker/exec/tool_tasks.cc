@@ -26,6 +26,7 @@ ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work,
 void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   process.set_answer_bytes_max(AnswerBytesMax());
   if (process.wishes().single) tally_.GiveBackAfter(next_, work_, now, kTakesOneCode);
+  if (process.wishes().output && !output_.has_value()) output_.emplace();
   const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];
@@ -37,6 +38,10 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   NoteRunning();
 }
 
+void ToolTasks::AddOutput(std::string_view bytes) {
+  if (output_.has_value()) output_->Add(bytes, tools_.output_bytes_max, tools_.spill_dir);
+}
+
 // Answers that arrive together share their time equally.
 void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
   auto left = static_cast<int64_t>(answers.size());
@@ -44,7 +49,7 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
   for (ToolAnswer& answer : answers) {
     const Duration run = (now - since_) / left--;
     since_ += run;
-    if (answer.code == 0 && answer.size == 0) {
+    if (answer.code == 0 && answer.size == 0 && !HasOutput()) {
       tally_.AddOk(work_.tasks[next_++], run, since_);
       continue;
     }
@@ -61,7 +66,7 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
       outcome.status = pb::OK;
       outcome.value = std::move(answer.bytes);
     }
-    tally_.Add(std::move(outcome), since_);
+    AddWithOutput(std::move(outcome), since_);
   }
 }
 
@@ -87,7 +92,7 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
       outcome.err += MemoryNote(*work_.grant);
       outcome.note = pb::OVER_MEMORY;
     }
-    tally_.Add(std::move(outcome), now);
+    AddWithOutput(std::move(outcome), now);
   } else {
     suspected_ = std::max(suspected_, sent_);
   }
@@ -98,6 +103,13 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
 bool ToolTasks::Runs(const StopAttempt& attempt) const {
   if (sent_ == next_) return false;
   return work_.tasks[next_].chunk == attempt.chunk && work_.tasks[next_].index == attempt.index;
+}
+
+const TaskToRun* ToolTasks::FindSent(uint32_t batch, uint64_t task) const {
+  for (size_t i = next_; i < sent_ && batch == work_.batch; ++i) {
+    if (work_.tasks[i].task == task) return &work_.tasks[i];
+  }
+  return nullptr;
 }
 
 void ToolTasks::Clear(const RangeSet& cancelled, Instant now) {
@@ -135,6 +147,14 @@ uint64_t ToolTasks::AnswerBytesMax() const {
 
 TaskOutcome ToolTasks::TakeNext(pb::Status status, int code, Duration run) {
   return EndedAs(work_.tasks[next_++], status, code, run);
+}
+
+// The value is the result, so lost output changes no status, unlike that of a command. R206
+void ToolTasks::AddWithOutput(TaskOutcome outcome, Instant ended) {
+  if (output_.has_value()) {
+    outcome.out_spill = tools_.spills.Keep(*std::exchange(output_, std::nullopt), outcome.out);
+  }
+  tally_.Add(std::move(outcome), ended);
 }
 
 // For the guardian, which names the running attempts if the worker dies.

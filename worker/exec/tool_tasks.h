@@ -4,7 +4,9 @@
 #define FANMILL_WORKER_EXEC_TOOL_TASKS_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/core/range_set.h"
@@ -12,6 +14,7 @@
 #include "worker/exec/shared_term.h"
 #include "worker/exec/tally.h"
 #include "worker/exec/tool.h"
+#include "worker/process/capture.h"
 #include "worker/tool/tool_process.h"
 
 namespace fanmill {
@@ -23,6 +26,8 @@ class ToolTasks {
 
   // Sends further tasks. REQUIRES: the process is ready, and IsWaiting.
   void SendTo(ToolProcess& process, Instant now);
+  // Adds to the stdout of the running task. Call it before OnAnswers and OnEnd. R206
+  void AddOutput(std::string_view bytes);
   void OnAnswers(std::vector<ToolAnswer> answers, Instant now);
   // The process has ended. The tasks that are not to blame wait for the next one.
   void OnEnd(const ToolEnd& end, Instant now);
@@ -40,6 +45,10 @@ class ToolTasks {
   bool IsDone() const { return next_ == work_.tasks.size(); }
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
   bool Runs(const StopAttempt& attempt) const;
+  // Returns the task if a process has it and has not answered it, and otherwise null.
+  const TaskToRun* FindSent(uint32_t batch, uint64_t task) const;
+  // Returns the stdout of the running task, or null if its tool lacks the wish `output`.
+  const CapturedStream* output() const { return output_.has_value() ? &*output_ : nullptr; }
   bool RunsCancelled() const {
     return sent_ > next_ && cancelled_.Contains(work_.tasks[next_].index);
   }
@@ -56,6 +65,8 @@ class ToolTasks {
  private:
   uint64_t AnswerBytesMax() const;
   TaskOutcome TakeNext(pb::Status status, int code, Duration run);
+  void AddWithOutput(TaskOutcome outcome, Instant ended);
+  bool HasOutput() const { return output_.has_value() && output_->size() + output_->dropped() > 0; }
   void NoteRunning();
 
   const HandlerTools& tools_;
@@ -72,6 +83,8 @@ class ToolTasks {
   Instant report_at_ = kNever;
   RangeSet cancelled_;  // indexes
   Instant paused_since_ = kNever;
+  // It outlasts a process, because the same attempt may continue in the next one.
+  std::optional<CapturedStream> output_;
 };
 
 }  // namespace fanmill

@@ -37,6 +37,14 @@ std::optional<std::string> CapturedStream::Read(uint64_t offset, size_t bytes) c
   return std::nullopt;
 }
 
+void CapturedStream::Add(std::string_view bytes, uint64_t cap, const std::string& spill_dir) {
+  while (!bytes.empty()) {
+    const std::string_view part = bytes.substr(0, kCaptureInMemoryBytesMax);
+    Append(part.data(), part.size(), cap, spill_dir);
+    bytes.remove_prefix(part.size());
+  }
+}
+
 void CapturedStream::Append(const char* bytes, size_t size, uint64_t cap,
                             const std::string& spill_dir) {
   const size_t kept = trouble_.empty() ? std::min<uint64_t>(size, cap - size_) : 0;
@@ -200,11 +208,7 @@ void Capture::TakeIn(Stream& stream, std::string_view bytes) {
 }
 
 void Capture::Keep(Stream& stream, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::string_view part = bytes.substr(0, kCaptureInMemoryBytesMax);
-    stream.captured.Append(part.data(), part.size(), cap_, spill_dir_);
-    bytes.remove_prefix(part.size());
-  }
+  stream.captured.Add(bytes, cap_, spill_dir_);
 }
 
 void Capture::KeepTagged(Stream& stream, std::string_view lines) {

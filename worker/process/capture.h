@@ -33,6 +33,8 @@ class CapturedStream {
   // Returns a copy of these bytes, or fewer at the end. Returns nullopt, with errno, if the disk
   // fails.
   std::optional<std::string> Read(uint64_t offset, size_t bytes) const;
+  // Adds output of the task. It drops and counts the bytes that exceed `cap` or the disk.
+  void Add(std::string_view bytes, uint64_t cap, const std::string& spill_dir);
   // Adds words of the worker's own at its end, if they have room there. `cap`: as for the rest.
   void AddNote(const std::string& note, uint64_t cap);
   // Adds a line of the worker's own, after a line break if the stream lacks one. Unlike a note, it

@@ -77,7 +77,8 @@ AnswerReader::Got AnswerReader::NextBeforeReady() {
   is_ready_ = TakeWord(words) == "1";
   while (is_ready_ && !words.empty()) {
     const std::string_view word = TakeWord(words);
-    wishes_.single |= word == "single";
+    wishes_.single |= word == "single" || word == "output";
+    wishes_.output |= word == "output";
     wishes_.stay |= word == "stay";
   }
   if (is_ready_) return Got::kReady;

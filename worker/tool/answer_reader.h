@@ -26,6 +26,7 @@ struct ToolAnswer {
 struct ToolWishes {
   bool single = false;  // It takes one task at a time.
   bool stay = false;    // The worker keeps the process, even if it is idle.
+  bool output = false;  // Its stderr during a task is the task's stdout. It implies `single`. R206
 };
 
 class AnswerReader {

@@ -39,6 +39,10 @@ SpawnFailure ToolProcess::Start(Instant now, const Command& command, const Watch
 
 void ToolProcess::Send(Instant now, std::string id, std::string_view value) {
   if (unanswered_.empty()) since_ = now;
+  if (wishes().output) {  // The bytes so far belong to no task. R206
+    log_.Add(pipes_.ReadStderr());
+    log_.Flush();
+  }
   const std::string line = absl::StrCat("task ", id, " ", value.size(), "\n");
   pipes_.Queue(line);
   pipes_.Queue(value);
@@ -73,7 +77,12 @@ std::vector<ToolAnswer> ToolProcess::Read(Instant now) {
   using Got = AnswerReader::Got;
   std::vector<ToolAnswer> answers;
   const std::string bytes = pipes_.ReadStdout();
-  log_.Add(pipes_.ReadStderr());
+  // Stderr comes second, so that it has all that the tool wrote before an answer or `ready`.
+  if (CapturesOutput()) {
+    output_ += pipes_.ReadStderr();
+  } else {
+    log_.Add(pipes_.ReadStderr());
+  }
   if (phase_ == Phase::kClosing) log_.Add(bytes);
   if (bytes.empty() || !IsUsable()) return answers;
   heard_ = now;
@@ -215,7 +224,7 @@ void ToolProcess::OnEnded(const Ending& ending) {
     const bool may_exit = phase_ == Phase::kClosing || end_.has_answered;
     if (!may_exit || ending.code != 0) log_.Note(end_.text);
   }
-  end_.text += log_.LastLines();
+  end_.text += CapturesOutput() ? "\n" : log_.LastLines();
   end_.ending = ending;
   end_.has_read_last = !unanswered_.empty() && pipes_.CountUnread() < last_task_bytes_;
   pipes_ = {};

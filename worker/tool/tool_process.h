@@ -13,6 +13,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/core/instant.h"
@@ -56,6 +57,8 @@ class ToolProcess {
   // Call it after each event of a watched descriptor, and at the Deadline.
   std::vector<ToolAnswer> Advance(Instant now);
   Instant Deadline() const;
+  // Returns the output of the task that Advance has read since the last call. R206
+  std::string TakeOutput() { return std::exchange(output_, {}); }
 
   void Close(Instant now);  // asks it to end. REQUIRES: it has no task
   void Stop(Instant now, bool at_once);
@@ -76,6 +79,7 @@ class ToolProcess {
 
  private:
   std::vector<ToolAnswer> Read(Instant now);
+  bool CapturesOutput() const { return wishes().output && !unanswered_.empty(); }
   void StopOrContinue(Instant now, bool has_answers);
   Instant SilenceDeadline() const;
   void OnDeadline(Instant now);
@@ -97,6 +101,7 @@ class ToolProcess {
   Instant continue_at_ = kNever;        // A write within an answer may have frozen it.
   std::deque<std::string> unanswered_;  // ids
   size_t last_task_bytes_ = 0;
+  std::string output_;
   ToolEnd end_;
 };
 
