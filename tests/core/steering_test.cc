@@ -60,7 +60,8 @@ TEST(SteeringDecoding, RefusesBrokenRangesAndLargeOutputs) {  // R1
   using E = v1::Envelope;
   EXPECT_FALSE(Takes(E::kSteer, [](E& e) { e.mutable_steer()->mutable_tasks()->add_step(1); }));
   EXPECT_FALSE(Takes(E::kSteer, [](E& e) {
-    e.mutable_steer()->set_action(static_cast<v1::SteerBatch::Action>(3));
+    e.mutable_steer()->set_action(
+        static_cast<v1::SteerBatch::Action>(v1::SteerBatch::Action_ARRAYSIZE));
   }));
   EXPECT_FALSE(
       Takes(E::kReadRequest, [](E& e) { e.mutable_read_request()->mutable_tasks()->add_step(1); }));
