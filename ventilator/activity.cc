@@ -125,7 +125,11 @@ void AddFirstValues(const Batch& batch, uint64_t task, pb::ActiveTask& active) {
   std::string digits;
   const std::string_view payload = batch.blocks.Payload(task, digits);
   std::vector<std::string_view> values;
-  if (batch.spec.packed()) values = UnpackValues(payload).value_or(values);
+  if (batch.spec.has_labels()) {
+    values.push_back(payload.substr(0, payload.find('\n')));
+  } else if (batch.spec.packed()) {
+    values = UnpackValues(payload).value_or(values);
+  }
   if (values.empty() && !payload.empty()) values.push_back(payload);
   size_t room = kActiveValueBytesMax;
   for (const std::string_view value : values) {

@@ -189,5 +189,27 @@ TEST(Activity, DescribesTasksWithTheirNumbersAndFirstValues) {  // R146, R158
   }
 }
 
+TEST(Activity, DescribesATaskOnlyByItsLabel) {  // R146
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 3);
+  pb::Spec spec = SteeringRig::ExecSpec();
+  spec.set_has_labels(true);
+  const uint32_t batch = rig.Open(spec);
+  const std::string longest(ventilator::kActiveValueBytesMax, 'a');
+  rig.AppendPayloads(batch, 0, {"f(1)\n" + longest + "\n", longest + "\nb", longest + "a\nb"});
+  rig.StartBatch(batch);
+  ReportAllRunning(rig, 1, rig.Chunks());
+  pb::ActivityRequest request;
+  request.set_describe(true);
+  const pb::ActivityReply reply = AskActivity(rig, request);
+  ASSERT_EQ(reply.tasks_size(), 3);
+  for (const pb::ActiveTask& task : reply.tasks()) {
+    ASSERT_EQ(task.values_size(), 1);
+    EXPECT_EQ(task.values(0), task.task() == 0 ? "f(1)" : longest);
+    EXPECT_EQ(task.values_cut(), task.task() == 2);
+  }
+}
+
 }  // namespace
 }  // namespace fanmill
