@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/core/handlers.h"
 #include "lib/core/task_set.h"
 
 namespace fanmill::worker {
@@ -116,11 +117,22 @@ bool BatchTable::Kill(Instant now, uint32_t batch, uint64_t generation) {
   return was_alive;
 }
 
+bool BatchTable::CloseTools(uint32_t batch) {  // R207
+  const pb::Spec* const spec = SpecOf(batch);
+  if (spec == nullptr || !spec->awaits_tools() || spec->handler() != kToolHandler) return false;
+  Record& record = records_.at(batch);
+  if (!record.ran || IsDead(batch)) return false;
+  context_.Count("R207");
+  record.stopping = true;
+  return true;
+}
+
 void BatchTable::Stopped(Instant now, uint32_t batch) {
   if (!IsStopping(batch)) return;
   Record& record = records_.at(batch);
   record.stopping = false;
-  if (record.owed.has_value()) context_.member.News(now);  // a new receipt
+  // The heartbeat has a new receipt, or the account that has waited for the tools.
+  if (record.owed.has_value() || !IsDead(batch)) context_.member.News(now);
 }
 
 bool BatchTable::IsStopping(uint32_t batch) const {

@@ -42,9 +42,12 @@ class BatchTable {
 
   // Returns true if the batch was not dead yet. If it ran here, it is stopping until Stopped.
   bool Kill(Instant now, uint32_t batch, uint64_t generation);
+  // Returns true if the ended batch awaits tools on this worker. It is then stopping until Stopped.
+  bool CloseTools(uint32_t batch);
   void Stopped(Instant now, uint32_t batch);
   bool IsDead(uint32_t batch) const { return dead_.Contains(batch); }
   bool IsStopping(uint32_t batch) const;
+  bool IsClosingTools(uint32_t batch) const { return IsStopping(batch) && !IsDead(batch); }
   void AddReceipts(pb::Heartbeat& heartbeat) const;
 
   // `listed` has the batches of the newest state. `in_use` also has those of the held chunks.

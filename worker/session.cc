@@ -193,7 +193,11 @@ void Session::OnBatchState(Instant now, const pb::BatchState& state, Outbox& out
   if (!state.ended()) return;
   const Instant end = ago(state.end_age_us());
   const Instant start = state.started() ? ago(state.start_age_us()) : end;
-  if (accounts_.BatchEnded(now, batch, start, end)) member_.News(now);  // the report waits for it
+  if (!accounts_.BatchEnded(now, batch, start, end)) return;
+  if (batches_.CloseTools(batch)) {  // R207
+    return outbox.Send(PeerId{Channel::kExecutor}, StopTasks{batch, false});
+  }
+  member_.News(now);  // The report waits for the account.
 }
 
 void Session::OnSignal(Instant now, const Signal& signal, Outbox& outbox) {  // R13
@@ -272,6 +276,7 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
   leaving_.AddReceipts(heartbeat);
   for (const pb::BatchState& batch : member_.state().batches()) {  // R95
     if (!accounts_.Knows(batch.batch()) || !(batch.ended() || leaving_.leaving())) continue;
+    if (batches_.IsClosingTools(batch.batch()) && !leaving_.leaving()) continue;  // R207
     *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
   }
   heartbeat.set_running(running());

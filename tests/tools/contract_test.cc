@@ -284,6 +284,24 @@ TEST_F(ToolContract, AWorkerThatLeavesClosesStdinThenSendsTermThenKill) {
   EXPECT_TRUE(Appears("end") && Appears("term"));
 }
 
+TEST_F(ToolContract, TheStopOfABatchThatAwaitsItsToolsClosesStdinThenSendsTermThenKill) {  // R207
+  times_.end = Millis(200);
+  spec_ = ExecSpec({"perl", FANMILL_PUPPET});
+  spec_.set_handler("tool");
+  spec_.set_cwd(folder_ / "");
+  spec_.set_grace_us(1'000'000);
+  spec_.set_awaits_tools(true);
+  Begin();
+  const auto spec = std::make_shared<const pb::Spec>(spec_);  // The tool stays while it exists.
+  const std::string_view task = "$SIG{TERM} = sub { touch 'term' }; $at_end = q(hang 'end')";
+  ++rig_->busy;
+  rig_->executor->Deliver(RunTasks{0, 1, spec, {{kChunk, 0, 0, 1, task}}, nullptr});
+  Ends();
+  ASSERT_TRUE(StopAndWait(1));
+  EXPECT_TRUE(mark_.Bearers().empty());
+  EXPECT_TRUE(Appears("end") && Appears("term"));
+}
+
 TEST_F(ToolContract, ADrainFinishesTheRunningTaskAndGivesBackTheRest) {
   times_.drain = Duration{0};
   Give({"touch 'runs'; await 'go'; 1", "hang", "3"});

@@ -38,6 +38,8 @@ class Tool {
   Duration LateAfter() const { return std::max(times_.late, 2 * start_cost_); }
   // Returns true if its batch has ended: the session has then released the spec.
   bool IsOver() const { return batch_ != 0 && spec_.expired(); }
+  // Returns true if its batch waits for its processes to exit by themselves. R207
+  bool IsAwaited() const { return maker_.spec()->awaits_tools(); }
   // The end of a task because of the last failed start. Other hosts may try the task. R114
   TaskOutcome Refusal(const TaskToRun& task) const;
   std::string Sentence(const std::string& what) const { return "tool '" + name_ + "' " + what; }

@@ -30,7 +30,8 @@ void ToolSlot::Stop(const StopTasks& stop, Instant now) {
   }
   for (Instance& instance : instances_) {
     if (&instance == busy_ || !Concerns(stop, instance.tool->batch())) continue;
-    if (stop.batch == 0 && !stop.now) {  // the worker leaves
+    const bool worker_leaves = stop.batch == 0;
+    if (!stop.now && (worker_leaves || instance.tool->IsAwaited())) {  // R207
       instance.process->Close(now);
     } else {
       instance.process->Stop(now, stop.now);
