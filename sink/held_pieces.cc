@@ -214,6 +214,15 @@ void HeldPieces::DropDelivered(const pb::StoreRequest& request, Outbox& outbox) 
   Forget(outbox);
 }
 
+void HeldPieces::DropInputs(const pb::StoreRequest& request, Outbox& outbox) {
+  for (const pb::Hold& hold : request.dropped()) {
+    for (const uint64_t row : RowsOf(request.batch(), hold.task())) {
+      if (holds_.at(row).hold.kind() == hold.kind()) DropHold(row);
+    }
+  }
+  Forget(outbox);
+}
+
 void HeldPieces::DropDamaged(std::string_view name, Outbox& outbox) {
   DropBytes(pieces_.at(NameOf(name)));
   Forget(outbox);

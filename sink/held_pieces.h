@@ -63,6 +63,8 @@ class HeldPieces {
   void Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enough, Outbox& outbox);
   // Drops the files that the request reports as delivered.
   void DropDelivered(const pb::StoreRequest& request, Outbox& outbox);
+  // Drops the holds that the request lists in `dropped`. R205
+  void DropInputs(const pb::StoreRequest& request, Outbox& outbox);
   void DropDamaged(std::string_view name, Outbox& outbox);
   // Drops what a crash has left in the middle of a deletion.
   void DropLeftovers(Outbox& outbox);

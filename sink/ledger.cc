@@ -200,7 +200,12 @@ void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
 
 void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox) {
   if (!store_.is_loaded()) return Count("too_early");
-  Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
+  if (request.dropped().empty()) {
+    Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
+  } else {
+    Count("R205");
+    room_.OnInputsDropped(request.batch());
+  }
   const LedgerScene scene = SceneNow(now, outbox);
   pb::StoreReply room = admission_.AdmitPut(request, scene);
   if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) Count("R187");

@@ -108,6 +108,10 @@ void SinkRoom::OnPiecesChanged(uint64_t bytes_before) {
   journal_room_ -= std::min(journal_room_, held_.bytes() - bytes_before);
 }
 
+// The last count may be too high now, and would refuse an upload for good. Without it, the upload
+// waits for the next count. A count after each drop would take quadratic time.
+void SinkRoom::OnInputsDropped(uint32_t batch) { inputs_.erase(batch); }
+
 // The journal deletes the rows before it commits the next one.
 void SinkRoom::OnFreed(uint64_t bytes) {
   journal_room_ += bytes;

@@ -43,6 +43,7 @@ class SinkRoom {
   void OnRowsDeleted(uint64_t bytes);
   // Call it after the store has added or deleted pieces.
   void OnPiecesChanged(uint64_t bytes_before);
+  void OnInputsDropped(uint32_t batch);  // R205
 
   uint64_t ReserveBytes() const;
   uint64_t ReportedBytes() const;  // for the ventilator

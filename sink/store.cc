@@ -89,7 +89,9 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
     waiting_gets_.push_back({std::move(reply), request.get()});
     return StartGets(scene);
   }
-  if (request.is_delivered()) {
+  if (!request.dropped().empty()) {
+    held_.DropInputs(request, scene.outbox);
+  } else if (request.is_delivered()) {
     if (batch != nullptr && batch->fold.closed()) batch->are_files_delivered = true;  // R180
   } else if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) {         // R187
     const auto has_ended = [batch](const pb::Hold& hold) {

@@ -264,6 +264,9 @@ void DescribeFacts(const pb::Envelope& e, Line& line) {
       line.Number("holds", static_cast<uint64_t>(e.store_request().holds_size()));
       line.Number("put", static_cast<uint64_t>(e.store_request().put_size()));
       line.Number("get", e.store_request().get().size() / kPieceNameBytes);
+      if (const int dropped = e.store_request().dropped_size(); dropped > 0) {
+        line.Number("dropped", static_cast<uint64_t>(dropped));
+      }
       break;
     case pb::Envelope::kStoreReply:
       line.Number("missing", e.store_reply().missing().size() / kPieceNameBytes);

@@ -21,6 +21,20 @@ const char* WhyPiecesInvalid(const Pieces& pieces) {
   return fine ? nullptr : "piece too large, or without a name";
 }
 
+const char* WhyDroppedInvalid(const v1::StoreRequest& request) {  // R205
+  if (request.dropped().empty()) return nullptr;
+  if (static_cast<size_t>(request.dropped_size()) > kPiecesPerRequestMax) return "too many holds";
+  const bool has_more = !request.holds().empty() || !request.put().empty() ||
+                        !request.get().empty() || request.is_delivered();
+  if (has_more) return "dropped holds need a request of their own";
+  for (const v1::Hold& hold : request.dropped()) {
+    const bool is_input = hold.kind() == v1::Hold::COMMON || hold.kind() == v1::Hold::OF_TASK;
+    if (!is_input || !hold.names().empty()) return "invalid dropped hold";
+    if (hold.task() >= kTasksPerBatchMax) return "task number out of range";
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 const char* WhyInvalid(const v1::StoreRequest& request) {
@@ -33,6 +47,7 @@ const char* WhyInvalid(const v1::StoreRequest& request) {
     names += std::max<size_t>(hold.names().size() / kPieceNameBytes, 1);
   }
   if (names > kPiecesPerRequestMax) return "too many pieces";
+  if (const char* why = WhyDroppedInvalid(request)) return why;
   if (!v1::Hold_Kind_IsValid(request.unsent().kind())) return "unknown kind of hold";
   if (request.unsent().task() >= kTasksPerBatchMax) return "task number out of range";
   if (request.unsent().bytes() > UINT64_MAX / 4) return "upload too large";

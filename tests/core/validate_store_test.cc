@@ -36,6 +36,22 @@ TEST(StoreDecoding, NeedsABatchAKnownKindAndATaskInRange) {
   EXPECT_FALSE(TakesStoreRequest([](auto& r) { r.add_holds()->set_task(kTasksPerBatchMax); }));
 }
 
+TEST(StoreDecoding, TakesDroppedInputsUpToTheLimit) {  // R205
+  const auto takes = [](size_t count, const std::function<void(v1::Hold&)>& change) {
+    return TakesStoreRequest([&](v1::StoreRequest& request) {
+      request.clear_holds();
+      for (size_t i = 0; i < count; ++i) change(*request.add_dropped());
+    });
+  };
+  EXPECT_TRUE(takes(kPiecesPerRequestMax, [](auto& hold) { hold.set_task(7); }));
+  EXPECT_FALSE(takes(kPiecesPerRequestMax + 1, [](auto& hold) { hold.set_task(7); }));
+  EXPECT_TRUE(takes(1, [](auto& hold) { hold.set_kind(v1::Hold::OF_TASK); }));
+  EXPECT_FALSE(takes(1, [](auto& hold) { hold.set_kind(v1::Hold::RETURNED); }));
+  EXPECT_FALSE(takes(1, [](auto& hold) { hold.set_task(kTasksPerBatchMax); }));
+  EXPECT_FALSE(takes(1, [](auto& hold) { hold.set_names(PieceNames(1)); }));
+  EXPECT_FALSE(TakesStoreRequest([](auto& r) { r.add_dropped(); }));  // The sample has a hold.
+}
+
 TEST(StoreDecoding, TakesNamedPiecesUpToTheLimit) {
   const auto takes = [](size_t name, size_t bytes) {
     return TakesStoreRequest([&](v1::StoreRequest& request) {

@@ -133,6 +133,13 @@ class StoreTest : public testing::Test {
     rig_.Sync();
   }
 
+  void Drop(uint32_t batch, pb::Hold::Kind kind, uint64_t task) {
+    pb::StoreRequest request;
+    request.add_dropped()->set_kind(kind);
+    request.mutable_dropped(0)->set_task(task);
+    EXPECT_TRUE(Ask(batch, request).has_value());
+  }
+
   static pb::Unsent Rest(pb::Hold::Kind kind, uint64_t task, uint64_t bytes) {
     pb::Unsent unsent;
     unsent.set_kind(kind);
@@ -402,6 +409,41 @@ TEST_F(StoreTest, RefusesInputsForGoodOnlyIfNoEndOfATaskCanHelp) {  // R188
   rest.set_is_held(true);
   EXPECT_EQ(Put(1, "d", rest).shortage(), pb::StoreReply::HELD);
   EXPECT_THAT(Put(2, "d", rest).no_room(), testing::EndsWith("fanmill cancel 1"));
+}
+
+TEST_F(StoreTest, DropsTheHoldsOfOneKindAndTask) {  // R205
+  Keep(1, pb::Hold::COMMON, "a");
+  Keep(1, pb::Hold::COMMON, "b", 7);
+  Keep(1, pb::Hold::COMMON, "c", 7);
+  Keep(1, pb::Hold::OF_TASK, "e", 7);
+  Keep(1, pb::Hold::RETURNED, "f", 7);
+  Keep(2, pb::Hold::COMMON, "c", 7);
+  for (int repeats = 0; repeats < 2; ++repeats) {
+    Drop(1, pb::Hold::COMMON, 7);
+    EXPECT_EQ(Stored(), "acef");
+  }
+  Drop(3, pb::Hold::COMMON, 7);
+  RunWithFailure(1);
+  Drop(1, pb::Hold::OF_TASK, 7);
+  rig_.Sync();
+  EXPECT_EQ(Stored(), "acf");
+  EXPECT_EQ(RowsOf(kPieceRows).size(), 3u);
+  EXPECT_EQ(RowsOf(kStoreRecordRows).size(), 6u);
+}
+
+TEST_F(StoreTest, UsesTheRoomOfDroppedHoldsAtOnce) {  // R205
+  Keep(1, pb::Hold::COMMON, "abc", 1);
+  GiveRoom(rig_, 50'000);
+  Hold(1, pb::Hold::COMMON, "def", 2);
+  const pb::Unsent rest = Rest(pb::Hold::COMMON, 2, 31'000);
+  EXPECT_EQ(Put(1, "d", rest).shortage(), pb::StoreReply::TOO_LARGE);
+  Keep(2, pb::Hold::COMMON, "c");
+  Drop(1, pb::Hold::COMMON, 1);
+  const pb::StoreReply reply = Put(1, "d", rest);
+  EXPECT_NE(reply.no_room(), "");
+  EXPECT_EQ(reply.shortage(), pb::StoreReply::FOR_NOW);
+  Drop(2, pb::Hold::COMMON, 0);
+  EXPECT_EQ(Put(1, "def", rest).no_room(), "");
 }
 
 TEST_F(StoreTest, KeepsTheLimitForInputsIfAReportOvertakesADeletion) {  // R188
