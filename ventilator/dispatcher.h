@@ -10,7 +10,7 @@
 //   Refill   what of the manifest must be in memory after a restart     R56
 //   Facts    what the sink knows, and what it must be told              R70-R76
 //   Feeder   who gets the next chunk, and of which batch                R91, R94, R44
-//   Steering which tasks are cancelled, and which batches stop          R154-R156
+//   Steering which tasks are cancelled, and which batches stop          R154-R156, R204
 //   EarlierBatches, Followers  when a task may follow an earlier one    R170
 //   Heartbeats                 which batches the controller hears of    R172
 //   OutputReads                the output of running tasks              R157

@@ -130,7 +130,9 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
       const bool follows = batch.gate != nullptr && !batch.gate->IsUnblocked(task);
       return !follows ? "" : earlier_.Of(batch).Reason(batch.gate->partners().NumberOf(task));
     };
-    if (!mill_.IsSinkFull()) batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, cause_of);
+    if (!mill_.IsSinkFull()) {
+      batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, batch.withdrawing, cause_of);
+    }
     const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;
     for (const auto& [task, failure] : batch.waiting.finalising()) {
       if (!may_finalise || facts.finalise_size() == kFinalisePerRequestMax || --budget < 0) break;

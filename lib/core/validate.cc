@@ -427,6 +427,8 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyNoTasks(e.read_request().tasks());
     case v1::Envelope::kActivityRequest:
       return WhyNoTasks(e.activity_request().tasks());
+    case v1::Envelope::kSteered:
+      return WhyNoTasks(e.steered().withdrawn());
     case v1::Envelope::kSteer:
       return WhyInvalid(e.steer());
     case v1::Envelope::kPeeked:
@@ -439,7 +441,6 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyInvalid(e.store_reply());
     case v1::Envelope::kPeek:
     case v1::Envelope::kOutputRequest:
-    case v1::Envelope::kSteered:
     case v1::Envelope::kValuesRequest:
     case v1::Envelope::kActivityReply:  // its numbers are only shown
     case v1::Envelope::kPruneRequest:

@@ -78,6 +78,11 @@ class SteeringRig : public Rig {
   pb::Steered Cancel(uint32_t batch, uint64_t begin, uint64_t end) {
     return Steer(batch, pb::SteerBatch::CANCEL_TASKS, RangeOf(begin, end)).value();
   }
+  List Withdraw(uint32_t batch, uint64_t begin, uint64_t end) {
+    const auto reply = Steer(batch, pb::SteerBatch::WITHDRAW_TASKS, RangeOf(begin, end)).value();
+    EXPECT_EQ(reply.error(), "");
+    return Members(reply.withdrawn());
+  }
   pb::Steered Pause(uint32_t batch) { return Steer(batch, pb::SteerBatch::PAUSE).value(); }
   pb::Steered Resume(uint32_t batch) { return Steer(batch, pb::SteerBatch::RESUME).value(); }
 

@@ -105,11 +105,13 @@ bool Batch::RecoverFrontier(const pb::Frontier& row) {
 void Batch::RestBelowFrontier() {
   fresh.SkipToFrontier();
   if (!life.live()) return;
+  may_have_run.Add(0, fresh.allowed());  // also the tasks that their submitter appends again. R113
   RangeSet below;
   below.Add(0, fresh.next());
   for (const auto& [begin, end] : (gate == nullptr ? below : gate->recovered()).ranges()) {
     waiting.Rest(begin, end);
     copies.Suspect(begin, end);
+    may_have_run.Add(begin, end);
   }
   waiting.PlaceCancelled(states.cancels().tasks());
   fresh.PassCancelled();
@@ -213,6 +215,15 @@ void Batch::CancelTasks(const RangeSet& tasks) {
   fresh.PassCancelled();
 }
 
+// A task has a trouble after each loss, unless its worker has returned it unstarted.
+RangeSet Batch::NeverStarted(RangeSet tasks) const {
+  if (!life.live()) return {};
+  tasks.Remove(fresh.Usable(), UINT64_MAX);
+  tasks.Remove(0, states.ended_through());
+  tasks = Subtract(Subtract(std::move(tasks), may_have_run), states.cancels().tasks());
+  return troubles.Untroubled(states.WithoutHeld(states.WithoutEnded(std::move(tasks))));
+}
+
 uint64_t Batch::TakeBack(const RangeSet& tasks) {
   const uint64_t before = states.terminal();
   if (!life.live() || before == 0) return 0;
@@ -220,6 +231,7 @@ uint64_t Batch::TakeBack(const RangeSet& tasks) {
     for (uint64_t task = begin; task < end; ++task) {
       if (!states.TakeBack(task)) continue;
       blocks.Undone(task);
+      may_have_run.Add(task);
       if (outcomes != nullptr) outcomes->Remove(task);
       const LookAhead ahead = fresh.TakeLookAhead();  // it may be there still
       for (const LookAhead::Entry& entry : ahead.entries()) {

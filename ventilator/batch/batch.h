@@ -122,8 +122,11 @@ struct Batch {
   void EndOk(uint64_t begin, uint64_t end);  // whatever state they were in
   void EndFailed(uint64_t task);             // FINAL_FAILED is durable. R72
   // None of the tasks is handed out again. A chunk keeps its task until the worker returns it.
-  // REQUIRES: the batch is live, and the tasks and their cancel are durable. R154
+  // REQUIRES: the batch is live, and the tasks are below fresh.Usable(). Their cancel is durable,
+  // or they are in `withdrawing`. R154
   void CancelTasks(const RangeSet& tasks);
+  // Returns those of the tasks that wait, are not cancelled, and have certainly never started. R204
+  RangeSet NeverStarted(RangeSet tasks) const;
   // Of these the sink knows no end. Returns how many had one here: they are done again, as if they
   // had never run. R110
   uint64_t TakeBack(const RangeSet& tasks);
@@ -148,6 +151,10 @@ struct Batch {
   // show that the batch is cancelled.
   uint64_t awaited_heartbeat = 0;
   bool lacks_sink_room = false;  // Its uploads wait for space. R188
+  // These tasks are cancelled before their start. The sink learns of none until its row is durable,
+  // and it moves from the first set to the second. R204
+  RangeSet withdrawing, withdrawn;
+  RangeSet may_have_run;  // before a restart, or before the sink lost their results
   BatchLife life;
   HaltState halt;
   ServedPauses pauses;

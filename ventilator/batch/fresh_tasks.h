@@ -81,10 +81,9 @@ class FreshTasks {
   }
   uint64_t next() const { return gate_ == nullptr ? next_ : gate_->Next(); }
   uint64_t allowed() const { return allowed_; }
-  // Where what may be handed out ends.  R56, R113
-  uint64_t Reach() const {
-    return std::min(values_may_change_ ? life_.durable() : blocks_.size(), allowed_);
-  }
+  // Returns the number of tasks that do not have to wait for the manifest. R113
+  uint64_t Usable() const { return values_may_change_ ? life_.durable() : blocks_.size(); }
+  uint64_t Reach() const { return std::min(Usable(), allowed_); }  // of what may be handed out. R56
   // Pauses the fresh tasks, unless the task below this number is among them. 0 ends the pause. R189
   void AwaitBelow(uint64_t below);
   uint64_t awaits_below() const { return awaits_below_; }  // 0: they are not paused

@@ -133,6 +133,15 @@ std::vector<uint64_t> Troubles::Raised() const {
   return tasks;
 }
 
+RangeSet Troubles::Untroubled(RangeSet tasks) const {
+  if (tasks.empty()) return tasks;
+  const auto end = of_.lower_bound(tasks.ranges().rbegin()->second);
+  for (auto at = of_.lower_bound(tasks.ranges().begin()->first); at != end; ++at) {
+    tasks.Remove(at->first);
+  }
+  return tasks;
+}
+
 uint64_t Troubles::Failures(uint64_t task) const {
   const auto found = of_.find(task);
   return found == of_.end() ? 0 : found->second.failed.size();

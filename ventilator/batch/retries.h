@@ -68,6 +68,8 @@ class Troubles {
     if (!of_.empty()) of_.erase(task);
   }
   bool empty() const { return of_.empty(); }
+  // Returns those of the tasks that have no entry.
+  RangeSet Untroubled(RangeSet tasks) const;
 
  private:
   struct Trouble {

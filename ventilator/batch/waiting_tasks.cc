@@ -59,8 +59,10 @@ void WaitingTasks::PlaceCancelled(const RangeSet& tasks) {
   }
 }
 
-void WaitingTasks::FinaliseCancelled(size_t most,
+void WaitingTasks::FinaliseCancelled(size_t most, const RangeSet& spared,
                                      absl::FunctionRef<std::string(uint64_t task)> cause_of) {
+  const RangeSet later = Intersect(cancelled_, spared);
+  cancelled_ = Subtract(std::move(cancelled_), later);
   while (!cancelled_.empty() && finalising_.size() < most) {
     const auto [begin, end] = cancelled_.TakeRun(most - finalising_.size());
     for (uint64_t task = begin; task < end; ++task) {
@@ -73,6 +75,7 @@ void WaitingTasks::FinaliseCancelled(size_t most,
       if (std::string cause = cause_of(task); !cause.empty()) failure.set_cause(std::move(cause));
     }
   }
+  cancelled_ = Unite(std::move(cancelled_), later);
 }
 
 bool WaitingTasks::EndBackOff(Instant now) {

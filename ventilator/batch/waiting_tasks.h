@@ -33,8 +33,9 @@ class WaitingTasks {
   // Withdraws cancelled tasks from their places. A resting one stays, because its worker may bring
   // a result. REQUIRES: none is held or terminal. R154
   void PlaceCancelled(const RangeSet& tasks);
-  // Asks for the ends of cancelled tasks, until `most` tasks are finalising.
-  void FinaliseCancelled(size_t most, absl::FunctionRef<std::string(uint64_t task)> cause_of);
+  // Asks for the ends of cancelled tasks, until `most` tasks are finalising. It skips `spared`.
+  void FinaliseCancelled(size_t most, const RangeSet& spared,
+                         absl::FunctionRef<std::string(uint64_t task)> cause_of);
   // Moves a task that waits to be handed out again, because it needs more memory now. R167
   void Resize(uint64_t task);
   // Whose time has come is handed out again. False: nobody's has.

@@ -13,6 +13,9 @@ bool RecoverSteered(const pb::SteerBatch& steer, Batch& batch) {
   if (!RangeSet::Unpack(steer.tasks(), batch.accepted(), &tasks)) return false;
   if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
     batch.states.Cancel(tasks);
+  } else if (steer.action() == pb::SteerBatch::WITHDRAW_TASKS) {
+    batch.states.Cancel(tasks);
+    batch.withdrawn = Unite(std::move(batch.withdrawn), tasks);
   } else {
     batch.life.SetPaused(steer.action() == pb::SteerBatch::PAUSE);
     batch.pauses.Add(steer.client(), steer.request());
@@ -106,8 +109,10 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
 // it is as one that was lost whole, and stays so: what tells of it may not be seen again. R96
 void Intake::DropBroken(Outbox& outbox) {
   for (const uint32_t id : std::exchange(damaged_, {})) {
-    const Batch* batch = mill_.Find(id);
-    if (batch != nullptr && !batch->life.sealed()) broken_.insert(id);
+    Batch* batch = mill_.Find(id);
+    if (batch == nullptr) continue;
+    if (!batch->life.sealed()) broken_.insert(id);
+    batch->may_have_run.Add(0, batch->accepted());  // The lost row may be its frontier. R204
   }
   for (const uint32_t id : broken_) {
     const auto found = mill_.batches.find(id);

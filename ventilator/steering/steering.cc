@@ -74,19 +74,29 @@ bool ListHolders(Instant now, const Lanes& lanes, const Holds& holds, pb::Steere
 
 void Steering::OnRequest(PeerId from, uint64_t client, const pb::SteerBatch& request) {
   // After a restart, only the sink knows which tasks have ended.
-  const bool is_early = !mill_.member.joined() ||
-                        (request.action() == pb::SteerBatch::CANCEL_TASKS && !facts_.AllAnswered());
+  const bool withdraws = request.action() == pb::SteerBatch::WITHDRAW_TASKS;
+  const bool names_tasks = withdraws || request.action() == pb::SteerBatch::CANCEL_TASKS;
+  const bool is_early = !mill_.member.joined() || (names_tasks && !facts_.AllAnswered());
   if (is_early || requests_.size() == kSteersWaitingMax) return mill_.Count("steer_dropped");
   requests_.push_back({from, request});
   requests_.back().steer.set_client(client);
+  const Batch* batch = mill_.Find(request.batch());
+  if (withdraws && batch != nullptr) requests_.back().tasks = batch->accepted();
 }
 
 void Steering::Settle(Instant now, bool workers_may_return, Outbox& outbox) {
   if (change_.batch() != 0 && intake_.durable() >= change_row_) ApplyChange(now, outbox);
-  while (change_.batch() == 0 && !requests_.empty()) {
+  while (change_.batch() == 0 && !requests_.empty() && !AwaitsTasks(requests_.front())) {
     if (Serve(now, requests_.front(), workers_may_return, outbox)) requests_.pop_front();
   }
   if (mill_.has_halts && facts_.AllAnswered()) CheckHalts(now, outbox);
+}
+
+// Returns true if the request came after an append that has to be durable first. R113, R204
+bool Steering::AwaitsTasks(const Request& request) const {
+  const Batch* batch = mill_.Find(request.steer.batch());
+  return batch != nullptr && batch->life.live() && batch->fresh.Usable() < request.tasks &&
+         mill_.journal_room > 0;
 }
 
 // Sends the reply and returns true, or writes the change that the request needs first.
@@ -101,6 +111,8 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
                                    "; to see all batches: fanmill list");
   } else if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
     reply = JudgeCancel(now, *batch, steer);
+  } else if (steer.action() == pb::SteerBatch::WITHDRAW_TASKS) {
+    reply = JudgeWithdrawal(*batch, steer);
   } else {
     reply = JudgePause(now, *batch, steer, workers_may_return);
     if (change_.batch() == 0) batch->pauses.Add(steer.client(), steer.request());
@@ -125,7 +137,7 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
   return true;
 }
 
-// This function and the next return the reply, or set `change_`.
+// This function and the next two return the reply, or set `change_`.
 pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::SteerBatch& steer) {
   RangeSet tasks;
   if (!RangeSet::Unpack(steer.tasks(), UINT64_MAX, &tasks) || tasks.empty()) {
@@ -167,6 +179,32 @@ pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::Ste
   return reply;
 }
 
+// The tasks are cancelled at once, so that none is handed out before the row is durable. R204
+pb::Steered Steering::JudgeWithdrawal(Batch& batch, const pb::SteerBatch& steer) {
+  RangeSet tasks;
+  RangeSet::Unpack(steer.tasks(), UINT64_MAX, &tasks);
+  const std::tuple id(steer.client(), batch.id, steer.request());
+  if (std::ranges::find(withdrawals_, id) == withdrawals_.end()) {
+    withdrawals_.push_back(id);
+    if (withdrawals_.size() > kWithdrawalsKnownMax) withdrawals_.pop_front();
+    RangeSet unstarted = batch.NeverStarted(tasks);
+    unstarted.Remove(batch.fresh.next() + kCancelAheadMax, UINT64_MAX);
+    const uint64_t ranges = batch.states.cancels().tasks().range_count() + unstarted.range_count();
+    if (!unstarted.empty() && ranges <= kCancelledRangesMax && mill_.journal_room > 0) {
+      change_.set_batch(batch.id);
+      change_.set_action(pb::SteerBatch::WITHDRAW_TASKS);
+      *change_.mutable_tasks() = unstarted.Pack();
+      mill_.Activate(batch);
+      batch.CancelTasks(unstarted);
+      batch.withdrawing = std::move(unstarted);
+      return {};
+    }
+  }
+  pb::Steered reply;
+  *reply.mutable_withdrawn() = Intersect(tasks, batch.withdrawn).Pack();
+  return reply;
+}
+
 pb::Steered Steering::JudgePause(Instant now, const Batch& batch, const pb::SteerBatch& steer,
                                  bool workers_may_return) {
   const bool pause = steer.action() == pb::SteerBatch::PAUSE;
@@ -201,6 +239,12 @@ pb::Steered Steering::JudgePause(Instant now, const Batch& batch, const pb::Stee
 void Steering::ApplyChange(Instant now, Outbox& outbox) {
   const pb::SteerBatch change = std::exchange(change_, {});
   Batch* batch = mill_.Find(change.batch());
+  if (batch != nullptr && change.action() == pb::SteerBatch::WITHDRAW_TASKS) {
+    mill_.Count("R204");
+    batch->withdrawn = Unite(std::move(batch->withdrawn), std::exchange(batch->withdrawing, {}));
+    mill_.facts_news = mill_.feed_all = true;
+    return;
+  }
   if (batch == nullptr || !batch->life.live()) return;
   mill_.Activate(*batch);
   if (change.action() == pb::SteerBatch::CANCEL_TASKS) {

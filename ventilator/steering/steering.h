@@ -1,6 +1,7 @@
-// Steering: cancels tasks (R154), pauses and resumes batches (R155), and halts them (R156). A
-// client's request takes effect once its row is durable. Requests are served one after the other,
-// and each is judged by the state at its turn, so a repeated one writes nothing.
+// Steering: cancels tasks (R154), withdraws them (R204), pauses and resumes batches (R155), and
+// halts them (R156). A client's request takes effect once its row is durable. Requests are served
+// one after the other, and each is judged by the state at its turn, so a repeated one writes
+// nothing.
 #ifndef FANMILL_VENTILATOR_STEERING_STEERING_H_
 #define FANMILL_VENTILATOR_STEERING_STEERING_H_
 
@@ -8,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <tuple>
 
 #include "lib/core/range_set.h"
 #include "ventilator/facts.h"
@@ -22,6 +24,7 @@ inline constexpr int kHoldersMax = 64;           // in one reply
 inline constexpr uint64_t kCancelledRangesMax = uint64_t{1} << 20;  // in one batch
 // The end of a task makes the bitmaps of its batch grow up to that task.
 inline constexpr uint64_t kCancelAheadMax = 250'000'000;
+inline constexpr size_t kWithdrawalsKnownMax = 256;  // so that a repetition changes nothing. R204
 
 class Steering {
  public:
@@ -43,10 +46,13 @@ class Steering {
   struct Request {
     PeerId client;
     pb::SteerBatch steer;
+    uint64_t tasks = 0;  // It waits until so many tasks of its batch can be withdrawn.
   };
 
+  bool AwaitsTasks(const Request& request) const;
   bool Serve(Instant now, const Request& request, bool workers_may_return, Outbox& outbox);
   pb::Steered JudgeCancel(Instant now, const Batch& batch, const pb::SteerBatch& steer);
+  pb::Steered JudgeWithdrawal(Batch& batch, const pb::SteerBatch& steer);
   pb::Steered JudgePause(Instant now, const Batch& batch, const pb::SteerBatch& steer,
                          bool workers_may_return);
   void ApplyChange(Instant now, Outbox& outbox);
@@ -60,6 +66,8 @@ class Steering {
   Intake& intake_;
   const Facts& facts_;
   std::deque<Request> requests_;
+  // The client, the batch and the number of the latest requests that withdraw tasks.
+  std::deque<std::tuple<uint64_t, uint32_t, uint64_t>> withdrawals_;
   pb::SteerBatch change_;    // The first request needs it; its batch is 0 if there is none.
   uint64_t change_row_ = 0;  // in the manifest
 };
