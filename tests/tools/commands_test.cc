@@ -62,6 +62,22 @@ TEST_F(RunTool, SlowTasksAmongQuickOnesSpreadOverTheSlotsAndRunOnce) {  // R46
   EXPECT_EQ(TextOf("runs"), std::string(20, 'x'));
 }
 
+TEST_F(RunTool, AToolMayExitAfterEachTaskWithoutAMessageOrAFurtherAttempt) {
+  const std::string awaits_next = "vec($in, 0, 1) = 1; select $in, undef, undef, undef";
+  for (const std::string& before_exit : {std::string(), awaits_next, std::string("<STDIN>")}) {
+    Arguments words = WithPuppet({"-j2"});
+    words.emplace_back("$wishes = ' output'");
+    std::string tasks, attempts;
+    for (int i = 0; i < 100; ++i) {
+      tasks += "$then = q(" + before_exit + "; exit); $id =~ s|.*/||r\n";
+      attempts += "1\n";
+    }
+    const Finished run = Of(words, tasks);
+    EXPECT_EQ(run.out, attempts) << before_exit;
+    EXPECT_EQ(run.err, "") << before_exit;
+  }
+}
+
 TEST_F(RunTool, AFailIsRetriedByItsCode) {
   EXPECT_EQ(Of(WithPuppet({"--retries", "1", "--retry-on", "7"}), "$id =~ /2$/ ? $id : die\n").out,
             "1/1/2\n");

@@ -134,6 +134,20 @@ TEST_F(ToolOutput, ANewProcessThatRepeatsTheTaskAppendsToItsOutput) {  // R206
   EXPECT_EQ(end.out, "run run ");
 }
 
+TEST_F(ToolOutput, TheBytesOfAToolThatExitsWithoutReadingItsTaskGoToTheLog) {  // R206
+  Of("$then = q(vec($in, 0, 1) = 1; select $in, undef, undef, undef; warn qq(bye\\n); exit)");
+  EXPECT_EQ(Of("print STDERR 'own'; 2").out, "own");
+  EXPECT_EQ(Log(), "bye\n");
+}
+
+TEST_F(ToolOutput, ASlowExitIsNoTimeoutOfTheNextTask) {
+  spec_.set_timeout_us(500'000);
+  Of("$then = 'hang'");
+  const TaskOutcome end = Of("$id");
+  EXPECT_EQ(end.status, pb::OK);
+  EXPECT_EQ(end.value, "1/2/1");
+}
+
 TEST_F(ToolOutput, OutputAboveTheLimitIsCountedAndTheValueArrives) {  // R206
   options_.output_bytes_max = 2'000'000;
   const TaskOutcome end = Of("print STDERR 'x' x 3e6; 1");

@@ -77,7 +77,10 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
   // processes.
   const bool has_excuse = end.has_answered && (end.cause == Cause::kFault || end.ending.code == 0 ||
                                                !end.has_read_last);
-  const bool is_known = end.cause == Cause::kTimedOut || (sent_ <= next_ + 1 && !has_excuse);
+  const bool has_one_task = sent_ <= next_ + 1;
+  // A slow exit between two tasks is no timeout of the second one.
+  const bool is_unread = has_one_task && end.has_answered && !end.has_read_last;
+  const bool is_known = end.cause == Cause::kTimedOut ? !is_unread : has_one_task && !has_excuse;
   if (is_known) {
     TaskOutcome outcome = TakeNext(pb::FAILED, end.ending.code, now - since_);
     if (end.cause == Cause::kTimedOut) {

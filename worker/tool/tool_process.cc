@@ -78,10 +78,11 @@ std::vector<ToolAnswer> ToolProcess::Read(Instant now) {
   std::vector<ToolAnswer> answers;
   const std::string bytes = pipes_.ReadStdout();
   // Stderr comes second, so that it has all that the tool wrote before an answer or `ready`.
-  if (CapturesOutput()) {
-    output_ += pipes_.ReadStderr();
+  const std::string errors = pipes_.ReadStderr();
+  if (!errors.empty() && CapturesOutput()) {
+    output_ += errors;
   } else {
-    log_.Add(pipes_.ReadStderr());
+    log_.Add(errors);
   }
   if (phase_ == Phase::kClosing) log_.Add(bytes);
   if (bytes.empty() || !IsUsable()) return answers;
@@ -226,9 +227,13 @@ void ToolProcess::OnEnded(const Ending& ending) {
   }
   end_.text += CapturesOutput() ? "\n" : log_.LastLines();
   end_.ending = ending;
-  end_.has_read_last = !unanswered_.empty() && pipes_.CountUnread() < last_task_bytes_;
+  end_.has_read_last = HasReadLast();
   pipes_ = {};
   phase_ = Phase::kSweeping;
+}
+
+bool ToolProcess::HasReadLast() const {
+  return !unanswered_.empty() && pipes_.CountUnread() < last_task_bytes_;
 }
 
 void ToolProcess::Postpone(Duration pause) {

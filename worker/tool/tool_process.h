@@ -79,7 +79,9 @@ class ToolProcess {
 
  private:
   std::vector<ToolAnswer> Read(Instant now);
-  bool CapturesOutput() const { return wishes().output && !unanswered_.empty(); }
+  // The bytes of a tool that exits instead of reading its task belong to no task. R206
+  bool CapturesOutput() const { return wishes().output && HasReadLast(); }
+  bool HasReadLast() const;
   void StopOrContinue(Instant now, bool has_answers);
   Instant SilenceDeadline() const;
   void OnDeadline(Instant now);
