@@ -1,7 +1,8 @@
 # Tools: the contract of docs/TOOLS.md, and the commands that use tools.
 add_compile_definitions(FANMILL_PUPPET="${CMAKE_CURRENT_SOURCE_DIR}/puppet.pl")
 
-add_executable(tool_test contract_test.cc tool_grant_test.cc tool_output_test.cc)
+add_executable(tool_test contract_test.cc tool_grant_test.cc tool_output_test.cc
+  files_used_once_test.cc)
 target_link_libraries(tool_test PRIVATE worker_exec GTest::gmock GTest::gtest_main)
 if(NOT real_clusters)
   add_test(NAME tool_test COMMAND tool_test)
