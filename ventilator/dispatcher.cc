@@ -251,6 +251,7 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   mill_.sink_room = ack.room_bytes();
   facts_.Acked(ack.sequence());
   ventilator::ApplyAck(now, mill_, lanes_, ack);
+  stored_.DeleteSpent(mill_.options.spent_bytes, outbox);
   for (const pb::ProbeEcho& echo : ack.probes()) {
     if (!echo.timed()) opening_.OnEcho(now, echo, outbox);
   }

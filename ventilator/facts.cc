@@ -126,12 +126,16 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());
   } else if (batch.life.live()) {
     // Each cancelled task needs a row in the ledger. R65, R154
-    const auto cause_of = [&](uint64_t task) {  // R170
-      const bool follows = batch.gate != nullptr && !batch.gate->IsUnblocked(task);
-      return !follows ? "" : earlier_.Of(batch).Reason(batch.gate->partners().NumberOf(task));
+    const auto explain = [&](pb::AttemptFailure& end) {
+      if (batch.valueless.Contains(end.task())) {  // R203
+        end.set_status(pb::LOST);
+        end.set_cause("the sink has lost its result, and its input value is already deleted");
+      } else if (batch.gate != nullptr && !batch.gate->IsUnblocked(end.task())) {  // R170
+        end.set_cause(earlier_.Of(batch).Reason(batch.gate->partners().NumberOf(end.task())));
+      }
     };
     if (!mill_.IsSinkFull()) {
-      batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, batch.withdrawing, cause_of);
+      batch.waiting.FinaliseCancelled(kFinalisePerRequestMax, batch.withdrawing, explain);
     }
     const bool may_finalise = mill_.member.answered() >= batch.awaited_heartbeat;
     for (const auto& [task, failure] : batch.waiting.finalising()) {
@@ -232,12 +236,14 @@ void Facts::Learn(Instant now, Batch& batch, const pb::KnownFacts& known, uint64
 // R110
 void Facts::DoAgain(Batch& batch, const RangeSet& tasks) {
   const uint64_t lost = batch.TakeBack(tasks);
+  batch.GiveUpDropped(tasks);
   if (lost == 0) return;
   mill_.Count("R110", lost);
   mill_.lacks_bytes = true;
   if (batch.waiting.AwaitsEnds()) mill_.facts_news = true;  // R151
   mill_.notices.push_back("the sink has lost the results of " + CountText(lost, "task") +
-                          " of batch " + std::to_string(batch.id) + "; running them again");
+                          " of batch " + std::to_string(batch.id) + "; running them again" +
+                          (batch.blocks.drops() ? " if their input values are still stored" : ""));
 }
 
 }  // namespace fanmill::ventilator

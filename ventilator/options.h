@@ -56,6 +56,7 @@ struct DispatcherOptions {
   uint64_t intake_batch_bytes_min = 128 << 10;           // of one batch, whatever the others hold
   uint64_t intake_client_bytes_max = uint64_t{4} << 20;  // unanswered, of one client
   uint64_t checkpoint_bytes = uint64_t{64} << 20;        // R135
+  uint64_t spent_bytes = 1 << 20;  // So many bytes of values go before values_every. R203
   size_t spec_bytes_max = kSpecBytesMax;
   uint32_t intake_waiters_max = 1024;
   uint32_t batches_live_max = kBatchesMax;

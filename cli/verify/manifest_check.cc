@@ -47,6 +47,11 @@ const ManifestBatch* ManifestCheck::Find(uint32_t batch) const {
 }
 
 void ManifestCheck::Take(const Row& row, Findings& findings) {
+  if (row.batch > newest_) {  // Batches are opened in the order of their numbers.
+    newest_ = row.batch;
+    const bool is_readable = WhyUnreadable(row, record_) == nullptr;
+    dropped_values_ |= is_readable && record_.opened().spec().drops_values();
+  }
   if (!wanted_.Has(row.batch) && row.batch != 0) return;
   if (const char* why = WhyUnreadable(row, record_)) {
     return findings.Add(Rule::kUnreadable, File::kManifest, row, why);
@@ -64,6 +69,9 @@ void ManifestCheck::Apply(const Row& row, Findings& findings) {
                        : "this row opens the batch a second time");
   }
   switch (record_.fact_case()) {
+    case pb::ManifestRecord::kOpened:
+      batch.drops_values = record_.opened().spec().drops_values();
+      return;
     case pb::ManifestRecord::kAppended:
       return Append(row, batch, findings);
     case pb::ManifestRecord::kSealed:
@@ -94,7 +102,7 @@ void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findi
                                      batch.seal_row != 0 ? batch.seal_row : batch.closed_row,
                                      batch.seal_row != 0 ? " sealed" : " closed", " the batch"));
   }
-  if (append.first() != batch.tasks) {
+  if (append.first() < batch.tasks || (append.first() > batch.tasks && !batch.drops_values)) {
     findings.Add(Rule::kAppended, File::kManifest, row,
                  absl::StrCat("this row appends tasks from task ", append.first() + 1,
                               " on, but the rows before it end with task ", batch.tasks));
@@ -109,7 +117,7 @@ void ManifestCheck::Steer(const Row& row, const ManifestBatch& batch, Findings& 
         Rule::kAfterClosed, File::kManifest, row,
         absl::StrCat("this row steers the batch after row ", batch.closed_row, " closed it"));
   }
-  if (RangeSet::IsValid(record_.steered().tasks(), batch.tasks)) return;
+  if (batch.drops_values || RangeSet::IsValid(record_.steered().tasks(), batch.tasks)) return;
   findings.Add(Rule::kStray, File::kManifest, row,
                absl::StrCat("this row cancels a task that does not exist: the rows before it have ",
                             CountText(batch.tasks, "task")));

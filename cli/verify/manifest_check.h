@@ -17,9 +17,10 @@ namespace fanmill::verify {
 namespace pb = ::fanmill::v1;
 
 struct ManifestBatch {
-  uint64_t tasks = 0;       // appended
-  uint64_t seal_row = 0;    // 0: not sealed
-  uint64_t closed_row = 0;  // 0: not closed
+  uint64_t tasks = 0;         // appended
+  uint64_t seal_row = 0;      // 0: not sealed
+  uint64_t closed_row = 0;    // 0: not closed
+  bool drops_values = false;  // Appends may be missing, except for the last one. R203
   pb::BatchClosed closed;
 };
 
@@ -33,6 +34,8 @@ class ManifestCheck {
   const ManifestBatch* Find(uint32_t batch) const;
   // Whether the file has so many tokens of ended batches that older ones may be deleted. R80
   bool forgot_tokens() const { return tokens_ >= kTokensKept; }
+  // Returns true if any batch, also an unwanted one, may have deleted rows while it ran. R203
+  bool dropped_values() const { return dropped_values_; }
 
  private:
   static constexpr uint64_t kTokensKept = 256;
@@ -45,6 +48,8 @@ class ManifestCheck {
   const Wanted& wanted_;
   std::map<uint32_t, ManifestBatch> batches_;
   uint64_t tokens_ = 0;
+  bool dropped_values_ = false;
+  uint32_t newest_ = 0;        // the highest batch that has had a row
   pb::ManifestRecord record_;  // the row that is looked at
 };
 

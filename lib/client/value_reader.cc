@@ -63,6 +63,12 @@ absl::StatusOr<std::string> ValueReader::Of(uint64_t task) {
     waited += kAskForValuesEvery;
   }
   if (const auto block = Find(task); block != blocks_.end()) return block->second->PayloadOf(task);
+  if (spec_.has_value() && spec_->drops_values()) {  // R203
+    return absl::DataLossError(absl::StrCat("the value of task ", task + 1, " of batch ", batch_,
+                                            " is deleted, because this batch keeps no values of "
+                                            "ended tasks; to repeat the task, submit it "
+                                            "again from its program"));
+  }
   return absl::DataLossError(
       absl::StrCat("the value of task ", task + 1, " of batch ", batch_,
                    " is missing from the manifest; see the ventilator's log"));

@@ -17,7 +17,7 @@
 
 namespace fanmill::client {
 
-// Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged;
+// Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged or deleted;
 // kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.
 class ValueReader {
  public:

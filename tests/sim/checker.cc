@@ -192,6 +192,10 @@ void Checker::OnValues(uint32_t plan_index, const v1::ValuesReply& reply) {
     Fail(Text(plan_index, "its values were deleted before its results"));
   }
   for (const v1::AppendTasks& append : reply.tasks()) {
+    if (plan.drops_values && append.first() > seen.values) {  // R203
+      coverage_.Count("seen.dropped_values");
+      seen.values = append.first();
+    }
     std::string expected;
     for (uint64_t i = 0; i < append.count() && !plan.range; ++i)
       expected += plan.Payload(seen.values + i);
@@ -217,6 +221,9 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
   if (row.status() == v1::CANCELLED && plan.after_each.has_value()) return;  // CheckAfterEach
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
+  if (row.status() == v1::LOST && plan.drops_values && plan.may_be_lost) {  // R203
+    return coverage_.Count("seen.lost_without_value");
+  }
   if (row.code() == kOutputLostCode && seen.output_lost.contains(row.task())) return;
   if (row.code() == kOutputLostCode && plan.huge.Contains(row.task())) {  // R188
     return coverage_.Count("seen.output_too_large");

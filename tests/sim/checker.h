@@ -69,6 +69,7 @@ class Checker {
   void OnSteerAsked(uint32_t plan_index, const SteerStep& step);  // for the first time
   void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
   void OnSteered(uint32_t plan_index, const SteerStep& step);     // it is complete
+  void OnWithdrawn(uint32_t plan_index, const v1::Ranges& tasks);
 
   // Returns the batch and the task that a task follows, if the frontier shows when it is released.
   std::optional<std::pair<uint32_t, uint64_t>> PartnerOf(uint32_t batch, uint64_t task);
@@ -91,6 +92,7 @@ class Checker {
     std::set<uint64_t> informed;  // workers that have had a LeaseReply since the last request
     RangeSet cancels_asked;       // tasks
     RangeSet cancels_complete;
+    RangeSet withdrawn;
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
     std::map<uint64_t, uint32_t> starts;                 // task -> times

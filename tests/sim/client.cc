@@ -101,6 +101,7 @@ void Client::AskIntake(Outbox& outbox) {
   if (plan_.has_files) spec.mutable_files()->set_scratch(true);
   spec.set_retries(plan_.retries);
   spec.set_no_rerun(plan_.no_rerun);
+  spec.set_drops_values(plan_.drops_values);
   spec.set_retry_delay_us(static_cast<uint64_t>(plan_.retry_delay.count()));
   spec.set_retry_delay_max_us(static_cast<uint64_t>(plan_.retry_delay_max.count()));
   if (plan_.hopeless) {

@@ -59,11 +59,13 @@ void DrawSteering(BatchPlan& plan) {
     plan.halt.set_count(1 + random.Uniform(plan.halt.on_ok() ? plan.tasks + 1 : 3));
   }
   if (plan.tasks == 0 || !OneIn(random, 3)) return;
+  Random withdrawals(plan.seed ^ 6);
   for (uint64_t steps = 1 + random.Uniform(4); steps > 0; --steps) {
     SteerStep& step = plan.steps.emplace_back();
     step.delay = DrawMillis(random, OneIn(random, 2) ? 300 : 3'000);
     step.action = static_cast<v1::SteerBatch::Action>(random.Uniform(3));
     if (step.action == v1::SteerBatch::CANCEL_TASKS) step.tasks = DrawTasks(plan.tasks, random);
+    if (!step.tasks.empty() && OneIn(withdrawals, 2)) step.action = v1::SteerBatch::WITHDRAW_TASKS;
   }
   plan.steps.push_back({DrawMillis(random, 3'000), v1::SteerBatch::RESUME});
 }
@@ -174,6 +176,7 @@ BatchPlan BatchPlan::Draw(uint32_t index, Random& random) {
   plan.clumsy = OneIn(random, 3);
   plan.opens = DrawMillis(random, 2'000);
   if (OneIn(random, 6)) plan.cancel_after = DrawMillis(random, 3'000);
+  plan.drops_values = TaskHash(plan.seed, 0, 9) % 3 == 0;
   DrawSteering(plan);
   return plan;
 }

@@ -60,6 +60,7 @@ struct BatchPlan {
   uint64_t lacking = 0;    // a bit for each machine that cannot start its tasks
   uint64_t full = 0;       // a bit for each machine that cannot store some of its outputs
   bool no_rerun = false;
+  bool drops_values = false;
   bool has_files = false;    // Its tasks have attachments, and upload files when they succeed.
   bool may_be_lost = false;  // journals are forgetful: it may end without all its results
   bool clumsy = false;       // its client repeats itself, at wrong offsets too

@@ -43,6 +43,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.directory = directory;
     options.lanes_max = kLanesMax;
     if (seed % 2 == 0) options.checkpoint_bytes = 1;
+    if (seed % 5 != 0) options.spent_bytes = 1;
     if (seed % 3 != 0) options.patience_parts = 1;  // no task runs for long enough otherwise. R150
     if (heartbeat_bytes > 0) options.heartbeat_bytes_max = heartbeat_bytes;
     if (intake_bytes > 0) {

@@ -50,7 +50,7 @@ void Steerer::Steer(uint32_t batch, Outbox& outbox) {
   steer.set_batch(batch);
   steer.set_request(step_);
   steer.set_action(step.action);
-  if (step.action == pb::SteerBatch::CANCEL_TASKS) *steer.mutable_tasks() = step.tasks.Pack();
+  if (!step.tasks.empty()) *steer.mutable_tasks() = step.tasks.Pack();
   if (std::exchange(steps_asked_, step_ + 1) == step_) checker_.OnSteerAsked(plan_.index, step);
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
@@ -73,9 +73,12 @@ void Steerer::Handle(Instant now, PeerId, const Message& message, Outbox&) {
 }
 
 void Steerer::OnSteered(Instant now, const pb::Steered& steered) {
+  checker_.OnWithdrawn(plan_.index, steered.withdrawn());
   if (steered.request() != step_ || step_ == plan_.steps.size()) return;
-  if (steered.error().empty() && !steered.complete()) return;
-  if (steered.error().empty()) checker_.OnSteered(plan_.index, plan_.steps[step_]);
+  const bool can_complete =
+      steered.error().empty() && plan_.steps[step_].action != pb::SteerBatch::WITHDRAW_TASKS;
+  if (can_complete && !steered.complete()) return;
+  if (can_complete) checker_.OnSteered(plan_.index, plan_.steps[step_]);
   if (++step_ < plan_.steps.size()) next_ = now + plan_.steps[step_].delay;
 }
 
@@ -110,15 +113,31 @@ void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_complete.Add(begin, end);
 }
 
+void Checker::OnWithdrawn(uint32_t plan_index, const v1::Ranges& tasks) {  // R204
+  Seen& seen = seen_[plan_index];
+  RangeSet withdrawn;
+  RangeSet::Unpack(tasks, UINT64_MAX, &withdrawn);
+  for (const auto& [begin, end] : withdrawn.ranges()) {
+    coverage_.Count("seen.withdrawn");
+    seen.withdrawn.Add(begin, end);
+    const auto started = seen.starts.lower_bound(begin);
+    if (started == seen.starts.end() || started->first >= end) continue;
+    Fail("plan " + std::to_string(plan_index) + ": task " + std::to_string(started->first) +
+         " was withdrawn after its start");
+  }
+}
+
 void Checker::OnLeaseReply(uint64_t incarnation) {
   for (auto& [plan_index, seen] : seen_) seen.informed.insert(incarnation);
 }
 
 void Checker::CheckSteeredStart(uint64_t incarnation, uint32_t plan_index, uint64_t task) {
   const Seen& seen = seen_[plan_index];
-  if (!seen.paused && !seen.cancels_complete.Contains(task)) return;
-  if (!seen.informed.contains(incarnation)) return coverage_.Count("seen.start_while_cut_off");
+  if (!seen.paused && !seen.cancels_complete.Contains(task) && !seen.withdrawn.Contains(task))
+    return;
   const std::string text = "plan " + std::to_string(plan_index) + ": task " + std::to_string(task);
+  if (seen.withdrawn.Contains(task)) return Fail(text + " started after its withdrawal");
+  if (!seen.informed.contains(incarnation)) return coverage_.Count("seen.start_while_cut_off");
   Fail(text + (seen.paused ? " started during a pause" : " started after its cancel was complete"));
 }
 

@@ -1,5 +1,6 @@
-// The simulated user who steers one batch, and the checks of what follows: the user cancels tasks,
-// pauses and resumes the batch, and reads the output of running tasks. R154, R155, R157
+// The simulated user who steers one batch, and the checks of what follows: the user cancels and
+// withdraws tasks, pauses and resumes the batch, and reads the output of running tasks. R154, R155,
+// R157, R204
 #ifndef FANMILL_TESTS_SIM_STEERING_H_
 #define FANMILL_TESTS_SIM_STEERING_H_
 

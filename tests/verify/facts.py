@@ -12,6 +12,7 @@ class Batch:
         # manifest
         self.in_manifest = False
         self.appended = 0
+        self.drops_values = False  # appends may be missing, except for the last one. R203
         self.sealed = None
         self.closed_there = None
         # ledger
@@ -173,11 +174,14 @@ class Facts:
             complain("opened again" if batch.in_manifest else "comes before its batch was opened")
         batch.in_manifest = True
         self.forgot["ledger.db"] |= record.opened.spec.HasField("files")  # R180
+        batch.drops_values |= record.opened.spec.drops_values
+        self.forgot["manifest.db"] |= batch.drops_values
         over = batch.sealed is not None or batch.closed_there is not None
         if fact == "appended":
             if over:
                 complain("appends after the seal or the end")
-            elif record.appended.first != batch.appended:
+            elif record.appended.first < batch.appended or (
+                    record.appended.first > batch.appended and not batch.drops_values):
                 complain("appends from task %d on, behind %d tasks" %
                          (record.appended.first + 1, batch.appended))
             batch.appended = max(batch.appended, record.appended.first + record.appended.count)
@@ -192,7 +196,7 @@ class Facts:
                 complain("steers the batch after its end")
             elif fact == "steered" and record.steered.batch != row.batch:
                 complain("steers another batch")
-            elif sum(record.steered.tasks.step) > batch.appended:
+            elif sum(record.steered.tasks.step) > batch.appended and not batch.drops_values:
                 complain("cancels a task that was not appended")
         elif fact == "closed":
             if batch.closed_there is not None:

@@ -124,6 +124,15 @@ TEST_F(ProvingTest, TasksAreAppendedOneBehindTheOther) {
             "this row appends tasks from task 7 on, but the rows before it end with task 5");
 }
 
+TEST_F(ProvingTest, ABatchThatDropsItsValuesMayLackAppends) {  // R203
+  pb::ManifestRecord open;
+  open.set_batch(1);
+  open.mutable_opened()->mutable_spec()->set_drops_values(true);
+  Replace(File::kManifest, 1, open);
+  journals_.rows[File::kManifest].erase(append_);
+  ExpectLine(kProven);
+}
+
 // R83
 TEST_F(ProvingTest, NothingIsAppendedAfterTheSeal) {
   const uint64_t row = journals_.Append(1, 10, 1);

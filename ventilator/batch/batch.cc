@@ -67,7 +67,8 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       spec(open.spec()),
       tasks_max(TasksMax(spec)),
       opened(now),
-      blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank()),
+      blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank(),
+             spec.drops_values() && spec.order().after_each() == 0),
       troubles(spec, options.epoch),
       hosts(ready, needs),
       items(ready, needs, hosts),
@@ -244,6 +245,14 @@ uint64_t Batch::TakeBack(const RangeSet& tasks) {
     }
   }
   return before - states.terminal();
+}
+
+void Batch::GiveUpDropped(const RangeSet& tasks) {
+  if (!life.live()) return;
+  const RangeSet lost = Subtract(Intersect(tasks, blocks.dropped()), states.cancels().tasks());
+  if (lost.empty()) return;
+  valueless = Unite(std::move(valueless), lost);
+  CancelTasks(lost);
 }
 
 void Batch::AttemptFailed(const pb::AttemptFailure& failure) {

@@ -123,13 +123,16 @@ struct Batch {
   void EndFailed(uint64_t task);             // FINAL_FAILED is durable. R72
   // None of the tasks is handed out again. A chunk keeps its task until the worker returns it.
   // REQUIRES: the batch is live, and the tasks are below fresh.Usable(). Their cancel is durable,
-  // or they are in `withdrawing`. R154
+  // or they are in `withdrawing` or `valueless`. R154
   void CancelTasks(const RangeSet& tasks);
   // Returns those of the tasks that wait, are not cancelled, and have certainly never started. R204
   RangeSet NeverStarted(RangeSet tasks) const;
   // Of these the sink knows no end. Returns how many had one here: they are done again, as if they
   // had never run. R110
   uint64_t TakeBack(const RangeSet& tasks);
+  // Cancels those of the tasks whose values are deleted, and adds them to `valueless`. REQUIRES:
+  // none of the tasks has an end. R203
+  void GiveUpDropped(const RangeSet& tasks);
   // A failed attempt, told by ack or facts (R62, R71). Whoever holds that attempt loses it first.
   void AttemptFailed(const pb::AttemptFailure& failure);
   // A task that the host holds failed there. Returns what that means for the task.
@@ -154,7 +157,9 @@ struct Batch {
   // These tasks are cancelled before their start. The sink learns of none until its row is durable,
   // and it moves from the first set to the second. R204
   RangeSet withdrawing, withdrawn;
-  RangeSet may_have_run;  // before a restart, or before the sink lost their results
+  RangeSet may_have_run;      // before a restart, or before the sink lost their results
+  RangeSet valueless;         // These tasks have lost their ends, and cannot run again. R203
+  uint64_t frontier_row = 0;  // the newest Frontier in the manifest; 0: there is none
   BatchLife life;
   HaltState halt;
   ServedPauses pauses;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <limits>
+#include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
@@ -240,6 +241,10 @@ void PayloadBlocks::Done(uint64_t task) {
   Block& block = blocks_[IndexOf(task)];
   if (block.open == 0 || --block.open > 0) return;
   --open_blocks_;
+  if (drops_) {
+    spent_.push_back(block.first);
+    spent_bytes_ += block.bytes();
+  }
   bytes_ -= block.bytes();
   block.Empty();
 }
@@ -255,6 +260,51 @@ void PayloadBlocks::Free() {
   std::vector<Block>().swap(blocks_);
   bytes_ = open_blocks_ = 0;
   last_ = absent_from_ = 0;
+  spent_.clear();
+}
+
+void PayloadBlocks::AppendDropped(uint64_t end) {
+  if (!drops_ || end <= size_) return;
+  dropped_.Add(size_, end);
+  pb::AppendTasks gap;
+  gap.set_first(size_);
+  gap.set_count(end - size_);
+  Append(gap, 0);
+}
+
+std::vector<uint64_t> PayloadBlocks::DropSpent() {
+  std::vector<uint64_t> rows;
+  spent_bytes_ = 0;
+  for (const uint64_t first : std::exchange(spent_, {})) {
+    Block& block = blocks_[IndexOf(first)];
+    if (block.row == 0 || block.open > 0) continue;  // The sink has lost one of its ends. R110
+    if (&block == &blocks_.back()) {
+      spent_.push_back(first);
+      continue;
+    }
+    rows.push_back(std::exchange(block.row, 0));
+    dropped_.Add(block.first, block.end());
+    block.kind = Kind::kNone;
+    block.start = block.step = 0;
+    block.cost_us = expected_us_;
+  }
+  // A merge visits all blocks, so it waits until it can remove half of them.
+  unmerged_ += rows.size();
+  if (2 * unmerged_ >= blocks_.size()) MergeAlike();
+  return rows;
+}
+
+void PayloadBlocks::MergeAlike() {
+  std::vector<Block> merged;
+  for (Block& block : blocks_) {
+    if (!merged.empty() && Alike(merged.back(), block)) {
+      merged.back().count += block.count;
+    } else {
+      merged.push_back(std::move(block));
+    }
+  }
+  blocks_ = std::move(merged);
+  unmerged_ = last_ = absent_from_ = 0;
 }
 
 }  // namespace fanmill::ventilator

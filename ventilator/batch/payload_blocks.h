@@ -1,5 +1,6 @@
 // PayloadBlocks: what the tasks of a batch are made of, as it was appended: a range as a range,
-// bytes as one block whose memory is freed once all its tasks are terminal.
+// bytes as one block whose memory is freed once all its tasks are terminal. If the batch drops
+// its values (R203), the blocks of ended tasks merge, so that they take no memory either.
 #ifndef FANMILL_VENTILATOR_BATCH_PAYLOAD_BLOCKS_H_
 #define FANMILL_VENTILATOR_BATCH_PAYLOAD_BLOCKS_H_
 
@@ -8,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/core/range_set.h"
 #include "proto/fanmill.pb.h"
 #include "ventilator/batch/task_list.h"
 
@@ -18,8 +20,9 @@ class PayloadBlocks {
   // `sleeps`: a payload is the decimal number of microseconds, hence the task's declared cost.
   // `expected_us`: the declared cost of tasks that have none of their own; 0: none.
   // `only_rank`: the costs in an append give the order of its tasks, and are no times. R140
-  PayloadBlocks(bool sleeps, uint64_t expected_us, bool only_rank = false)
-      : sleeps_(sleeps), only_rank_(only_rank), expected_us_(expected_us) {}
+  // `drops`: the rows of ended tasks may be deleted. R203
+  PayloadBlocks(bool sleeps, uint64_t expected_us, bool only_rank = false, bool drops = false)
+      : sleeps_(sleeps), only_rank_(only_rank), drops_(drops), expected_us_(expected_us) {}
 
   // `row`: of the manifest, that has the same. REQUIRES: append.first() == size(), and its columns
   // agree with its count.
@@ -55,6 +58,16 @@ class PayloadBlocks {
   void Undone(uint64_t task);  // and yet they are; perhaps they are absent now
   void Free();                 // none is needed
 
+  // ---- R203 -----------------------------------------------------------------------------------
+  bool drops() const { return drops_; }
+  // Adds the missing tasks below `end` as dropped ones, if the batch drops its values.
+  void AppendDropped(uint64_t end);
+  // Drops the blocks whose tasks have all ended, and returns their rows. The last block stays,
+  // because a restart reads the number of tasks from its row.
+  std::vector<uint64_t> DropSpent();
+  uint64_t spent_bytes() const { return spent_bytes_; }  // of the blocks that have ended since then
+  const RangeSet& dropped() const { return dropped_; }   // These tasks have no value any more.
+
  private:
   enum class Kind : uint8_t { kNone, kRange, kBytes };
   struct Block {
@@ -84,16 +97,22 @@ class PayloadBlocks {
   void Add(Block block);
   void Declare(const pb::AppendTasks& append, Block& block) const;
   uint64_t DeclaredSum(const Block& block) const;
+  void MergeAlike();
   static bool Alike(const Block& a, const Block& b);
 
   bool sleeps_;
   bool only_rank_;
+  bool drops_;
   uint64_t expected_us_;
   uint64_t size_ = 0;
   uint64_t bytes_ = 0;
   uint64_t open_blocks_ = 0;  // with a task that is not terminal, of those that have bytes
   uint64_t declared_us_ = 0;
   bool costs_vary_ = false;
+  RangeSet dropped_;
+  std::vector<uint64_t> spent_;  // the first tasks of the blocks that DropSpent has to examine
+  uint64_t spent_bytes_ = 0;
+  uint64_t unmerged_ = 0;             // blocks that were dropped since the last merge
   std::vector<Block> blocks_;         // ascending, without gaps
   mutable uint64_t last_ = 0;         // index of the block that was asked for last
   mutable uint64_t absent_from_ = 0;  // no block before it has absent bytes that are needed

@@ -60,7 +60,7 @@ void WaitingTasks::PlaceCancelled(const RangeSet& tasks) {
 }
 
 void WaitingTasks::FinaliseCancelled(size_t most, const RangeSet& spared,
-                                     absl::FunctionRef<std::string(uint64_t task)> cause_of) {
+                                     absl::FunctionRef<void(pb::AttemptFailure&)> explain) {
   const RangeSet later = Intersect(cancelled_, spared);
   cancelled_ = Subtract(std::move(cancelled_), later);
   while (!cancelled_.empty() && finalising_.size() < most) {
@@ -72,7 +72,7 @@ void WaitingTasks::FinaliseCancelled(size_t most, const RangeSet& spared,
       failure.set_task(task);
       failure.set_attempt(std::max(troubles_.NextAttempt(task) - 1, 1u));
       failure.set_status(pb::CANCELLED);
-      if (std::string cause = cause_of(task); !cause.empty()) failure.set_cause(std::move(cause));
+      explain(failure);
     }
   }
   cancelled_ = Unite(std::move(cancelled_), later);

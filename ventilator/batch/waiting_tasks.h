@@ -34,8 +34,9 @@ class WaitingTasks {
   // a result. REQUIRES: none is held or terminal. R154
   void PlaceCancelled(const RangeSet& tasks);
   // Asks for the ends of cancelled tasks, until `most` tasks are finalising. It skips `spared`.
+  // `explain` may change the status and the cause of each end.
   void FinaliseCancelled(size_t most, const RangeSet& spared,
-                         absl::FunctionRef<std::string(uint64_t task)> cause_of);
+                         absl::FunctionRef<void(pb::AttemptFailure&)> explain);
   // Moves a task that waits to be handed out again, because it needs more memory now. R167
   void Resize(uint64_t task);
   // Whose time has come is handed out again. False: nobody's has.

@@ -1,6 +1,7 @@
 #include "ventilator/intake/intake.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
@@ -408,6 +409,8 @@ void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
     record.set_batch(id);
     record.mutable_frontier()->set_below(asked);
     Write(std::move(record), asked, {}, outbox);
+    const uint64_t older = std::exchange(batch->frontier_row, sequence_);
+    if (older != 0 && batch->blocks.drops()) stored_.DeleteRows(*batch, {older}, outbox);  // R203
   }
 }
 

@@ -10,7 +10,10 @@ namespace {
 // Returns false if the batch lacks a cancelled task. RestBelowFrontier places the tasks.
 bool RecoverSteered(const pb::SteerBatch& steer, Batch& batch) {
   RangeSet tasks;
-  if (!RangeSet::Unpack(steer.tasks(), batch.accepted(), &tasks)) return false;
+  if (!RangeSet::Unpack(steer.tasks(), kTasksPerBatchMax, &tasks)) return false;
+  const uint64_t end = tasks.empty() ? 0 : tasks.ranges().rbegin()->second;
+  batch.blocks.AppendDropped(end);  // R203
+  if (end > batch.accepted()) return false;
   if (steer.action() == pb::SteerBatch::CANCEL_TASKS) {
     batch.states.Cancel(tasks);
   } else if (steer.action() == pb::SteerBatch::WITHDRAW_TASKS) {
@@ -78,6 +81,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
   if (batch == nullptr) return mill_.Count("bad_row");
   switch (record.fact_case()) {
     case Record::kAppended:
+      batch->blocks.AppendDropped(record.appended().first());  // R203
       if (record.appended().first() != batch->accepted()) break;
       batch->blocks.AppendAbsent(record.appended(), row);  // Refill reads the bytes
       return batch->life.MakeDurable(batch->accepted());
@@ -86,6 +90,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       return batch->life.Seal();
     case Record::kFrontier:
       if (!batch->RecoverFrontier(record.frontier())) break;
+      batch->frontier_row = row;
       return;
     case Record::kStarted:
       return batch->life.Start();

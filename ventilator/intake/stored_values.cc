@@ -19,7 +19,10 @@ void StoredValues::OnRow(uint32_t batch, uint64_t row, uint64_t bytes) {
   if (IsSettled(batch)) {  // by the checkpoint, which could not cover this row
     unsaved_bytes_ += bytes + kJournalRowBytes;
   } else if (batch != 0) {
-    unsettled_.try_emplace(batch, Rows{row, 0}).first->second.bytes += bytes + kJournalRowBytes;
+    Rows& rows = unsettled_.try_emplace(batch, Rows{row, 0}).first->second;
+    rows.bytes += bytes + kJournalRowBytes;
+    const Batch* known = mill_.Find(batch);
+    if (known != nullptr && known->blocks.drops()) rows.bytes_of[row] = bytes + kJournalRowBytes;
   }
 }
 
@@ -60,7 +63,29 @@ void StoredValues::OnResultsDeleted(const pb::Ranges& batches, const EarlierBatc
   }
 }
 
+void StoredValues::DeleteSpent(uint64_t bytes_min, Outbox& outbox) {
+  for (const auto& [id, batch] : mill_.active) {
+    if (!batch->blocks.drops() || batch->blocks.spent_bytes() < bytes_min) continue;
+    std::vector<uint64_t> rows = batch->blocks.DropSpent();
+    if (rows.empty()) continue;
+    mill_.Count("R203", rows.size());
+    DeleteRows(*batch, std::move(rows), outbox);
+  }
+}
+
+void StoredValues::DeleteRows(const Batch& batch, std::vector<uint64_t> rows, Outbox& outbox) {
+  Rows& stored = unsettled_.at(batch.id);
+  for (const uint64_t row : rows) {
+    if (const auto bytes = stored.bytes_of.extract(row)) stored.bytes -= bytes.mapped();
+  }
+  outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch.id, std::move(rows)});
+}
+
 void StoredValues::Tick(Instant now, Outbox& outbox) {
+  if (now >= drop_at_) {
+    drop_at_ = now + mill_.options.values_every;
+    DeleteSpent(0, outbox);
+  }
   if (settled_.empty()) check_at_ = now + mill_.options.values_every;
   if (now < check_at_) return;
   check_at_ = now + mill_.options.values_every;

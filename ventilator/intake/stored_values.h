@@ -1,10 +1,12 @@
 // StoredValues: the batches that have rows in the manifest. It decides how long the rows of an
 // ended batch stay: as long as the sink has its results, unless the disk gets full. R135
+// A live batch with Spec.drops_values loses the rows of its ended tasks. R203
 #ifndef FANMILL_VENTILATOR_INTAKE_STORED_VALUES_H_
 #define FANMILL_VENTILATOR_INTAKE_STORED_VALUES_H_
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "lib/core/range_set.h"
 #include "ventilator/mill.h"
@@ -23,6 +25,10 @@ class StoredValues {
   void Delete(uint32_t batch, Outbox& outbox);
   // A batch that another one follows keeps its rows, because a restart reads its numbers. R170
   void OnResultsDeleted(const pb::Ranges& batches, const EarlierBatches& earlier, Outbox& outbox);
+  // Deletes the values of ended tasks, in each batch that has at least so many bytes of them. R203
+  void DeleteSpent(uint64_t bytes_min, Outbox& outbox);
+  // Deletes rows of a live batch. REQUIRES: batch.blocks.drops().
+  void DeleteRows(const Batch& batch, std::vector<uint64_t> rows, Outbox& outbox);
   // Has no deadline of its own: the heartbeats cause enough ticks.
   void Tick(Instant now, Outbox& outbox);
 
@@ -38,6 +44,7 @@ class StoredValues {
   struct Rows {
     uint64_t first = 0;
     uint64_t bytes = 0;
+    std::map<uint64_t, uint64_t> bytes_of = {};  // by row, if the batch drops its values
   };
 
   void AddSettled(uint32_t batch, uint64_t bytes);
@@ -51,6 +58,7 @@ class StoredValues {
   uint64_t saved_through_ = 0;
   uint64_t unsaved_bytes_ = 0;  // of settled batches whose rows a restart may still read
   Instant check_at_{};
+  Instant drop_at_{};
 };
 
 }  // namespace fanmill::ventilator
