@@ -265,6 +265,12 @@ pb::ReleasedFact BatchFold::Released() const {
   return released;
 }
 
+void BatchFold::ForgetRows(std::vector<uint64_t> rows) {
+  std::ranges::sort(rows);
+  parts_.ForgetClaimedBy(rows);
+  for (const uint64_t row : rows) skipped_.erase(row);
+}
+
 void BatchFold::Shed() {
   FANMILL_CHECK(closed_, "only an ended batch can be forgotten");
   ok_ = SparseBitmap::Shed(ok_.count());

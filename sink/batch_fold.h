@@ -56,6 +56,8 @@ class BatchFold {
   // R105: what stands for rows that are there no more, and what it says when they are to go.
   void ApplyReleased(const pb::ReleasedFact& released, Instant now);
   pb::ReleasedFact Released() const;
+  // Frees the memory that only a reader of these deleted rows would need. R105
+  void ForgetRows(std::vector<uint64_t> rows);
   // R68: its rows are gone. What was needed to read them goes, all that is counted stays.
   // REQUIRES: closed(), and no row of it comes any more.
   void Shed();

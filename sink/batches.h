@@ -63,6 +63,7 @@ struct Batch {
   bool MayBeRetried() const { return fold.cancelled() || fold.failed().count() > 0; }
   // R105: of the record that stands for rows that were let go of; 0: there is none.
   uint64_t released_row = 0;
+  uint64_t released_ranges = 0;  // of failed tasks in that record; 0 after a restart
   // Written, not durable yet.
   bool opening = false;
   bool sealing = false;

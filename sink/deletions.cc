@@ -12,6 +12,7 @@ using Need = HeldPieces::Need;
 
 // A sweep frees so many reserves more than it must, because a full sink delays tasks.
 constexpr uint64_t kSweptReserves = 4;
+constexpr uint64_t kRangesPerReleasedRow = 8;
 // The controller keeps as many reports of ended batches.
 constexpr size_t kDroppedReportedMax = 1000;
 
@@ -129,7 +130,13 @@ void Deletions::DeleteRows(SpentRows spent, const Scene& scene) {
 
 void Deletions::DeleteReleased(bool is_urgent, const Scene& scene) {  // R105
   const bool many_at_once = options_.journal_lasts && !is_urgent;
-  for (SpentRows& spent : reads_.TakeSpent(many_at_once ? options_.release_rows : 1)) {
+  // The record of a deletion lists all failed tasks, so a longer list has to serve more rows.
+  const auto rows_min = [&](uint32_t number) -> uint64_t {
+    const Batch* batch = batches_.Find(number);
+    if (!many_at_once || batch == nullptr) return 1;
+    return std::max(options_.release_rows, batch->released_ranges / kRangesPerReleasedRow);
+  };
+  for (SpentRows& spent : reads_.TakeSpent(rows_min)) {
     if (options_.has_store) room_.OnRowsDeleted(spent.bytes);
     Release(std::move(spent), /*is_for_space=*/false, scene);
   }
@@ -144,6 +151,7 @@ void Deletions::Release(SpentRows spent, bool is_for_space, const Scene& scene) 
     pb::LedgerRecord record;
     pb::ReleasedFact& released = *record.mutable_released() = batch->fold.Released();
     released.set_bytes(batch->RowBytes() + commit_.WaitingBytes(spent.batch));
+    batch->released_ranges = static_cast<uint64_t>(released.failed().step_size()) / 2;
     if (is_for_space) {
       released.mutable_rows()->Add(spent.rows.begin(), spent.rows.end());
       batch->fold.SaveSkipped([&](const pb::SkippedRow& row) { *released.add_skipped() = row; });
@@ -151,6 +159,7 @@ void Deletions::Release(SpentRows spent, bool is_for_space, const Scene& scene) 
     const uint64_t before = batch->released_row;
     batch->released_row = commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
     ForgetReleased(before, scene.outbox);
+    if (!is_for_space) batch->fold.ForgetRows(spent.rows);
   }
   scene.outbox.Send(PeerId{Channel::kJournal}, JournalForget{spent.batch, std::move(spent.rows)});
 }

@@ -68,6 +68,12 @@ void OutputParts::Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk) {
   }
 }
 
+void OutputParts::ForgetClaimedBy(const std::vector<uint64_t>& rows) {
+  absl::erase_if(outputs_, [&rows](const auto& entry) {
+    return std::ranges::binary_search(rows, entry.second.claimed_by);
+  });
+}
+
 std::pair<std::vector<uint64_t>, uint64_t> OutputParts::Discard(uint64_t task, uint64_t chunk,
                                                                 uint32_t stream) {
   const auto found = outputs_.find(Key{task, chunk, stream});

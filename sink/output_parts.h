@@ -51,6 +51,8 @@ class OutputParts {
   void KeepOnly(uint64_t task, uint64_t chunk);
   // Forgets what the row claimed for the task: it came late.
   void Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk);
+  // Forgets the outputs that these rows have claimed. REQUIRES: `rows` is sorted.
+  void ForgetClaimedBy(const std::vector<uint64_t>& rows);
   bool IsWhole(uint64_t chunk, const pb::LargeOutput& large) const;
   // Forgets the output unless it is claimed, and returns the rows of its parts and their bytes.
   std::pair<std::vector<uint64_t>, uint64_t> Discard(uint64_t task, uint64_t chunk,

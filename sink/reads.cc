@@ -156,10 +156,12 @@ bool Reads::Release(PeerId from, const pb::ReadRequest& request, const Scene& sc
   return true;
 }
 
-std::vector<SpentRows> Reads::TakeSpent(uint64_t rows_min) {
+std::vector<SpentRows> Reads::TakeSpent(absl::FunctionRef<uint64_t(uint32_t batch)> rows_min) {
   std::vector<SpentRows> taken;
   for (auto& [batch, spent] : spent_) {
-    if (spent.rows.size() >= rows_min) taken.push_back(std::exchange(spent, {batch}));
+    if (spent.rows.empty()) continue;
+    if (spent.rows.size() < rows_min(batch) && spent.bytes < kSpentBytesMax) continue;
+    taken.push_back(std::exchange(spent, {batch}));
   }
   return taken;
 }

@@ -18,6 +18,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
 #include "lib/core/message.h"
 #include "lib/core/range_set.h"
 #include "lib/core/wire.h"
@@ -74,7 +75,7 @@ class Reads {
   // clients, so that a later call does not count those that are gone.  R68
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
   // R105: rows that are to be let go of since the last call, for each batch that has so many.
-  std::vector<SpentRows> TakeSpent(uint64_t rows_min);
+  std::vector<SpentRows> TakeSpent(absl::FunctionRef<uint64_t(uint32_t batch)> rows_min);
   // Returns the lowest row from which a client reads the batch, or UINT64_MAX. R189
   uint64_t FirstRowInUse(uint32_t batch) const;
   // Goes on with everybody for whom there is news, or whose time is up.

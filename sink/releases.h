@@ -21,6 +21,9 @@
 
 namespace fanmill {
 
+// Released rows of so many bytes are deleted, however few they are. R105
+inline constexpr uint64_t kSpentBytesMax = 4 << 20;
+
 // Rows of a batch that can be deleted.
 struct SpentRows {
   void Add(uint64_t row, uint64_t row_bytes) {

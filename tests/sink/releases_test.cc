@@ -214,6 +214,46 @@ TEST(Releases, AreRememberedByTheJournalThatComesBack) {  // R105
   EXPECT_TRUE(rig.Summary().closed());
 }
 
+TEST(Releases, DeleteFewLargeRowsAtOnceAndLeaveNoEntryOfTheirOutput) {  // R105
+  LedgerOptions options;
+  options.checkpoints.rows = 1;
+  Rig rig(options);
+  rig.Join();
+  const uint32_t parts = kSpentBytesMax / kOutputPartBytesMax;
+  ASSERT_LT(2 * (parts + 1), options.release_rows);
+  uint64_t cursor = 0;
+  for (uint64_t task = 0; task < 2; ++task) {  // The second output takes the first result along.
+    for (uint32_t part = 0; part < parts; ++part) {
+      rig.Say(Channel::kResults, Part(task, part, std::string(kOutputPartBytesMax, 'a')));
+    }
+    rig.Say(Channel::kResults, WithLarge(task, parts));
+    rig.Sync();
+    for (uint32_t i = 0; i < parts + 2; ++i)
+      cursor = Ask(rig, Releasing(Read(cursor))).reply.next();
+  }
+  rig.Say(Channel::kResults, Part(2, 0, std::string(9999, 'b')));  // It causes a checkpoint.
+  rig.Sync();
+  for (const JournalRow& row : rig.rows()) EXPECT_LT(row.bytes.bytes.size(), kOutputPartBytesMax);
+  pb::LedgerCheckpoint saved;
+  ASSERT_TRUE(saved.ParseFromString(std::string(rig.checkpoint.at(0).bytes.bytes)));
+  for (const pb::KeptOutput& output : saved.folds(0).outputs()) EXPECT_NE(output.task(), 0u);
+}
+
+TEST(Releases, BecomeRarerWhenTheirRecordListsManyFailedTasks) {  // R105
+  Rig rig(Lasting());
+  rig.Join();
+  for (uint64_t task = 0; task < 48; task += 2) rig.Say(Channel::kFacts, Facts(Finalise(task)), 10);
+  rig.Sync();
+  uint64_t cursor = Ask(rig, Releasing(Read(0))).reply.next();
+  EXPECT_THAT(ForgottenBy(rig, cursor), testing::SizeIs(1));
+  for (uint64_t task = 101; task <= 103; ++task) {
+    rig.Say(Channel::kResults, Oks(task, 1, ChunkId(1, task)));
+    rig.Sync();
+    cursor = Ask(rig, Releasing(Read(cursor))).reply.next();
+    EXPECT_EQ(ForgottenBy(rig, cursor).empty(), task < 103);
+  }
+}
+
 TEST(Releases, AreRememberedInOneRowHoweverManyThereWere) {
   Rig rig(Lasting());
   rig.Join();
