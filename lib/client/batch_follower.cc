@@ -126,6 +126,7 @@ void BatchFollower::OnResult(const Result& result) {
 absl::Status BatchFollower::OnUnknownToSink() {
   const absl::StatusOr<BatchStatus> status = cluster_.StatusOf(batch_);
   if (status.ok() && status->progress.only_phase()) return Lost(*status, reply_.message());
+  if (status.ok() && !status->ended() && reader_.is_released()) return reply_;
   if (status.ok()) return LostBySink(status, reply_.message());
   const bool is_too_new =
       absl::IsNotFound(status.status()) && options_.is_new && Now() - moved_ < kNewBatchDelayMax;

@@ -123,6 +123,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
     place_ = {};
     return true;
   }
+  is_released_ = reply.error_kind() == v1::RELEASED;
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
   for (v1::TerminalRow& row : *reply.mutable_rows())
     fetched_.push_back({ToResult(row), row.more()});

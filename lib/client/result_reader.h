@@ -106,6 +106,8 @@ class ResultReader {
   bool has_gaps() const { return has_gaps_; }
   // Everything before it was returned, parts of outputs counted as results too.
   ReadPlace place() const { return place_; }
+  // Returns true if the last read failed because another reader has released the results. R105
+  bool is_released() const { return is_released_; }
 
  private:
   struct Fetched {
@@ -126,6 +128,7 @@ class ResultReader {
   bool may_go_ = true;
   uint64_t used_ = 0;
   uint64_t awaits_below_ = 0;
+  bool is_released_ = false;
   bool has_gaps_ = false;
   bool only_failed_ = false;
   std::optional<pb::Ranges> tasks_;
