@@ -152,7 +152,9 @@ class Cluster:
     def submit(self, work: Work, items: Items, *, codec: str | None = None,
                timeout: float | None = None, **options: Any) -> Batch:
         """Returns when all items are durable. The batch then runs without this program."""
-        submission = self._prepare(work, items, sys.maxsize, codec, options)
+        return self._submit(self._prepare(work, items, sys.maxsize, codec, options), timeout)
+
+    def _submit(self, submission: _Submission, timeout: float | None) -> Batch:
         with self._writing(submission, timeout) as (writer, watch):
             watch.nested = None  # this call does not wait for tasks
             self._connection.detached.append(writer.batch)

@@ -26,6 +26,7 @@ _NEW_SOCKET_AFTER_S = 2.0
 _WAIT_MS = 100
 _PROTOCOL = 1
 REVISION_FILES = 3
+REVISION_CALLS = 5
 _PARTS_KNOWN_S = 10.0
 
 
@@ -174,10 +175,12 @@ class Connection:
                 link.socket.close()
 
     def command(self, verb: pb.Command.Verb, batch: int = 0,
-                patience: float | None = None, last_of: str = "") -> pb.CommandReply:
+                patience: float | None = None, last_of: str = "",
+                batches_from: int = 0) -> pb.CommandReply:
         """Returns the controller's reply, which may contain an error."""
         request = next(self.requests)
-        command = pb.Command(verb=verb, batch=batch, request=request, last_of=last_of)
+        command = pb.Command(verb=verb, batch=batch, request=request, last_of=last_of,
+                             batches_from=batches_from)
         answer = self._ask(pb.Envelope(command=command),
                            lambda each: each.command_reply.request == request, patience)
         reply = answer.command_reply

@@ -62,7 +62,7 @@ class Cursor:
                  release: bool = False) -> None:
         """With `release`, the sink deletes the results that have arrived here (R105)."""
         self.is_used = False  # the sink may delete the pages that the caller has passed (R189)
-        self._link = link
+        self.link = link
         self._requests = requests
         self._message = pb.Envelope(read_request=pb.ReadRequest(
             batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests),
@@ -78,7 +78,7 @@ class Cursor:
 
     def _step(self) -> pb.ReadReply | None:
         request = self._message.read_request
-        for message in self._link.receive():
+        for message in self.link.receive():
             page = message.read_reply
             if page.request != request.request:
                 continue
@@ -93,5 +93,5 @@ class Cursor:
         return None
 
     def _send(self) -> None:
-        self._link.send(self._message)
+        self.link.send(self._message)
         self._repeat_at = time.monotonic() + REPEAT_S

@@ -101,7 +101,7 @@ class ResultDecoder:
             if self._parts:
                 out = b"".join([*self._parts.pop((first, 1), ()), out])
                 err = b"".join([*self._parts.pop((first, 2), ()), err])
-            if row.dropped and status == "ok":  # the value may be cut
+            if row.dropped and status == "ok" and not _has_value(row):  # stdout is the value
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
             data = row.value or out
@@ -128,6 +128,10 @@ class ResultDecoder:
                         "make room, after an earlier reader had received them")
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")
+
+
+def _has_value(row: pb.TerminalRow) -> bool:
+    return bool(row.value or pb.Attachment.FromString(row.attachment).HasField("value"))
 
 
 def _parse_items(text: bytes) -> dict[str, list[str]]:

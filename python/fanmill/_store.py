@@ -60,6 +60,14 @@ class Lost(Error):
     """The store lacks a piece."""
 
 
+class NoRoom(Error):
+    """The sink cannot take an upload, however long the sender waits."""
+
+
+class EmptyFolder(bytes):
+    """As the data of a file, it makes an empty folder of that name."""
+
+
 class Parcel:
     """Bytes and files that are ready for the store. It keeps no file open."""
 
@@ -92,8 +100,12 @@ class Parcel:
             if isinstance(data, Reference) and data.unsent:
                 self.pieces.update(data.unsent.pieces)
                 self.size += data.unsent.size
-            listed.files.add(path=path, content=pb.Content(size=data.size, name=data.name)
-                             if isinstance(data, Reference) else self.add(data))
+            listed.files.add(
+                path=path, is_folder=type(data) is EmptyFolder,
+                content=pb.Content(size=data.size, name=data.name)
+                if isinstance(data, Reference) else self.add(data),
+                is_executable=isinstance(data, (str, os.PathLike)) and bool(
+                    os.stat(data).st_mode & stat.S_IXUSR))
         return self.add(listed.SerializeToString())
 
     def puts(self, names: bytes, unsent: pb.Unsent) -> Iterator[pb.StoreRequest]:
@@ -125,7 +137,7 @@ class Store:
         self._has_large_results = False
         self.has_returned_files = False  # these wait for `fanmill results`
         self.releases_results = False  # no other reader needs them
-        self.shared: list[Parcel] = []  # these go before the pieces of the next task, and stay
+        self.input_bytes_max = 0  # the sink's space for uploads; 0: unknown
         self._refused_at = 0.0  # the sink has lacked space for an upload since then
         self._has_warned = False
 
@@ -134,26 +146,32 @@ class Store:
         while not self.try_send(parcel):
             time.sleep(ASK_FOR_ROOM_S)
 
-    def try_send(self, parcel: Parcel, task: int | None = None, is_held: bool = False) -> bool:
-        """Returns False if the sink lacks space for now. The pieces of a task go at its end."""
-        while task is not None and self.shared:
-            if not self.try_send(self.shared[0]):
-                return False
-            del self.shared[0]
-        kind = pb.Hold.COMMON if task is None else pb.Hold.OF_TASK
+    def try_send(self, parcel: Parcel, task: int | None = None, is_held: bool = False,
+                 hold: int = 0) -> bool:
+        """Returns False if the sink lacks space for now. The pieces of a task go at its end.
+
+        Other pieces stay until the batch ends, or until drop() names the number `hold`.
+        """
+        kind, task = (pb.Hold.COMMON, hold) if task is None else (pb.Hold.OF_TASK, task)
         waited = self._refused_at and time.monotonic() - self._refused_at
-        unsent = pb.Unsent(kind=kind, task=task or 0, is_held=is_held, waited_us=int(waited * 1e6),
+        unsent = pb.Unsent(kind=kind, task=task, is_held=is_held, waited_us=int(waited * 1e6),
                            unread=self._connection.detached if waited else ())
         names = iter(parcel.pieces)
         while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
-            hold = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task or 0, names=group)])
-            while missing := [*self._ask([hold])][0].missing:
-                for reply in self._ask(parcel.puts(missing, unsent)):
+            request = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task, names=group)])
+            while (held := [*self._ask([request])][0]).missing:
+                self.input_bytes_max = held.input_bytes_max
+                for reply in self._ask(parcel.puts(held.missing, unsent)):
                     if reply.no_room:
                         self._on_refusal(parcel, reply, waited)
                         return False
         self._refused_at, self._has_warned = 0.0, False
         return True
+
+    def drop(self, holds: list[pb.Hold]) -> None:
+        """Frees the space of uploads (R205)."""
+        [*self._ask(pb.StoreRequest(dropped=holds[at:at + _HOLD_PIECES_MAX])
+                    for at in range(0, len(holds), _HOLD_PIECES_MAX))]
 
     def get(self, content: pb.Content | Reference) -> bytes:
         if content.size <= _INLINE_BYTES_MAX:
@@ -196,10 +214,10 @@ class Store:
     def _on_refusal(self, parcel: Parcel, reply: pb.StoreReply, waited: float) -> None:
         if reply.shortage:
             cure = ". Use map(), which reads results meanwhile"
-            raise Error(printable(reply.no_room) + cure * (reply.shortage == pb.StoreReply.UNREAD))
+            raise NoRoom(printable(reply.no_room) + cure * (reply.shortage == pb.StoreReply.UNREAD))
         if parcel.size > reply.input_bytes_max:  # an older sink does not decide that
-            raise Error(f"the files need {parcel.size} bytes, but the sink has only "
-                        f"{reply.input_bytes_max} for inputs. Send less, or use a larger disk")
+            raise NoRoom(f"the files need {parcel.size} bytes, but the sink has only "
+                         f"{reply.input_bytes_max} for inputs. Send less, or use a larger disk")
         self._refused_at = self._refused_at or time.monotonic()
         if waited > _WARN_OF_NO_ROOM_S and not self._has_warned:
             self._has_warned = True

@@ -157,7 +157,7 @@ def _add_retry_on(spec: pb.Spec, words: list[str]) -> None:  # R107
     signals = {number for name, number in names.items() if name in words or "signal" in words}
     if "any" not in words:
         spec.retry_on.CopyFrom(pb.RetryOn(
-            codes=_ranges(codes), signals=_ranges(signals), timed_out="timeout" in words,
+            codes=ranges_of(codes), signals=ranges_of(signals), timed_out="timeout" in words,
             not_started="not-started" in words))
 
 
@@ -169,7 +169,7 @@ def _add_ok_exit(spec: pb.Spec, value: object) -> None:  # R196
         raise ValueError(f"invalid ok_exit {value!r} (expected exit codes from 0 to "
                          f'{_EXIT_CODE_MAX}, such as 1, [1, 3] or "1,3-5")')
     if codes := {code for part in parts for code in part} - {0}:
-        spec.ok_exit.CopyFrom(_ranges(codes))
+        spec.ok_exit.CopyFrom(ranges_of(codes))
 
 
 def _words(value: object) -> list[str]:
@@ -186,7 +186,7 @@ def _exit_codes(word: str) -> range:
     return range(0)
 
 
-def _ranges(numbers: set[int]) -> pb.Ranges:
+def ranges_of(numbers: set[int]) -> pb.Ranges:
     edges = sorted(numbers ^ {number + 1 for number in numbers})
     return pb.Ranges(step=[edge - before for before, edge in zip([0, *edges], edges)])
 

@@ -46,11 +46,13 @@ def take_pipes() -> tuple[int, int]:
 
 
 def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int,
-                 ready: bytes = b"ready 1") -> None:
+                 ready: bytes = b"ready 1", is_over: Callable[[], bool] | None = None) -> None:
+    """Returns at the end of the tasks, or after an answer if `is_over` returns True."""
     encode, decode = codec_named(codec)
     write = os.write
     write(target, b"\n%b\n" % ready)  # the program may have begun a line
-    with open(source, "rb", _READ_BYTES) as tasks:
+    # The worker stops a tool that closes a pipe long before its exit.
+    with open(source, "rb", _READ_BYTES, closefd=False) as tasks:
         for line in tasks:
             words = line.split()
             if len(words) < 3 or words[0] != b"task" or not words[2].isdigit():
@@ -70,6 +72,8 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
                 answer = _failure(words[1], error)
             while (written := write(target, answer)) < len(answer):
                 answer = answer[written:]
+            if is_over and is_over():
+                return
 
 
 def _failure(task: bytes, error: Exception) -> bytes:

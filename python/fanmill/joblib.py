@@ -24,6 +24,7 @@ from joblib._parallel_backends import (AutoBatchingMixin, FallbackToBackend, Par
 import fanmill  # a worker imports this module too, and may lack the packages that Executor needs
 
 _SHARED_BYTES_MIN = 1 << 20
+_BATCH_BYTES_AIM = 4 << 20  # of the arrays that only one batch uses
 _ABORTED = ("the call was cancelled, because its executor was shut down, or because another call "
             "of Parallel in the same parallel_backend() has failed or was dropped")
 
@@ -56,7 +57,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         if self._given is None:
             return max(1, int(joblib.cpu_count()) + 1 + n_jobs)
         # joblib would run a single job in this process, also if the cluster's workers come later.
-        return max(2, self._given._max_workers + 1 + n_jobs)
+        return max(2, self._given._pump.places + 1 + n_jobs)
 
     def configure(self, n_jobs: int = 1, parallel: Any = None, **options: Any) -> int:
         size = self.effective_n_jobs(n_jobs)
@@ -67,6 +68,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             raise ValueError("the processes of a given executor are set up already; pass "
                              "initializer= and threads= to fanmill.Executor instead of joblib")
         self.parallel, self._size = parallel, size
+        self._dispatched_for = size
         self._limit = size if self._given and n_jobs != -1 else math.inf
         self._setup = setup["initializer"], *setup["initargs"]
         return size
@@ -76,8 +78,16 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         future = _Future()
         if callback:
             future.add_done_callback(callback)
+        if self._given and self._limit == math.inf:
+            future.add_done_callback(self._use_new_places)
         gate.submit(func, future)
         return future
+
+    def compute_batch_size(self) -> int:
+        size: int = super().compute_batch_size()
+        if self._gate and (each := self._gate.bytes_per_item):
+            self._effective_batch_size = size = max(1, min(size, _BATCH_BYTES_AIM // each))
+        return size
 
     def apply_async(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
         """joblib before 1.5 calls this. Before 1.3, its callback must follow only a success."""
@@ -108,6 +118,13 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             gate.executor.shutdown(wait=False, kill=True)
         self.terminate()
 
+    def _use_new_places(self, future: concurrent.futures.Future[Any]) -> None:
+        """joblib asks for the number of places once, and then sends one batch for each result."""
+        while (self._gate and not future.exception() and self._dispatched_for < self._gate.places()
+               and getattr(self.parallel, "_original_iterator", None) is not None):
+            self._dispatched_for += 1
+            self.parallel.dispatch_next()
+
     def _take_private(self) -> fanmill.Executor:
         """Each user has an executor of its own, so that an abort ends only its own calls."""
         threads = self.inner_max_num_threads
@@ -135,6 +152,8 @@ class _Gate:
 
     def __init__(self, executor: fanmill.Executor, limit: float) -> None:
         self.executor = executor
+        self.bytes_per_item = 0  # of the arrays that the last batch was the first to use
+        self._new_bytes = 0
         self._limit = limit
         self._lock = threading.Lock()
         self._is_aborted = False
@@ -162,9 +181,12 @@ class _Gate:
     def release_arrays(self) -> None:
         self._handles.clear()
 
+    def places(self) -> int:
+        return self.executor._pump.places
+
     def _send_due(self) -> None:
         # The executor would pack two batches for each place, and one could delay the other.
-        width = min(self._limit, max(2, 2 * self.executor._max_workers - 1))
+        width = min(self._limit, max(2, 2 * self.places() - 1))
         while True:
             with self._lock:
                 if self._is_aborted or not self._waiting or self._under_way >= width:
@@ -172,9 +194,11 @@ class _Gate:
                 self._under_way += 1
                 batch, future = self._waiting.popleft()
             try:
+                self._new_bytes = 0
                 batch.items = [(function, [*map(self._share, args)],
                                 {name: self._share(value) for name, value in kwargs.items()})
                                for function, args, kwargs in batch.items]
+                self.bytes_per_item = self._new_bytes // len(batch.items)
                 sent = self.executor.submit(_run, batch)
             except Exception as error:  # for example, the executor is shut down
                 sent = concurrent.futures.Future()
@@ -195,11 +219,15 @@ class _Gate:
 
     def _share(self, value: Any) -> Any:
         """Takes one snapshot of a large array for all batches, as loky does."""
-        if (type(value).__module__, type(value).__name__) != ("numpy", "ndarray") or (
-                value.nbytes < _SHARED_BYTES_MIN):
+        kind = type(value)
+        if kind.__module__ != "numpy" or kind.__name__ not in ("ndarray", "memmap"):
+            return value
+        if value.nbytes < _SHARED_BYTES_MIN:
+            self._new_bytes += value.nbytes
             return value
         handles, key = self._handles, id(value)
         if not (known := handles.get(key)):
+            self._new_bytes += value.nbytes
             known = handles[key] = (weakref.ref(value, lambda _: handles.pop(key, None)),
                                     self.executor.share(value))
         return known[1]

@@ -82,13 +82,12 @@ class Workers(SharedTest):
             pool.submit(own.weigh, 1).result()
         self.assertEqual(pool.submit(abs, -1).result(), 1)
 
-    def test_refuses_an_edited_module_that_an_earlier_call_has_imported(self):
+    def test_runs_the_new_code_of_a_module_that_an_earlier_call_has_imported(self):
         home, own = self.write_package()
         pool = self.enterContext(fanmill.Executor(1))
         pool.submit(exec, "import own").result()
         (home / "own" / "__init__.py").write_text("def weigh(x): return 0")
-        with self.assertRaisesRegex(fanmill.Error, "another version"):
-            pool.submit(importlib.reload(own).weigh, 1).result()
+        self.assertEqual(pool.submit(importlib.reload(own).weigh, 1).result(), 0)
 
     def test_names_a_wrong_or_missing_interpreter(self):
         other = self.folder / "other"

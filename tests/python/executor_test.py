@@ -210,7 +210,7 @@ class Calls(rig.Test):
             self.assertTrue(numpy.array_equal(spoil(future.result()), numpy.arange(2, 1_200_002)))
 
     def test_keeps_no_file_after_its_last_call(self):
-        folder = self.pool._folder.path
+        folder = self.pool._home.folder.path
         self.assertEqual(sum(map(len, self.pool.map(bytes, [bytearray(1 << 20)] * 3))), 3 << 20)
         rig.until(lambda: os.listdir(folder) == ["setup"])
 
@@ -310,7 +310,7 @@ class Options(rig.Test):
                 self.assertEqual(set(pool.map(variables, "ab")), {("4", "2", "a"), ("5", "2", "a")})
             self.assertRaisesRegex(fanmill.Error, "need of gpu=3", fanmill.Executor, gpus=3)
 
-    def test_refuses_another_version_of_a_module(self):
+    def test_runs_an_edited_module_from_its_reload_on(self):
         self.script("def score(): return 1", "edited.py")
         with unittest.mock.patch("sys.path", [str(self.folder), *sys.path]):
             edited = importlib.import_module("edited")
@@ -321,7 +321,7 @@ class Options(rig.Test):
                 self.script("def score(): return 22", "edited.py")
                 self.assertEqual(call(), 1)
                 importlib.reload(edited)
-                self.assertRaisesRegex(fanmill.Error, "edited.py .* another version", call)
+                self.assertEqual(call(), 22)
 
     def test_names_wrong_options(self):
         for error, text, options in (

@@ -6,10 +6,11 @@ import unittest
 from fanmill._futures.messages import Style
 from fanmill._futures.receivers import MapResults
 from fanmill._futures.schedule import Calls, Job, Schedule
+from fanmill._futures.values.snapshots import Found
 
 
 def calls(count, item_bytes=9):
-    job = Job((b"",), {}, Style.ONE, "kind", MapResults(), None)
+    job = Job((b"",), Found(), Style.ONE, "kind", MapResults(), None)
     return Calls(job, list(range(count)), range(count), item_bytes)
 
 

@@ -2,22 +2,21 @@
 from __future__ import annotations
 
 import concurrent.futures
-import contextlib
 import functools
 import linecache
 import pickle
 import re
-import sys
-from typing import Any, Iterator, NamedTuple
+from typing import Any, Callable, Iterator, NamedTuple
 
 from .._errors import RemoteTraceback, TaskFailed, printable
-from .._progress import Progress
 from .._result import Result
-from . import blobs
 from .captures import name_of
 from .messages import Answer
+from .notices import Notices
+from .output import Output
 from .schedule import Calls
-from .snapshots import Snapshot, explain, thaw
+from .values import blobs
+from .values.snapshots import Snapshot, explain, thaw
 
 _FRAME_WITHOUT_LINE = re.compile(r'^  File "(.*)", line (\d+), in .*\n(?!    )', re.MULTILINE)
 _NOT_RUN = ("not_started", "cancelled")
@@ -29,58 +28,44 @@ class Ends(NamedTuple):
     errors: dict[int, BaseException]
 
 
-class AnswerReader:
-    """`folder` has the files of large values. `retries` counts for each call."""
+def failure_of(calls: Calls, error: BaseException) -> Ends:
+    count = len(calls.items)
+    return Ends(calls, [None] * count, dict.fromkeys(range(count), error))
 
-    def __init__(self, folder: str, retries: int) -> None:
-        self._take = functools.partial(blobs.take, folder)
-        self._retries = retries
 
-    def read(self, pack: Calls, result: Result) -> Iterator[Ends | Calls]:
-        """Raises BrokenExecutor if the initializer has failed."""
-        count = len(pack.items)
-        if result.ok:
-            ends = self._ends_of(pack, result)
-        elif count == 1 or result.status in _NOT_RUN:
-            ends = Ends(pack, [None] * count,
-                        {at: _failure(pack, at, result) for at in range(count)})
-        else:  # smaller packs show which call is to blame
-            yield pack
-            return
-        if len(ends.values) < count:
-            yield pack.part(len(ends.values), None, None)
-        if pack.failures >= self._retries or result.status == "cancelled":
-            yield ends
-            return
-        begin = 0
-        for at in [*sorted(ends.errors), len(ends.values)]:
-            if begin < at:
-                yield Ends(pack.part(begin, at, None), ends.values[begin:at], {})
-            if at in ends.errors:
-                again = pack.part(at, at + 1, None)
-                again.failures += 1
-                yield again
-            begin = at + 1
+class AnswerLoader:
+    """`folder` has the files of large values."""
 
-    def _ends_of(self, pack: Calls, result: Result) -> Ends:
+    def __init__(self, folder: str, notices: Notices) -> None:
+        self._take: Callable[[str], Any] = functools.partial(blobs.take, folder)
+        self._notices = notices
+
+    def answer_of(self, result: Result) -> Answer:
         message = pickle.loads(result.value)
-        answer = Answer(*(pickle.loads(self._take(message)) if type(message) is str else message))
-        values = answer.values
-        if answer.stdout or answer.stderr:
-            pack.job.context.copy().run(_print, answer, pack.job.progress)
-        errors = {at: self._error(*error, result.host) for at, error in answer.errors.items()}
+        return Answer(*(pickle.loads(self._take(message)) if type(message) is str else message))
+
+    def load(self, answer: Answer, host: str, skipped: int = 0,
+             is_repeat: bool = False) -> tuple[list[Any], dict[int, BaseException]]:
+        """Returns the values and errors behind the skipped ones. Raises if the initializer did."""
+        values = answer.values[skipped:] if skipped else answer.values
+        errors = {at - skipped: self._error(*error, host)
+                  for at, error in answer.errors.items() if at >= skipped}
         if answer.is_broken:
             raise concurrent.futures.BrokenExecutor(
                 f"the initializer has failed: {errors[0]!r}") from errors[0]
         for at in answer.snapshots:
             try:
-                values[at] = thaw(values[at], self._take)
+                if at >= skipped:
+                    values[at - skipped] = thaw(answer.values[at], self._take)
             except BaseException as error:
-                errors[at] = explain(error, "The client could not load the result of the call.")
-        assert pack.pace
-        pack.pace.learn(len(values), answer.seconds, len(result.value))
-        is_whole = len(values) == len(pack.items)
-        return Ends(pack if is_whole else pack.part(0, len(values), None), values, errors)
+                errors[at - skipped] = explain(
+                    error, "The client could not load the result of the call.")
+        try:
+            if answer.warnings or answer.draws or answer.packages:
+                self._notices.on_answer(answer, host, is_repeat)
+        except Warning as warning:
+            errors = {**dict.fromkeys(range(len(values)), warning), **errors}
+        return values, errors
 
     def _error(self, snapshot: Snapshot, traceback: str, host: str) -> BaseException:
         try:
@@ -93,12 +78,75 @@ class AnswerReader:
         return error
 
 
-def _failure(pack: Calls, at: int, result: Result) -> TaskFailed:
+class AnswerReader:
+    """`retries` counts for each call. With `starts_early`, the initializer runs before `ready`."""
+
+    def __init__(self, loader: AnswerLoader, retries: int, starts_early: bool) -> None:
+        self._loader = loader
+        self._retries = retries
+        self._starts_early = starts_early
+
+    def read(self, pack: Calls, result: Result, output: Output | None) -> Iterator[Ends | Calls]:
+        """Raises BrokenExecutor if the initializer has failed."""
+        if result.ok:
+            answer = self._loader.answer_of(result)
+            if answer.output:
+                Output(pack.job).add(answer.output, is_last=True)
+            if answer.values and pack.pace:
+                pack.pace.learn(len(answer.values), answer.seconds, len(result.value),
+                                answer.check_seconds)
+            yield from self.read_part(pack, answer, result.host)
+            return
+        check_initializer(result, output, self._starts_early)
+        if len(pack.items) > 1 and result.status not in _NOT_RUN:
+            yield pack  # smaller packs show which call is to blame
+            return
+        errors = {at: _failure(pack, at, result) for at in range(len(pack.items))}
+        ends = Ends(pack, [None] * len(errors), dict(errors))
+        yield from [ends] if result.status == "cancelled" else self._retry(ends)
+
+    def read_part(self, pack: Calls, answer: Answer, host: str) -> Iterator[Ends | Calls]:
+        """The answer may cover fewer calls than the pack, and after a stall also more."""
+        values, errors = pack.job.context.copy().run(
+            self._loader.load, answer, host, pack.skipped, pack.failures > 0)
+        count = len(pack.items)
+        if len(values) > count:
+            values, errors = values[:count], {at: each for at, each in errors.items() if at < count}
+        if len(values) < count:
+            yield pack.part(len(values), None, None)
+            pack = pack.part(0, len(values), None)
+        if values:
+            yield from self._retry(Ends(pack, values, errors))
+
+    def _retry(self, ends: Ends) -> Iterator[Ends | Calls]:
+        pack = ends.calls
+        if pack.failures >= self._retries:
+            yield ends
+            return
+        begin = 0
+        for at in [*sorted(ends.errors), len(ends.values)]:
+            if begin < at:
+                yield Ends(pack.part(begin, at, None), ends.values[begin:at], {})
+            if at in ends.errors:
+                again = pack.part(at, at + 1, None)
+                again.failures += 1
+                yield again
+            begin = at + 1
+
+
+def check_initializer(result: Result, output: Output | None, starts_early: bool) -> None:
+    """Raises BrokenExecutor if the process of a failed task has ended in its initializer."""
+    if (starts_early if result.status == "not_started"
+            else result.status != "cancelled" and output and output.is_initializing):
+        raise concurrent.futures.BrokenExecutor(
+            f"the process has ended in the initializer: {result.error}") from TaskFailed(result)
+
+
+def _failure(pack: Calls, at: int, result: Result) -> BaseException:
     failure = TaskFailed(result)
     failure.items = pack.targets[at:at + 1] if type(pack.targets) is range else range(0)
     if result.status not in _NOT_RUN:
-        explain(failure, f"The process has ended during a call of {name_of(pack.job.kind)}, or in "
-                         "an initializer before that call.")
+        explain(failure, f"The process has ended during a call of {name_of(pack.job.kind)}.")
     return failure
 
 
@@ -106,13 +154,3 @@ def _add_line(frame: re.Match[str]) -> str:
     """Adds a line that only the client has, as that of a notebook's cell."""
     line = linecache.getline(frame[1], int(frame[2])).strip()
     return f"{frame[0]}    {line}\n" if line else frame[0]
-
-
-def _print(answer: Answer, progress: Progress | None) -> None:
-    with progress.hidden() if progress else contextlib.nullcontext():
-        for text, stream in (answer.stdout, sys.stdout), (answer.stderr, sys.stderr):
-            if text and stream:
-                with contextlib.suppress(OSError, ValueError):  # a closed stream fails no call
-                    encoding = getattr(stream, "encoding", None) or "utf-8"
-                    stream.write(text.encode(encoding, "backslashreplace").decode(encoding))
-                    stream.flush()

@@ -1,26 +1,37 @@
-"""The unfinished calls of an Executor. Callers add to them, and the pump's thread ends them."""
+"""The unfinished calls of one batch. Callers add to them, and the pump's thread ends them."""
 from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import threading
+import time
 import weakref
+from typing import Any, Iterable
 
-from .answers import Ends
+from .._errors import Cancelled
+from .answers import Ends, failure_of
 from .report import Counts
 from .schedule import Calls, Schedule
+
+_CALM_S = 1.0  # no pack goes ahead for this long after a cancel, because more cancels may follow
+_STOPPED = "the call was ended by Executor.stop()"
 
 
 class Backlog:
     """Guards a Schedule with a lock. It holds no lock while the callbacks of futures run."""
 
-    def __init__(self) -> None:
-        self.counts = Counts()
+    def __init__(self, counts: Counts) -> None:
+        self.counts = counts
         self.is_closing = False
+        self.has_cancelled_map = False
         self.wake_fd, self._alarm_fd = os.pipe()  # it has a byte after a change
         self._lock = threading.RLock()  # a finalizer may close the executor at any moment
         self._schedule = Schedule()
+        self._held: set[Calls] = set()  # these wait for the futures among their arguments
+        self._stopped: weakref.WeakSet[Any] = weakref.WeakSet()  # futures that must not run again
+        self._calm_until = 0.0
         self._is_awake = False
         self._breakage: BaseException | None = None
         for end in self.wake_fd, self._alarm_fd:
@@ -32,28 +43,51 @@ class Backlog:
         if self.is_closing:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
-    def add(self, calls: Calls) -> None:
+    def add(self, calls: Calls, is_held: bool = False) -> None:
+        """Held calls wait until release()."""
         try:
             with self._lock:
                 self.check_open()
                 if calls.job.progress:
                     calls.job.progress.add(total=len(calls.items))
-                self._schedule.add(calls)
-                self._wake()
+                if is_held:
+                    self._held.add(calls)
+                else:
+                    self._schedule.add(calls)
+                    self._wake()
         except BaseException:  # in Python 3.14, Ctrl-C at the start of `with` keeps the lock
             with contextlib.suppress(RuntimeError):
                 self._lock.release()
             raise
+
+    def release(self, calls: Calls, error: BaseException | None = None,
+                is_cancelled: bool = False) -> None:
+        """Lets held calls run, or ends them. Does nothing if they are no longer held."""
+        with self._lock:
+            if calls not in self._held:
+                return
+            if error is None and not is_cancelled:
+                self._schedule.add(calls)
+            self._held.remove(calls)
+            self._wake()
+        if is_cancelled:
+            self._cancel(calls)
+        elif error is not None:
+            self._fail(calls, error)
 
     def close(self, cancel: bool) -> None:
         """Takes no more calls. `cancel` ends the waiting ones for which no place is free."""
         with self._lock:
             self.is_closing = True
             free = max(0, self._schedule.places - len(self._schedule.sent))
-            dropped = list(self._schedule.drop_waiting(free)) if cancel else []
+            dropped = [*self._schedule.drop_waiting(free), *self._drop_held()] if cancel else []
             self._wake()
         for calls in dropped:
             self._cancel(calls)
+
+    def on_cancelled_map(self) -> None:
+        self.has_cancelled_map = True
+        self._wake()
 
     def _wake(self) -> None:
         if not self._is_awake:
@@ -72,38 +106,110 @@ class Backlog:
         with self._lock:
             return not self._schedule.is_empty()
 
+    def is_over(self) -> bool:
+        with self._lock:
+            return self.is_closing and not self._held and self._schedule.is_empty()
+
+    def is_idle(self) -> bool:
+        with self._lock:
+            return not self._held and self._schedule.is_empty()
+
     def has_waiting(self) -> bool:
         return self._schedule.waiting_calls > 0
 
-    def take(self, task: int) -> Calls | None:
-        """Returns the calls of a new task, or None if none is due."""
+    def has_ahead(self) -> bool:
+        return bool(self._schedule.ahead)
+
+    def take(self, task: int, blind_max: int | None = None) -> Calls | None:
+        """Returns the calls of a new task, or None if none is due. See Schedule.take()."""
         with self._lock:
-            while pack := self._schedule.take():
+            schedule = self._schedule
+            for promoted in schedule.promote():
+                self._start(promoted)
+            if blind_max is not None and time.monotonic() < self._calm_until:
+                return None
+            while pack := schedule.take(blind_max):
                 count, receiver = len(pack.items), pack.job.receiver
                 if receiver.is_cancelled:
                     pack.items = []
                 elif not pack.is_claimed:
-                    receiver.claim(pack)
-                    pack.is_claimed = True
+                    receiver.claim(pack, is_ahead=blind_max is not None)
+                    pack.is_claimed = blind_max is None
                 self._count_cancelled(pack, count - len(pack.items))
                 if pack.items:
-                    self._schedule.sent[task] = pack
+                    schedule.sent[task] = pack
+                    if not pack.is_claimed:
+                        schedule.ahead[task] = pack
                     return pack
         return None
 
-    def pack_of(self, task: int) -> Calls:
-        return self._schedule.sent[task]
-
-    def settle(self, task: int, parts: list[Ends | Calls]) -> None:
-        """Takes the outcome of a task: ends of calls, and calls that have to run again."""
+    def started(self) -> dict[int, Calls]:
+        """Returns the packs in the cluster that may have started, by their task."""
         with self._lock:
-            del self._schedule.sent[task]
+            sent, ahead = self._schedule.sent, self._schedule.ahead
+            if not ahead:
+                return dict(sent)
+            # A repeated pack is newer than those that wait ahead, and all others are older.
+            ends = (itertools.takewhile(lambda entry: entry[0] not in ahead, each)
+                    for each in (sent.items(), reversed(sent.items())))
+            return dict(itertools.chain(*ends))
+
+    def pack_of(self, task: int) -> Calls | None:
+        """Returns None for a task that was withdrawn. The calls of the task count as started."""
+        with self._lock:
+            if pack := self._schedule.ahead.pop(task, None):
+                self._start(pack)
+            return self._schedule.sent.get(task)
+
+    def settle(self, task: int, parts: Iterable[Ends | Calls], rest: Calls | None = None) -> None:
+        """Takes the ends of a task's calls, and calls that run again. `rest` still runs."""
+        ends = []
+        with self._lock:
+            if rest:
+                self._schedule.sent[task] = rest
+            else:
+                del self._schedule.sent[task]
             for part in parts:
                 if isinstance(part, Calls):
                     self._schedule.repeat(part)
-        for part in parts:
-            if isinstance(part, Ends):
-                self._deliver(part)
+                else:
+                    ends.append(part)
+            if self._stopped:
+                ends += self._take_stopped()
+        for part in ends:
+            self._deliver(part)
+
+    def pause_ahead(self) -> list[int]:
+        """Returns the tasks that have gone ahead. No further one does for a while."""
+        with self._lock:
+            self._calm_until = time.monotonic() + _CALM_S
+            return list(self._schedule.ahead)
+
+    def on_withdrawn(self, tasks: list[int], withdrawn: set[int]) -> None:
+        """The calls of withdrawn tasks wait here again, and the other ones count as started."""
+        with self._lock:
+            self._calm_until = time.monotonic() + _CALM_S
+            for task in reversed(tasks):
+                pack = self._schedule.ahead.pop(task, None)
+                if task in withdrawn and (pack := self._schedule.sent.pop(task, None)):
+                    self._schedule.put_back(pack)
+                elif pack:
+                    self._start(pack)
+            self._wake()
+
+    def stop(self, future: Any) -> int | None:
+        """Keeps a call from running again. Returns its task if it is in the cluster."""
+        with self._lock:
+            self._stopped.add(future)
+            ends = self._take_stopped()
+            tasks = [task for task, pack in self._schedule.sent.items()
+                     if type(pack.targets) is list and future in pack.targets]
+        for part in ends:
+            self._deliver(part)
+        return tasks[0] if tasks else None
+
+    def has_stopped(self, pack: Calls) -> bool:
+        return type(pack.targets) is list and any(each in self._stopped for each in pack.targets)
 
     def fail(self, error: BaseException) -> None:
         """Ends all calls. If the executor is not broken, the unsent ones count as cancelled."""
@@ -111,15 +217,29 @@ class Backlog:
         with self._lock:
             self.is_closing = True
             self._breakage = error if is_broken else None
-            dropped = self._schedule.drop_all()
+            dropped = [*self._schedule.drop_all(), *self._drop_held()]
         for calls in dropped:
-            if not calls.is_claimed:
-                if not is_broken:
-                    self._cancel(calls)
-                    continue
-                calls.job.receiver.claim(calls)
-            count = len(calls.items)
-            self._deliver(Ends(calls, [None] * count, dict.fromkeys(range(count), error)))
+            if calls.is_claimed or is_broken:
+                self._fail(calls, error)
+            else:
+                self._cancel(calls)
+
+    def _drop_held(self) -> set[Calls]:
+        held, self._held = self._held, set()
+        return held
+
+    def _take_stopped(self) -> list[Ends]:
+        calls = [self._schedule.take_waiting(each) for each in self._stopped if not each.done()]
+        return [failure_of(call, Cancelled(_STOPPED)) for call in calls if call]
+
+    def _start(self, pack: Calls) -> None:
+        pack.job.receiver.start(pack.targets)
+        pack.is_claimed = True
+
+    def _fail(self, calls: Calls, error: BaseException) -> None:
+        if not calls.is_claimed:
+            calls.job.receiver.claim(calls)
+        self._deliver(failure_of(calls, error))
 
     def _deliver(self, ends: Ends) -> None:
         job, count, failed = ends.calls.job, len(ends.values), len(ends.errors)

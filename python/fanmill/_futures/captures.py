@@ -9,25 +9,22 @@ import dis
 import functools
 import sys
 import types
-import warnings
 from typing import Any, Iterator
 
 import cloudpickle
 
-from .snapshots import ATOMS
+from .notices import warn_caller
+from .values import generators
+from .values.modules import home_of
+from .values.snapshots import ATOMS
 
 _ASSIGNMENTS = {"STORE_GLOBAL", "DELETE_GLOBAL", "STORE_DEREF", "DELETE_DEREF", "STORE_ATTR"}
 _HIDDEN_ASSIGNMENTS = {"globals", "setattr", "vars", "exec", "eval", "__dict__", "__globals__"}
-_GENERATORS = {"Random", "RandomState", "Generator"}
-_NAMED = (types.FunctionType, types.BuiltinFunctionType, type)
 _MISSING = object()
 
 
 def captures_of(function: Any) -> tuple[list[Any], bool]:
-    """Returns the objects that decide the snapshot of a function, and whether it has no state.
-
-    A module appears as its spec, which a reload replaces.
-    """
+    """Returns the objects that decide the snapshot of a function, and whether it has no state."""
     found: list[Any] = []
     return found, _add(function, found, set()) and not cloudpickle.list_registry_pickle_by_value()
 
@@ -39,12 +36,13 @@ def kind_of(function: Any) -> Any:
         return function.__code__
     if isinstance(function, functools.partial):
         return kind_of(function.func)
-    return function.__name__ if isinstance(function, types.BuiltinFunctionType) else type(function)
+    # A class as the key would keep its attributes alive.
+    return getattr(function, "__qualname__", None) or type(function).__qualname__
 
 
 def name_of(kind: Any) -> str:
     """Returns the name of the functions of a kind."""
-    return str(getattr(kind, "co_name", None) or getattr(kind, "__name__", kind))
+    return str(getattr(kind, "co_name", kind))
 
 
 def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
@@ -54,25 +52,24 @@ def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
         found.append(value)
         return True
     if issubclass(kind, types.ModuleType):
-        found.append(value.__spec__ or value)
+        found.append(value)
         return value.__name__ in sys.modules  # any other module travels by value
-    if module := _home_of(value):
-        found += value, module.__spec__
+    if home_of(value):
+        found.append(value)
         return True
     if not issubclass(kind, types.FunctionType):
         if kind is functools.partial:
             _add(value.func, found, seen)
         elif kind in (types.MethodType, types.BuiltinMethodType):
             _add(value.__self__, found, seen)
-        elif module := _home_of(kind):
-            found.append(module.__spec__)
-            _warn_of_generator(kind)
+        elif generators.is_generator(kind):
+            warn_caller(generators.WARNING)
         return False
     found.append(value.__code__)
     if id(value) in seen:
         return True
     seen.add(id(value))
-    names, is_constant = _read_code(value.__code__)
+    names, is_constant = read_code(value.__code__)
     is_constant &= not value.__dict__
     for each in _captured(value, names):
         is_constant &= _add(each, found, seen)
@@ -91,17 +88,8 @@ def _captured(function: types.FunctionType, names: tuple[str, ...]) -> Iterator[
             yield _MISSING
 
 
-def _home_of(value: Any) -> types.ModuleType | None:
-    """Returns the module from which a tool imports a function or a class, or None."""
-    if issubclass(type(value), _NAMED) and value.__module__ != "__main__":
-        module = sys.modules.get(value.__module__)
-        if getattr(module, value.__qualname__, None) is value:
-            return module
-    return None
-
-
 @functools.lru_cache(maxsize=1024)
-def _read_code(code: types.CodeType) -> tuple[tuple[str, ...], bool]:
+def read_code(code: types.CodeType) -> tuple[tuple[str, ...], bool]:
     """Returns the globals that the code reads, and whether it leaves its surroundings alone."""
     steps = list(dis.get_instructions(code))
     names = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
@@ -109,21 +97,7 @@ def _read_code(code: types.CodeType) -> tuple[tuple[str, ...], bool]:
                    and _HIDDEN_ASSIGNMENTS.isdisjoint(code.co_names))
     for inner in code.co_consts:
         if isinstance(inner, types.CodeType):
-            inner_names, is_inner_constant = _read_code(inner)
+            inner_names, is_inner_constant = read_code(inner)
             names.update(inner_names)
             is_constant &= is_inner_constant
     return tuple(sorted(names)), is_constant
-
-
-def _warn_of_generator(kind: type) -> None:
-    if kind.__name__ in _GENERATORS and kind.__module__.startswith(("random", "numpy.random")):
-        warnings.warn("the function takes a copy of a random generator along, so its calls draw "
-                      "the same numbers. Pass a seed to each call, and make the generator there",
-                      RuntimeWarning, _depth_of_caller())
-
-
-def _depth_of_caller() -> int:
-    frame, depth = sys._getframe(1), 1
-    while frame.f_back and frame.f_globals.get("__package__") == __package__:
-        frame, depth = frame.f_back, depth + 1
-    return depth

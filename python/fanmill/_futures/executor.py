@@ -1,16 +1,12 @@
-"""The interface of fanmill.Executor. It takes the snapshots, on the thread of the caller."""
+"""The interface of fanmill.Executor."""
 from __future__ import annotations
 
 import atexit
 import concurrent.futures
-import contextvars
-import functools
-import math
+import importlib
 import os
 import sys
 import threading
-import time
-import types
 import weakref
 from typing import Any, Callable, Iterable, Iterator, TypeVar, cast
 
@@ -18,101 +14,43 @@ from .._cluster import Cluster
 from .._errors import Error
 from .._progress import Progress
 from .._terms import need_texts
-from . import launch
-from .items import ItemReader, size_of
-from .jobs import Jobs
-from .messages import Style
-from .places import needs_of
+from . import detached
+from .intake import Intake
+from .launch import Launch, Sent
 from .pump import Pump
-from .receivers import MapResults
+from .receivers import Future
 from .report import CallReport
-from .schedule import Calls
-from .snapshots import Freezer, Shared, explain
+from .shapes import Shapes
+from .home import Home
 
 T = TypeVar("T")
 
-_OPTIONS = ("cwd", "env", "python", "task_timeout", "grace", "min_workers", "cpus", "memory",
-            "need", "on", "not_on", "priority", "start_timeout")
+_LAUNCH_OPTIONS = ("cwd", "env", "python")
+_CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
+                 "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 
 
-class Executor(concurrent.futures.Executor):
-    """Runs calls on a private cluster, or on `cluster`. docs/PYTHON.md is the manual.
+class _Calls(concurrent.futures.Executor):
+    """The methods that start calls with one set of options."""
 
-    At most `max_workers` calls run at once; by default one for each CPU, or for each slot of
-    `cluster`. Each process runs `initializer(*initargs)` once, and gives its numeric libraries
-    `threads` threads. `send` lists modules, files and folders for workers that lack them. A call
-    that fails runs again, up to `retries` times.
+    _executor: Executor
+    _options: dict[str, Any]
 
-    Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
-    task_timeout, grace, min_workers, start_timeout, on, not_on and priority.
-
-    Results arrive as pickles, so every holder of the cluster's key can run code in this process.
-    """
-
-    def __init__(self, max_workers: int | None = None, *, cluster: Cluster | None = None,
-                 initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (),
-                 threads: int | None = None, send: Iterable[launch.Sent] = (), retries: int = 0,
-                 gpus: int = 0, progress: bool = False, name: str = "", **options: Any) -> None:
-        _check(max_workers, cluster, initializer, threads, retries, gpus, options)
-        if gpus:
-            options["need"] = [*need_texts(options.get("need")), f"gpu={gpus}"]
-        needs = needs_of(options)
-        if cluster and max_workers:
-            options["max_running"] = max_workers
-        options.update(name=name or "Executor", threads=threads,
-                       send=[send] if isinstance(send, (str, os.PathLike, types.ModuleType))
-                       else send)
-        prepare = functools.partial(launch.prepare, is_private=cluster is None,
-                                    initializer=initializer and (initializer, tuple(initargs)),
-                                    **options)
-        self._pid = os.getpid()
-        self._name = name
-        self._progress = Progress(name) if progress else None
-        self._pump = pump = Pump(cluster, max_workers, needs, retries, prepare)
-        pump.start()
-        try:
-            self.batch, self._folder = pump.opened.result()
-        except BaseException:
-            pump.kill()
-            raise
-        self._freezer = Freezer(self._folder.add, self._folder)
-        self._jobs = Jobs(self._freezer, self._progress)
-        weakref.finalize(self, _release, pump, self._pid).atexit = False
-        atexit.unregister(_finish_all)  # it has to run before the finalizer of the cluster
-        atexit.register(_finish_all)
-
-    def __exit__(self, kind: type[BaseException] | None, *rest: object) -> None:
-        try:
-            self.shutdown(kill=kind is not None and issubclass(kind, KeyboardInterrupt))
-        except KeyboardInterrupt:
-            self.shutdown(kill=True)
-            raise
+    def _open_pump(self) -> Pump:
+        """Returns the pump for the calls. Raises if the executor takes no more."""
+        raise NotImplementedError
 
     def __reduce__(self) -> str:
         raise TypeError("a call cannot take its executor along. Submit the further calls from the "
                         "program, or make a new fanmill.Executor in the call")
 
-    @property
-    def _max_workers(self) -> int:
-        """Dask reads this name."""
-        return self._pump.places
-
     def submit(self, fn: Callable[..., T], /, *args: Any,
                **kwargs: Any) -> concurrent.futures.Future[T]:
-        """Takes a snapshot of the function and its arguments, and returns the call's future."""
-        self._check_open()
-        future: concurrent.futures.Future[T] = concurrent.futures.Future()
-        try:
-            job = self._jobs.for_submit(fn)
-            item = self._freezer.freeze((args, kwargs) if job.function else (fn, args, kwargs))
-        except Exception as error:
-            explain(error, "The function or an argument could not be pickled or stored.")
-            future.set_exception(error)
-            self._pump.backlog.counts.failed += 1
-        else:
-            job.context = contextvars.copy_context()
-            self._pump.backlog.add(Calls(job, [item], [future], size_of(item)))
-        return future
+        """Takes a snapshot of the function and its arguments, and returns the call's future.
+
+        A future among the arguments, at any depth, arrives as its value. The call waits for that.
+        """
+        return self._executor._intake.submit(self._open_pump(), fn, args, kwargs)
 
     def map(self, fn: Callable[..., T], *iterables: Iterable[Any], timeout: float | None = None,
             chunksize: int = 1, buffersize: int | None = None,
@@ -128,27 +66,118 @@ class Executor(concurrent.futures.Executor):
             raise TypeError("buffersize must be an integer or None")
         if buffersize is not None and buffersize < 1:
             raise ValueError("buffersize must be None or > 0")
-        self._check_open()
-        deadline = None if timeout is None else time.monotonic() + timeout
-        results = MapResults()
-        bar = self._progress or (Progress(self._name) if progress else None)
-        is_one = len(iterables) == 1
-        job = self._jobs.for_map(fn, Style.ONE if is_one else Style.MANY, results, bar)
-        reader = ItemReader(iterables[0] if is_one else zip(*iterables), job, self._freezer,
-                            self._add)
-        try:
-            reader.read_to(buffersize or math.inf)
-        except BaseException:
-            results.is_cancelled = True
-            reader.close()
-            raise
-        return results.read(lambda used: reader.read_to(used + (buffersize or 0)), deadline,
-                            reader.close)
+        executor = self._executor
+        bar = executor._progress or (Progress(executor._name) if progress else None)
+        # A map with a buffer keeps the executor alive through its method.
+        return executor._intake.map(self._open_pump(), fn, iterables, timeout, buffersize, bar,
+                                    executor._check_process)
 
-    def share(self, value: T) -> T:
-        """Takes one snapshot for many calls. The returned handle arrives in a call as the value."""
-        self._check_open()
-        return cast(T, Shared(Freezer(self._folder.add_shared, self._folder).freeze(value)))
+    def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any], name: str,
+               chunksize: int = 1) -> int:
+        """Starts a map that outlives this program, and returns its batch's number when it is safe.
+
+        Executor.attach() yields the values. A task holds `chunksize` calls.
+        """
+        _check_count("chunksize", chunksize, 1)
+        if not isinstance(name, str) or not name:
+            raise ValueError(f"name must be a text for attach(), not {name!r}")
+        executor = self._executor
+        return detached.detach(executor._shared_home("detach"), executor._intake,
+                               _batch_options({**self._options, "name": name}), fn, iterables,
+                               chunksize)
+
+    def options(self, **options: Any) -> _Calls:
+        """Returns an object with submit(), map() and detach(), whose calls have other needs.
+
+        The options are cpus, memory, gpus, need, on, not_on, threads, retries, task_timeout, grace,
+        priority, min_workers and start_timeout. The others stay as they are.
+        """
+        _check_options("options()", options, _CALL_OPTIONS)
+        return _View(self._executor, {**self._options, **options})
+
+    @property
+    def _max_workers(self) -> int:
+        """Dask reads this name."""
+        return _Places(self._open_pump())
+
+
+class Executor(_Calls):
+    """Runs calls on a private cluster, or on `cluster`. docs/PYTHON.md is the manual.
+
+    At most `max_workers` calls run at once; by default one for each CPU, or for each slot of
+    `cluster`. Each process runs `initializer(*initargs)` once, gives its numeric libraries
+    `threads` threads, and ends after `max_tasks_per_child` calls. `send` lists modules, files and
+    folders for workers that lack them. A call that fails runs again, up to `retries` times.
+
+    Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
+    task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context` has no
+    effect, because each process is a new interpreter.
+
+    Results arrive as pickles, so every holder of the cluster's key can run code in this process.
+    """
+
+    def __init__(self, max_workers: int | None = None, mp_context: Any = None,
+                 initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (), *,
+                 max_tasks_per_child: int | None = None, cluster: Cluster | None = None,
+                 threads: int | None = None, send: Iterable[Sent] = (), retries: int = 0,
+                 gpus: int = 0, progress: bool = False, name: str = "", **options: Any) -> None:
+        options.update(threads=threads, retries=retries, gpus=gpus)
+        _check_options("Executor", options, (*_CALL_OPTIONS, *_LAUNCH_OPTIONS))
+        _check(max_workers, mp_context, max_tasks_per_child, cluster, initializer)
+        launch = Launch(is_private=cluster is None, send=send, calls_max=max_tasks_per_child,
+                        initializer=initializer and (initializer, tuple(initargs)),
+                        **{each: options.pop(each) for each in _LAUNCH_OPTIONS if each in options})
+        if max_workers and (cluster or (options.get("cpus") or 1) > 1):
+            options["max_running"] = max_workers
+        self._options = {**options, "name": name or "Executor"}
+        self._pid = os.getpid()
+        self._name = name
+        self._progress = Progress(name) if progress else None
+        self._home = home = Home(cluster, max_workers, launch)
+        self._pump = pump = Pump(home, _batch_options(self._options))
+        self.batch = pump.open()
+        self._shapes = Shapes(home, pump, _batch_options(self._options))
+        self._intake = Intake(home, self._progress)
+        weakref.finalize(self, _release, pump, self._pid).atexit = False
+        atexit.unregister(_finish_all)  # it has to run before the finalizer of the cluster
+        atexit.register(_finish_all)
+
+    def __exit__(self, kind: type[BaseException] | None, *rest: object) -> None:
+        try:
+            self.shutdown(kill=kind is not None and issubclass(kind, KeyboardInterrupt))
+        except KeyboardInterrupt:
+            self.shutdown(kill=True)
+            raise
+
+    def share(self, value: T, *, copy: bool = True) -> T:
+        """Takes one snapshot for many calls. The returned handle arrives in a call as the value.
+
+        With copy=False, each process loads the value only once. Its calls must not change it.
+        """
+        self._open_pump()
+        return cast(T, self._intake.share(value, copy))
+
+    def attach(self, name: str | int, *, timeout: float | None = None,
+               return_exceptions: bool = False) -> Iterator[Any]:
+        """Yields the values of detach() like a map: of your newest one with this name, or number.
+
+        With `return_exceptions`, it yields the exception of a failed call, and continues.
+        """
+        home = self._shared_home("attach")
+        return detached.attach(home, detached.find(home, name), timeout, return_exceptions)
+
+    def stop(self, future: concurrent.futures.Future[Any]) -> bool:
+        """Ends a call even if it runs. Returns False if the call has ended by itself.
+
+        The future of a running call raises fanmill.Cancelled. A waiting call is cancelled.
+        """
+        self._check_process()
+        if type(future) is not Future or future.pump.first is not self._pump:
+            raise Error("stop() takes a future from submit() of the same executor")
+        if future.done() or future.cancel():
+            return future.cancelled()
+        assert future.pump.steering
+        return future.pump.steering.stop(future, not isinstance(threading.current_thread(), Pump))
 
     def report(self) -> CallReport:
         """Returns the counts and times so far, also after the shutdown."""
@@ -162,19 +191,34 @@ class Executor(concurrent.futures.Executor):
             return
         if kill:
             self._pump.kill()
-        self._pump.backlog.close(cancel_futures)
-        if wait and threading.current_thread() is not self._pump:
+        self._pump.close(cancel_futures and not kill)
+        if wait and getattr(threading.current_thread(), "first", None) is not self._pump:
             self._pump.ended.wait()
             self._pump.join()
 
-    def _add(self, calls: Calls) -> None:
-        """A map with a buffer keeps the executor alive through this method."""
+    def terminate_workers(self) -> None:
+        """Ends all calls and processes, and shuts down, as ProcessPoolExecutor does."""
         self._check_process()
-        self._pump.backlog.add(calls)
+        broken = importlib.import_module("concurrent.futures.process").BrokenProcessPool
+        self._pump.kill(broken("the processes of the executor were ended while the call ran"))
 
-    def _check_open(self) -> None:
+    kill_workers = terminate_workers
+
+    @property
+    def _executor(self) -> Executor:  # type: ignore[override]
+        return self
+
+    def _open_pump(self) -> Pump:
         self._check_process()
         self._pump.backlog.check_open()
+        return self._pump
+
+    def _shared_home(self, method: str) -> Home:
+        self._open_pump()
+        if self._home.is_private:
+            raise Error(f"{method}() needs a cluster that outlives this program. Start one with "
+                        "`fanmill up`, and use Executor(cluster=fanmill.connect())")
+        return self._home
 
     def _check_process(self) -> None:
         if os.getpid() != self._pid:
@@ -182,17 +226,63 @@ class Executor(concurrent.futures.Executor):
                         "after a fork; make a new fanmill.Executor in this process")
 
 
-def _check(max_workers: int | None, cluster: Cluster | None, initializer: object,
-           threads: int | None, retries: int, gpus: int, options: dict[str, Any]) -> None:
-    for option in options.keys() - _OPTIONS:
-        raise TypeError(f"Executor has no option {option!r}; help(fanmill.Executor) lists them")
+class _View(_Calls):
+    """The result of options(). Its calls end with the executor."""
+
+    def __init__(self, executor: Executor, options: dict[str, Any]) -> None:
+        self._executor, self._options = executor, options
+        self._batch_options = _batch_options(options)
+        self._open_pump()
+
+    def _open_pump(self) -> Pump:
+        self._executor._open_pump()
+        return self._executor._shapes.pump_for(self._batch_options)
+
+
+class _Places(int):
+    """Dask reads the number of places once, and then subtracts its running calls from it."""
+
+    _pump: Pump
+
+    def __new__(cls, pump: Pump) -> _Places:
+        places = super().__new__(cls, pump.places)
+        places._pump = pump
+        return places
+
+    def __sub__(self, other: int) -> int:
+        return self._pump.places - other
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return int, (int(self),)
+
+
+def _batch_options(options: dict[str, Any]) -> dict[str, Any]:
+    options = dict(options)
+    if gpus := options.pop("gpus"):
+        options["need"] = [*need_texts(options.get("need")), f"gpu={gpus}"]
+    return options
+
+
+def _check_options(call: str, options: dict[str, Any], known: tuple[str, ...]) -> None:
+    for option in options.keys() - known:
+        raise TypeError(f"{call} has no option {option!r}; help(fanmill.Executor) lists them")
+    for option, least in ("threads", 1), ("cpus", 1), ("retries", 0), ("gpus", 0):
+        if option in options and (options[option] is not None or option == "retries"):
+            _check_count(option, options[option], least)
+
+
+def _check(max_workers: int | None, mp_context: Any, calls_max: int | None,
+           cluster: Cluster | None, initializer: object) -> None:
     if max_workers is not None and max_workers <= 0:
         raise ValueError("max_workers must be greater than 0")
-    for option, value, least in (("max_workers", max_workers, 1), ("threads", threads, 1),
-                                 ("cpus", options.get("cpus"), 1), ("retries", retries, 0),
-                                 ("gpus", gpus, 0)):
+    for option, value in ("max_workers", max_workers), ("max_tasks_per_child", calls_max):
         if value is not None:
-            _check_count(option, value, least)
+            _check_count(option, value, 1)
+    if mp_context is not None and not hasattr(mp_context, "get_start_method"):
+        raise TypeError(f"mp_context must come from multiprocessing, not be {mp_context!r}")
+    if calls_max and mp_context and mp_context.get_start_method() == "fork":
+        raise ValueError("max_tasks_per_child is incompatible with the 'fork' start method; drop "
+                         "mp_context")
     if initializer is not None and not callable(initializer):
         raise TypeError("initializer must be a callable")
     if cluster is not None and not isinstance(cluster, Cluster):
@@ -212,7 +302,7 @@ def _check_count(option: str, value: int, least: int) -> None:
 def _release(pump: Pump, pid: int) -> None:
     """The calls of a dropped executor still run."""
     if pid == os.getpid():
-        pump.backlog.close(cancel=False)
+        pump.close()
 
 
 def _finish_all() -> None:
@@ -221,6 +311,6 @@ def _finish_all() -> None:
     for pump in pumps:
         if isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
             pump.kill()
-        pump.backlog.close(cancel=False)
+        pump.close()
     for pump in pumps:
         pump.ended.wait()

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def start(access: Access, batch: int, folder: str) -> Callable[[], None]:
-    """Returns the function that ends the guard."""
+    """Returns the function that ends the guard. An empty `folder` means none."""
     import pickle
     import subprocess
     process = subprocess.Popen([sys.executable, "-I", "-S", __file__, *sys.path], bufsize=0,

@@ -5,54 +5,64 @@ import itertools
 import time
 from typing import Any, Callable, Iterable, Iterator
 
-from .blobs import Blob
+from .dependents import Parent, check_parents
 from .schedule import Calls, Job
-from .snapshots import BLOB_BYTES_MIN, NUMBERS, Freezer, Recipe, Snapshot, explain, throw
+from .surroundings import Observer
+from .values.blobs import Blob
+from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Recipe, Snapshot,
+                               explain, throw)
+
+NUMBER_BYTES = 9
+FUNCTION_FILE_BYTES_MIN = 8 << 10  # each pack would repeat a larger function
 
 _BLOCK_AIM_S = 0.005  # the first items of a slow iterator start early
 _BLOCK_ITEMS_MAX = 16384
-_NUMBER_BYTES = 9
+_FOUND_MAX = 64
+
+Send = Callable[[Calls, list[Parent]], None]  # takes calls, and the futures that they wait for
 
 
 def size_of(snapshot: Snapshot) -> int:
     """Returns the bytes that a call with this snapshot adds to its pack, with its own files."""
     if len(snapshot) == 1 and type(snapshot[0]) is bytes:
         return len(snapshot[0])
-    return sum(len(part) if type(part) is not Blob else _NUMBER_BYTES if part.is_shared
+    return sum(len(part) if type(part) is not Blob else NUMBER_BYTES if part.is_shared
                else part.size for part in snapshot)
 
 
 class ItemReader:
-    """`send` takes the calls."""
+    """The classes of the items travel once for each pack. `with_tokens` leaves them out."""
 
-    def __init__(self, items: Iterable[Any], job: Job, freezer: Freezer,
-                 send: Callable[[Calls], None]) -> None:
+    def __init__(self, items: Iterable[Any], job: Job, freezer: ClientFreezer,
+                 with_tokens: ClientFreezer, observer: Observer, send: Send) -> None:
+        self.count = 0  # of the sent calls
         self._items: Iterator[Any] | None = iter(items)
         self._is_at_hand = type(items) in (range, list, tuple)  # reading them changes no item
         self._job = job
-        self._freezer = freezer.for_items()
+        self._freezer, self._with_tokens = freezer, with_tokens
+        self._observer = observer
         self._send = send
-        self._count = 0
         self._block = 1
-        self._item_bytes = 0
+        self._unsent: list[Any] = []
+        self._item_bytes = NUMBER_BYTES
+        self._own_classes: dict[int, type] = {}
+        self._classes: Snapshot | None = None
+        self._forget_classes()
         if job.progress:
             job.progress.hold()
 
     def read_to(self, end: float) -> int:
         """Reads items until `end` of them are sent, or all. Returns the number of all sent ones."""
-        while self._items is not None and self._count < end:
-            most, begun = int(min(self._block, end - self._count)), time.monotonic()
-            self._item_bytes = _NUMBER_BYTES
-            items = self._snapshots(itertools.islice(self._items, most))
+        while self._items is not None and self.count < end:
+            most, begun = int(min(self._block, end - self.count)), time.monotonic()
+            goal = self.count + most
+            self._read(itertools.islice(self._items, most))
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
             self._block = max(1, min(fits, 4 * most, _BLOCK_ITEMS_MAX))
-            targets = range(self._count, self._count + len(items))
-            self._count = targets.stop
-            if items:
-                self._send(Calls(self._job, items, targets, self._item_bytes))
-            if len(targets) < most:
+            self._flush()
+            if self.count < goal:
                 self.close()
-        return self._count
+        return self.count
 
     def close(self) -> None:
         if self._items is not None:
@@ -60,22 +70,69 @@ class ItemReader:
             if self._job.progress:
                 self._job.progress.release()
 
-    def _snapshots(self, items: Iterable[Any]) -> list[Any]:
+    def _read(self, items: Iterable[Any]) -> None:
         if self._is_at_hand:
             items = list(items)
             if NUMBERS.issuperset(map(type, items)):
-                return items
-        snapshot = self._snapshot
-        return [item if type(item) in NUMBERS else snapshot(item) for item in items]
+                self._unsent = items
+                return
+        unsent = self._unsent
+        for item in items:
+            if type(item) in NUMBERS:
+                unsent.append(item)
+            else:
+                self._add(item)
+                unsent = self._unsent
 
-    def _snapshot(self, item: Any) -> Any:
+    def _add(self, item: Any) -> None:
+        found = self._found
         if type(item) not in (str, bytes) or (size := len(item)) >= BLOB_BYTES_MIN // 4:
             try:
-                item = self._freezer.freeze(item)
+                snapshot = self._with_tokens.freeze(item, found)
+                if found.futures or len(found.classes) > len(self._own_classes):
+                    return self._add_special(item, snapshot)
             except Exception as error:  # the call fails at its position, and the others run
+                found.futures.clear()
+                found.classes = dict(self._own_classes)
                 explain(error, "An item of the map could not be pickled or stored.")
-                item = self._freezer.freeze(Recipe(throw, error))
-            size = size_of(item)
+                snapshot = self._freezer.freeze(Recipe(throw, error), found)
+            item, size = snapshot, size_of(snapshot)
         if size > self._item_bytes:
             self._item_bytes = size
-        return item
+        self._unsent.append(item)
+
+    def _add_special(self, item: Any, snapshot: Snapshot) -> None:
+        """Starts new calls for an item that has a future, or a further class."""
+        self._flush()
+        if self._own_classes and len(self._found.classes) > _FOUND_MAX:
+            self._forget_classes()
+            return self._add(item)
+        found = self._found
+        parents, found.futures = found.futures, {}
+        check_parents(parents.values())
+        if len(found.classes) > len(self._own_classes):
+            self._classes = self._freezer.freeze(tuple(found.classes.values()), found,
+                                                 FUNCTION_FILE_BYTES_MIN)
+            self._own_classes = dict(found.classes)
+            self._parents.update(found.futures)
+            found.futures = {}
+        self._unsent, self._item_bytes = [snapshot], size_of(snapshot)
+        if parents:
+            self._flush(parents)
+
+    def _flush(self, parents: dict[int, Parent] | None = None) -> None:
+        items, size = self._unsent, self._item_bytes
+        self._unsent, self._item_bytes = [], NUMBER_BYTES
+        if items:
+            targets = range(self.count, self.count + len(items))
+            self.count = targets.stop
+            calls = Calls(self._job, items, targets, size,
+                          self._observer.for_calls(self._found.code), dict(self._own_classes),
+                          self._classes)
+            self._send(calls, list({**self._parents, **(parents or {})}.values()))
+
+    def _forget_classes(self) -> None:
+        self._found = Found()
+        self._found.code.update(self._job.found.code)
+        self._parents = dict(self._job.found.futures)  # of the function and of the classes
+        self._own_classes, self._classes = {}, None

@@ -6,11 +6,12 @@ from typing import Any
 
 from .._progress import Progress
 from .captures import captures_of, kind_of
+from .dependents import check_parents
+from .items import FUNCTION_FILE_BYTES_MIN
 from .messages import Style
 from .receivers import Futures
 from .schedule import Job, Receiver
-from .snapshots import Freezer
-from .versions import versions_of
+from .values.snapshots import Found, Freezer
 
 _KINDS_MAX = 256
 
@@ -25,9 +26,10 @@ class Jobs:
 
     def for_map(self, function: Any, style: Style, receiver: Receiver,
                 progress: Progress | None) -> Job:
-        versions = versions_of(captures_of(function)[0])
-        return Job(self._freezer.freeze(function), versions, style, kind_of(function), receiver,
-                   progress)
+        is_constant, found = captures_of(function)[1], Found()
+        snapshot = self._freezer.freeze(function, found, FUNCTION_FILE_BYTES_MIN)
+        check_parents(found.futures.values())
+        return Job(snapshot, found, style, kind_of(function), receiver, progress, is_constant)
 
     def for_submit(self, function: Any) -> Job:
         """Most functions travel with the arguments of each call, in a job for their whole kind.
@@ -41,10 +43,8 @@ class Jobs:
             if job.function:
                 return job
             job = self.for_map(function, Style.KEYWORDS, Futures(), self._progress)
-        else:
-            versions = versions_of(captures)
-            if not job or job.function or job.versions != versions:
-                job = Job(None, versions, Style.WHOLE, kind, Futures(), self._progress)
+        elif not job or job.function:
+            job = Job(None, Found(), Style.WHOLE, kind, Futures(), self._progress)
         if len(self._last) >= _KINDS_MAX:
             self._last.clear()
         self._last[kind] = captures if is_constant else [], job

@@ -1,4 +1,4 @@
-"""Prepares the batch of an Executor: the command of its tool, its variables and its files.
+"""Prepares the batches of an Executor: the command of its tool, its variables and its files.
 
 A shared cluster gets this package and cloudpickle as files of the batch. Its workers then need only
 Python, and cannot have another version of either package.
@@ -16,9 +16,11 @@ from typing import Any, Iterable, Iterator, Union
 import cloudpickle
 
 from .._spec import Tool, _module_path
-from .blobs import Blob, BlobFolder
-from .messages import SETUP_FILE, Setup
-from .snapshots import Freezer
+from .._store import Data, EmptyFolder
+from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
+from .surroundings import Observer
+from .values.blobs import Blob, BlobFolder
+from .values.snapshots import ClientFreezer, Found, throw
 
 Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
 
@@ -26,8 +28,12 @@ HOME = ".fanmill"  # the folder of the tool's own files, below $FANMILL_FILES
 _PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 _START = "_futures/start.py"
 _VERSION = "%d.%d" % sys.version_info[:2]
-_THREAD_VARIABLES = [f"{library}_NUM_THREADS"
-                     for library in ("OMP", "OPENBLAS", "MKL", "BLIS", "NUMBA", "NUMEXPR")]
+_THREAD_VARIABLES = ["POLARS_MAX_THREADS", "LOKY_MAX_CPU_COUNT", *(
+    f"{library}_NUM_THREADS"
+    for library in ("OMP", "OPENBLAS", "MKL", "BLIS", "NUMBA", "NUMEXPR", "RAYON"))]
+_ONE_SENT = (str, os.PathLike, types.ModuleType)
+_LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints")
+_MARKS_OF_LEFT_OUT = ("CACHEDIR.TAG", "pyvenv.cfg")
 _FIRST_PYTHON = (
     'for p; do case $p in "~/"*) p=$HOME/${p#"~/"};; esac; command -v "$p" >/dev/null && '
     f'exec "$p" "$FANMILL_FILES/{HOME}/fanmill/{_START}" {_VERSION}; done; '
@@ -35,39 +41,87 @@ _FIRST_PYTHON = (
     " exit 127")
 
 
-def prepare(blobs: BlobFolder, *, is_private: bool, initializer: object, threads: int | None,
-            send: Iterable[Sent], python: str | None = None,
-            cwd: str | os.PathLike[str] | None = None, env: dict[str, str] | None = None,
-            **options: Any) -> tuple[Tool, dict[str, Any]]:
-    """Returns the tool and the options of the batch. It writes the tool's setup beside the blobs.
+class Launch:
+    """`initializer` is None, or the function and its arguments."""
 
-    `initializer` is None, or the function and its arguments.
-    """
-    folder = blobs.path
-    snapshot = Freezer(blobs.add_lasting, blobs).freeze(initializer) if initializer else None
-    files = dict(file for each in send for file in _files_of(_path_of(each)))
-    setup = Setup(snapshot, options.get("task_timeout") is not None,
-                  os.path.abspath(cwd or "."), bool(files),
-                  bytes(multiprocessing.current_process().authkey) if is_private else b"")
-    with open(f"{folder}/{SETUP_FILE}", "wb") as file:
-        pickle.dump(tuple(setup), file)
-    if is_private:
-        tool = Tool(os.path.expanduser(python or sys.executable), f"{_PACKAGE}/{_START}", _VERSION,
-                    folder)
-    else:
-        pythons = [python] if python else [sys.executable, f"python{_VERSION}", "python3"]
-        tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor", *pythons)
-        own = [file for package in (_PACKAGE, _path_of(cloudpickle)) for file in _files_of(package)
-               if file[0].endswith(".py")]
-        own += [(part.name, part.path) for part in snapshot or () if type(part) is Blob]
-        own.append((SETUP_FILE, f"{folder}/{SETUP_FILE}"))
-        files.update((f"{HOME}/{name}", path) for name, path in own)
-    variables = {name: str(threads or os.environ.get(name) or options.get("cpus") or 1)
-                 for name in _THREAD_VARIABLES}
-    options.update(cwd=cwd or "/", env={"PYTHONPATH": _module_path(), **variables, **(env or {})})
-    if files:
-        options["files"] = files
-    return tool, options
+    def __init__(self, *, is_private: bool, initializer: object, send: Iterable[Sent],
+                 calls_max: int | None, python: str | None = None,
+                 cwd: str | os.PathLike[str] | None = None,
+                 env: dict[str, str] | None = None) -> None:
+        self.has_initializer = initializer is not None
+        self._is_private = is_private
+        self._initializer = initializer
+        self._calls_max = calls_max or 0
+        self._python = python
+        self._cwd = cwd and os.path.abspath(cwd)
+        self._sent = _files_to_send(send)
+        self._found = Found()
+        # Two processes have to put equal strings into the same group.
+        seed = os.environ.get("PYTHONHASHSEED", "")
+        self._variables = {
+            "PYTHONPATH": _module_path(), "FANMILL_TOOL_NAME": "Python",
+            "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
+        self._env = env or {}
+
+    def write_setup(self, blobs: BlobFolder) -> Observer:
+        """Takes the snapshot of the initializer. Returns the observer for the calls."""
+        self._folder = folder = blobs.path
+        own_variables = [*self._env, *self._variables, *_THREAD_VARIABLES, "CUDA_VISIBLE_DEVICES"]
+        observer = Observer(blobs, bool(self._cwd), own_variables if self._is_private else None,
+                            _watched(self._sent))
+        freezer = ClientFreezer(blobs.add_lasting, blobs, self._is_private)
+        snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
+        self._initializer = None
+        if self._found.futures:
+            raise TypeError("an initializer cannot take a future; pass the future's result()")
+        authkey = bytes(multiprocessing.current_process().authkey) if self._is_private else b""
+        with open(f"{folder}/{SETUP_FILE}", "wb") as file:
+            pickle.dump(tuple(Setup(snapshot, observer.for_initializer(), bool(self._sent), authkey,
+                                    self._calls_max)), file)
+        self._own = {part.name: part.path for part in snapshot or () if type(part) is Blob}
+        self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
+        return observer
+
+    def batch(self, *, threads: int | None = None, **options: Any) -> tuple[Tool, dict[str, Any]]:
+        """Returns the tool and the options of a batch. REQUIRES: write_setup()."""
+        files = dict(self._sent)
+        if self._is_private:
+            tool = Tool(os.path.expanduser(self._python or sys.executable), f"{_PACKAGE}/{_START}",
+                        _VERSION, self._folder)
+        else:
+            pythons = [self._python] if self._python else [
+                sys.executable, f"python{_VERSION}", "python3"]
+            tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor", *pythons)
+            own = [file for package in (_PACKAGE, _path_of(cloudpickle))
+                   for file in _files_of(package) if file[0].endswith(".py")]
+            files.update((f"{HOME}/{name}", path) for name, path in [*own, *self._own.items()])
+        variables = {name: str(threads or os.environ.get(name) or options.get("cpus") or 1)
+                     for name in _THREAD_VARIABLES}
+        if options.get("task_timeout") is not None:
+            variables[EARLY_VARIABLE] = "1"
+        options.update(cwd=self._cwd or "/", env={**self._variables, **variables, **self._env})
+        if files:
+            options["files"] = files
+        return tool, options
+
+
+def _files_to_send(send: Iterable[Sent]) -> dict[str, Data]:
+    """Returns the files by their names on the workers."""
+    paths: dict[str, str] = {}
+    for path in map(_path_of, [send] if isinstance(send, _ONE_SENT) else send):
+        name = os.path.basename(path)
+        if name == HOME or not os.path.samefile(paths.setdefault(name, path), path):
+            raise ValueError(f"cannot send {path} as {name!r}, because that name is taken by "
+                             f"{paths.get(name, 'Fanmill')}. Send a folder that contains both, or "
+                             "rename one")
+    return dict(file for path in paths.values() for file in _files_of(path))
+
+
+def _watched(files: dict[str, Data]) -> set[str]:
+    """Returns the paths of the sent files, and of the sent folders that contain them."""
+    paths = {name: path for name, path in files.items() if isinstance(path, str)}
+    folders = {os.path.dirname(path) for name, path in paths.items() if "/" in name}
+    return {*paths.values(), *folders}
 
 
 def _path_of(sent: Sent) -> str:
@@ -84,11 +138,21 @@ def _path_of(sent: Sent) -> str:
                             "module that a file defines")
 
 
-def _files_of(path: str) -> Iterator[tuple[str, str]]:
-    """Yields the name on the workers and the path of each file, without caches and hidden files."""
+def _files_of(path: str) -> Iterator[tuple[str, Data]]:
+    """Yields the name on the workers and the data of each file, without caches and histories."""
     if not os.path.isdir(path):
         yield os.path.basename(path), path
-    for folder, folders, names in os.walk(path, followlinks=True):
-        folders[:] = [name for name in folders if name[0] != "." and name != "__pycache__"]
-        for file in (f"{folder}/{name}" for name in names if name[0] != "."):
+    for folder, folders, names in os.walk(path, followlinks=True, onerror=throw):
+        folders[:] = [name for name in folders if not _is_left_out(f"{folder}/{name}")]
+        # An editor marks an open file with a hidden link to nowhere.
+        names = [name for name in names if name[0] != "." or os.path.isfile(f"{folder}/{name}")]
+        for file in (f"{folder}/{name}" for name in names):
             yield os.path.relpath(file, os.path.dirname(path)), file
+        if not folders and not names:
+            yield os.path.relpath(folder, os.path.dirname(path)), EmptyFolder()
+
+
+def _is_left_out(folder: str) -> bool:
+    name = os.path.basename(folder)
+    return name in _LEFT_OUT or name[0] == "." and any(
+        os.path.exists(f"{folder}/{mark}") for mark in _MARKS_OF_LEFT_OUT)

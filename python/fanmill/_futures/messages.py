@@ -4,22 +4,53 @@ from __future__ import annotations
 import enum
 from typing import Any, NamedTuple
 
-from .snapshots import Snapshot
-from .versions import Versions
+from .values.generators import Draw
+from .values.local_files import Place
+from .values.modules import Version
+from .values.snapshots import Snapshot
 
 SETUP_FILE = "setup"
-# A private cluster passes larger messages as files. Its ventilator would keep them until the end.
+# If this is set, the tool runs the initializer before it is ready, outside of a call's timeout.
+EARLY_VARIABLE = "FANMILL_EXECUTOR_TIMEOUT"
+# A private cluster passes larger messages as files, which is faster.
 INLINE_BYTES_MAX = 32 << 10
+
+# A tool writes all its output to one pipe. A frame there is FRAME_BEGIN, one Frame, the content
+# and FRAME_END. All bytes outside of frames are stderr.
+FRAME_BEGIN, FRAME_END = b"\x1c", b"\x1d"
+
+
+class Frame(bytes, enum.Enum):
+    STDOUT = b"\x01"
+    STDOUT_END = b"\x02"  # stands for FRAME_END on stdout
+    LOG = b"\x03"  # a record, as JSON
+    INITIALIZING = b"\x04"
+    INITIALIZED = b"\x05"
+    STALL = b"\x06"  # a call is slow; a Stall in base64
 
 
 class Setup(NamedTuple):
     """The facts that each process of the tool needs once."""
 
     initializer: Snapshot | None  # of the function and its arguments
-    has_timeout: bool
-    cwd: str
+    surroundings: bytes  # those of the initializer
     sent_modules: bool
     authkey: bytes  # of multiprocessing, for the proxies of a Manager; empty: none
+    calls_max: int  # of one process; 0: no limit
+
+
+class Surroundings(NamedTuple):
+    """The state of the program outside of the values that a call takes along."""
+
+    cwd: str  # empty: the calls have a directory of their own
+    cwd_place: Place | None
+    path: tuple[list[str], list[str]]  # the folders before and behind the interpreter's own
+    variables: dict[bytes, bytes | None]  # the changes of the environment
+    levels: dict[str, int]  # of the loggers
+    kept: set[str]  # the names of the blobs that a process may keep loaded
+    files: dict[str, int]  # the checksum of each module of the user
+    fingerprints: dict[tuple[str, str], int]  # of the variables that the calls use, by module
+    compiler: str
 
 
 class Style(enum.IntEnum):
@@ -32,22 +63,39 @@ class Style(enum.IntEnum):
 
 
 class Pack(NamedTuple):
-    """The value of a task: some calls of one job. A tuple among the items is a snapshot."""
+    """Some calls of one job. The value of a task is one line for `fanmill ps`, and then this."""
 
     job: int
     function: Snapshot | None
-    versions: Versions
+    is_constant: bool  # no call can change the function
+    classes: Snapshot | None  # those that the items name by their tokens
+    parents: dict[int, Snapshot] | None  # the values of the futures among the arguments
+    surroundings: bytes
     style: int
-    items: list[Any]
+    items: list[Any]  # a tuple among them is a snapshot
+    retries: int | None  # None: a client repeats the failed and the remaining calls
 
 
 class Answer(NamedTuple):
-    """The result of a task. It covers the first calls of the pack, and at least one."""
+    """The result of a task. It covers the first calls of the pack.
+
+    Later releases read the answers of detached calls, so a new field goes last, with a default.
+    """
 
     values: list[Any]  # None for a call that has raised
     snapshots: list[int]  # the positions of the values that are snapshots
     errors: dict[int, tuple[Snapshot, str]]  # the exception and its traceback, by position
-    seconds: float
-    stdout: str
-    stderr: str
+    seconds: float = 0.0  # of the calls
+    check_seconds: float = 0.0  # of one check that the calls have left their function unchanged
+    output: bytes = b""  # the frames that the worker could not take
+    warnings: list[str] = []
+    draws: list[Draw] = []
+    packages: dict[str, Version] = {}  # those that the process has imported since its last answer
     is_broken: bool = False  # the error is that of the initializer
+
+
+class Stall(NamedTuple):
+    """Promises that the process starts no call of the pack behind the one at this position."""
+
+    at: int
+    answer: tuple[Any, ...] | None  # for the calls before it

@@ -2,72 +2,176 @@
 from __future__ import annotations
 
 import pickle
-import weakref
+import time
 from typing import Any, Iterator
 
-from .._store import Item, Parcel, Reference, Store
-from . import blobs
+from .._codec import VALUE_BYTES_MAX
+from .._errors import printable
+from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
+from .answers import failure_of
 from .backlog import Backlog
-from .blobs import Blob
+from .captures import name_of
 from .launch import HOME
 from .messages import INLINE_BYTES_MAX, Pack
 from .schedule import Calls
+from .uploads import Uploads
+from .values import blobs
+from .values.blobs import Blob
+
+_APPEND_BYTES_AIM = 256 << 10
+_APPEND_TASKS_MAX = 256
+_AHEAD_EVERY_S = 0.1
+_AHEAD_BYTES_MAX = 256 << 20
+_INLINE_WEIGHT = 16  # the ventilator has far less space for values than the sink has for files
+_BLIND_PACKS = 256  # and as many more each second, until the first answer arrives
 
 
-class PackSource:
-    """Takes the place of a Source. `private_folder` is a folder that the tools can read."""
+def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
+    job = calls.job
+    return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
+                                   calls.parents, calls.surroundings, int(job.style), calls.items,
+                                   retries)), 5)
 
-    def __init__(self, backlog: Backlog, private_folder: str | None) -> None:
+
+def label_of(calls: Calls) -> bytes:
+    """Returns the line that `fanmill ps` shows for the task."""
+    name = printable(name_of(calls.job.kind))[:100].replace("\n", " ")
+    count = len(calls.items)
+    return (f"{name} ({count} calls)\n" if count > 1 else f"{name}\n").encode()
+
+
+def blobs_of(calls: Calls) -> Iterator[Blob]:
+    snapshots: list[Any] = [calls.job.function or (), calls.classes or (),
+                            *(calls.parents or {}).values()]
+    if tuple in set(map(type, calls.items)):
+        snapshots += [item for item in calls.items if type(item) is tuple]
+    return (part for snapshot in snapshots for part in snapshot if type(part) is Blob)
+
+
+class Packs:
+    """Takes the place of a Source."""
+
+    def __init__(self, backlog: Backlog) -> None:
         self.taken = 0
         self.is_over = False
         self.has_more = False
         self.last: Item | None = None
-        self.costs_us: list[int] = []  # A pack declares no cost.
-        self.store: Store | None = None
+        self.costs_us: list[int] = []
         self._backlog = backlog
-        self._private_folder = private_folder
+
+    def begin(self, store: Store) -> None:
+        """Takes the store of the batch, before the first pack."""
+
+    def on_result(self, task: int) -> None:
+        """Frees what only this task has needed."""
+
+
+class PrivatePacks(Packs):
+    """`folder` is a folder that the tools can read."""
+
+    def __init__(self, backlog: Backlog, folder: str) -> None:
+        super().__init__(backlog)
+        self._folder = folder
         self._files: dict[int, str] = {}  # the packs that are files, by task
-        self._references: weakref.WeakKeyDictionary[Blob, Reference] = weakref.WeakKeyDictionary()
 
     def take(self, most: int, under_way: int) -> list[bytes]:
-        """Returns one pack, because only the last task of an append can have files."""
         calls = self._backlog.take(self.taken)
         self.has_more = calls is not None and self._backlog.has_waiting()
         if calls is None:
-            self.is_over = self._backlog.is_closing and not self._backlog.is_busy()
+            self.is_over = self._backlog.is_over()
             return []
-        job = calls.job
-        pack = Pack(job.number, job.function, job.versions, int(job.style), calls.items)
-        value = pickle.dumps(tuple(pack), 5)
-        if self._private_folder is None:
-            if files := {f"{HOME}/{blob.name}": self._send(blob) for blob in _blobs_of(calls)}:
-                self.last = Item(value, files)
-        elif len(value) > INLINE_BYTES_MAX:
-            self._files[self.taken] = blobs.write(self._private_folder, value)
+        value = pack_bytes(calls)
+        if len(value) > INLINE_BYTES_MAX:
+            self._files[self.taken] = blobs.write(self._folder, value)
             value = pickle.dumps(self._files[self.taken])
         self.taken += 1
-        return [value]
+        return [label_of(calls) + value]
 
     def on_result(self, task: int) -> None:
         if task in self._files:
-            blobs.delete(f"{self._private_folder}/{self._files.pop(task)}")
-
-    def _send(self, blob: Blob) -> Reference:
-        """The Writer sends each value with its task. A shared one goes only once, and stays."""
-        if blob not in self._references:
-            parcel = Parcel()
-            content = parcel.add(blob.path)
-            self._references[blob] = Reference(content.size, content.name, parcel)
-        reference = self._references[blob]
-        if blob.is_shared and reference.unsent:
-            assert self.store
-            self.store.shared.append(reference.unsent)
-            reference = self._references[blob] = Reference(reference.size, reference.name)
-        return reference
+            blobs.delete(f"{self._folder}/{self._files.pop(task)}")
 
 
-def _blobs_of(calls: Calls) -> Iterator[Blob]:
-    snapshots: list[Any] = [calls.job.function or ()]
-    if tuple in set(map(type, calls.items)):
-        snapshots += [item for item in calls.items if type(item) is tuple]
-    return (part for snapshot in snapshots for part in snapshot if type(part) is Blob)
+class SharedPacks(Packs):
+    """With `is_current`, the cluster can withdraw tasks and drop holds, so packs go ahead."""
+
+    def __init__(self, backlog: Backlog, is_current: bool) -> None:
+        super().__init__(backlog)
+        self._is_current = is_current
+        self._unsent: Calls | None = None  # it waits for space in the sink
+        self._ask_for_room_at = self._ahead_at = 0.0
+        self._answered_at = time.monotonic()
+        self._weights: dict[int, int] = {}  # by task
+        self._weight = 0
+
+    def begin(self, store: Store) -> None:
+        self._store = store
+        self._uploads = Uploads(store, self._is_current)
+
+    def take(self, most: int, under_way: int) -> list[bytes]:
+        """Only the last task of an append can have files. Only packs that go ahead share one."""
+        values: list[bytes] = []
+        size = 0
+        self.costs_us.clear()
+        self._uploads.flush()
+        while (calls := self._unsent or self._next()) and (value := self._send(calls)):
+            values.append(value)
+            # A repeated pack overtakes those that wait ahead.
+            self.costs_us.append(calls.is_claimed and self._backlog.has_ahead())
+            size += len(value)
+            if (self.last or calls.is_claimed or size > _APPEND_BYTES_AIM
+                    or len(values) >= _APPEND_TASKS_MAX):
+                break
+        if not any(self.costs_us):
+            self.costs_us.clear()
+        self.has_more = bool(values) and self._backlog.has_waiting()
+        self.is_over = not values and self._backlog.is_over()
+        return values
+
+    def on_result(self, task: int) -> None:
+        self._weight -= self._weights.pop(task, 0)
+        self._answered_at = time.monotonic()
+        self._uploads.on_result(task)
+
+    def _next(self) -> Calls | None:
+        if calls := self._backlog.take(self.taken):
+            return calls
+        now = time.monotonic()
+        if not self._weights or not self._backlog.has_waiting():
+            self._ahead_at = now + _AHEAD_EVERY_S
+        if not self._is_current or now < self._ahead_at:
+            return None
+        room = min(_AHEAD_BYTES_MAX, self._store.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
+        blind_max = int(_BLIND_PACKS * (1 + now - self._answered_at))
+        if self._weight < room and (calls := self._backlog.take(self.taken, blind_max)):
+            return calls
+        self._ahead_at = now + _AHEAD_EVERY_S
+        return None
+
+    def _send(self, calls: Calls) -> bytes | None:
+        """Returns the value of the task, when the sink has its files."""
+        self._unsent = calls
+        if time.monotonic() < self._ask_for_room_at:
+            return None
+        value, files = label_of(calls) + pack_bytes(calls), set(blobs_of(calls))
+        if files or len(value) > VALUE_BYTES_MAX:
+            try:
+                references = self._uploads.try_send(self.taken, files)
+            except NoRoom as error:
+                self._unsent = None
+                self._backlog.pack_of(self.taken)
+                self._backlog.settle(self.taken, [
+                    calls if len(calls.items) > 1 else failure_of(calls, error)])
+                return None
+            if references is None:
+                self._ask_for_room_at = time.monotonic() + ASK_FOR_ROOM_S
+                return None
+            self.last = Item(value, {f"{HOME}/{name}": each for name, each in references.items()})
+        if not self._weights:
+            self._answered_at = time.monotonic()
+        self._weights[self.taken] = weight = _INLINE_WEIGHT * len(value) + sum(
+            each.size for each in files if not self._uploads.has_other_users(each))
+        self._weight += weight
+        self._unsent = None
+        self.taken += 1
+        return value

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from typing import Any
 
 from .. import _local
@@ -23,9 +24,9 @@ def needs_of(options: dict[str, Any]) -> pb.Needs:
 
 
 def start_private(places: int | None, needs: pb.Needs) -> Cluster:
-    """Its worker offers the GPUs that this process may use, if the calls need any."""
+    """Its worker offers the GPUs that this process may use, because any call may ask for one."""
     has_list = {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"} & os.environ.keys()
-    must_search = not has_list and any(item.name == "gpu" for item in needs.items)
+    must_search = not has_list and (any(item.name == "gpu" for item in needs.items) or _has_gpus())
     return _local.start(places and places * (needs.cpus or 1),
                         *(["--offer", "gpu=auto"] if must_search else []))
 
@@ -44,6 +45,21 @@ def count_private_places(connection: Connection, needs: pb.Needs) -> int:
         raise Error(f"this machine cannot meet the calls' need of {need}; ask for less, or pass "
                     "cluster=fanmill.connect() for a cluster that can")
     return min(places.values())
+
+
+def count_private_slots(connection: Connection) -> int:
+    return sum(worker.slots for worker in _workers(connection))
+
+
+def _has_gpus() -> bool:
+    """A worker refuses to start if it searches for GPUs and finds none."""
+    try:
+        listed = subprocess.run(["nvidia-smi", "--query-gpu=index", "--format=csv,noheader"],
+                                stdin=subprocess.DEVNULL, capture_output=True, timeout=10,
+                                check=True)
+    except (OSError, subprocess.SubprocessError):
+        return False
+    return bool(listed.stdout.strip())
 
 
 def _workers(connection: Connection) -> list[pb.Member]:

@@ -1,69 +1,94 @@
-"""The thread of an Executor. It owns the cluster and its sockets, and runs the one batch."""
+"""The thread that runs one batch of an Executor. It owns the sockets, and completes the futures."""
 from __future__ import annotations
 
 import concurrent.futures
 import contextlib
 import math
 import os
-import shutil
 import sys
-import tempfile
 import threading
 import time
-from typing import Any, Callable
+from typing import Any
 
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
-from .._connection import Connection, await_message
+from .._connection import REVISION_CALLS, Connection, ask_about, await_message, pauses
 from .._errors import Cancelled, Error, Unavailable, printable
 from .._reader import Cursor
-from .._result import ResultDecoder
-from .._spec import Tool
+from .._result import Result, ResultDecoder
 from .._watch import Watch
 from .._writer import Writer
 from . import guard
-from .answers import AnswerReader
+from .answers import AnswerLoader, AnswerReader, Ends
 from .backlog import Backlog
-from .blobs import BlobFolder
-from .packs import PackSource
-from .places import count_places, count_private_places, start_private
+from .home import Home
+from .live import LiveOutput
+from .messages import Answer
+from .output import Output
+from .packs import Packs, PrivatePacks, SharedPacks
+from .places import count_places, count_private_places, needs_of
 from .report import CallReport, make_report
+from .schedule import Calls
+from .steering import Steering
 
-_COUNT_PLACES_S = 2.0
-
-Prepare = Callable[[BlobFolder], tuple[Tool, dict[str, Any]]]
+_COUNT_PLACES_S = 1.0
+_TOOLS_EXIT_S = 12.0  # R207
 
 
 class Pump(threading.Thread):
-    """Without `shared`, it starts a private cluster that runs `most` calls at once."""
+    """The `first` pump of an executor opens the home, and closes it after all the others."""
 
-    def __init__(self, shared: Cluster | None, most: int | None, needs: pb.Needs, retries: int,
-                 prepare: Prepare) -> None:
+    def __init__(self, home: Home, options: dict[str, Any], first: Pump | None = None) -> None:
         super().__init__(name="fanmill-executor", daemon=True)  # the Executor joins it at exit
-        self.backlog = Backlog()
-        # It receives the number of the batch, and the folder for large values.
-        self.opened = concurrent.futures.Future[tuple[int, BlobFolder]]()
+        self.backlog = Backlog(home.counts)
+        self.opened = concurrent.futures.Future[int]()  # it receives the number of the batch
         self.ended = threading.Event()  # before Python 3.13, join() does not wait after a Ctrl-C
-        self.places = most or 1
-        self._shared, self._most, self._needs = shared, most, needs
-        self._retries = retries
-        self._prepare = prepare
-        self._is_killed = False
+        self.places = home.most or 1
+        self.first = first or self
+        self.others: list[Pump] = []
+        self.steering: Steering | None = None
+        self._home = home
+        self._options = options
+        self._needs = needs_of(options)
+        self._pid = os.getpid()
+        self._kill_error: BaseException | None = None
         self._watch: Watch | None = None
         self._connection: Connection | None = None
         self._last_report: CallReport | None = None
 
-    def kill(self) -> None:
-        self._is_killed = True
-        if self._watch:
-            self._watch.expire()
-        self.backlog.close(cancel=False)
+    def open(self) -> int:
+        """Starts the thread, and returns the number of the batch."""
+        self.start()
+        try:
+            return self.opened.result()
+        except BaseException:
+            self.kill()
+            raise
+
+    def close(self, cancel: bool = False) -> None:
+        """Takes no more calls, here and in the other pumps."""
+        for pump in self, *self.others:
+            if cancel:
+                pump.recall()
+            pump.backlog.close(cancel)
+
+    def kill(self, error: BaseException | None = None) -> None:
+        for pump in self, *self.others:
+            pump._kill_error = error or Cancelled("the executor was shut down while the call ran")
+            if pump._watch:
+                pump._watch.expire()
+            pump.backlog.close(cancel=False)
+
+    def recall(self) -> None:
+        """Takes the calls back that wait in the cluster, so that they can be cancelled."""
+        if self.steering and not self._home.is_private and self._pid == os.getpid():
+            self.steering.recall()
 
     def report(self) -> CallReport:
         """Runs on the caller's thread."""
         if self._last_report is None and self._connection:
             with contextlib.closing(self._connection.clone()) as connection:
-                return make_report(connection, self.opened.result()[0], self.backlog.counts)
+                return make_report(connection, self.opened.result(), self.backlog.counts)
         if self._last_report is None:
             raise Error("the executor has no report, because its cluster has failed")
         return self._last_report
@@ -80,89 +105,152 @@ class Pump(threading.Thread):
             self.ended.set()
 
     def _run(self, cleanup: contextlib.ExitStack) -> None:
-        if self._shared:
-            cluster = cleanup.enter_context(self._shared.clone())
-            folder = tempfile.mkdtemp(prefix="fanmill-")
-            cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
-        else:
-            cluster = cleanup.enter_context(start_private(self._most, self._needs))
-            folder = tempfile.mkdtemp(dir=os.path.dirname(cluster.address.removeprefix("ipc://")))
-            cleanup.callback(setattr, self, "_connection", None)
-        tool, options = self._prepare(blobs := BlobFolder(folder))
-        submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
-        source = PackSource(self.backlog, None if self._shared else folder)
-        submission.source = source  # type: ignore[assignment]
+        home = self._home
+        cluster = (home.open(cleanup, self._options) if self.first is self
+                   else cleanup.enter_context(home.connect()))
         connection = self._connection = cluster._connection
-        if not self._shared:
+        if home.is_private and self.first is self:
             cleanup.callback(self._keep_report, connection)
-        with cluster._writing(submission, None) as (writer, self._watch):
-            if self._shared:
+        cleanup.callback(self._await_others)
+        self._count_places(connection)
+        is_current = connection.revision() >= REVISION_CALLS
+        source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.is_private
+                         else SharedPacks(self.backlog, is_current))
+        with cluster._writing(self._submission(cluster, source, is_current), None) as (
+                writer, self._watch):
+            if not home.is_private:
+                folder = home.folder.path if self.first is self else ""
                 cleanup.callback(guard.start(connection.access, writer.batch, folder))
-            source.store = writer.store
+            source.begin(writer.store)
             writer.store.releases_results = True
-            self._count_places(connection)
-            self.opened.set_result((writer.batch, blobs))
+            self.steering = Steering(connection, writer, self.backlog)
+            cleanup.callback(self.steering.close)
+            self.opened.set_result(writer.batch)
             try:
-                self._serve(connection, writer, self._watch, source, folder)
+                with connection.link("sink") as sink, connection.link("ventilator") as ventilator:
+                    self._live = LiveOutput(ventilator, writer.batch, connection.requests,
+                                            self.backlog, self._on_stall)
+                    self._serve(connection, writer, self._watch, source,
+                                Cursor(sink, writer.batch, connection.requests, release=True))
             except BaseException as error:
                 self._fail(error)  # the cancel of the batch may take some seconds
                 raise
+        if is_current and source.taken:
+            self._await_tools(connection, writer.batch)
 
-    def _serve(self, connection: Connection, writer: Writer, watch: Watch, source: PackSource,
-               folder: str) -> None:
+    def _submission(self, cluster: Cluster, source: Any, is_current: bool) -> Any:
+        home, options = self._home, dict(self._options)
+        starts_early = home.launch.has_initializer and options.get("task_timeout") is not None
+        self._answers = AnswerReader(AnswerLoader(home.folder.path, home.notices),
+                                     options.pop("retries"), starts_early)
+        tool, options = home.launch.batch(**options)
+        submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
+        submission.source, spec = source, submission.request.spec
+        spec.drops_values = spec.has_labels = spec.awaits_tools = is_current
+        spec.costs_only_rank = is_current and not home.is_private
+        if spec.max_running and self.first is not self:
+            spec.limit_of = self.first.opened.result()
+        return submission
+
+    def _serve(self, connection: Connection, writer: Writer, watch: Watch, source: Packs,
+               cursor: Cursor) -> None:
         backlog, decoder = self.backlog, ResultDecoder(bytes, writer.store)
-        answers = AnswerReader(folder, self._retries)
-        count_at = time.monotonic() + _COUNT_PLACES_S if self._shared else math.inf
-        with connection.link("sink") as link:
-            cursor = Cursor(link, writer.batch, connection.requests, release=True)
-            while not self._is_killed:
-                if page := cursor.next_page(watch):
-                    for result in decoder.results(page):
-                        source.on_result(result.task)
-                        backlog.settle(result.task,
-                                       list(answers.read(backlog.pack_of(result.task), result)))
-                    if page.HasField("closed"):
-                        if page.closed.cancelled:
-                            raise watch.cancellation()
-                        return
-                while writer.step() and source.has_more:
-                    pass
-                if source.is_over:
-                    writer.step()  # sends the seal
-                if writer.refusal:
-                    raise Cancelled(writer.refusal)
-                if writer.is_sealed and not source.taken:
+        count_at = math.inf if self._home.is_private else time.monotonic() + _COUNT_PLACES_S
+        while not self._kill_error:
+            if page := cursor.next_page(watch):
+                for result in decoder.results(page):
+                    source.on_result(result.task)
+                    self._on_result(result)
+                    del result
+                if page.HasField("closed"):
+                    if page.closed.cancelled:
+                        raise watch.cancellation()
                     return
-                is_busy = backlog.is_busy()
-                if (page and page.rows) or not (is_busy or backlog.is_closing):
-                    watch.on_progress()
-                watch.check()
-                if is_busy and time.monotonic() > count_at:
-                    self._count_places(connection)
-                    count_at = time.monotonic() + _COUNT_PLACES_S
-                elif await_message(link, writer.link, descriptor=backlog.wake_fd):
-                    backlog.on_awake()
+            if backlog.has_cancelled_map:
+                backlog.has_cancelled_map = False
+                self.recall()
+            while writer.step() and source.has_more:
+                pass
+            if source.is_over:
+                writer.step()  # sends the seal
+            if writer.refusal:
+                raise Cancelled(writer.refusal)
+            if writer.is_sealed and not source.taken:
+                return
+            if (page and page.rows) or not (backlog.is_busy() or source.is_over):
+                watch.on_progress()
+            watch.check()
+            self._live.step()
+            if time.monotonic() > count_at:
+                self._count_places(connection)
+                count_at = time.monotonic() + _COUNT_PLACES_S
+            elif await_message(cursor.link, writer.link, *self._live.links(),
+                               descriptor=backlog.wake_fd):
+                backlog.on_awake()
         raise Cancelled("the executor was shut down with kill=True")
 
+    def _on_result(self, result: Result) -> None:
+        if result.status == "cancelled" and self.steering:
+            with self.steering.lock:  # another thread may be withdrawing the task
+                pass
+        if pack := self.backlog.pack_of(result.task):
+            output = self._live.finish(pack, result)
+            is_stopped = result.status == "cancelled" and self.backlog.has_stopped(pack)
+            self.backlog.settle(result.task, [pack] if is_stopped
+                                else list(self._answers.read(pack, result, output)))
+
+    def _on_stall(self, task: int, output: Output, host: str) -> None:
+        """Ends the calls before the slow one, and sends those behind it to other slots."""
+        pack, stall = self.backlog.pack_of(task), output.stall
+        if not pack or not stall or pack.skipped or stall.at >= len(pack.items):
+            return
+        parts: list[Ends | Calls] = []
+        first = stall.at if stall.answer else 0
+        if first and stall.answer:
+            parts += self._answers.read_part(pack.part(0, first, None), Answer(*stall.answer), host)
+        if stall.at + 1 < len(pack.items):
+            parts.append(pack.part(stall.at + 1, None, None))
+        rest = pack.part(first, stall.at + 1, pack.pace)
+        rest.skipped = first
+        self.backlog.settle(task, parts, rest)
+
     def _count_places(self, connection: Connection) -> None:
-        count = count_places if self._shared else count_private_places
+        home = self._home
+        count = count_private_places if home.is_private else count_places
         with contextlib.suppress(Unavailable):
             if places := count(connection, self._needs):
-                self.places = min(places, self._most or places)
+                self.places = min(places, home.most or places)
         # Slurm jobs are requested for tasks that wait in the cluster, so some have to.
-        self.backlog.resize(self.places, self._most or self.places * (2 if self._shared else 1))
+        self.backlog.resize(self.places, self.places if home.is_private
+                            else home.most or 2 * self.places)
 
     def _fail(self, error: BaseException) -> None:
-        if self._is_killed:
-            error = Cancelled("the executor was shut down while the call ran")
+        if self._kill_error:
+            error = self._kill_error
         elif not isinstance(error, concurrent.futures.BrokenExecutor):
             cause, error = error, concurrent.futures.BrokenExecutor(printable(str(error)))
             error.__cause__ = cause
         self.backlog.fail(error)
+        for pump in self.others:
+            pump.kill(error)
+
+    def _await_tools(self, connection: Connection, batch: int) -> None:
+        """The exit handlers of the processes may still be writing files."""
+        with contextlib.suppress(Error):
+            for waited in pauses():
+                reply = ask_about(connection, pb.Command.REPORT, batch)
+                if reply.error or reply.report.final or waited > _TOOLS_EXIT_S or self._kill_error:
+                    return
+
+    def _await_others(self) -> None:
+        for pump in self.others:
+            pump.backlog.close(cancel=False)
+            pump.ended.wait()
 
     def _keep_report(self, connection: Connection) -> None:
         """A private cluster ends with the executor, and callers ask for the report after that."""
         if self.opened.done():
             with contextlib.suppress(Error):
-                self._last_report = make_report(connection, self.opened.result()[0],
+                self._last_report = make_report(connection, self.opened.result(),
                                                 self.backlog.counts)
+        self._connection = None

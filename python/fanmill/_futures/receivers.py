@@ -10,9 +10,24 @@ from typing import Any, Callable, Iterator
 from .._watch import log
 from .schedule import Calls
 
-Future = concurrent.futures.Future[Any]
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .pump import Pump
 
 _SMALL_VALUES = 256  # a pack with more values has only small ones, which need no early release
+
+
+class Future(concurrent.futures.Future[Any]):
+    """The future of a call of submit()."""
+
+    pump: Pump
+    # It gets the value before any other code can change it.
+    before_result: Callable[[Future, Any], None] | None = None
+
+    def cancel(self) -> bool:
+        if not (self.running() or self.done()):
+            self.pump.recall()
+        return super().cancel()
 
 
 class Futures:
@@ -20,11 +35,16 @@ class Futures:
 
     is_cancelled = False
 
-    def claim(self, calls: Calls) -> None:
-        is_live = [future.set_running_or_notify_cancel() for future in calls.targets]
+    def claim(self, calls: Calls, is_ahead: bool = False) -> None:
+        is_live = [is_ahead and not future.cancelled() or future.set_running_or_notify_cancel()
+                   for future in calls.targets]
         if not all(is_live):
             calls.items = list(itertools.compress(calls.items, is_live))
             calls.targets = list(itertools.compress(calls.targets, is_live))
+
+    def start(self, targets: list[Future]) -> None:
+        for future in targets:
+            future.set_running_or_notify_cancel()
 
     def deliver(self, targets: list[Future], values: list[Any],
                 errors: dict[int, BaseException]) -> None:
@@ -33,13 +53,16 @@ class Futures:
                 if at in errors:
                     future.set_exception(errors[at])
                 else:
+                    if future.before_result:
+                        future.before_result(future, values[at])
                     future.set_result(values[at])
             except BaseException:  # such as SystemExit; the other futures still need their ends
-                log.exception("fanmill: a callback of %r has failed", future)
+                if not future.cancelled():
+                    log.exception("fanmill: a callback of %r has failed", future)
 
     def cancel(self, targets: list[Future]) -> None:
         for future in targets:
-            future.cancel()
+            concurrent.futures.Future.cancel(future)
             future.set_running_or_notify_cancel()  # wait() sees a cancel only after this
 
 
@@ -51,8 +74,11 @@ class MapResults:
         self._changed = threading.Condition()
         self._parts: dict[int, tuple[list[Any], dict[int, BaseException]]] = {}  # by position
 
-    def claim(self, calls: Calls) -> None:
+    def claim(self, calls: Calls, is_ahead: bool = False) -> None:
         """Does nothing, because a map is only cancelled as a whole."""
+
+    def start(self, targets: range) -> None:
+        """Does nothing either."""
 
     def deliver(self, targets: range, values: list[Any], errors: dict[int, BaseException]) -> None:
         with self._changed:
@@ -64,7 +90,7 @@ class MapResults:
         self.deliver(targets, [None], {0: concurrent.futures.CancelledError()})
 
     def read(self, count_calls: Callable[[int], int], deadline: float | None,
-             on_end: Callable[[], None]) -> Iterator[Any]:
+             on_end: Callable[[int], None]) -> Iterator[Any]:
         """Yields the values in order. `count_calls(used)` returns how many calls exist."""
         used = 0
         try:
@@ -87,4 +113,4 @@ class MapResults:
         finally:
             self.is_cancelled = True
             self._parts.clear()
-            on_end()
+            on_end(used)

@@ -9,8 +9,7 @@ from typing import Any, Iterator, Protocol
 
 from .._progress import Progress
 from .messages import Style
-from .snapshots import Snapshot
-from .versions import Versions
+from .values.snapshots import Found, Snapshot
 
 _PACK_AIM_S = 0.01
 _PACK_BYTES_AIM = 512 << 10
@@ -19,6 +18,9 @@ _GROWTH_MAX = 8
 _QUICK_S = 0.05
 _QUICK_PACKS = 3  # for each slot, so that it has work while answers and new packs are under way
 _PACES_MAX = 1024
+_PACK_PER_CHECK = 10  # a pack takes this many times as long as the check of its function
+_AHEAD_PACKS_MAX = 100_000
+_CLASSES_MAX = 32  # of joined calls, which keep all of them alive
 _job_numbers = itertools.count(1)
 
 
@@ -27,8 +29,11 @@ class Receiver(Protocol):
 
     is_cancelled: bool  # for all its calls
 
-    def claim(self, calls: Calls) -> None:
-        """Removes the calls that are cancelled, and keeps the others from being cancelled."""
+    def claim(self, calls: Calls, is_ahead: bool = False) -> None:
+        """Removes the cancelled calls. Unless they go ahead, it also starts the others."""
+
+    def start(self, targets: Any) -> None:
+        """Keeps the calls from being cancelled."""
 
     def deliver(self, targets: Any, values: list[Any], errors: dict[int, BaseException]) -> None:
         """Takes a value for each target, unless `errors` has its index."""
@@ -42,11 +47,12 @@ class Job:
     """Calls that share one loaded function in each tool."""
 
     function: Snapshot | None
-    versions: Versions
+    found: Found  # by the snapshot of the function
     style: Style
     kind: Any  # jobs of one kind share their pace
     receiver: Receiver
     progress: Progress | None
+    is_constant: bool = False  # no call can change the function
     number: int = dataclasses.field(default_factory=_job_numbers.__next__)
     # That of the latest caller. A notebook finds the cell for printed text there.
     context: contextvars.Context = dataclasses.field(default_factory=contextvars.copy_context)
@@ -58,10 +64,14 @@ class Pace:
 
     calls: int = 1  # in a pack
     is_quick: bool = False
+    is_settled: bool = False  # the packs no longer grow
 
-    def learn(self, count: int, seconds: float, answer_bytes: int) -> None:
-        share = min(_PACK_AIM_S / max(seconds, 1e-9), _PACK_BYTES_AIM / answer_bytes)
+    def learn(self, count: int, seconds: float, answer_bytes: int,
+              check_seconds: float = 0) -> None:
+        aim = max(_PACK_AIM_S, _PACK_PER_CHECK * check_seconds)
+        share = min(aim / max(seconds, 1e-9), _PACK_BYTES_AIM / answer_bytes)
         most = max(self.calls, _GROWTH_MAX * count)
+        self.is_settled = min(count * share, _PACK_CALLS_MAX) <= most
         self.calls = max(1, min(int(count * share), most, _PACK_CALLS_MAX))
         self.is_quick = seconds < _QUICK_S
 
@@ -74,22 +84,34 @@ class Calls:
     items: list[Any]
     targets: Any
     item_bytes: int  # of the largest item
+    surroundings: bytes = b""
+    # These stay alive until the calls end, because their results may name them by their tokens.
+    own_classes: dict[int, type] = dataclasses.field(default_factory=dict)
+    classes: Snapshot | None = None  # those that the items name by their tokens
+    parents: dict[int, Snapshot] | None = None  # the values of the futures among the arguments
     pace: Pace | None = None  # None: that of the job's kind
     failures: int = 0
-    is_claimed: bool = False  # they were sent before, and can no longer be cancelled
+    is_claimed: bool = False  # they may have started, and can no longer be cancelled
+    skipped: int = 0  # the calls of their task before them, which have ended
 
     def part(self, begin: int, end: int | None, pace: Pace | None) -> Calls:
         return Calls(self.job, self.items[begin:end], self.targets[begin:end], self.item_bytes,
-                     pace, self.failures, self.is_claimed)
+                     self.surroundings, self.own_classes, self.classes, self.parents, pace,
+                     self.failures, self.is_claimed)
 
 
 class Schedule:
-    """Holds each call that has no end yet."""
+    """Holds each call that could run, and has no end yet.
+
+    A pack beyond the window *goes ahead*: it waits in the cluster, so that it runs also while the
+    client sleeps. Its calls count as waiting until the window reaches them.
+    """
 
     def __init__(self) -> None:
         self.places = 1  # packs that can run at once
         self.window = 1  # packs of slow calls that may be in the cluster
         self.sent: dict[int, Calls] = {}  # by task
+        self.ahead = collections.OrderedDict[int, Calls]()  # these are also in `sent`
         self._waiting: collections.deque[Calls] = collections.deque()
         self.waiting_calls = 0
         self._paces: dict[Any, Pace] = {}
@@ -99,26 +121,30 @@ class Schedule:
 
     def add(self, calls: Calls) -> None:
         self.waiting_calls += len(calls.items)
-        last = self._waiting[-1] if self._waiting else None
-        if last is None or not _joins(last, calls):
+        if not (self._waiting and join(self._waiting[-1], calls)):
             self._waiting.append(calls)
-            return
-        last.item_bytes = max(last.item_bytes, calls.item_bytes)
-        if type(calls.targets) is range:
-            last.targets = range(last.targets.start, calls.targets.stop)
-        else:
-            last.targets += calls.targets
-        # Ctrl-C can raise in any call. One before this line would give futures the wrong items.
-        last.items += calls.items
 
     def repeat(self, calls: Calls) -> None:
         """Puts calls first. They start with packs of one, since one of them was slow or fatal."""
-        calls.pace = Pace()
+        calls.pace, calls.skipped = Pace(), 0
+        self.put_back(calls)
+
+    def put_back(self, calls: Calls) -> None:
         self.waiting_calls += len(calls.items)
         self._waiting.appendleft(calls)
 
-    def take(self) -> Calls | None:
-        """Returns the next pack, or None if no call waits or the cluster has enough packs."""
+    def promote(self) -> Iterator[Calls]:
+        """Yields the packs that have gone ahead, and that the window now reaches."""
+        while self.ahead and len(self.sent) - len(self.ahead) < self.window and not (
+                self._waiting and self._waiting[0].is_claimed):
+            yield self.ahead.popitem(last=False)[1]
+
+    def take(self, blind_max: int | None = None) -> Calls | None:
+        """Returns the next pack, or None if no call waits or the cluster has enough packs.
+
+        With `blind_max`, the pack may go ahead. Its size is only a guess before its pace has
+        settled, so the cluster then gets at most that many packs.
+        """
         if not self._waiting:
             return None
         first = self._waiting[0]
@@ -126,7 +152,12 @@ class Schedule:
             self.waiting_calls -= len(first.items)
             return self._waiting.popleft()
         pace = first.pace or self._pace_of(first.job.kind)
-        if len(self.sent) >= max(self.window, self.places * _QUICK_PACKS * pace.is_quick):
+        if blind_max is not None:
+            most = _AHEAD_PACKS_MAX if pace.is_settled else min(blind_max, _AHEAD_PACKS_MAX)
+        else:
+            most = max(self.window, self.places * _QUICK_PACKS * pace.is_quick)
+            most += len(self.ahead) * first.is_claimed
+        if len(self.sent) >= most:
             return None
         # As many calls as there are places may wait for each other, so they get a pack each.
         count = max(1, min(pace.calls, _PACK_BYTES_AIM // first.item_bytes,
@@ -153,9 +184,23 @@ class Schedule:
             if count < len(calls.items):
                 yield calls.part(count, None, None)
 
+    def take_waiting(self, target: Any) -> Calls | None:
+        """Removes the waiting call of a future, and returns it."""
+        for index, calls in enumerate(self._waiting):
+            if type(calls.targets) is list and target in calls.targets:
+                at = calls.targets.index(target)
+                call = calls.part(at, at + 1, None)
+                del calls.items[at], calls.targets[at]
+                if not calls.items:
+                    del self._waiting[index]
+                self.waiting_calls -= 1
+                return call
+        return None
+
     def drop_all(self) -> list[Calls]:
         dropped = [*self.sent.values(), *self._waiting]
         self.sent, self._waiting, self.waiting_calls = {}, collections.deque(), 0
+        self.ahead.clear()
         return dropped
 
     def _pace_of(self, kind: Any) -> Pace:
@@ -166,7 +211,25 @@ class Schedule:
         return self._paces[kind]
 
 
+def join(last: Calls, calls: Calls) -> bool:
+    """Appends the calls to `last`, if they can share a pack with those."""
+    if not _joins(last, calls):
+        return False
+    last.item_bytes = max(last.item_bytes, calls.item_bytes)
+    if calls.own_classes:
+        last.own_classes.update(calls.own_classes)
+    if type(calls.targets) is range:
+        last.targets = range(last.targets.start, calls.targets.stop)
+    else:
+        last.targets += calls.targets
+    # Ctrl-C can raise in any call. One before this line would give futures the wrong items.
+    last.items += calls.items
+    return True
+
+
 def _joins(last: Calls, calls: Calls) -> bool:
     return (last.job is calls.job and not last.pace and not calls.pace
-            and len(last.items) < _PACK_CALLS_MAX
+            and len(last.items) < _PACK_CALLS_MAX and last.surroundings == calls.surroundings
+            and last.classes is calls.classes and last.parents == calls.parents
+            and len(last.own_classes) < _CLASSES_MAX
             and (type(calls.targets) is not range or last.targets.stop == calls.targets.start))

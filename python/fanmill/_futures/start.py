@@ -17,7 +17,7 @@ def main(version: str, folder: str = "") -> None:
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]
     sys.path.insert(0, home)
-    from fanmill._futures import runner
+    from fanmill._futures.tool import runner
     sys.path.remove(home)
     runner.main(folder or home, is_private=bool(folder))
 

@@ -11,15 +11,18 @@ from typing import Any, Union
 
 Buffer = Union[bytes, bytearray, memoryview]
 
+KEPT = "-kept"  # ends the name of a file that a tool loads only once
+
 _MAPPED_BYTES_MIN = 8 << 20  # each mapping keeps a file descriptor
 
 
 class Blob:
     """A file of the client, which is deleted with this object. It is pickled as its name."""
 
-    def __init__(self, folder: BlobFolder, data: Buffer, is_shared: bool = False) -> None:
+    def __init__(self, folder: BlobFolder, data: Buffer, is_shared: bool = False,
+                 suffix: str = "") -> None:
         self.folder = folder
-        self.name = write(folder.path, data)
+        self.name = write(folder.path, data, suffix)
         self.path = f"{folder.path}/{self.name}"
         self.size = len(data)
         self.is_shared = is_shared  # many calls use it, so the cluster keeps it
@@ -34,6 +37,7 @@ class BlobFolder:
 
     def __init__(self, path: str) -> None:
         self.path = path
+        self.kept: set[str] = set()  # the names of the living blobs from add_kept()
         self._blobs: weakref.WeakValueDictionary[bytes, Blob] = weakref.WeakValueDictionary()
         self._lasting: list[Blob] = []
         self._lock = threading.Lock()
@@ -49,15 +53,21 @@ class BlobFolder:
     def add_shared(self, data: Buffer) -> Blob:
         return Blob(self, data, is_shared=True)
 
+    def add_kept(self, data: Buffer) -> Blob:
+        blob = Blob(self, data, is_shared=True, suffix=KEPT)
+        self.kept.add(blob.name)
+        weakref.finalize(blob, self.kept.discard, blob.name).atexit = False
+        return blob
+
     def add_lasting(self, data: Buffer) -> Blob:
         """Returns a blob that lasts as long as this object."""
         self._lasting.append(Blob(self, data))
         return self._lasting[-1]
 
 
-def write(folder: str, data: Buffer) -> str:
+def write(folder: str, data: Buffer, suffix: str = "") -> str:
     """Returns the name of a new file with the data."""
-    name = os.urandom(8).hex()
+    name = os.urandom(8).hex() + suffix
     try:
         with open(f"{folder}/{name}", "wb") as file:
             file.write(data)

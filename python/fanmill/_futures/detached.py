@@ -1,0 +1,158 @@
+"""Runs a map as a sealed batch that needs no client, and reads its results in any later program."""
+from __future__ import annotations
+
+import contextlib
+import math
+import re
+import sys
+from typing import Any, Iterable, Iterator
+
+from .. import fanmill_pb2 as pb
+from .._batch import Batch
+from .._connection import REVISION_CALLS, Connection, pauses
+from .._errors import Error, TaskFailed, printable
+from .._inputs import Inputs
+from .._result import Result
+from .._spec import _owner
+from .._store import Item, Reference
+from .._watch import Watch
+from . import guard
+from .answers import AnswerLoader, check_initializer
+from .dependents import Parent
+from .intake import Intake
+from .launch import HOME
+from .output import Output
+from .packs import blobs_of, label_of, pack_bytes
+from .receivers import MapResults
+from .schedule import Calls, join
+from .home import Home
+from .uploads import reference_to
+from .values.blobs import Blob
+
+# This variable marks a detached batch. Its value is the version of Python that made the pickles.
+_MARK = "FANMILL_DETACHED"
+_PYTHON = "%d.%d" % sys.version_info[:2]
+
+
+def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
+           iterables: tuple[Iterable[Any], ...], chunksize: int) -> int:
+    """Returns the number of the batch when all its calls are durable."""
+    blocks = _read_all(intake, function, iterables)
+    common = {part for calls in blocks[:1] for part in calls.job.function or ()
+              if type(part) is Blob}
+    references: dict[Blob, Reference] = {}
+
+    def items(batch: Batch) -> Iterator[Any]:
+        cleanup.callback(guard.start(cluster._connection.access, batch.id, ""))
+        for calls in blocks:
+            for at in range(0, len(calls.items), chunksize):
+                pack = calls.part(at, at + chunksize, None)
+                value = label_of(pack) + pack_bytes(pack, options["retries"])
+                files = {f"{HOME}/{blob.name}": references.get(blob) or references.setdefault(
+                    blob, reference_to(blob)) for blob in blobs_of(pack) if blob not in common}
+                yield Item(value, files) if files else value
+
+    tool, terms = home.launch.batch(**options)
+    terms["files"].update((f"{HOME}/{blob.name}", blob.path) for blob in common)
+    terms["env"][_MARK] = _PYTHON
+    with home.connect() as cluster, contextlib.ExitStack() as cleanup:
+        submission = cluster._prepare(tool, items, sys.maxsize, "bytes", terms)
+        submission.request.spec.has_labels = cluster._connection.revision() >= REVISION_CALLS
+        batch = cluster._submit(submission, None)
+    return batch.id
+
+
+def find(home: Home, name: str | int) -> int:
+    """Returns the number of a detached batch whose results the cluster has."""
+    with home.connect() as cluster:
+        connection = cluster._connection
+        if isinstance(name, str):
+            batches = [each for each in _list_batches(connection)
+                       if each.name == name and each.owner == _owner() and not each.retry_of]
+        else:
+            batches = [*connection.command(pb.Command.STATUS, cluster.batch(name).id).batches]
+        for batch in sorted(batches, key=lambda each: -each.batch):
+            spec = _spec_of(connection, batch.batch)
+            python = [each.partition(b"=")[2].decode() for each in spec.env
+                      if each.startswith(f"{_MARK}=".encode())] if spec else []
+            if spec and not python:
+                continue  # for example, the batch of an Executor with this name
+            if not spec or batch.results_dropped:
+                raise Error(f"the results of {name!r} (batch {batch.batch}) were deleted, to make "
+                            "room or by fanmill prune; run the calls again")
+            if python != [_PYTHON]:
+                raise Error(f"{name!r} has the results of Python {printable(python[0])}; attach to "
+                            "it with that version")
+            return batch.batch
+    raise Error(f"the cluster has no detached calls {name!r} of the user {_owner()}. They may have "
+                "been pruned; `fanmill list` shows the batches")
+
+
+def attach(home: Home, number: int, timeout: float | None,
+           return_exceptions: bool) -> Iterator[Any]:
+    """Yields the values in the order of the items."""
+    loader = AnswerLoader(home.folder.path, home.notices)
+    early: dict[int, Result] = {}
+    turn = position = 0
+    with home.connect() as cluster:
+        connection = cluster._connection
+        inputs = Inputs(connection, Watch(connection, number, None, None), bytes)
+        for result in cluster.batch(number).results(timeout=timeout):
+            early[result.task] = result
+            while turn in early:
+                values, errors = _outcome(early.pop(turn), position, loader, inputs)
+                for at, value in enumerate(values):
+                    if at in errors and not return_exceptions:
+                        raise errors[at]
+                    yield errors.get(at, value)
+                turn, position = turn + 1, position + len(values)
+
+
+def _read_all(intake: Intake, function: Any, iterables: tuple[Iterable[Any], ...]) -> list[Calls]:
+    """It waits for the futures among the arguments, because no client will."""
+    def add(calls: Calls, parents: list[Parent]) -> None:
+        if parents:
+            calls.parents = {id(each): intake.dependents.snapshot_of(each.result())[0]
+                             for each in parents}
+        if not (blocks and join(blocks[-1], calls)):
+            blocks.append(calls)
+
+    blocks: list[Calls] = []
+    intake.reader(function, iterables, MapResults(), None, add).read_to(math.inf)
+    return blocks
+
+
+def _outcome(result: Result, position: int, loader: AnswerLoader,
+             inputs: Inputs) -> tuple[list[Any], dict[int, BaseException]]:
+    (output := Output(None)).add(result.stdout, is_last=True)
+    if result.ok:
+        answer = loader.answer_of(result)
+        output.add(answer.output, is_last=True)
+        return loader.load(answer, result.host)
+    check_initializer(result, output, starts_early=False)
+    label = re.match(rb"[^\n]* \((\d+) calls\)\n", inputs.take(result.task))
+    failure = TaskFailed(result)
+    failure.items = range(position, position + (int(label[1]) if label else 1))
+    return [None] * len(failure.items), dict.fromkeys(range(len(failure.items)), failure)
+
+
+def _list_batches(connection: Connection) -> list[pb.BatchProgress]:  # R174
+    for waited in pauses():  # a restarted controller learns the batches from the ventilator
+        reply = connection.command(pb.Command.STATUS)
+        if reply.knows_all_batches or waited > connection.patience:
+            break
+    batches = [*reply.batches]
+    while reply.batches_next:
+        reply = connection.command(pb.Command.STATUS, batches_from=reply.batches_next)
+        batches += reply.batches
+    return batches
+
+
+def _spec_of(connection: Connection, batch: int) -> pb.Spec | None:
+    """Returns None if the ventilator has deleted the batch."""
+    request = pb.ValuesRequest(batch=batch, request=next(connection.requests))
+    with connection.link("ventilator") as link:
+        reply = link.ask(pb.Envelope(values_request=request),
+                         lambda reply: reply.values_reply.request == request.request,
+                         connection.patience).values_reply
+    return reply.spec if reply.HasField("spec") else None

@@ -1,0 +1,102 @@
+"""Turns the arguments of submit(), map() and share() into snapshots, on the caller's thread."""
+from __future__ import annotations
+
+import contextvars
+import math
+import time
+from typing import Any, Callable, Iterable, Iterator
+
+from .._errors import Error
+from .._progress import Progress
+from .dependents import Dependents, Parent, check_parents
+from .items import NUMBER_BYTES, ItemReader, Send, size_of
+from .jobs import Jobs
+from .messages import Style
+from .pump import Pump
+from .receivers import Future, MapResults
+from .schedule import Calls
+from .home import Home
+from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
+
+
+class Intake:
+    """`progress` is the bar for all calls."""
+
+    def __init__(self, home: Home, progress: Progress | None) -> None:
+        self._folder, self._observer = home.folder, home.observer
+        self._freezer = ClientFreezer(home.folder.add, home.folder, home.is_private)
+        self._with_tokens = self._freezer.with_tokens(home.folder.add)
+        self._jobs = Jobs(self._freezer, progress)
+        self.dependents = Dependents(self._freezer)
+
+    def submit(self, pump: Pump, function: Any, args: tuple[Any, ...],
+               kwargs: dict[str, Any]) -> Future:
+        future = Future()
+        future.pump = pump
+        found = None
+        item: Any
+        try:
+            job = self._jobs.for_submit(function)
+            if job.function and not kwargs and NUMBERS.issuperset(map(type, args)):
+                item, size, code = [args, kwargs], NUMBER_BYTES * (1 + len(args)), job.found.code
+            else:
+                found = Found()
+                code = found.code = job.found.code.copy()
+                item = self._freezer.freeze(
+                    (args, kwargs) if job.function else (function, args, kwargs), found)
+                size = size_of(item)
+                if found.futures:
+                    check_parents(found.futures.values())
+        except Exception as error:
+            if not isinstance(error, (Error, Warning)):
+                explain(error, "The function or an argument could not be pickled or stored.")
+            future.set_exception(error)
+            pump.backlog.counts.failed += 1
+            return future
+        job.context = contextvars.copy_context()
+        calls = Calls(job, [item], [future], size, self._observer.for_calls(code),
+                      found.classes if found else {})
+        if found and found.futures:
+            self.dependents.add(calls, pump.backlog, found.futures.values())
+        else:
+            pump.backlog.add(calls)
+        return future
+
+    def map(self, pump: Pump, function: Any, iterables: tuple[Iterable[Any], ...],
+            timeout: float | None, buffersize: int | None, bar: Progress | None,
+            check: Callable[[], None]) -> Iterator[Any]:
+        """It calls `check` before it adds calls."""
+        def send(calls: Calls, parents: list[Parent]) -> None:
+            check()
+            if parents:
+                self.dependents.add(calls, pump.backlog, parents)
+            else:
+                pump.backlog.add(calls)
+
+        def end(used: int) -> None:
+            results.is_cancelled = True
+            reader.close()
+            if used < reader.count:
+                pump.backlog.on_cancelled_map()
+
+        deadline = None if timeout is None else time.monotonic() + timeout
+        results = MapResults()
+        reader = self.reader(function, iterables, results, bar, send)
+        try:
+            reader.read_to(buffersize or math.inf)
+        except BaseException:
+            end(0)
+            raise
+        return results.read(lambda used: reader.read_to(used + (buffersize or 0)), deadline, end)
+
+    def reader(self, function: Any, iterables: tuple[Iterable[Any], ...], results: MapResults,
+               bar: Progress | None, send: Send) -> ItemReader:
+        is_one = len(iterables) == 1
+        job = self._jobs.for_map(function, Style.ONE if is_one else Style.MANY, results, bar)
+        return ItemReader(iterables[0] if is_one else zip(*iterables), job, self._freezer,
+                          self._with_tokens, self._observer, send)
+
+    def share(self, value: Any, copy: bool) -> Shared:
+        found, store = Found(), self._folder.add_shared if copy else self._folder.add_kept
+        freezer = self._freezer.with_tokens(store)
+        return Shared(freezer.freeze(value, found, BLOB_BYTES_MIN if copy else 0), found)

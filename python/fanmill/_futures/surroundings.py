@@ -1,0 +1,191 @@
+"""Reads the state of the program that each call depends on, but that no snapshot contains.
+
+Each call checks all cheap parts of it, so the checks avoid calls that release the GIL.
+"""
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import logging
+import os
+import pickle
+import sys
+import threading
+import time
+import zlib
+from types import CodeType, FunctionType
+from typing import Any, Iterable, Iterator
+
+from .._spec import _module_path
+from .messages import Surroundings
+from .notices import warn_caller
+from .reach import Reach
+from .values.blobs import BlobFolder
+from .values.fingerprints import COMPILER
+from .values.local_files import place_of
+from .values.modules import Budget, is_users
+
+_REACHES_MAX = 128
+_QUICK_MODULES = 64
+_PATH_BYTES_MAX = 4096
+_LEVEL_PROBE = -1
+
+_getcwd = ctypes.PyDLL(None).getcwd
+_getcwd.argtypes, _getcwd.restype = [ctypes.c_char_p, ctypes.c_size_t], ctypes.c_char_p
+_cwd_buffer = ctypes.create_string_buffer(_PATH_BYTES_MAX)
+# The version of each module of the user: its spec, the code of its functions, and the checksum.
+_versions: dict[str, tuple[object, list[CodeType], int]] = {}
+
+
+class Observer:
+    """`own_variables` are those that the calls do not take from the program; None: all."""
+
+    def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
+                 sent: Iterable[str]) -> None:
+        self._lock = threading.RLock()
+        self._folder = folder
+        self._has_own_cwd = has_own_cwd
+        self._environment: dict[bytes, bytes] = (
+            {} if own_variables is None else getattr(os.environ, "_data"))
+        self._own_variables = set(map(os.fsencode, own_variables or ()))
+        self._first_variables = dict(self._environment)
+        self._sent = {path: _stamp_of(path) for path in sent}
+        self._reaches: dict[tuple[int, ...], Reach] = {}
+        self._budgets = Budget(), Budget(), Budget()
+        self._due = 0.0
+        self._read()
+
+    def for_initializer(self) -> bytes:
+        """A process may start after an edit, so these surroundings name no versions."""
+        return pickle.dumps(tuple(self._state._replace(files={})))
+
+    def for_calls(self, code: dict[int, Any]) -> bytes:
+        """Returns the message for calls that use this code. Equal messages are mostly identical."""
+        reach = self._reaches.get(key := tuple(code))
+        if not (reach and self._seems_current() and reach.seems_current()) or (
+                time.monotonic() >= self._due):
+            with self._lock:
+                reach = self._check(key, code)
+        state = self._state
+        if reach.message[0] is not state:
+            reach.message = state, pickle.dumps(
+                tuple(state._replace(fingerprints=reach.fingerprints)))
+        return reach.message[1]
+
+    def _seems_current(self) -> bool:
+        modules = sys.modules
+        for name, module, spec in self._quick_modules:
+            if modules.get(name) is not module or module.__spec__ is not spec:
+                return False
+        return (len(modules) == self._module_count and sys.path == self._path
+                and _getcwd(_cwd_buffer, _PATH_BYTES_MAX) == self._cwd
+                and self._environment == self._variables and _LEVEL_PROBE in _level_cache()
+                and self._folder.kept == self._state.kept)
+
+    def _check(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
+        now, reach = time.monotonic(), self._reaches.get(key)
+        of_reach, of_modules, of_files = self._budgets
+        is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
+        if reach and not is_stale and now >= of_reach.due:
+            with of_reach:
+                is_stale = not reach.is_current()
+        if not is_stale and (not reach or now >= of_modules.due):
+            with of_modules:
+                is_stale = _checksums_of(self._modules) != self._state.files
+        if now >= of_files.due:
+            with of_files:
+                self._check_sent()
+        if is_stale:
+            self._reaches.clear()
+            self._read()
+        if is_stale or not reach:
+            if len(self._reaches) >= _REACHES_MAX:
+                self._reaches.clear()
+            reach = self._reaches[key] = Reach(code.values())
+        self._due = min(each.due for each in self._budgets)
+        return reach
+
+    def _read(self) -> None:
+        self._module_count = len(sys.modules)
+        self._modules = [name for name, module in list(sys.modules.items())
+                         if is_users(module) and module.__spec__ and module.__spec__.name == name]
+        self._quick_modules = [(name, module, module.__spec__)
+                               for name in self._modules[-_QUICK_MODULES:]
+                               if (module := sys.modules.get(name))]
+        self._path, self._variables = list(sys.path), dict(self._environment)
+        self._cwd = _getcwd(_cwd_buffer, _PATH_BYTES_MAX)
+        cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
+        changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
+        self._state = Surroundings(
+            cwd, place_of(cwd), _split_path(),
+            {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
+            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER)
+
+    def _check_sent(self) -> None:
+        for path, stamp in self._sent.items():
+            if _stamp_of(path) != stamp:
+                self._sent = {}
+                warn_caller(f"{path} has changed since the executor sent it, and the calls get its "
+                            "earlier version. Make a new Executor to send it again")
+                return
+
+
+def _checksums_of(names: list[str]) -> dict[str, int]:
+    """Reads a file only if its module has new code, because an edit alone does not reach it."""
+    checksums = {}
+    for name in names:
+        module = sys.modules.get(name)
+        if module is None or not (spec := module.__spec__) or not spec.origin:
+            continue
+        known, codes = _versions.get(name), list(_codes_of(vars(module), name, depth=1))
+        if not known or known[0] is not spec or list(map(id, known[1])) != list(map(id, codes)):
+            with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
+                known = _versions[name] = spec, codes, zlib.crc32(file.read())
+        if known:
+            checksums[name] = known[2]
+    return checksums
+
+
+def _codes_of(names: Any, module: str, depth: int) -> Iterator[CodeType]:
+    """IPython's autoreload replaces this code without a reload of the module."""
+    for value in list(names.values()):
+        if type(value) in (staticmethod, classmethod):
+            value = value.__func__
+        if type(value) is FunctionType:
+            if value.__module__ == module:
+                yield value.__code__
+        elif depth and issubclass(type(value), type) and value.__module__ == module:
+            yield from _codes_of(vars(value), module, depth - 1)
+
+
+def _split_path() -> tuple[list[str], list[str]]:
+    try:
+        added = set(_module_path().split(":"))
+        folders = [os.path.abspath(folder) for folder in sys.path]
+    except OSError:  # the current directory is deleted
+        return [], []
+    first = next((at for at, folder in enumerate(folders) if folder not in added), len(folders))
+    return folders[:first], [folder for folder in folders[first:] if folder in added]
+
+
+def _level_cache() -> dict[int, bool]:
+    """Each change of a level clears this cache."""
+    return logging.root._cache  # type: ignore[attr-defined, no-any-return]
+
+
+def _levels() -> dict[str, int]:
+    _level_cache()[_LEVEL_PROBE] = False
+    loggers: dict[str, Any] = {"root": logging.root, **logging.root.manager.loggerDict}
+    return {name: level for name, each in loggers.items() if (level := getattr(each, "level", 0))
+            or each is logging.root}
+
+
+def _stamp_of(path: str) -> object:
+    """A folder changes only if it gains or loses a file, apart from Python's caches."""
+    try:
+        if os.path.isdir(path):
+            return set(os.listdir(path)) - {"__pycache__"}
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_size, status.st_mtime_ns

@@ -1,0 +1,1 @@
+"""The process that runs the calls of an Executor. runner.py is its main loop."""

@@ -1,0 +1,158 @@
+"""Keeps a tool from running another version of the user's modules than the client has."""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import importlib.machinery
+import os
+import sys
+import time
+import zlib
+from types import FunctionType, ModuleType
+from typing import Any, Iterator, Sequence
+
+from ..._errors import Error
+from ..messages import Surroundings
+from ..values.fingerprints import COMPILER, fingerprint, inner_of
+from ..values.modules import Budget, Version, is_users, is_users_file, version_of
+
+_MISSING = object()
+_CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
+
+
+@dataclasses.dataclass
+class _Import:
+    path: str
+    checksum: int
+    stamp: object
+    fingerprints: dict[str, int] = dataclasses.field(default_factory=dict)  # after the import
+
+
+class Imports:
+    """A finder for sys.meta_path, which records each module of the user as it is imported."""
+
+    def __init__(self) -> None:
+        self._imports: dict[str, _Import] = {}
+        self._expected: dict[str, int] = {}
+        self._differing: list[str] = []
+        self._unchecked: dict[tuple[str, str], int] = {}
+        self._has_clients_compiler = True
+        self._has_news = False
+        self._budget = Budget()
+        self._packages = {name.partition(".")[0] for name in sys.modules}
+        self._module_count = len(sys.modules)
+
+    def find_spec(self, name: str, path: Sequence[str] | None,
+                  target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
+        finders: list[Any] = sys.meta_path
+        for finder in finders[finders.index(self) + 1:]:
+            if spec := hasattr(finder, "find_spec") and finder.find_spec(name, path, target):
+                if type(spec.loader) is importlib.machinery.SourceFileLoader and is_users_file(
+                        name, spec.origin):
+                    spec.loader = _Loader(name, spec.origin, self)
+                return spec  # type: ignore[no-any-return]
+        return None
+
+    def expect(self, surroundings: Surroundings) -> None:
+        self._expected = surroundings.files
+        self._differing = [name for name, each in self._imports.items()
+                           if self._expected.get(name, each.checksum) != each.checksum]
+        self._unchecked, self._has_news = dict(surroundings.fingerprints), True
+        self._has_clients_compiler = surroundings.compiler == COMPILER
+
+    def is_stale(self) -> bool:
+        """Returns True if a new process might run other code."""
+        if self._differing:
+            return True
+        if self._imports and time.monotonic() >= self._budget.due:
+            with self._budget:  # only the calls import these modules, so their files decide
+                return any(_stamp_of(each.path) != each.stamp
+                           for name, each in self._imports.items() if name not in self._expected)
+        return False
+
+    def check(self) -> None:
+        for name in self._differing:
+            raise _refusal(self._imports[name].path)
+
+    def take_warnings(self) -> Iterator[str]:
+        """Compares the variables that the calls use with those of the client."""
+        if not self._has_news or self._differing:
+            return
+        self._has_news = False
+        for name, path in [key for key in self._unchecked if key[0] in self._imports]:
+            expected, module = self._unchecked.pop((name, path)), sys.modules.get(name)
+            if module is None or expected == self._imports[name].fingerprints.get(path):
+                continue
+            value: Any = module
+            for word in path.split("."):
+                value = getattr(value, "__dict__", {}).get(word, _MISSING)
+            is_code = isinstance(value, FunctionType) or inner_of(value)
+            if (self._has_clients_compiler or not is_code) and (
+                    value is _MISSING or fingerprint(value, module)[0] != expected):
+                yield (f"{name}.{path} has another value in the calls than in the program, because "
+                       f"the workers import {name} from its file. After an edit of the file, "
+                       "reload the module. Otherwise pass the value as an argument, or call "
+                       f"cloudpickle.register_pickle_by_value({name})")
+
+    def take_packages(self) -> dict[str, Version]:
+        """Returns the installed packages that this process has imported since the last call."""
+        if self._module_count == len(sys.modules):
+            return {}
+        self._module_count = len(sys.modules)
+        new = {name.partition(".")[0] for name in list(sys.modules)} - self._packages
+        self._packages |= new
+        return {name: version for name in new - sys.stdlib_module_names
+                if not is_users(sys.modules.get(name)) and any(version := version_of(name))}
+
+    def on_import(self, name: str, path: str, source: bytes, stamp: object) -> _Import:
+        checksum = zlib.crc32(source)
+        if self._expected.get(name, checksum) != checksum:
+            raise _refusal(path)
+        self._has_news = True
+        self._imports[name] = _Import(path, checksum, stamp)
+        return self._imports[name]
+
+
+class _Loader(importlib.machinery.SourceFileLoader):
+    def __init__(self, name: str, path: str, imports: Imports) -> None:
+        super().__init__(name, path)
+        self._imports = imports
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return importlib.machinery.SourceFileLoader, (self.name, self.path)
+
+    def exec_module(self, module: ModuleType) -> None:
+        stamp, source = _stamp_of(self.path), self.get_data(self.path)
+        record = self._imports.on_import(self.name, self.path, source, stamp)
+        code = None
+        with contextlib.suppress(OSError, KeyError, AttributeError, TypeError):
+            cache = vars(module)["__spec__"].cached
+            if os.stat(cache).st_mtime > os.stat(self.path).st_ctime + _CACHE_LAG_S:
+                code = self.get_code(self.name)
+        exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
+        for path, value in _variables_of(module):
+            record.fingerprints[path] = fingerprint(value, module)[0]
+
+
+def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
+    """Leaves out the functions, which seldom change after the import."""
+    for name, value in list(vars(module).items()):
+        if issubclass(type(value), type) and value.__module__ == module.__name__:
+            yield from ((f"{name}.{inner}", each) for inner, each in vars(value).items()
+                        if inner[:2] != "__" and type(each) is not FunctionType)
+        elif name[:2] != "__" and type(value) is not FunctionType:
+            yield name, value
+
+
+def _stamp_of(path: str) -> object:
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns
+
+
+def _refusal(path: str) -> Error:
+    return Error(f"{path} on {os.uname().nodename} is another version of the module than the "
+                 "program had at the call. After an edit, reload the module. For other hosts, make "
+                 "a new Executor with the module in send=[...]")

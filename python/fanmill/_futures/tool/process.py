@@ -1,0 +1,69 @@
+"""Gives the tool's process the directory, the paths and the other surroundings of the client."""
+from __future__ import annotations
+
+import contextlib
+import importlib
+import logging
+import multiprocessing.resource_tracker
+import os
+import sys
+from typing import Any
+
+from ..messages import Setup, Surroundings
+from ..values.local_files import place_of
+
+
+class Process:
+    """It applies only the changes of the client, so that those of a call stay until then."""
+
+    def __init__(self, setup: Setup, first: Surroundings) -> None:
+        self.warnings: list[str] = []
+        self._sent = [os.environ["FANMILL_FILES"]] if setup.sent_modules else []
+        sys.path[:0] = self._sent
+        if setup.authkey:
+            multiprocessing.current_process().authkey = setup.authkey
+        _leave_shared_memory()
+        self._first_variables = dict(os.environb)
+        self._last = first._replace(cwd="", levels={})
+        self.follow(first)
+
+    def follow(self, new: Surroundings) -> None:
+        old, self._last = self._last, new
+        if (new.cwd, new.cwd_place) != (old.cwd, old.cwd_place) and new.cwd:
+            self._enter(new)
+        if new.path != old.path:
+            clients = {*self._sent, *old.path[0], *old.path[1], *new.path[0], *new.path[1]}
+            own = [folder for folder in sys.path if folder not in clients]
+            sys.path[:] = *self._sent, *new.path[0], *own, *new.path[1]
+        if new.path != old.path or new.files != old.files:
+            importlib.invalidate_caches()
+        for name in {name for name, _ in new.variables.items() ^ old.variables.items()}:
+            if (value := new.variables.get(name, self._first_variables.get(name))) is None:
+                os.environb.pop(name, None)
+            else:
+                os.environb[name] = value
+        for logger in {name for name, _ in new.levels.items() ^ old.levels.items()}:
+            logging.getLogger(logger).setLevel(new.levels.get(logger, logging.NOTSET))
+
+    def _enter(self, new: Surroundings) -> None:
+        for folder in os.path.expanduser("~"), new.cwd:
+            with contextlib.suppress(OSError):
+                os.chdir(folder)
+        here, there = place_of(new.cwd), new.cwd_place
+        # A network file system gives a folder the same inode on each machine, but another device.
+        if there and not (here and (here == there or here[0] != there[0] and here[2] == there[2])):
+            self.warnings.append(
+                f"some workers do not share the program's directory {new.cwd}, so a relative path "
+                "names another file there, and written files stay there. Pass inputs with "
+                "send=[...], and return the results. Executor(cwd=...) names a directory that the "
+                "workers have, and ends this warning")
+
+
+def _leave_shared_memory() -> None:
+    """Python would delete each SharedMemory that a call has opened, when this process ends."""
+    tracker = multiprocessing.resource_tracker
+    for name in "register", "unregister":
+        def track(resource: Any, kind: str, original: Any = getattr(tracker, name)) -> None:
+            if kind != "shared_memory":
+                original(resource, kind)
+        setattr(tracker, name, track)

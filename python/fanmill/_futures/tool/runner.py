@@ -1,0 +1,214 @@
+"""The tool of an Executor: it runs packs of calls."""
+from __future__ import annotations
+
+import functools
+import math
+import os
+import pickle
+import sys
+import threading
+import time
+import types
+from typing import Any, Callable
+
+from ..._tool import answer_tasks, take_pipes
+from ..messages import (EARLY_VARIABLE, INLINE_BYTES_MAX, SETUP_FILE, Answer, Frame, Pack, Setup,
+                        Style, Surroundings)
+from ..values import blobs, generators, local_files
+from ..values.errors import freeze_error
+from ..values.snapshots import ATOMS, Freezer, Snapshot, explain
+from .copies import Copy, key_of
+from .imports import Imports
+from .loader import Loader
+from .printing import Printer
+from .process import Process
+from .stalls import StallWatch
+
+_PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
+_CHECKS_PER_STOP = 30
+_EXIT_S = 5.0
+
+
+class _Calls:
+    """Runs the calls of packs. `store` puts a large result into a file."""
+
+    def __init__(self, loader: Loader, imports: Imports, printer: Printer,
+                 store: Callable[[blobs.Buffer], str] | None) -> None:
+        self._loader = loader
+        self._imports = imports
+        self._printer = printer
+        self._stalls = StallWatch(printer)
+        self._copy: Copy | None = None
+        self._freezer = Freezer(store)
+        self.error_freezer = Freezer()
+
+    def run_some(self, pack: Pack) -> Answer:
+        """Runs the first calls, and at least one."""
+        copy, answer = self._copy_for(pack), Answer([], [], {})
+        seconds, left = 0.0, max(_PACK_STOP_S, _CHECKS_PER_STOP * copy.check_seconds)
+        while len(answer.values) < len(pack.items) and seconds < left:
+            seconds += self._run_step(copy, pack, answer, left - seconds)
+        return answer._replace(seconds=seconds, check_seconds=copy.check_seconds)
+
+    def run_all(self, pack: Pack, retries: int) -> Answer:
+        """Runs calls that have no client, and repeats those that raise."""
+        self._freezer = self.error_freezer = Freezer(has_no_client=True)
+        copy, answer = self._copy_for(pack), Answer([], [], {})
+        while len(answer.values) < len(pack.items):
+            self._run_step(copy, pack, answer, math.inf)
+        for at in list(answer.errors) if retries else ():
+            again = self.run_all(pack._replace(items=pack.items[at:at + 1]), 0)
+            for _ in range(retries - 1):
+                if again.errors:
+                    again = self.run_all(pack._replace(items=pack.items[at:at + 1]), 0)
+            del answer.errors[at]
+            answer.values[at] = again.values[0]
+            answer.snapshots.extend(at for _ in again.snapshots)
+            answer.errors.update((at, error) for error in again.errors.values())
+        return answer
+
+    def _copy_for(self, pack: Pack) -> Copy:
+        self._loader.parents = pack.parents or {}
+        if self._copy is None or self._copy.key != key_of(pack):
+            self._copy = Copy(self._loader, pack)
+        return self._copy
+
+    def _run_step(self, copy: Copy, pack: Pack, answer: Answer, seconds: float) -> float:
+        """Adds calls to the answer, and checks the copy once. Returns the time of the calls."""
+        first = len(answer.values)
+        begun = time.monotonic()
+        try:
+            self._imports.check()
+            call = copy.caller()
+        except BaseException as error:  # each call of the pack raises this error
+            call = functools.partial(_raise_again, error, error.__traceback__)
+        if not copy.has_changed:  # otherwise each call has to load the function
+            begun = time.monotonic()
+        stop = begun + seconds
+        is_watched = len(pack.items) > 1 and self._printer.is_live and stop < math.inf
+        if is_watched:
+            self._stalls.begin(answer, stop, copy.needs_single_calls or not copy.can_change)
+        load = self._loader.load if pack.style < Style.KEYWORDS else self._loader.load_alone
+        self._call_each(call, pack.items[first:first + 1 if copy.needs_single_calls else None],
+                        load, answer, stop)
+        if is_watched:
+            self._stalls.end()
+        seconds = time.monotonic() - begun
+        if not copy.is_intact():  # only the first call has certainly seen the right function
+            del answer.values[first + 1:]
+            answer.snapshots[:] = [at for at in answer.snapshots if at <= first]
+            for at in [at for at in answer.errors if at > first]:
+                del answer.errors[at]
+        return seconds
+
+    def _call_each(self, call: Callable[[Any], Any], items: list[Any],
+                   load: Callable[[Snapshot], Any], answer: Answer, stop: float) -> None:
+        values, now, atoms = answer.values, time.monotonic, ATOMS
+        for item in items:
+            try:
+                value = call(load(item) if type(item) is tuple else item)
+                if type(value) not in atoms:
+                    value = self._freeze_result(value)
+                    answer.snapshots.append(len(values))
+            except BaseException as error:
+                value, answer.errors[len(values)] = None, freeze_error(error, self.error_freezer)
+            values.append(value)
+            if now() > stop:
+                break
+
+    def _freeze_result(self, value: Any) -> Snapshot:
+        try:
+            return self._freezer.freeze(value)
+        except Exception as error:
+            raise explain(error, f"The call has returned a {type(value).__name__}, which could not "
+                                 "be pickled or stored.")
+
+
+class _Runner:
+    """Answers the tasks of one process."""
+
+    def __init__(self, folder: str, is_private: bool, setup: Setup) -> None:
+        self.is_over = False  # a new process has to take the next task
+        self.printer = Printer(is_private)
+        self._process = Process(setup, Surroundings(*pickle.loads(setup.surroundings)))
+        self._surroundings = b""
+        self._imports = Imports()
+        sys.meta_path.insert(0, self._imports)
+        self._loader = Loader(folder)
+        self._is_private = is_private
+        self._store = functools.partial(blobs.write, folder) if is_private else None
+        self._calls = _Calls(self._loader, self._imports, self.printer, self._store)
+        self._initializer = setup.initializer
+        self._breakage: tuple[Snapshot, str] | None = None
+        self._calls_left = setup.calls_max or sys.maxsize
+        self._is_new = True
+
+    def initialize(self) -> None:
+        snapshot, self._initializer = self._initializer, None
+        if snapshot is not None:
+            self.printer.send(Frame.INITIALIZING)
+            try:
+                self._loader.initialize(snapshot)
+            except BaseException as error:
+                self._breakage = freeze_error(error, Freezer(has_no_client=True))
+            self.printer.send(Frame.INITIALIZED)
+
+    def answer(self, message: bytes) -> bytes:
+        self.printer.begin_tasks()
+        self.initialize()
+        if self._breakage:
+            answer = Answer([None], [], {0: self._breakage}, is_broken=True)
+        else:
+            pack = pickle.loads(memoryview(message)[message.index(b"\n") + 1:])
+            if type(pack) is str:
+                pack = pickle.loads(self._loader.read(pack))
+            answer = self._run(Pack(*pack))
+            self._loader.after_pack(len(message))
+        warnings = [*self._imports.take_warnings(), *self._process.warnings, *self._loader.warnings]
+        del self._process.warnings[:], self._loader.warnings[:]
+        data = pickle.dumps((*answer[:5], self.printer.take(), warnings, generators.take_draws(),
+                             self._imports.take_packages(), answer.is_broken), 5)
+        if self._store and len(data) > INLINE_BYTES_MAX:
+            return pickle.dumps(self._store(data))
+        return data
+
+    def _run(self, pack: Pack) -> Answer:
+        if pack.surroundings != self._surroundings:
+            self._surroundings = pack.surroundings
+            surroundings = Surroundings(*pickle.loads(pack.surroundings))
+            self._process.follow(surroundings)
+            self._imports.expect(surroundings)
+            self._loader.keep_only(surroundings.kept)
+        if pack.retries is not None:
+            answer = self._calls.run_all(pack, pack.retries)
+        elif not self._is_new and self._imports.is_stale():
+            self.is_over = True
+            return Answer([], [], {})
+        else:
+            del pack.items[self._calls_left:]
+            answer = self._calls.run_some(pack)
+        self._is_new = False
+        self._calls_left -= len(answer.values)
+        self.is_over = self._calls_left <= 0
+        return answer
+
+
+def main(folder: str, is_private: bool) -> None:
+    pipes = take_pipes()
+    local_files.is_tool = True
+    runner = _Runner(folder, is_private, Setup(*pickle.loads(blobs.read(folder, SETUP_FILE))))
+    if os.environ.pop(EARLY_VARIABLE, None):
+        runner.initialize()  # otherwise it runs with the first pack, where it may take any time
+    try:
+        answer_tasks(runner.answer, "bytes", *pipes, ready=b"ready 1 single stay output",
+                     is_over=lambda: runner.is_over)
+    finally:
+        runner.printer.end_tasks()
+    if runner.is_over:  # a thread of a call must not keep the slot from its next process
+        timer = threading.Timer(_EXIT_S, os._exit, [0])
+        timer.daemon = True
+        timer.start()
+
+
+def _raise_again(error: BaseException, frames: types.TracebackType | None, item: Any) -> None:
+    raise error.with_traceback(frames)

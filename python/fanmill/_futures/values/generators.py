@@ -1,0 +1,93 @@
+"""Finds the calls that draw from equal copies of one random generator of the program.
+
+The client gives each generator a number. A tool reports the copies from which a call has drawn,
+because many objects carry a generator that they never use.
+"""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import itertools
+import pickle
+import random
+import zlib
+from typing import Any, Iterator
+
+WARNING = ("several calls get a copy of one random generator, so they draw the same numbers. Pass "
+           "a seed to each call, and make the generator there")
+
+Draw = tuple[int, int]  # the number of the generator, and the checksum of its state
+
+_NUMBERED_MAX = 1024
+_numbers = itertools.count()
+_numbered: dict[int, tuple[Any, int]] = {}  # by id; the entry keeps the id from being reused
+
+
+@dataclasses.dataclass
+class _Copy:
+    generator: Any
+    draw: Draw
+    owner: object  # None: it ends with its call
+
+
+_copies: list[_Copy] = []
+_owners: list[object] = [None]  # the last one owns the copies that are loaded now
+
+
+def is_generator(kind: type) -> bool:
+    return issubclass(kind, random.Random) or (
+        kind.__name__ in ("Generator", "RandomState")
+        and kind.__module__.startswith(("numpy.random", "torch")))
+
+
+def reduce(generator: Any) -> tuple[Any, ...]:
+    make, arguments, *rest = generator.__reduce_ex__(5)
+    entry = _numbered.pop(id(generator), None) or (generator, next(_numbers))
+    if len(_numbered) >= _NUMBERED_MAX:
+        _numbered.pop(next(iter(_numbered)), None)
+    _numbered[id(generator)] = entry
+    return make, arguments, (entry[1], rest[0] if rest else None), None, None, _restore
+
+
+def take_draws() -> list[Draw]:
+    """Returns each copy that has changed, once."""
+    draws, unused = [], []
+    for copy in _copies:
+        if _state_of(copy.generator) != copy.draw[1]:
+            draws.append(copy.draw)
+        elif copy.owner is not None:
+            unused.append(copy)
+    _copies[:] = unused
+    return draws
+
+
+@contextlib.contextmanager
+def owned_by(owner: object) -> Iterator[None]:
+    """Keeps watching the copies that the block loads, because later calls use them."""
+    _owners.append(owner)
+    try:
+        yield
+    finally:
+        _owners.pop()
+
+
+def release(gone: object) -> None:
+    """Stops watching the copies of an owner after the next take_draws()."""
+    for copy in _copies:
+        if copy.owner == gone:
+            copy.owner = None
+
+
+def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
+    number, state = numbered
+    if state is not None:
+        generator.__setstate__(state)
+    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
+
+
+def _state_of(generator: Any) -> int:
+    if isinstance(generator, random.Random):
+        return zlib.crc32(pickle.dumps(random.Random.getstate(generator)))
+    if hasattr(generator, "initial_seed"):  # PyTorch
+        return zlib.crc32(bytes(generator.get_state().tolist()))
+    return zlib.crc32(pickle.dumps(generator))

@@ -1,0 +1,86 @@
+"""Identifies the versions of modules: the user's by their files, and others by their numbers."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib.util
+import os
+import re
+import sys
+import sysconfig
+import time
+from types import BuiltinFunctionType, FunctionType, ModuleType
+from typing import Any
+
+Version = tuple[str, str]  # by `__version__`, and by the installer; each may be empty
+
+NAMED = (FunctionType, BuiltinFunctionType, type, type(functools.cache(int)))
+
+_STDLIB = sysconfig.get_path("stdlib") + "/"
+_OWN = ("fanmill", "cloudpickle", "__main__", "__mp_main__")
+_BUDGET_SHARE = 0.01
+_BUDGET_BURST_S = 1.0
+_BUDGET_COST_MIN_S = 5e-6  # the caller spends this much to get to a check
+
+
+class Budget:
+    """Allows a check before each call, unless that would take more than 1 % of the time."""
+
+    def __init__(self) -> None:
+        self.due = 0.0  # by time.monotonic()
+
+    def __enter__(self) -> None:
+        self._begun = time.monotonic()
+
+    def __exit__(self, *exception: object) -> None:
+        now = time.monotonic()
+        cost = (now - self._begun + _BUDGET_COST_MIN_S) / _BUDGET_SHARE
+        self.due = max(self.due, now - _BUDGET_BURST_S) + min(cost, 2 * _BUDGET_BURST_S)
+
+
+@functools.lru_cache(maxsize=1 << 14)
+def is_users_file(name: str, path: str) -> bool:
+    """Returns True for Python source that neither Python nor an installer has brought."""
+    return (path.endswith(".py") and "-packages/" not in path and not path.startswith(_STDLIB)
+            and name.partition(".")[0] not in _OWN)
+
+
+def is_users(module: Any) -> bool:
+    if type(module) is not ModuleType:  # a lazy module would load itself
+        return False
+    spec: Any = vars(module).get("__spec__")
+    return type(origin := getattr(spec, "origin", None)) is str and is_users_file(spec.name, origin)
+
+
+def home_of(value: Any) -> ModuleType | None:
+    """Returns the module from which a tool imports a function or a class, or None."""
+    if issubclass(type(value), NAMED) and (name := value.__module__) != "__main__":
+        found = module = sys.modules.get(name)
+        for word in getattr(value, "__qualname__", "").split("."):
+            found = getattr(found, word, None)
+        if found is value:
+            return module
+    return None
+
+
+def version_of(package: str) -> Version:
+    """Does not import the package."""
+    module = sys.modules.get(package)
+    names = vars(module) if isinstance(module, ModuleType) else {}
+    spec, own = names.get("__spec__"), names.get("__version__")
+    if module is None:
+        with contextlib.suppress(ImportError, ValueError):
+            spec = importlib.util.find_spec(package)
+    folder = os.path.dirname(getattr(spec, "origin", None) or "")
+    if getattr(spec, "submodule_search_locations", None):
+        folder = os.path.dirname(folder)
+    return own if type(own) is str else "", _installed_in(folder).get(package.lower(), "")
+
+
+@functools.lru_cache(maxsize=16)
+def _installed_in(folder: str) -> dict[str, str]:
+    with contextlib.suppress(OSError):
+        names = (re.fullmatch(r"([^-]+)-([^-]+)(-py.*)?\.(dist|egg)-info", name)
+                 for name in os.listdir(folder))
+        return {found[1].lower(): found[2] for found in names if found}
+    return {}
