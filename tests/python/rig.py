@@ -65,7 +65,8 @@ def on_log(action):
 class Parts:
     """A cluster with a key on free ports. A part that starts again gets another port."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, *, sink_options=(), has_worker=True):
+        self.sink_options, self.has_worker = tuple(sink_options), has_worker
         self.state = folder / "state"
         self.state.mkdir(mode=0o700)
         self.key = self.state / "cluster.key"
@@ -76,8 +77,10 @@ class Parts:
     def __enter__(self):
         self.start("controller", "--address-file", self.state / "address")
         self.address = text_of(self.state / "address")
-        for role in ("ventilator", "sink", "worker"):
+        for role in ("ventilator", "sink"):
             self.start(role)
+        if self.has_worker:
+            self.start("worker")
         return self
 
     def __exit__(self, *_):
@@ -85,15 +88,18 @@ class Parts:
             process.terminate()
             process.wait()
 
-    def start(self, role, *options, prefix=()):
+    def start(self, role, *options, prefix=(), name=None, slots=2):
+        """A further worker needs a `name`, which kill() takes in place of the role."""
         options += ("--listen" if role == "controller" else "--controller", self.address)
         if role == "worker":
-            options += ("--slots", "2", "--drain-timeout", "0")
+            options += ("--slots", str(slots), "--drain-timeout", "0")
         else:
             options += ("--state", self.state, "--durability", "os")
         if role in ("ventilator", "sink"):
             options += ("--listen", "127.0.0.1:0")
-        self.running[role] = subprocess.Popen(
+        if role == "sink":
+            options += self.sink_options
+        self.running[name or role] = subprocess.Popen(
             [*prefix, f"fanmill-{role}", "--key", self.key, "--log-level", "error", *options])
 
     def kill(self, role):

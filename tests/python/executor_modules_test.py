@@ -1,0 +1,223 @@
+#!/usr/bin/python3
+"""The calls of an Executor after the program has edited its modules, or has assigned to them."""
+import functools
+import importlib
+import os
+import sys
+import unittest
+
+import cloudpickle
+import executor_rig
+import fanmill
+import rig
+from executor_rig import call, needs, values
+
+LOW = """
+    def number(*_): return {0}
+    class Thing:
+        def number(self): return {0}"""
+CONFIG = """
+    LIMIT, NAMES, UNUSED, CACHE = 1, {"a": [1]}, 1, {}
+    class Model:
+        rate = 1
+        def score(self): return self.rate
+    def limit(): return LIMIT
+    def square(n): return CACHE.setdefault(n, n * n)"""
+
+
+class Edits(executor_rig.PrivateTest):
+    def test_every_way_to_a_module_runs_its_new_code(self):
+        self.write("pack/__init__.py", "")
+        low = self.module("pack.low", LOW.format(0))
+        top = self.module("top", """
+            import importlib, pack.low
+            def number(): return pack.low.number()
+            def lazy(): return importlib.import_module("pack.low").number()""")
+        pack, pool = sys.modules["pack"], self.executor(1)
+        ways = {"function": lambda: call(pool, low.number),
+                "other module": lambda: call(pool, top.number),
+                "import in a call": lambda: call(pool, top.lazy),
+                "package": lambda: call(pool, lambda: pack.low.number()),
+                "argument": lambda: call(pool, lambda f: f(), low.number),
+                "method": lambda: call(pool, low.Thing().number),
+                "item": lambda: values(pool, lambda each: each.number(), [low.Thing()])[0],
+                "handle": lambda: call(pool, lambda each: each.number(), pool.share(low.Thing())),
+                "partial": lambda: values(pool, functools.partial(low.number, 0), [0])[0]}
+        self.assertEqual(call(pool, top.number), 0)
+        for version, (name, way) in enumerate(ways.items(), 1):
+            with self.subTest(name):
+                self.module("pack.low", LOW.format(version))
+                self.assertEqual(way(), version)
+        self.assertEqual(self.warned(), [])
+
+    def test_one_map_does_not_mix_two_versions(self):
+        low, pool = self.module("low", LOW.format(1)), self.executor(2)
+        self.assertEqual(call(pool, low.number), 1)
+        self.module("low", LOW.format(2))
+        self.assertEqual(set(values(pool, low.number, range(3000))), {2})
+
+    def test_an_edit_without_a_reload_does_not_reach_a_call(self):
+        low, pool = self.module("low", LOW.format(1)), self.executor(1)
+        self.write("low.py", LOW.format(2))
+        self.assert_right_or_loud(pool, low.number)
+        importlib.reload(low)
+        self.assertEqual(call(pool, low.number), 2)
+
+    def test_a_name_from_before_the_reload_keeps_its_old_code(self):
+        self.module("low", LOW.format(1))
+        top = self.module("top", "from low import number\ndef get(): return number()")
+        pool = self.executor(1)
+        self.assertEqual(call(pool, top.get), 1)
+        self.module("low", LOW.format(2))
+        self.assert_right_or_loud(pool, top.get)
+
+    def test_the_initializer_has_run_in_the_process_of_the_new_code(self):
+        low = self.module("low", LOW.format(1))
+        state = self.module("state", "ready = []\ndef prepare(): ready.append(True)")
+        pool = self.executor(1, initializer=state.prepare)
+        for version in 1, 2:
+            self.module("low", LOW.format(version))
+            self.assertEqual(call(pool, lambda: (low.number(), state.ready)), (version, [True]))
+        self.assertEqual(self.warned(), [])
+
+    @needs("joblib")
+    def test_joblib_runs_the_new_code(self):
+        import fanmill.joblib  # noqa: F401
+        import joblib
+        with joblib.parallel_backend("fanmill", executor=self.executor(1)):
+            for version in 1, 2:
+                low = self.module("low", LOW.format(version))
+                self.assertEqual(joblib.Parallel()([joblib.delayed(low.number)()] * 3),
+                                 [version] * 3)
+
+    @needs("IPython")
+    def test_autoreload_runs_the_new_code_also_in_a_new_executor(self):
+        self.write("low.py", LOW.format(1))
+        cells = ["%load_ext autoreload", "%autoreload 2",
+                 "import fanmill, low, os; from low import number; pool = fanmill.Executor(1)",
+                 "thing = low.Thing(); print(pool.submit(low.number).result())",
+                 "code = open('low.py').read(); _ = open('low.py', 'w').write(code.replace('1', "
+                 "'22'))",
+                 "print(*[pool.submit(f).result() for f in (low.number, number, thing.number)])",
+                 "print(fanmill.Executor(1).submit(low.number).result())"]
+        os.environ["IPYTHONDIR"] = str(self.folder / "ipython")
+        done = rig.run(*self.script(f"""
+            import sys
+            from IPython.core.interactiveshell import InteractiveShell
+            sys.path.insert(0, "")
+            shell = InteractiveShell.instance()
+            for cell in {cells!r}:
+                shell.run_cell(cell).raise_error()"""))
+        self.assertEqual(done.stdout.split(), ["1", "22", "22", "22", "22"])
+        self.assertNotIn("RuntimeWarning", done.stderr)
+
+    def test_calls_follow_the_path_of_the_program(self):
+        pool = self.executor(1)
+        call(pool, abs, 1)
+        self.write("later/late.py", LOW.format(7))
+        sys.path.append(str(self.home / "later"))
+        self.assertEqual(call(pool, importlib.import_module("late").number), 7)
+
+    def assert_right_or_loud(self, pool, function):
+        try:
+            self.assertTrue(call(pool, function) == function() or self.warned())
+        except fanmill.Error as error:
+            self.assertIn("another version", str(error))
+
+
+class Assignments(executor_rig.PrivateTest):
+    def setUp(self):
+        super().setUp()
+        self.config = self.module("config", CONFIG)
+
+    def assert_warns_once_of(self, name):
+        self.assertEqual(len(self.warned(name, "register_pickle_by_value")), 1, self.warned())
+
+    def test_warns_once_of_each_kind_of_change(self):
+        config, pool = self.config, self.executor(1)
+        changes = {"LIMIT": (config.limit, lambda: setattr(config, "LIMIT", 2)),
+                   "NAMES": (lambda: config.NAMES["a"], lambda: config.NAMES["a"].append(2)),
+                   "rate": (config.Model().score, lambda: setattr(config.Model, "rate", 2))}
+        for name, (function, change) in changes.items():
+            with self.subTest(name):
+                self.assertEqual(call(pool, function), function())
+                self.assertEqual(self.warned(name), [])
+                change()
+                call(pool, function)
+                self.assert_warns_once_of(name)
+                call(pool, function)
+                self.assert_warns_once_of(name)
+
+    def test_warns_on_every_way_to_a_variable(self):
+        user = self.module("user", """
+            import config
+            class Thing:
+                def method(self): return config.BOUND
+                @classmethod
+                def of_class(cls): return config.OF_CLASS
+            def imports():
+                import other
+                return other.IMPORTED
+            def imports_name():
+                from other import FROM
+                return FROM""")
+        other, pool = self.module("other", "IMPORTED = FROM = 1"), self.executor(1)
+        config = self.module("config", "BOUND = OF_CLASS = 1")
+        for module, name, function in ((config, "BOUND", user.Thing().method),
+                                       (config, "OF_CLASS", user.Thing.of_class),
+                                       (other, "IMPORTED", user.imports),
+                                       (other, "FROM", user.imports_name)):
+            with self.subTest(name):
+                setattr(module, name, 2)
+                call(pool, function)
+                self.assert_warns_once_of(name)
+
+    def test_warns_of_a_change_inside_a_large_value(self):
+        tables = self.module("tables", """
+            import numpy
+            ARRAY, ROWS = numpy.zeros(1_000_000), {n: 0 for n in range(100_000)}
+            def of_array(): return ARRAY[777_777]
+            def of_rows(): return ROWS[77_777]""")
+        pool = self.executor(1)
+        tables.ARRAY[777_777] = tables.ROWS[77_777] = 1
+        for name, function in ("ARRAY", tables.of_array), ("ROWS", tables.of_rows):
+            with self.subTest(name):
+                call(pool, function)
+                self.assert_warns_once_of(name)
+
+    def test_warns_of_an_assignment_before_the_executor(self):
+        self.config.LIMIT = 2
+        top = self.module("top", "import config\ndef limit(_): return config.limit()")
+        values(self.executor(1), top.limit, range(3))
+        self.assert_warns_once_of("LIMIT")
+
+    def test_warns_of_a_replaced_function(self):
+        config, pool = self.config, self.executor(1)
+        config.limit = lambda: 2
+        self.assertTrue(call(pool, lambda: config.limit()) == 2
+                        or self.warned("limit", "register_pickle_by_value"))
+
+    def test_does_not_warn_of_state_that_calls_keep_in_a_module(self):
+        config, pool = self.config, self.executor(1)
+        for n in range(5):
+            self.assertEqual(call(pool, config.square, n), n * n)
+        self.assertEqual(call(pool, lambda: len(config.CACHE)), 5)
+        self.assertEqual(self.warned(), [])
+
+    def test_does_not_warn_of_a_module_that_no_call_uses(self):
+        self.config.LIMIT = 2
+        call(self.executor(1), abs, 1)
+        self.assertEqual(self.warned(), [])
+
+    def test_the_cure_of_the_warning_works(self):
+        config, pool = self.config, self.executor(1)
+        call(pool, config.limit)
+        cloudpickle.register_pickle_by_value(config)
+        self.addCleanup(cloudpickle.unregister_pickle_by_value, config)
+        for config.LIMIT in 2, 3:
+            self.assertEqual(call(pool, config.limit), config.LIMIT)
+        self.assertEqual(self.warned(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
