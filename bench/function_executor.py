@@ -9,6 +9,7 @@ import gc
 import importlib
 import multiprocessing
 import statistics
+import tempfile
 import time
 from typing import Any, Callable, Iterable
 
@@ -24,6 +25,8 @@ PRIVATE, DURABLE = "private", "durable"
 POOL = "ProcessPoolExecutor"
 ARRAY_BYTES = 100_000_000
 ARRAY_CALLS = 20
+MAPPED_BYTES = 48_000_000
+LINKS = 10_000
 
 
 def compare(cluster: fanmill.Cluster, scale: float) -> None:
@@ -43,7 +46,10 @@ def compare(cluster: fanmill.Cluster, scale: float) -> None:
             many_submits(ours, pool, scale)
             race("one call at a time", " ms", scale,
                  {PRIVATE: single_calls(private)}, {POOL: single_calls(pool)})
+            race(f"a link in a chain of {int(LINKS * scale):,} calls", " ms", scale,
+                 {PRIVATE: chain(private)}, {"one call at a time": single_calls(private, LINKS)})
             shared_array(ours, pool, scale)
+            mapped_input(private, scale)
             grid_search(private, scale)
 
 
@@ -63,8 +69,22 @@ def many_submits(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Exe
              {POOL: submits(pool), "Dask": dask})
 
 
-def single_calls(executor: concurrent.futures.Executor) -> Trial:
-    return per_item(lambda items: [executor.submit(same, item).result() for item in items], 500)
+def single_calls(executor: concurrent.futures.Executor, count: int = 500) -> Trial:
+    return per_item(lambda items: [executor.submit(same, item).result() for item in items], count)
+
+
+def chain(executor: fanmill.Executor) -> Trial:
+    """Each call gets the future of the call before it. The time includes the submits."""
+    def trial(scale: float) -> float:
+        links = max(SLOTS, int(LINKS * scale))
+
+        def calls() -> object:
+            last: Any = 7
+            for _ in range(links):
+                last = executor.submit(same, last)
+            return last.result()
+        return timed(calls, 7) / links
+    return trial
 
 
 def shared_array(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
@@ -88,6 +108,26 @@ def shared_array(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Exe
     race(work, " ms", scale,
          {name: functools.partial(trial, each, each.share) for name, each in ours.items()},
          {POOL: functools.partial(trial, pool, same)})
+
+
+def mapped_input(private: fanmill.Executor, scale: float) -> None:
+    work = f"{ARRAY_CALLS} joblib calls with a mapped file of {MAPPED_BYTES * scale / 1e6:g} MB"
+    if not (installed("numpy") and installed("joblib")):
+        return rows.show(HEADER, work, "", "joblib", rows.NOT_INSTALLED)
+    numpy, joblib, _ = map(importlib.import_module, ("numpy", "joblib", "fanmill.joblib"))
+
+    def trial(backend: str, scale: float, **options: Any) -> float:
+        with tempfile.NamedTemporaryFile() as file, joblib.parallel_backend(backend, **options):
+            size = int(MAPPED_BYTES * scale) // 8
+            numpy.random.default_rng().integers(1 << 63, size=size).tofile(file.name)
+            array = numpy.memmap(file.name, numpy.int64, "r")
+            parts = [(array, part, ARRAY_CALLS) for part in range(ARRAY_CALLS)]
+            return timed(lambda: joblib.Parallel(SLOTS)(
+                joblib.delayed(sum_of_part)(*part) for part in parts),
+                [sum_of_part(*part) for part in parts])
+
+    race(work, " ms", scale, {PRIVATE: functools.partial(trial, "fanmill", executor=private)},
+         {"loky": functools.partial(trial, "loky")})
 
 
 def grid_search(private: fanmill.Executor, scale: float) -> None:
