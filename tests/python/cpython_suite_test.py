@@ -31,28 +31,14 @@ EXCEPTIONS = {
         test_idle_process_reuse_one test_killed_child test_processes_terminate
         test_python_finalization_error test_saturation test_shutdown_deadlock_pickle
         test_shutdown_no_wait test_traceback""",
-    "needs max_tasks_per_child": """
-        test_force_shutdown_during_max_tasks_worker_exit
-        test_gc_during_max_tasks_worker_exit_gh152967 test_max_tasks_early_shutdown
-        test_max_tasks_per_child test_max_tasks_per_child_defaults_to_spawn_context
-        test_max_tasks_per_child_pending_tasks_gh115634 test_shutdown_gh_132969_case_1
-        test_shutdown_gh_132969_case_2 test_shutdown_no_wait_max_tasks_gh119592""",
-    "needs terminate_workers() or kill_workers()": """
-        test_force_shutdown_workers test_force_shutdown_workers_dead_workers
-        test_force_shutdown_workers_invalid_op test_force_shutdown_workers_not_started_yet
-        test_force_shutdown_workers_stops_pool test_kill_workers test_terminate_workers""",
     "needs Windows": "test_max_workers_too_large",
 }
 # These errors break a ProcessPoolExecutor. Here they fail only their call, and keep their class.
 IN_PLACE_OF_A_BROKEN_POOL = (fanmill.TaskFailed, SystemExit, pickle.UnpicklingError)
 
 
-def Executor(*arguments, mp_context=None, **options):
-    return fanmill.Executor(*arguments, **options)
-
-
 class Fanmill:
-    executor_type = staticmethod(Executor)
+    executor_type = fanmill.Executor
     worker_count = 3
 
     def get_context(self):

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
+import contextlib
 import dataclasses
 import functools
 import threading
@@ -12,6 +13,7 @@ from .._errors import Error
 from .backlog import Backlog
 from .receivers import Future
 from .schedule import Calls
+from .surroundings import Observer
 from .values.snapshots import Found, Freezer, Snapshot, explain
 
 Parent = concurrent.futures.Future[Any]
@@ -25,13 +27,15 @@ class _Child:
     backlog: Backlog
     missing: int
     parents: list[Parent]  # they stay alive, because their ids are the keys of their values
+    code: dict[int, Any] = dataclasses.field(default_factory=dict)  # of their values
 
 
 class Dependents:
     """`freezer` takes the snapshots of the values."""
 
-    def __init__(self, freezer: Freezer) -> None:
+    def __init__(self, freezer: Freezer, observer: Observer) -> None:
         self._freezer = freezer
+        self._observer = observer
         self._lock = threading.Lock()
         self._children: dict[int, list[_Child]] = {}  # by the id of the parent
 
@@ -75,9 +79,13 @@ class Dependents:
                 if (calls := child.calls) and calls.parents is not None:
                     calls.parents[id(parent)] = snapshot
                     calls.own_classes.update(found.classes)
+                    child.code.update(found.code)
                 is_ready = not child.missing
             if calls and is_ready:
                 child.calls, child.parents = None, []
+                if child.code:
+                    with contextlib.suppress(Warning):  # the filters have made it an error
+                        calls.surroundings = self._observer.extend(calls.surroundings, child.code)
                 child.backlog.release(calls)
 
     def _on_done(self, parent: Parent) -> None:

@@ -19,13 +19,13 @@ from .._watch import Watch
 from . import guard
 from .answers import AnswerLoader, check_initializer
 from .dependents import Parent
+from .home import Home
 from .intake import Intake
 from .launch import HOME
 from .output import Output
 from .packs import blobs_of, label_of, pack_bytes
 from .receivers import MapResults
 from .schedule import Calls, join
-from .home import Home
 from .uploads import reference_to
 from .values.blobs import Blob
 
@@ -118,7 +118,9 @@ def _read_all(intake: Intake, function: Any, iterables: tuple[Iterable[Any], ...
             blocks.append(calls)
 
     blocks: list[Calls] = []
-    intake.reader(function, iterables, MapResults(), None, add).read_to(math.inf)
+    reader = intake.reader(function, iterables, MapResults(), None, add)
+    reader.is_strict = True
+    reader.read_to(math.inf)
     return blocks
 
 

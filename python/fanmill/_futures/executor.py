@@ -15,13 +15,14 @@ from .._errors import Error
 from .._progress import Progress
 from .._terms import need_texts
 from . import detached
+from .home import Home
 from .intake import Intake
 from .launch import Launch, Sent
+from .places import kill_tools
 from .pump import Pump
 from .receivers import Future
 from .report import CallReport
 from .shapes import Shapes
-from .home import Home
 
 T = TypeVar("T")
 
@@ -202,7 +203,11 @@ class Executor(_Calls):
         broken = importlib.import_module("concurrent.futures.process").BrokenProcessPool
         self._pump.kill(broken("the processes of the executor were ended while the call ran"))
 
-    kill_workers = terminate_workers
+    def kill_workers(self) -> None:
+        """Works like terminate_workers(). A private cluster gives its processes no grace period."""
+        self.terminate_workers()
+        if self._home.is_private:
+            kill_tools(self._home.folder.path)
 
     @property
     def _executor(self) -> Executor:  # type: ignore[override]

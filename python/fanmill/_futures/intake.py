@@ -9,13 +9,13 @@ from typing import Any, Callable, Iterable, Iterator
 from .._errors import Error
 from .._progress import Progress
 from .dependents import Dependents, Parent, check_parents
+from .home import Home
 from .items import NUMBER_BYTES, ItemReader, Send, size_of
 from .jobs import Jobs
 from .messages import Style
 from .pump import Pump
 from .receivers import Future, MapResults
 from .schedule import Calls
-from .home import Home
 from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
 
 
@@ -27,13 +27,11 @@ class Intake:
         self._freezer = ClientFreezer(home.folder.add, home.folder, home.is_private)
         self._with_tokens = self._freezer.with_tokens(home.folder.add)
         self._jobs = Jobs(self._freezer, progress)
-        self.dependents = Dependents(self._freezer)
+        self.dependents = Dependents(self._freezer, home.observer)
 
     def submit(self, pump: Pump, function: Any, args: tuple[Any, ...],
                kwargs: dict[str, Any]) -> Future:
-        future = Future()
-        future.pump = pump
-        found = None
+        future, found = Future(pump), None
         item: Any
         try:
             job = self._jobs.for_submit(function)

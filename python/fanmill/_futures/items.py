@@ -36,6 +36,7 @@ class ItemReader:
     def __init__(self, items: Iterable[Any], job: Job, freezer: ClientFreezer,
                  with_tokens: ClientFreezer, observer: Observer, send: Send) -> None:
         self.count = 0  # of the sent calls
+        self.is_strict = False  # an item that does not pickle raises here, and not in its call
         self._items: Iterator[Any] | None = iter(items)
         self._is_at_hand = type(items) in (range, list, tuple)  # reading them changes no item
         self._job = job
@@ -95,6 +96,8 @@ class ItemReader:
                 found.futures.clear()
                 found.classes = dict(self._own_classes)
                 explain(error, "An item of the map could not be pickled or stored.")
+                if self.is_strict:
+                    raise
                 snapshot = self._freezer.freeze(Recipe(throw, error), found)
             item, size = snapshot, size_of(snapshot)
         if size > self._item_bytes:

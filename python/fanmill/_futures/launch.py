@@ -142,6 +142,7 @@ def _files_of(path: str) -> Iterator[tuple[str, Data]]:
     """Yields the name on the workers and the data of each file, without caches and histories."""
     if not os.path.isdir(path):
         yield os.path.basename(path), path
+        return
     for folder, folders, names in os.walk(path, followlinks=True, onerror=throw):
         folders[:] = [name for name in folders if not _is_left_out(f"{folder}/{name}")]
         # An editor marks an open file with a hidden link to nowhere.

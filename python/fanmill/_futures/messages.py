@@ -17,7 +17,7 @@ INLINE_BYTES_MAX = 32 << 10
 
 # A tool writes all its output to one pipe. A frame there is FRAME_BEGIN, one Frame, the content
 # and FRAME_END. All bytes outside of frames are stderr.
-FRAME_BEGIN, FRAME_END = b"\x1c", b"\x1d"
+FRAME_BEGIN, FRAME_END = b"\x1c\x1f\x1e", b"\x1d"
 
 
 class Frame(bytes, enum.Enum):

@@ -16,7 +16,8 @@ from .schedule import Job
 from .tool.printing import handlers_of, target_of
 
 _FRAME = re.compile(b"%b([\x01-\x06])([^%b]*)%b" % (FRAME_BEGIN, FRAME_END, FRAME_END))
-_OPEN_FRAME = re.compile(b"%b([\x01-\x06]|\\Z)" % FRAME_BEGIN)
+_OPEN_FRAME = re.compile(b"%b[\x01-\x06]|(%b)\\Z" % (
+    FRAME_BEGIN, b"|".join(FRAME_BEGIN[:size] for size in range(1, len(FRAME_BEGIN) + 1))))
 _Decoder = codecs.getincrementaldecoder("utf-8")
 
 

@@ -23,7 +23,10 @@ _APPEND_TASKS_MAX = 256
 _AHEAD_EVERY_S = 0.1
 _AHEAD_BYTES_MAX = 256 << 20
 _INLINE_WEIGHT = 16  # the ventilator has far less space for values than the sink has for files
-_BLIND_PACKS = 256  # and as many more each second, until the first answer arrives
+# Calls of unknown speed go ahead singly, which wastes time if they turn out to be quick.
+_BLIND_PACKS = 256
+_BLIND_PACKS_PER_S = 8000  # after the time that a process needs to start
+_START_S = 0.3
 
 
 def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
@@ -142,7 +145,8 @@ class SharedPacks(Packs):
         if not self._is_current or now < self._ahead_at:
             return None
         room = min(_AHEAD_BYTES_MAX, self._store.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
-        blind_max = int(_BLIND_PACKS * (1 + now - self._answered_at))
+        silence = max(0.0, now - self._answered_at - _START_S)
+        blind_max = _BLIND_PACKS + int(_BLIND_PACKS_PER_S * silence)
         if self._weight < room and (calls := self._backlog.take(self.taken, blind_max)):
             return calls
         self._ahead_at = now + _AHEAD_EVERY_S

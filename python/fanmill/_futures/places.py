@@ -1,7 +1,9 @@
 """Counts the places of a cluster: the calls with given needs that its workers can run at once."""
 from __future__ import annotations
 
+import contextlib
 import os
+import signal
 import subprocess
 from typing import Any
 
@@ -42,6 +44,8 @@ def count_private_places(connection: Connection, needs: pb.Needs) -> int:
             break
     places = places_by_need(workers[0], needs)
     for need in (need for need, count in places.items() if not count):
+        if need == "tags":
+            need = "tags (the options on and not_on)"
         raise Error(f"this machine cannot meet the calls' need of {need}; ask for less, or pass "
                     "cluster=fanmill.connect() for a cluster that can")
     return min(places.values())
@@ -49,6 +53,14 @@ def count_private_places(connection: Connection, needs: pb.Needs) -> int:
 
 def count_private_slots(connection: Connection) -> int:
     return sum(worker.slots for worker in _workers(connection))
+
+
+def kill_tools(folder: str) -> None:
+    """Sends SIGKILL to the processes of a private cluster, whose last argument is the folder."""
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as file:
+            if file.read().endswith(b"\0%b\0" % os.fsencode(folder)):
+                os.kill(int(pid), signal.SIGKILL)
 
 
 def _has_gpus() -> bool:

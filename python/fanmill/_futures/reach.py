@@ -1,22 +1,24 @@
 """Finds the variables of the user's modules that some code may use, and notices their changes.
 
 A worker imports such a module from its file, so it does not see the program's assignments. The
-search follows names: an attribute counts if the code uses its name, and reaches its owner.
+search follows names: a variable counts if the code reaches its module and uses its name. All
+attributes of a class count, because a library may call any method.
 """
 from __future__ import annotations
 
 import collections
 import contextlib
+import dis
 import itertools
 import marshal
-import operator
 import sys
+import zlib
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Iterable
+from typing import Any, Iterable, Iterator
 
 from .captures import read_code
-from .values.fingerprints import fingerprint, inner_of, state_of
+from .values.fingerprints import LARGE_COUNT_MAX, fingerprint, inner_of, is_code, state_of
 from .values.modules import home_of, is_users
 from .values.snapshots import ATOMS
 
@@ -38,21 +40,23 @@ class Reach:
         search = _Search(self.roots)
         self._variables = search.variables
         self._owners = [(vars(each), len(vars(each))) for each in search.owners]
-        self._codes = [(each, each.__code__) for each in search.functions]
-        self.fingerprints = self._take_fingerprints()
+        self._codes = [(each, each.__code__, each.__defaults__, each.__kwdefaults__)
+                       for each in search.functions]
+        self.fingerprints = dict(self._take_fingerprints())
+        self._contents = self._read_contents()
         self._quick_variables = list(self._variables.values())[:_QUICK_COUNT]
         self._quick_codes = self._codes[:_QUICK_COUNT]
-        contents = ((value, _content_of(value)) for _, _, value in self._quick_variables)
-        self._quick_contents = [pair for pair in contents if pair[1]]
+        self._quick_contents = [
+            (value, content) for _, _, value in self._quick_variables
+            if (content := _content_of(value)) and len(content) <= _QUICK_BYTES]
 
     def seems_current(self) -> bool:
         """Checks the nearest variables, and the contents of the small ones."""
         for names, name, value in self._quick_variables:
             if names.get(name, _MISSING) is not value:
                 return False
-        for function, code in self._quick_codes:
-            if function.__code__ is not code:
-                return False
+        if not _are_unchanged(self._quick_codes):
+            return False
         for value, content in self._quick_contents:
             if _content_of(value) != content:
                 return False
@@ -62,22 +66,23 @@ class Reach:
         return (all(names.get(name, _MISSING) is value
                     for names, name, value in self._variables.values())
                 and all(len(names) == count for names, count in self._owners)
-                and all(function.__code__ is code for function, code in self._codes)
-                and self._take_fingerprints(self.fingerprints) == self.fingerprints)
+                and _are_unchanged(self._codes) and self._read_contents() == self._contents)
 
-    def _take_fingerprints(self, known: dict[Key, int] | None = None) -> dict[Key, int]:
-        """Takes those of atoms and functions from `known`, because their identity decides."""
-        taken = {}
+    def _take_fingerprints(self) -> Iterator[tuple[Key, int]]:
         for key, (_, _, value) in self._variables.items():
             module = sys.modules.get(key[0])
-            is_code = type(value) is FunctionType or inner_of(value) is not None
-            if known and key in known and (is_code or type(value) in ATOMS):
-                taken[key] = known[key]
             # Another loader, such as that of pytest, changes the code.
-            elif module and (not is_code or isinstance(module.__loader__, SourceFileLoader)):
+            if module and (not is_code(value) or isinstance(module.__loader__, SourceFileLoader)):
                 checksum, is_whole = fingerprint(value, module)
-                taken[key] = checksum if is_whole or _is_first(key, module, value) else -1
-        return taken
+                yield key, checksum if is_whole or _is_first(key, module, value) else -1
+
+    def _read_contents(self) -> list[int]:
+        """Returns checksums of the values that can change, which only this process compares."""
+        return [zlib.crc32(content) if (content := _content_of(value))
+                else fingerprint(value, module)[0]
+                for key, (_, _, value) in self._variables.items()
+                if type(value) not in ATOMS and not is_code(value)
+                and (module := sys.modules.get(key[0]))]
 
 
 class _Search:
@@ -86,6 +91,7 @@ class _Search:
         self.owners: list[Any] = []  # modules and classes
         self.functions: list[FunctionType] = []
         self._names: set[str] = set()
+        self._keys: set[Key] = set()
         self._seen: dict[int, Any] = {}
         self._queue = collections.deque(roots)
         for root in roots:
@@ -99,9 +105,9 @@ class _Search:
                     self._visit(value)
             for owner in self.owners:
                 for name, value in list(vars(owner).items()):
-                    is_method = isinstance(owner, type) and (
-                        type(value) is FunctionType or inner_of(value) is not None)
-                    if is_method if name[:2] == "__" and name[-2:] == "__" else name in self._names:
+                    is_special = name[:1] == name[-1:] == "_"
+                    if (not is_special or is_code(value) if isinstance(owner, type)
+                            else not is_special and name in self._names):
                         self._watch(owner, name)
 
     def _visit(self, value: Any) -> None:
@@ -110,6 +116,10 @@ class _Search:
             self._names.update(value.co_names)
             self._names.update(each for each in value.co_consts if type(each) is str)  # getattr()
             self._queue += (each for each in value.co_consts if type(each) is CodeType)
+            if dis.opmap["IMPORT_NAME"] in value.co_code[::2]:
+                words = {word for name in value.co_names for word in name.split(".")}
+                self._queue += (module for name, module in list(sys.modules.items())
+                                if name.rpartition(".")[2] in words and is_users(module))
         elif kind is FunctionType:
             self._visit_function(value)
         elif is_users(value):
@@ -142,25 +152,33 @@ class _Search:
     def _watch(self, owner: Any, name: str) -> None:
         key = ((owner.__module__, f"{owner.__qualname__}.{name}") if isinstance(owner, type)
                else (owner.__name__, name))
-        if key not in self.variables and (value := vars(owner).get(name, _MISSING)) is not _MISSING:
+        if key not in self._keys and (value := vars(owner).get(name, _MISSING)) is not _MISSING:
+            self._keys.add(key)
             self._queue.append(value)
             # A worker has a submodule as an attribute only after it has imported that.
             if not (isinstance(value, ModuleType) and value.__name__ == ".".join(key)):
                 self.variables[key] = vars(owner), name, value
 
 
+def _are_unchanged(codes: list[tuple[FunctionType, Any, Any, Any]]) -> bool:
+    for function, code, defaults, keywords in codes:
+        if (function.__code__ is not code or function.__defaults__ is not defaults
+                or function.__kwdefaults__ is not keywords):
+            return False
+    return True
+
+
 def _content_of(value: Any) -> bytes | None:
-    """Returns the bytes of a small value that can change, or None."""
+    """Returns the bytes of plain data that can change, or None. This is quicker than a pickle."""
     if type(value) not in (list, dict, set, bytearray):
-        if type(value).__module__ == "numpy" and operator.length_hint(value) > 0:
+        if type(value).__name__ == "ndarray":
             return bytes(value.tobytes()) if value.nbytes <= _QUICK_BYTES else None
         if type(value) in ATOMS or (value := state_of(value)) is None:
             return None
-    if len(value) * 8 <= _QUICK_BYTES:
-        with contextlib.suppress(ValueError):
-            if len(content := marshal.dumps(value, 2)) <= _QUICK_BYTES:
-                return content
-    return None
+    try:
+        return marshal.dumps(value, 2) if len(value) <= LARGE_COUNT_MAX else None
+    except ValueError:
+        return None
 
 
 def _is_first(key: Key, module: ModuleType, value: Any) -> bool:

@@ -17,12 +17,34 @@ if TYPE_CHECKING:
 _SMALL_VALUES = 256  # a pack with more values has only small ones, which need no early release
 
 
+class _Condition(type(threading.RLock())):  # type: ignore[misc]
+    """A lock that makes its Condition at the first wait, because most futures have none."""
+
+    _made: threading.Condition | None = None
+
+    def wait(self, timeout: float | None = None) -> bool:
+        self._made = self._made or threading.Condition(self)
+        return self._made.wait(timeout)
+
+    def notify_all(self) -> None:
+        if self._made:
+            self._made.notify_all()
+
+
 class Future(concurrent.futures.Future[Any]):
     """The future of a call of submit()."""
 
-    pump: Pump
     # It gets the value before any other code can change it.
     before_result: Callable[[Future, Any], None] | None = None
+
+    def __init__(self, pump: Pump) -> None:
+        """Sets the fields of the base class, whose Condition would take a fifth of a quick call."""
+        self._condition = _Condition()
+        self._state = "PENDING"
+        self._result = self._exception = None
+        self._waiters: list[Any] = []
+        self._done_callbacks: list[Any] = []
+        self.pump = pump
 
     def cancel(self) -> bool:
         if not (self.running() or self.done()):

@@ -7,9 +7,9 @@ import threading
 from typing import Any
 
 from .._errors import Error
+from .home import Home
 from .places import count_private_slots
 from .pump import Pump
-from .home import Home
 
 _SHAPES_MAX = 32
 

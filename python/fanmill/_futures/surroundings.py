@@ -52,7 +52,7 @@ class Observer:
         self._sent = {path: _stamp_of(path) for path in sent}
         self._reaches: dict[tuple[int, ...], Reach] = {}
         self._budgets = Budget(), Budget(), Budget()
-        self._due = 0.0
+        self._due = self._pause = self._asked_at = 0.0
         self._read()
 
     def for_initializer(self) -> bytes:
@@ -62,15 +62,27 @@ class Observer:
     def for_calls(self, code: dict[int, Any]) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical."""
         reach = self._reaches.get(key := tuple(code))
-        if not (reach and self._seems_current() and reach.seems_current()) or (
-                time.monotonic() >= self._due):
+        now = time.monotonic()
+        pause, self._asked_at = now - self._asked_at, now
+        is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
+        if is_stale or not reach or now >= self._due or pause > self._pause:
             with self._lock:
-                reach = self._check(key, code)
+                reach = self._check(key, code, is_stale, pause)
+                self._asked_at = time.monotonic()
         state = self._state
         if reach.message[0] is not state:
             reach.message = state, pickle.dumps(
                 tuple(state._replace(fingerprints=reach.fingerprints)))
         return reach.message[1]
+
+    def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
+        """Adds the variables of further code to the message of a call that has waited."""
+        first = Surroundings(*pickle.loads(message))
+        later = Surroundings(*pickle.loads(self.for_calls(code)))
+        if later.files != first.files:
+            return message
+        fingerprints = {**later.fingerprints, **first.fingerprints}
+        return pickle.dumps(tuple(first._replace(fingerprints=fingerprints)))
 
     def _seems_current(self) -> bool:
         modules = sys.modules
@@ -82,17 +94,17 @@ class Observer:
                 and self._environment == self._variables and _LEVEL_PROBE in _level_cache()
                 and self._folder.kept == self._state.kept)
 
-    def _check(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
+    def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool,
+               pause: float) -> Reach:
         now, reach = time.monotonic(), self._reaches.get(key)
         of_reach, of_modules, of_files = self._budgets
-        is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
-        if reach and not is_stale and now >= of_reach.due:
+        if reach and not is_stale and of_reach.allows(now, pause):
             with of_reach:
                 is_stale = not reach.is_current()
-        if not is_stale and (not reach or now >= of_modules.due):
+        if not is_stale and (not reach or of_modules.allows(now, pause)):
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
-        if now >= of_files.due:
+        if of_files.allows(now, pause):
             with of_files:
                 self._check_sent()
         if is_stale:
@@ -103,6 +115,7 @@ class Observer:
                 self._reaches.clear()
             reach = self._reaches[key] = Reach(code.values())
         self._due = min(each.due for each in self._budgets)
+        self._pause = min(each.pause for each in self._budgets)
         return reach
 
     def _read(self) -> None:

@@ -5,8 +5,11 @@ copy for as long as none of them changes it.
 """
 from __future__ import annotations
 
+import dis
+import functools
 import mmap
 import time
+from types import CodeType, FunctionType
 from typing import Any, Callable
 
 from ..messages import Pack, Style
@@ -15,6 +18,8 @@ from .loader import Loader
 from .marks import mark_of
 
 _OWNER = "function"
+_CHANGING_METHODS = {"add", "append", "clear", "discard", "extend", "fill", "insert", "pop",
+                     "remove", "setdefault", "sort", "update"}
 
 
 class Copy:
@@ -46,7 +51,7 @@ class Copy:
         if not self.can_change or self._call is None:
             return True
         if not self.has_changed and self._take_mark() == self._mark:
-            self.needs_single_calls = False
+            self.needs_single_calls = _may_write(self._loaded[1])
             return True
         self.has_changed = self.needs_single_calls = True
         self._call, self.check_seconds = None, 0.0
@@ -78,6 +83,35 @@ class Copy:
 def key_of(pack: Pack) -> object:
     """Returns a value that is equal for the packs that can use the same copy."""
     return pack.job, pack.classes
+
+
+def _may_write(function: Any) -> bool:
+    """Returns True if the code visibly writes to a value that it has taken along.
+
+    A later call could undo such a write before the check at the end of the pack.
+    """
+    has_own_arguments = not isinstance(function, FunctionType)
+    while isinstance(function, functools.partial):
+        function = function.func
+    code = getattr(function, "__code__", None) or getattr(type(function).__call__, "__code__", None)
+    return isinstance(code, CodeType) and _writes(code, has_own_arguments)
+
+
+@functools.lru_cache(maxsize=256)
+def _writes(code: CodeType, has_own_arguments: bool) -> bool:
+    steps = list(dis.get_instructions(code))
+    arguments = code.co_varnames[:code.co_argcount + code.co_kwonlyargcount] * has_own_arguments
+    for step, second, third in zip(steps, steps[1:], [*steps[2:], steps[-1]]):
+        is_outer = step.opname.endswith("_GLOBAL") or step.opname.endswith(
+            "_DEREF") and step.argval in code.co_freevars
+        if is_outer and step.opname.startswith(("STORE", "DELETE")):
+            return True
+        if (is_outer or step.opname.startswith("LOAD_FAST") and step.argval in arguments) and (
+                second.opname == "STORE_ATTR" or third.opname == "STORE_SUBSCR"
+                or second.opname in ("LOAD_METHOD", "LOAD_ATTR")
+                and second.argval in _CHANGING_METHODS):
+            return True
+    return False
 
 
 def _caller(function: Any, style: int) -> Callable[[Any], Any]:

@@ -13,7 +13,8 @@ from typing import Any, Iterator, Sequence
 
 from ..._errors import Error
 from ..messages import Surroundings
-from ..values.fingerprints import COMPILER, fingerprint, inner_of
+from ..values import generators
+from ..values.fingerprints import COMPILER, fingerprint, is_code
 from ..values.modules import Budget, Version, is_users, is_users_file, version_of
 
 _MISSING = object()
@@ -64,7 +65,7 @@ class Imports:
         """Returns True if a new process might run other code."""
         if self._differing:
             return True
-        if self._imports and time.monotonic() >= self._budget.due:
+        if self._imports and self._budget.allows(time.monotonic()):
             with self._budget:  # only the calls import these modules, so their files decide
                 return any(_stamp_of(each.path) != each.stamp
                            for name, each in self._imports.items() if name not in self._expected)
@@ -86,8 +87,7 @@ class Imports:
             value: Any = module
             for word in path.split("."):
                 value = getattr(value, "__dict__", {}).get(word, _MISSING)
-            is_code = isinstance(value, FunctionType) or inner_of(value)
-            if (self._has_clients_compiler or not is_code) and (
+            if (self._has_clients_compiler or not is_code(value)) and (
                     value is _MISSING or fingerprint(value, module)[0] != expected):
                 yield (f"{name}.{path} has another value in the calls than in the program, because "
                        f"the workers import {name} from its file. After an edit of the file, "
@@ -132,6 +132,9 @@ class _Loader(importlib.machinery.SourceFileLoader):
         exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
             record.fingerprints[path] = fingerprint(value, module)[0]
+            if generators.is_generator(type(value)):
+                with generators.owned_by(self.name):
+                    generators.watch(value, -zlib.crc32(f"{self.name}.{path}".encode()))
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:

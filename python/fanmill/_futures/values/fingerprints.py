@@ -2,21 +2,25 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import itertools
+import marshal
 import os
 import sys
 import zlib
 from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType, SimpleNamespace
-from typing import Any, Iterable
+from typing import Any
 
 from .modules import is_users
 
 # Equal source gives equal code only to equal compilers.
 COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize}"
 
+LARGE_COUNT_MAX = 1_000_000  # of the members of a container whose content counts
+
 _PARTS_MAX = 10_000
 _DEPTH_MAX = 20
-_BYTES_MAX = 1 << 20
+_BYTES_MAX = 64 << 20
 _ATOMS = (int, float, complex, bool, type(None), range, slice)
 _PRINTABLE = ("pathlib", "datetime", "decimal", "fractions", "re", "uuid")
 _WRAPPED = ("__func__", "fget", "__wrapped__", "func")
@@ -30,6 +34,10 @@ def fingerprint(value: Any, module: ModuleType) -> tuple[int, bool]:
     except Exception:  # for example, another thread changes the value
         return 0, False
     return zlib.crc32(text.encode(errors="replace")), reader.is_whole
+
+
+def is_code(value: Any) -> bool:
+    return type(value) is FunctionType or inner_of(value) is not None
 
 
 def inner_of(value: Any) -> Any:
@@ -83,14 +91,8 @@ class _Reader:
         """Returns "" for an object whose content is unknown."""
         kind = type(value)
         package = kind.__module__.partition(".")[0]
-        if issubclass(kind, (list, tuple)):
-            return f"{len(value)},{self._texts(self._cut(value, self._left), depth)}"
-        if issubclass(kind, (dict, set, frozenset)):  # their order may depend on hashes
-            if len(value) > self._left // 3:
-                self.is_whole = False
-                return str(len(value))
-            items = value.items() if issubclass(kind, dict) else value
-            return str(sorted(self._texts(items, depth)))
+        if issubclass(kind, (list, tuple, dict, set, frozenset)):
+            return f"{len(value)},{self._members(value, depth)}"
         if kind is FunctionType:
             return self.text((value.__code__, value.__defaults__, value.__kwdefaults__), depth)
         if kind is CodeType:
@@ -101,15 +103,27 @@ class _Reader:
         if (state := state_of(value)) is not None:
             return self.text({key: each for key, each in state.items() if key[:2] != "__"}, depth)
         if package == "numpy" and hasattr(value, "flat") and not value.dtype.hasobject:
-            self.is_whole &= value.size <= _PARTS_MAX
-            return f"{value.shape}{self.text(value.flat[:_PARTS_MAX].tobytes(), depth)}"
+            self.is_whole &= value.nbytes <= _BYTES_MAX
+            read = value if value.nbytes <= _BYTES_MAX else value.flat[:_PARTS_MAX]
+            return f"{value.shape}{self.text(read.tobytes(), depth)}"
         if package == "pandas" and hasattr(value, "to_csv"):
             self.is_whole = False
             return f"{value.shape}{value.iloc[:20].to_csv()}"
         return self.text(str(value), depth) if package in _PRINTABLE else ""
 
-    def _texts(self, values: Iterable[Any], depth: int) -> list[str]:
-        return list(map(self.text, values, itertools.repeat(depth)))
+    def _members(self, container: Any, depth: int) -> object:
+        """The order of a dict or a set does not count, because it may depend on hashes."""
+        is_ordered = isinstance(container, (list, tuple))
+        members = container.items() if isinstance(container, dict) else container
+        if len(container) <= self._left // 3:
+            texts = map(self.text, members, itertools.repeat(depth))
+            return list(texts) if is_ordered else sorted(texts)
+        if len(container) <= LARGE_COUNT_MAX:
+            with contextlib.suppress(ValueError):  # marshal takes only plain data
+                return sum(map(zlib.crc32, map(marshal.dumps, [list(members)] if is_ordered
+                                               else members, itertools.repeat(2))))
+        self.is_whole = False
+        return None
 
     def _cut(self, sequence: Any, most: int) -> Any:
         self.is_whole &= len(sequence) <= most

@@ -16,6 +16,8 @@ from typing import Any, Iterator
 WARNING = ("several calls get a copy of one random generator, so they draw the same numbers. Pass "
            "a seed to each call, and make the generator there")
 
+NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"}
+
 Draw = tuple[int, int]  # the number of the generator, and the checksum of its state
 
 _NUMBERED_MAX = 1024
@@ -35,9 +37,8 @@ _owners: list[object] = [None]  # the last one owns the copies that are loaded n
 
 
 def is_generator(kind: type) -> bool:
-    return issubclass(kind, random.Random) or (
-        kind.__name__ in ("Generator", "RandomState")
-        and kind.__module__.startswith(("numpy.random", "torch")))
+    return issubclass(kind, random.Random) and not issubclass(kind, random.SystemRandom) or (
+        kind.__name__ in NAMES and kind.__module__.startswith(("numpy.random", "torch")))
 
 
 def reduce(generator: Any) -> tuple[Any, ...]:
@@ -47,6 +48,10 @@ def reduce(generator: Any) -> tuple[Any, ...]:
         _numbered.pop(next(iter(_numbered)), None)
     _numbered[id(generator)] = entry
     return make, arguments, (entry[1], rest[0] if rest else None), None, None, _restore
+
+
+def watch(generator: Any, number: int) -> None:
+    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
 
 
 def take_draws() -> list[Draw]:
@@ -82,7 +87,7 @@ def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
     number, state = numbered
     if state is not None:
         generator.__setstate__(state)
-    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
+    watch(generator, number)
 
 
 def _state_of(generator: Any) -> int:

@@ -20,14 +20,22 @@ _STDLIB = sysconfig.get_path("stdlib") + "/"
 _OWN = ("fanmill", "cloudpickle", "__main__", "__mp_main__")
 _BUDGET_SHARE = 0.01
 _BUDGET_BURST_S = 1.0
+_PAUSE_PER_CHECK = 20
 _BUDGET_COST_MIN_S = 5e-6  # the caller spends this much to get to a check
 
 
 class Budget:
-    """Allows a check before each call, unless that would take more than 1 % of the time."""
+    """Allows a check before each call, unless that would take more than 1 % of the time.
+
+    After a pause, it allows a check that is far shorter than the pause.
+    """
 
     def __init__(self) -> None:
         self.due = 0.0  # by time.monotonic()
+        self.pause = 0.0
+
+    def allows(self, now: float, pause: float = 0.0) -> bool:
+        return now >= self.due or pause > self.pause
 
     def __enter__(self) -> None:
         self._begun = time.monotonic()
@@ -35,6 +43,7 @@ class Budget:
     def __exit__(self, *exception: object) -> None:
         now = time.monotonic()
         cost = (now - self._begun + _BUDGET_COST_MIN_S) / _BUDGET_SHARE
+        self.pause = cost * _BUDGET_SHARE * _PAUSE_PER_CHECK
         self.due = max(self.due, now - _BUDGET_BURST_S) + min(cost, 2 * _BUDGET_BURST_S)
 
 
@@ -56,7 +65,9 @@ def home_of(value: Any) -> ModuleType | None:
     """Returns the module from which a tool imports a function or a class, or None."""
     if issubclass(type(value), NAMED) and (name := value.__module__) != "__main__":
         found = module = sys.modules.get(name)
-        for word in getattr(value, "__qualname__", "").split("."):
+        if getattr(module, path := getattr(value, "__qualname__", ""), None) is value:
+            return module
+        for word in path.split("."):
             found = getattr(found, word, None)
         if found is value:
             return module

@@ -30,7 +30,7 @@ BLOB_BYTES_MIN = 256 << 10
 _REUSED_BYTES_MAX = 2048  # the memo of a pickler does not shrink, and each use has to clear it
 _CachedFunction = type(functools.cache(int))
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
-_SPECIAL_NAMES = {"ndarray", "memmap", "File", "Generator", "RandomState"}
+_SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
 
 # Returns the value of a future, by its key. A tool sets this.
