@@ -30,7 +30,12 @@ EXCEPTIONS = {
         test_gh105829_should_not_deadlock_if_wakeup_pipe_full test_idle_process_reuse_multiple
         test_idle_process_reuse_one test_killed_child test_processes_terminate
         test_python_finalization_error test_saturation test_shutdown_deadlock_pickle
-        test_shutdown_no_wait test_traceback""",
+        test_shutdown_no_wait test_traceback test_force_shutdown_during_max_tasks_worker_exit
+        test_force_shutdown_workers test_force_shutdown_workers_invalid_op
+        test_force_shutdown_workers_stops_pool test_gc_during_max_tasks_worker_exit_gh152967
+        test_kill_workers test_max_tasks_per_child test_shutdown_gh_132969_case_1
+        test_max_tasks_per_child_defaults_to_spawn_context test_shutdown_gh_132969_case_2
+        test_shutdown_no_wait_max_tasks_gh119592 test_terminate_workers""",
     "needs Windows": "test_max_workers_too_large",
 }
 # These errors break a ProcessPoolExecutor. Here they fail only their call, and keep their class.
