@@ -47,7 +47,8 @@ class Backlog:
         """Held calls wait until release()."""
         try:
             with self._lock:
-                self.check_open()
+                if self.is_closing:
+                    self.check_open()
                 if calls.job.progress:
                     calls.job.progress.add(total=len(calls.items))
                 if is_held:

@@ -23,7 +23,7 @@ from .home import Home
 from .intake import Intake
 from .launch import HOME
 from .output import Output
-from .packs import blobs_of, label_of, pack_bytes
+from .packs import blobs_of, label_of, move_function_to_file, pack_bytes
 from .receivers import MapResults
 from .schedule import Calls, join
 from .uploads import reference_to
@@ -38,6 +38,8 @@ def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
            iterables: tuple[Iterable[Any], ...], chunksize: int) -> int:
     """Returns the number of the batch when all its calls are durable."""
     blocks = _read_all(intake, function, iterables)
+    for calls in blocks[:1]:
+        move_function_to_file(calls.job, home.folder)
     common = {part for calls in blocks[:1] for part in calls.job.function or ()
               if type(part) is Blob}
     references: dict[Blob, Reference] = {}

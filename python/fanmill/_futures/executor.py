@@ -29,12 +29,22 @@ T = TypeVar("T")
 _LAUNCH_OPTIONS = ("cwd", "env", "python")
 _CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
+_forks = 0  # it differs in a forked process, and is quicker to read than the pid
+
+
+def _on_fork() -> None:
+    global _forks
+    _forks += 1
+
+
+os.register_at_fork(after_in_child=_on_fork)
 
 
 class _Calls(concurrent.futures.Executor):
     """The methods that start calls with one set of options."""
 
     _executor: Executor
+    _intake: Intake
     _options: dict[str, Any]
 
     def _open_pump(self) -> Pump:
@@ -51,7 +61,7 @@ class _Calls(concurrent.futures.Executor):
 
         A future among the arguments, at any depth, arrives as its value. The call waits for that.
         """
-        return self._executor._intake.submit(self._open_pump(), fn, args, kwargs)
+        return self._intake.submit(self._open_pump(), fn, args, kwargs)
 
     def map(self, fn: Callable[..., T], *iterables: Iterable[Any], timeout: float | None = None,
             chunksize: int = 1, buffersize: int | None = None,
@@ -70,8 +80,8 @@ class _Calls(concurrent.futures.Executor):
         executor = self._executor
         bar = executor._progress or (Progress(executor._name) if progress else None)
         # A map with a buffer keeps the executor alive through its method.
-        return executor._intake.map(self._open_pump(), fn, iterables, timeout, buffersize, bar,
-                                    executor._check_process)
+        return self._intake.map(self._open_pump(), fn, iterables, timeout, buffersize, bar,
+                                executor._check_process)
 
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any], name: str,
                chunksize: int = 1) -> int:
@@ -83,7 +93,7 @@ class _Calls(concurrent.futures.Executor):
         if not isinstance(name, str) or not name:
             raise ValueError(f"name must be a text for attach(), not {name!r}")
         executor = self._executor
-        return detached.detach(executor._shared_home("detach"), executor._intake,
+        return detached.detach(executor._shared_home("detach"), self._intake,
                                _batch_options({**self._options, "name": name}), fn, iterables,
                                chunksize)
 
@@ -131,7 +141,7 @@ class Executor(_Calls):
         if max_workers and (cluster or (options.get("cpus") or 1) > 1):
             options["max_running"] = max_workers
         self._options = {**options, "name": name or "Executor"}
-        self._pid = os.getpid()
+        self._pid, self._forks = os.getpid(), _forks
         self._name = name
         self._progress = Progress(name) if progress else None
         self._home = home = Home(cluster, max_workers, launch)
@@ -214,8 +224,9 @@ class Executor(_Calls):
         return self
 
     def _open_pump(self) -> Pump:
-        self._check_process()
-        self._pump.backlog.check_open()
+        if self._pump.backlog.is_closing or self._forks != _forks:
+            self._check_process()
+            self._pump.backlog.check_open()
         return self._pump
 
     def _shared_home(self, method: str) -> Home:
@@ -235,7 +246,7 @@ class _View(_Calls):
     """The result of options(). Its calls end with the executor."""
 
     def __init__(self, executor: Executor, options: dict[str, Any]) -> None:
-        self._executor, self._options = executor, options
+        self._executor, self._intake, self._options = executor, executor._intake, options
         self._batch_options = _batch_options(options)
         self._open_pump()
 

@@ -39,10 +39,10 @@ class Intake:
                 item, size, code = [args, kwargs], NUMBER_BYTES * (1 + len(args)), job.found.code
             else:
                 found = Found()
-                code = found.code = job.found.code.copy()
                 item = self._freezer.freeze(
                     (args, kwargs) if job.function else (function, args, kwargs), found)
                 size = size_of(item)
+                code = {**job.found.code, **found.code} if found.code else job.found.code
                 if found.futures:
                     check_parents(found.futures.values())
         except Exception as error:

@@ -13,7 +13,6 @@ from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Re
                                explain, throw)
 
 NUMBER_BYTES = 9
-FUNCTION_FILE_BYTES_MIN = 8 << 10  # each pack would repeat a larger function
 
 _BLOCK_AIM_S = 0.005  # the first items of a slow iterator start early
 _BLOCK_ITEMS_MAX = 16384
@@ -79,7 +78,8 @@ class ItemReader:
                 return
         unsent = self._unsent
         for item in items:
-            if type(item) in NUMBERS:
+            if (kind := type(item)) in NUMBERS or (
+                    kind is str or kind is bytes) and len(item) <= self._item_bytes:
                 unsent.append(item)
             else:
                 self._add(item)
@@ -114,8 +114,7 @@ class ItemReader:
         parents, found.futures = found.futures, {}
         check_parents(parents.values())
         if len(found.classes) > len(self._own_classes):
-            self._classes = self._freezer.freeze(tuple(found.classes.values()), found,
-                                                 FUNCTION_FILE_BYTES_MIN)
+            self._classes = self._freezer.freeze(tuple(found.classes.values()), found)
             self._own_classes = dict(found.classes)
             self._parents.update(found.futures)
             found.futures = {}

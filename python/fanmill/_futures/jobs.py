@@ -4,13 +4,15 @@ from __future__ import annotations
 import operator
 from typing import Any
 
+from cloudpickle import list_registry_pickle_by_value as by_value_modules
+
 from .._progress import Progress
 from .captures import captures_of, kind_of
 from .dependents import check_parents
-from .items import FUNCTION_FILE_BYTES_MIN
 from .messages import Style
 from .receivers import Futures
 from .schedule import Job, Receiver
+from .values.modules import home_of
 from .values.snapshots import Found, Freezer
 
 _KINDS_MAX = 256
@@ -23,11 +25,12 @@ class Jobs:
         self._freezer = freezer
         self._progress = progress
         self._last: dict[Any, tuple[list[Any], Job]] = {}  # by kind, with its function's captures
+        self._named: tuple[Any, Job | None] = None, None  # the last function that travels by name
 
     def for_map(self, function: Any, style: Style, receiver: Receiver,
                 progress: Progress | None) -> Job:
         is_constant, found = captures_of(function)[1], Found()
-        snapshot = self._freezer.freeze(function, found, FUNCTION_FILE_BYTES_MIN)
+        snapshot = self._freezer.freeze(function, found)
         check_parents(found.futures.values())
         return Job(snapshot, found, style, kind_of(function), receiver, progress, is_constant)
 
@@ -36,11 +39,16 @@ class Jobs:
 
         A function without a state gets a job of its own when it comes for the second time in a row.
         """
+        last, job = self._named
+        if job and function is last and home_of(function) and not by_value_modules():
+            return job
         kind, (captures, is_constant) = kind_of(function), captures_of(function)
         known, job = self._last.get(kind) or ([], None)
         if job and is_constant and len(known) == len(captures) and all(
                 map(operator.is_, known, captures)):
             if job.function:
+                if home_of(function):
+                    self._named = function, job
                 return job
             job = self.for_map(function, Style.KEYWORDS, Futures(), self._progress)
         elif not job or job.function:

@@ -13,13 +13,14 @@ from .backlog import Backlog
 from .captures import name_of
 from .launch import HOME
 from .messages import INLINE_BYTES_MAX, Pack
-from .schedule import Calls
+from .schedule import Calls, Job
 from .uploads import Uploads
 from .values import blobs
-from .values.blobs import Blob
+from .values.blobs import Blob, BlobFolder
 
 _APPEND_BYTES_AIM = 256 << 10
 _APPEND_TASKS_MAX = 256
+_FUNCTION_BYTES_MAX = 2048
 _AHEAD_EVERY_S = 0.1
 _AHEAD_BYTES_MAX = 256 << 20
 _INLINE_WEIGHT = 16  # the ventilator has far less space for values than the sink has for files
@@ -34,6 +35,12 @@ def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
     return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
                                    calls.parents, calls.surroundings, int(job.style), calls.items,
                                    retries)), 5)
+
+
+def move_function_to_file(job: Job, folder: BlobFolder) -> None:
+    """Many waiting packs would each repeat the function. Quick packs are faster without a file."""
+    if job.function and type(data := job.function[0]) is bytes and len(data) > _FUNCTION_BYTES_MAX:
+        job.function = folder.add(data), *job.function[1:]
 
 
 def label_of(calls: Calls) -> bytes:
@@ -98,8 +105,9 @@ class PrivatePacks(Packs):
 class SharedPacks(Packs):
     """With `is_current`, the cluster can withdraw tasks and drop holds, so packs go ahead."""
 
-    def __init__(self, backlog: Backlog, is_current: bool) -> None:
+    def __init__(self, backlog: Backlog, folder: BlobFolder, is_current: bool) -> None:
         super().__init__(backlog)
+        self._folder = folder
         self._is_current = is_current
         self._unsent: Calls | None = None  # it waits for space in the sink
         self._ask_for_room_at = self._ahead_at = 0.0
@@ -148,6 +156,8 @@ class SharedPacks(Packs):
         silence = max(0.0, now - self._answered_at - _START_S)
         blind_max = _BLIND_PACKS + int(_BLIND_PACKS_PER_S * silence)
         if self._weight < room and (calls := self._backlog.take(self.taken, blind_max)):
+            if self._weight > room // 2:
+                move_function_to_file(calls.job, self._folder)
             return calls
         self._ahead_at = now + _AHEAD_EVERY_S
         return None

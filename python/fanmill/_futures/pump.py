@@ -115,7 +115,7 @@ class Pump(threading.Thread):
         self._count_places(connection)
         is_current = connection.revision() >= REVISION_CALLS
         source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.is_private
-                         else SharedPacks(self.backlog, is_current))
+                         else SharedPacks(self.backlog, home.folder, is_current))
         with cluster._writing(self._submission(cluster, source, is_current), None) as (
                 writer, self._watch):
             if not home.is_private:

@@ -215,7 +215,8 @@ def join(last: Calls, calls: Calls) -> bool:
     """Appends the calls to `last`, if they can share a pack with those."""
     if not _joins(last, calls):
         return False
-    last.item_bytes = max(last.item_bytes, calls.item_bytes)
+    if calls.item_bytes > last.item_bytes:
+        last.item_bytes = calls.item_bytes
     if calls.own_classes:
         last.own_classes.update(calls.own_classes)
     if type(calls.targets) is range:

@@ -29,6 +29,7 @@ BLOB_BYTES_MIN = 256 << 10
 
 _REUSED_BYTES_MAX = 2048  # the memo of a pickler does not shrink, and each use has to clear it
 _CachedFunction = type(functools.cache(int))
+_dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
 _SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
@@ -203,8 +204,10 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
     def run(self, value: Any, found: Found) -> tuple[bytes, list[memoryview]]:
         self._found = found
         try:
-            self.dump(value)
+            _dump(self, value)
             return b"".join(self._chunks), self._large
+        except RecursionError as error:
+            raise pickle.PicklingError("the value is nested too deeply for pickle") from error
         finally:
             self._found, self._large = _UNUSED, []
             self._chunks.clear()
