@@ -180,8 +180,11 @@ class SmallSinkTest(rig.FilesTest):
         self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)
 
     def test_outputs_that_wait_for_their_turn_give_way_to_another_batch(self):
+        def has_given_way():  # the first notice may come while a small batch still fits
+            self.assertEqual(self.fanmill("exec", "echo", "other").stdout, "other\n")
+            return "until they are printed" in self.logs()
         expected = self.fill_behind_the_first_task()
-        self.assertEqual(self.fanmill("exec", "echo", "other").stdout, "other\n")
+        self.until(has_given_way)
         saved = self.saved_outputs()
         (self.folder / "go").touch()
         self.assertTrue(re.sub(r"fanmill: .*\n", "", self.assert_ends("first")) == expected)

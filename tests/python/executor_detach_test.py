@@ -187,6 +187,22 @@ class Detach(ClientTest):
         self.assertEqual([type(each) for each in self.attach("night", return_exceptions=True)],
                          [int, int, ZeroDivisionError, int, fanmill.TaskFailed, int])
 
+    def test_the_cluster_reports_a_call_that_raises(self):
+        pool = self.executor()
+        batch = self.cluster.batch(pool.detach(lambda n: 1 / n, [1, 0], name="night"))
+        failed, = (each for each in batch.results(timeout=rig.LONG_S) if not each.ok)
+        self.assertTrue(failed.error.endswith("ZeroDivisionError: division by zero"), failed.error)
+        self.assertRaises(ZeroDivisionError, list, pool.attach("night"))
+
+    def test_an_edit_does_not_reach_the_calls(self):
+        own = self.module("own", "def number(_): return 1")
+        pool = self.executor()
+        self.parts.kill("worker")
+        pool.detach(own.number, range(3), name="night")
+        self.write("own.py", "def number(_): return 22")
+        self.parts.start("worker")
+        self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), [1] * 3)
+
     def test_takes_several_iterables_chunks_and_no_items(self):
         pool = self.executor()
         pool.detach(divmod, range(100), [7] * 200, name="chunks", chunksize=8)

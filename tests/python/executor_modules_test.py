@@ -111,6 +111,29 @@ class Edits(executor_rig.PrivateTest):
         self.assertEqual(done.stdout.split(), ["1", "22", "22", "22", "22"])
         self.assertNotIn("RuntimeWarning", done.stderr)
 
+    @needs("IPython")
+    def test_autoreload_also_brings_a_constant_and_the_argument_of_a_decorator(self):
+        self.write("low.py", """
+            import functools
+            K = 1
+            def scaled(k): return lambda f: functools.wraps(f)(lambda: k * f())
+            @scaled(3)
+            def number(): return K""")
+        edit = "code = open('low.py').read(); _ = open('low.py', 'w').write(code.replace({}))"
+        show = "print(low.number(), pool.submit(low.number).result())"
+        cells = ["%load_ext autoreload", "%autoreload 2",
+                 "import fanmill, low, os; pool = fanmill.Executor(1)", show,
+                 edit.format("'1', '20'") + "; os.utime('low.py', (2e9, 2e9))", show,
+                 edit.format("'3', '400'") + "; os.utime('low.py', (3e9, 3e9))", show]
+        os.environ["IPYTHONDIR"] = str(self.folder / "ipython")
+        done = rig.run(*self.script(f"""
+            import sys
+            from IPython.core.interactiveshell import InteractiveShell
+            sys.path.insert(0, "")
+            for cell in {cells!r}:
+                InteractiveShell.instance().run_cell(cell).raise_error()"""))
+        self.assertEqual(done.stdout.split(), ["3", "3", "60", "60", "8000", "8000"])
+
     def test_calls_follow_the_path_of_the_program(self):
         pool = self.executor(1)
         call(pool, abs, 1)
@@ -147,6 +170,35 @@ class Assignments(executor_rig.PrivateTest):
                 self.assert_warns_once_of(name)
                 call(pool, function)
                 self.assert_warns_once_of(name)
+
+    def test_warns_of_the_state_of_functions_and_of_settings(self):
+        hidden = self.module("hidden", """
+            import configparser, functools
+            def attribute(): return attribute.k
+            attribute.k = K = 1
+            def indirect(): return globals().get("K")
+            def closure(cell): return lambda new=None: cell.append(new) if new else len(cell)
+            counted = closure([])
+            def default(options={}): return len(options)
+            @functools.singledispatch
+            def dispatch(x=0): return 1
+            def dispatched(): return dispatch(0)
+            SETTINGS = configparser.ConfigParser()
+            def sections(): return SETTINGS.sections()""")
+        changes = {"attribute": (hidden.attribute, lambda: setattr(hidden.attribute, "k", 2)),
+                   "K": (hidden.indirect, lambda: setattr(hidden, "K", 2)),
+                   "counted": (lambda: hidden.counted(), lambda: hidden.counted(1)),
+                   "default": (hidden.default, lambda: hidden.default.__defaults__[0].update(a=1)),
+                   "dispatch": (hidden.dispatched, lambda: hidden.dispatch.register(int, abs)),
+                   "SETTINGS": (hidden.sections, lambda: hidden.SETTINGS.add_section("new"))}
+        pool = self.executor(1)
+        for name, (function, change) in changes.items():
+            with self.subTest(name):
+                call(pool, function)
+                self.assertEqual(self.warned(f"hidden.{name} has"), [])
+                change()
+                call(pool, function)
+                self.assert_warns_once_of(f"hidden.{name} has")
 
     def test_warns_on_every_way_to_a_variable(self):
         user = self.module("user", """

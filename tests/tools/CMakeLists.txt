@@ -2,7 +2,7 @@
 add_compile_definitions(FANMILL_PUPPET="${CMAKE_CURRENT_SOURCE_DIR}/puppet.pl")
 
 add_executable(tool_test contract_test.cc tool_grant_test.cc tool_output_test.cc
-  files_used_once_test.cc)
+  idle_files_test.cc)
 target_link_libraries(tool_test PRIVATE worker_exec GTest::gmock GTest::gtest_main)
 if(NOT real_clusters)
   add_test(NAME tool_test COMMAND tool_test)

@@ -41,7 +41,7 @@ absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskT
     auto own = LocateList(errand, attachment->files());
     if (!own.ok()) return own.status();
     files.own = *std::move(own);
-    if (errand.spec.drops_values()) RemoveFilesUsedOnce(*files.own);
+    if (errand.spec.drops_values()) RemoveIdleFiles(*files.own);
   }
   if (attachment->has_block()) {
     absl::StatusOr<FileDescriptor> block = OpenBlock(errand, attachment->block());
@@ -126,12 +126,12 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::LocateList(const 
 }
 
 // A batch that drops its values may run for weeks, and would fill the cache with useless files.
-void StoreSupply::RemoveFilesUsedOnce(const Furnishing& own) {
+void StoreSupply::RemoveIdleFiles(const Furnishing& own) {
   std::vector<pb::Content> used;
   for (const Source& source : own.sources) {
     if (source.kind == Source::Kind::kCached) used.push_back(source.entry.content());
   }
-  for (const pb::Content& content : used_once_.OnUse(used)) cache_.Remove(content);
+  for (const pb::Content& content : idle_files_.OnUse(used)) cache_.Remove(content);
 }
 
 // A block leaves the cache at once, because no other task needs it.

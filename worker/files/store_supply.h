@@ -8,8 +8,8 @@
 
 #include "lib/transfer/store_link.h"
 #include "worker/files/file_supply.h"
-#include "worker/files/files_used_once.h"
 #include "worker/files/host_cache.h"
+#include "worker/files/idle_files.h"
 
 namespace fanmill {
 
@@ -32,13 +32,13 @@ class StoreSupply final : public FileSupply {
                                                            bool is_ahead);
   absl::StatusOr<std::shared_ptr<const Furnishing>> LocateList(const Errand& errand,
                                                                const pb::Content& list);
-  void RemoveFilesUsedOnce(const Furnishing& own);
+  void RemoveIdleFiles(const Furnishing& own);
   absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
 
   WorkRoot& root_;
   StoreLink& link_;
   HostCache cache_;
-  FilesUsedOnce used_once_;
+  IdleFiles idle_files_;
 };
 
 }  // namespace fanmill

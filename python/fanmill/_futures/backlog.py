@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
-import itertools
 import os
 import threading
 import time
@@ -14,6 +13,10 @@ from .._errors import Cancelled
 from .answers import Ends, failure_of
 from .report import Counts
 from .schedule import Calls, Schedule
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .items import ItemReader
 
 _CALM_S = 1.0  # no pack goes ahead for this long after a cancel, because more cancels may follow
 _STOPPED = "the call was ended by Executor.stop()"
@@ -34,8 +37,8 @@ class Backlog:
         self._calm_until = 0.0
         self._is_awake = False
         self._breakage: BaseException | None = None
-        for end in self.wake_fd, self._alarm_fd:
-            weakref.finalize(self, os.close, end).atexit = False
+        self._readers: weakref.WeakSet[ItemReader] = weakref.WeakSet()  # of the unfinished maps
+        self.withdrawn = 0  # tasks
 
     def check_open(self) -> None:
         if self._breakage:
@@ -87,8 +90,9 @@ class Backlog:
             self._cancel(calls)
 
     def on_cancelled_map(self) -> None:
-        self.has_cancelled_map = True
-        self._wake()
+        with self._lock:
+            self.has_cancelled_map = True
+            self._wake()
 
     def _wake(self) -> None:
         if not self._is_awake:
@@ -99,6 +103,23 @@ class Backlog:
         """REQUIRES: wake_fd is readable."""
         os.read(self.wake_fd, 64)
         self._is_awake = False
+
+    def on_end(self) -> None:
+        """Closes the pipe now, because each future keeps this object alive."""
+        with self._lock:
+            self._is_awake = True
+            os.close(self.wake_fd)
+            os.close(self._alarm_fd)
+
+    def add_reader(self, reader: ItemReader) -> None:
+        with self._lock:
+            self._readers.add(reader)
+
+    def open_readers(self) -> list[ItemReader]:
+        with self._lock:
+            for reader in [each for each in self._readers if not each.is_open()]:
+                self._readers.remove(reader)
+            return list(self._readers)
 
     def resize(self, places: int, window: int) -> None:
         self._schedule.places, self._schedule.window = places, window
@@ -113,7 +134,7 @@ class Backlog:
 
     def is_idle(self) -> bool:
         with self._lock:
-            return not self._held and self._schedule.is_empty()
+            return not self._held and self._schedule.is_empty() and not self.open_readers()
 
     def has_waiting(self) -> bool:
         return self._schedule.waiting_calls > 0
@@ -125,7 +146,7 @@ class Backlog:
         """Returns the calls of a new task, or None if none is due. See Schedule.take()."""
         with self._lock:
             schedule = self._schedule
-            for promoted in schedule.promote():
+            while (promoted := schedule.next_to_start()) is not None:
                 self._start(promoted)
             if blind_max is not None and time.monotonic() < self._calm_until:
                 return None
@@ -138,28 +159,19 @@ class Backlog:
                     pack.is_claimed = blind_max is None
                 self._count_cancelled(pack, count - len(pack.items))
                 if pack.items:
-                    schedule.sent[task] = pack
-                    if not pack.is_claimed:
-                        schedule.ahead[task] = pack
+                    (schedule.sent if pack.is_claimed else schedule.ahead)[task] = pack
                     return pack
         return None
 
     def started(self) -> dict[int, Calls]:
         """Returns the packs in the cluster that may have started, by their task."""
         with self._lock:
-            sent, ahead = self._schedule.sent, self._schedule.ahead
-            if not ahead:
-                return dict(sent)
-            # A repeated pack is newer than those that wait ahead, and all others are older.
-            ends = (itertools.takewhile(lambda entry: entry[0] not in ahead, each)
-                    for each in (sent.items(), reversed(sent.items())))
-            return dict(itertools.chain(*ends))
+            return dict(self._schedule.sent)
 
     def pack_of(self, task: int) -> Calls | None:
         """Returns None for a task that was withdrawn. The calls of the task count as started."""
         with self._lock:
-            if pack := self._schedule.ahead.pop(task, None):
-                self._start(pack)
+            self._start(task)
             return self._schedule.sent.get(task)
 
     def settle(self, task: int, parts: Iterable[Ends | Calls], rest: Calls | None = None) -> None:
@@ -167,6 +179,7 @@ class Backlog:
         ends = []
         with self._lock:
             if rest:
+                rest.is_recalled = self._schedule.sent[task].is_recalled
                 self._schedule.sent[task] = rest
             else:
                 del self._schedule.sent[task]
@@ -181,21 +194,23 @@ class Backlog:
             self._deliver(part)
 
     def pause_ahead(self) -> list[int]:
-        """Returns the tasks that have gone ahead. No further one does for a while."""
+        """Returns the tasks that have gone ahead, to withdraw them. No other goes for a while."""
         with self._lock:
             self._calm_until = time.monotonic() + _CALM_S
+            for pack in self._schedule.ahead.values():
+                pack.is_recalled = True
             return list(self._schedule.ahead)
 
     def on_withdrawn(self, tasks: list[int], withdrawn: set[int]) -> None:
         """The calls of withdrawn tasks wait here again, and the other ones count as started."""
         with self._lock:
-            self._calm_until = time.monotonic() + _CALM_S
+            self._calm_until, schedule = time.monotonic() + _CALM_S, self._schedule
             for task in reversed(tasks):
-                pack = self._schedule.ahead.pop(task, None)
-                if task in withdrawn and (pack := self._schedule.sent.pop(task, None)):
-                    self._schedule.put_back(pack)
-                elif pack:
-                    self._start(pack)
+                if task not in withdrawn:
+                    self._start(task)
+                elif pack := schedule.ahead.pop(task, None) or schedule.sent.pop(task, None):
+                    schedule.put_back(pack)
+                    self.withdrawn += 1
             self._wake()
 
     def stop(self, future: Any) -> int | None:
@@ -205,12 +220,11 @@ class Backlog:
             ends = self._take_stopped()
             tasks = [task for task, pack in self._schedule.sent.items()
                      if type(pack.targets) is list and future in pack.targets]
+            for task in tasks:
+                self._schedule.sent[task].is_recalled = True
         for part in ends:
             self._deliver(part)
         return tasks[0] if tasks else None
-
-    def has_stopped(self, pack: Calls) -> bool:
-        return type(pack.targets) is list and any(each in self._stopped for each in pack.targets)
 
     def fail(self, error: BaseException) -> None:
         """Ends all calls. If the executor is not broken, the unsent ones count as cancelled."""
@@ -233,9 +247,11 @@ class Backlog:
         calls = [self._schedule.take_waiting(each) for each in self._stopped if not each.done()]
         return [failure_of(call, Cancelled(_STOPPED)) for call in calls if call]
 
-    def _start(self, pack: Calls) -> None:
-        pack.job.receiver.start(pack.targets)
-        pack.is_claimed = True
+    def _start(self, task: int) -> None:
+        if pack := self._schedule.ahead.pop(task, None):
+            self._schedule.sent[task] = pack
+            pack.job.receiver.start(pack.targets)
+            pack.is_claimed = True
 
     def _fail(self, calls: Calls, error: BaseException) -> None:
         if not calls.is_claimed:

@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import functools
 import threading
+import weakref
 from typing import Any, Callable, Iterable
 
 from .._errors import Error
@@ -37,7 +38,8 @@ class Dependents:
         self._freezer = freezer
         self._observer = observer
         self._lock = threading.Lock()
-        self._children: dict[int, list[_Child]] = {}  # by the id of the parent
+        self._children: weakref.WeakKeyDictionary[Parent, list[_Child]] = (
+            weakref.WeakKeyDictionary())
 
     def add(self, calls: Calls, backlog: Backlog, parents: Iterable[Parent]) -> None:
         listed = list(parents)
@@ -48,7 +50,7 @@ class Dependents:
             calls.targets[0].add_done_callback(functools.partial(_on_child_done, child))
         for parent in listed:
             with self._lock:
-                children = self._children.setdefault(id(parent), [])
+                children = self._children.setdefault(parent, [])
                 children.append(child)
                 is_first = len(children) == 1
             if is_first:
@@ -98,7 +100,7 @@ class Dependents:
 
     def _take(self, parent: Parent) -> list[_Child]:
         with self._lock:
-            return self._children.pop(id(parent), [])
+            return self._children.pop(parent, [])
 
 
 def check_parents(parents: Iterable[Parent]) -> None:
@@ -122,8 +124,14 @@ def _end(children: list[_Child], error: BaseException | None) -> None:
         calls, child.calls, child.parents = child.calls, None, []
         if calls:
             queue.append(functools.partial(child.backlog.release, calls, error, error is None))
+    interrupt = None
     while queue and not is_nested:
         try:
-            queue[0]()
-        finally:
-            queue.popleft()
+            try:
+                queue[0]()
+            finally:
+                queue.popleft()
+        except BaseException as raised:  # such as Ctrl-C; the other calls still need their ends
+            interrupt = raised
+    if interrupt:
+        raise interrupt

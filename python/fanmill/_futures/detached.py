@@ -1,6 +1,7 @@
 """Runs a map as a sealed batch that needs no client, and reads its results in any later program."""
 from __future__ import annotations
 
+import base64
 import contextlib
 import math
 import re
@@ -22,6 +23,7 @@ from .dependents import Parent
 from .home import Home
 from .intake import Intake
 from .launch import HOME
+from .messages import ANSWER_LINE, RAISED_CODE, source_file
 from .output import Output
 from .packs import blobs_of, label_of, move_function_to_file, pack_bytes
 from .receivers import MapResults
@@ -56,7 +58,12 @@ def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
 
     tool, terms = home.launch.batch(**options)
     terms["files"].update((f"{HOME}/{blob.name}", blob.path) for blob in common)
+    terms["files"].update((f"{HOME}/{source_file(checksum)}", source)
+                          for checksum, source in home.observer.sources().items())
     terms["env"][_MARK] = _PYTHON
+    if options["retries"]:  # the tool has repeated the calls that raise
+        terms["retry_on"] = (f"1-{RAISED_CODE - 1},{RAISED_CODE + 1}-255,timeout,signal,"
+                             "not-started")
     with home.connect() as cluster, contextlib.ExitStack() as cleanup:
         submission = cluster._prepare(tool, items, sys.maxsize, "bytes", terms)
         submission.request.spec.has_labels = cluster._connection.revision() >= REVISION_CALLS
@@ -129,7 +136,9 @@ def _read_all(intake: Intake, function: Any, iterables: tuple[Iterable[Any], ...
 def _outcome(result: Result, position: int, loader: AnswerLoader,
              inputs: Inputs) -> tuple[list[Any], dict[int, BaseException]]:
     (output := Output(None)).add(result.stdout, is_last=True)
-    if result.ok:
+    if not result.ok and result.stderr.startswith(ANSWER_LINE.encode()):
+        result.value = base64.b64decode(result.stderr.partition(b"\n")[0][len(ANSWER_LINE):])
+    if result.value:
         answer = loader.answer_of(result)
         output.add(answer.output, is_last=True)
         return loader.load(answer, result.host)

@@ -90,8 +90,8 @@ class _Calls(concurrent.futures.Executor):
         Executor.attach() yields the values. A task holds `chunksize` calls.
         """
         _check_count("chunksize", chunksize, 1)
-        if not isinstance(name, str) or not name:
-            raise ValueError(f"name must be a text for attach(), not {name!r}")
+        if not isinstance(name, str) or not (name.isprintable() and 0 < len(name.encode()) < 256):
+            raise ValueError(f"name must be a line of 1 to 255 bytes for attach(), not {name!r}")
         executor = self._executor
         return detached.detach(executor._shared_home("detach"), self._intake,
                                _batch_options({**self._options, "name": name}), fn, iterables,
@@ -175,6 +175,8 @@ class Executor(_Calls):
         With `return_exceptions`, it yields the exception of a failed call, and continues.
         """
         home = self._shared_home("attach")
+        if not isinstance(name, str) and (type(name) is bool or not hasattr(name, "__index__")):
+            raise TypeError(f"attach() takes the name or the number from detach(), not {name!r}")
         return detached.attach(home, detached.find(home, name), timeout, return_exceptions)
 
     def stop(self, future: concurrent.futures.Future[Any]) -> bool:

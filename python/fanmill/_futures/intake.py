@@ -80,6 +80,7 @@ class Intake:
         deadline = None if timeout is None else time.monotonic() + timeout
         results = MapResults()
         reader = self.reader(function, iterables, results, bar, send)
+        pump.backlog.add_reader(reader)
         try:
             reader.read_to(buffersize or math.inf)
         except BaseException:

@@ -1,7 +1,10 @@
 """Reads the items of a map, and takes a snapshot of each one before it reads the next."""
 from __future__ import annotations
 
+import contextlib
 import itertools
+import math
+import threading
 import time
 from typing import Any, Callable, Iterable, Iterator
 
@@ -16,6 +19,7 @@ NUMBER_BYTES = 9
 
 _BLOCK_AIM_S = 0.005  # the first items of a slow iterator start early
 _BLOCK_ITEMS_MAX = 16384
+_BLOCKED_S = 0.05
 _FOUND_MAX = 64
 
 Send = Callable[[Calls, list[Parent]], None]  # takes calls, and the futures that they wait for
@@ -42,11 +46,14 @@ class ItemReader:
         self._freezer, self._with_tokens = freezer, with_tokens
         self._observer = observer
         self._send = send
+        self._lock = threading.RLock()  # for sending, which the pump's thread may also do
+        self._begun = math.inf  # the block that is being read
         self._block = 1
         self._unsent: list[Any] = []
         self._item_bytes = NUMBER_BYTES
         self._own_classes: dict[int, type] = {}
         self._classes: Snapshot | None = None
+        self._has_items, self._code_max = False, 0
         self._forget_classes()
         if job.progress:
             job.progress.hold()
@@ -55,14 +62,25 @@ class ItemReader:
         """Reads items until `end` of them are sent, or all. Returns the number of all sent ones."""
         while self._items is not None and self.count < end:
             most, begun = int(min(self._block, end - self.count)), time.monotonic()
-            goal = self.count + most
+            goal, self._begun = self.count + most, begun
             self._read(itertools.islice(self._items, most))
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
             self._block = max(1, min(fits, 4 * most, _BLOCK_ITEMS_MAX))
+            self._begun = math.inf
             self._flush()
             if self.count < goal:
                 self.close()
         return self.count
+
+    def is_open(self) -> bool:
+        return self._items is not None
+
+    def send_if_blocked(self) -> None:
+        """The iterator may be waiting, perhaps for the calls of the items that it has yielded."""
+        if time.monotonic() > self._begun + _BLOCKED_S and self._lock.acquire(blocking=False):
+            with contextlib.suppress(Exception):  # the reading thread will get the same error
+                self._flush(is_blocked=True)
+            self._lock.release()
 
     def close(self) -> None:
         if self._items is not None:
@@ -74,7 +92,7 @@ class ItemReader:
         if self._is_at_hand:
             items = list(items)
             if NUMBERS.issuperset(map(type, items)):
-                self._unsent = items
+                self._unsent += items
                 return
         unsent = self._unsent
         for item in items:
@@ -83,15 +101,16 @@ class ItemReader:
                 unsent.append(item)
             else:
                 self._add(item)
-                unsent = self._unsent
 
     def _add(self, item: Any) -> None:
         found = self._found
         if type(item) not in (str, bytes) or (size := len(item)) >= BLOB_BYTES_MIN // 4:
             try:
                 snapshot = self._with_tokens.freeze(item, found)
-                if found.futures or len(found.classes) > len(self._own_classes):
-                    return self._add_special(item, snapshot)
+                if found.futures or len(found.classes) > len(self._own_classes) or (
+                        len(found.code) > self._code_max):
+                    with self._lock:
+                        return self._add_special(item, snapshot)
             except Exception as error:  # the call fails at its position, and the others run
                 found.futures.clear()
                 found.classes = dict(self._own_classes)
@@ -105,12 +124,13 @@ class ItemReader:
         self._unsent.append(item)
 
     def _add_special(self, item: Any, snapshot: Snapshot) -> None:
-        """Starts new calls for an item that has a future, or a further class."""
+        """Starts new calls for an item that has a future, a further class, or much further code."""
         self._flush()
-        if self._own_classes and len(self._found.classes) > _FOUND_MAX:
+        found = self._found
+        if self._has_items and max(len(found.classes), len(found.code)) > _FOUND_MAX:
             self._forget_classes()
             return self._add(item)
-        found = self._found
+        self._has_items, self._code_max = True, len(found.code) + _FOUND_MAX
         parents, found.futures = found.futures, {}
         check_parents(parents.values())
         if len(found.classes) > len(self._own_classes):
@@ -118,23 +138,28 @@ class ItemReader:
             self._own_classes = dict(found.classes)
             self._parents.update(found.futures)
             found.futures = {}
-        self._unsent, self._item_bytes = [snapshot], size_of(snapshot)
+        self._item_bytes = size_of(snapshot)
+        self._unsent.append(snapshot)
         if parents:
             self._flush(parents)
 
-    def _flush(self, parents: dict[int, Parent] | None = None) -> None:
-        items, size = self._unsent, self._item_bytes
-        self._unsent, self._item_bytes = [], NUMBER_BYTES
-        if items:
-            targets = range(self.count, self.count + len(items))
-            self.count = targets.stop
-            calls = Calls(self._job, items, targets, size,
-                          self._observer.for_calls(self._found.code), dict(self._own_classes),
-                          self._classes)
-            self._send(calls, list({**self._parents, **(parents or {})}.values()))
+    def _flush(self, parents: dict[int, Parent] | None = None, is_blocked: bool = False) -> None:
+        """While the iterator is blocked, the reading thread may still add an item."""
+        with self._lock:
+            if count := len(self._unsent):
+                targets = range(self.count, self.count + count)
+                calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes,
+                              self._observer.for_calls(self._found.code), dict(self._own_classes),
+                              self._classes)
+                self._send(calls, list({**self._parents, **(parents or {})}.values()))
+                self.count += count
+                del self._unsent[:count]
+            if not is_blocked:
+                self._item_bytes = NUMBER_BYTES
 
     def _forget_classes(self) -> None:
         self._found = Found()
         self._found.code.update(self._job.found.code)
         self._parents = dict(self._job.found.futures)  # of the function and of the classes
         self._own_classes, self._classes = {}, None
+        self._has_items, self._code_max = False, len(self._found.code) + _FOUND_MAX

@@ -35,6 +35,8 @@ _ONE_SENT = (str, os.PathLike, types.ModuleType)
 _LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints")
 _MARKS_OF_LEFT_OUT = ("CACHEDIR.TAG", "pyvenv.cfg")
 _FIRST_PYTHON = (
+    'export PYTHONPATH="$FANMILL_PATH${FANMILL_PATH:+${PYTHONPATH:+:}}$PYTHONPATH"; '
+    'unset FANMILL_PATH; '
     'for p; do case $p in "~/"*) p=$HOME/${p#"~/"};; esac; command -v "$p" >/dev/null && '
     f'exec "$p" "$FANMILL_FILES/{HOME}/fanmill/{_START}" {_VERSION}; done; '
     'echo "$(uname -n) has none of these interpreters: $*. Name one with Executor(python=...)" >&2;'
@@ -59,7 +61,8 @@ class Launch:
         # Two processes have to put equal strings into the same group.
         seed = os.environ.get("PYTHONHASHSEED", "")
         self._variables = {
-            "PYTHONPATH": _module_path(), "FANMILL_TOOL_NAME": "Python",
+            "PYTHONPATH" if is_private or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
+            _module_path(), "FANMILL_TOOL_NAME": "Python",
             "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
         self._env = env or {}
 

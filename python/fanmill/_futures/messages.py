@@ -18,15 +18,24 @@ INLINE_BYTES_MAX = 32 << 10
 # A tool writes all its output to one pipe. A frame there is FRAME_BEGIN, one Frame, the content
 # and FRAME_END. All bytes outside of frames are stderr.
 FRAME_BEGIN, FRAME_END = b"\x1c\x1f\x1e", b"\x1d"
+# A terminal does not show the text between these two.
+HIDE_BEGIN, HIDE_END = b"\x1bP;", b"\x1b\\"
+# A detached task fails with this code if a call has raised. A line of its stderr has the Answer.
+RAISED_CODE, ANSWER_LINE = 113, "The answer for attach(): "
 
 
 class Frame(bytes, enum.Enum):
     STDOUT = b"\x01"
     STDOUT_END = b"\x02"  # stands for FRAME_END on stdout
-    LOG = b"\x03"  # a record, as JSON
+    LOG = b"\x03"  # a record as a line for `fanmill logs`, and then hidden as JSON
     INITIALIZING = b"\x04"
     INITIALIZED = b"\x05"
-    STALL = b"\x06"  # a call is slow; a Stall in base64
+    STALL = b"\x06"  # a call is slow; a hidden Stall in base64
+
+
+def source_file(checksum: int) -> str:
+    """Returns the name of the file in which a detached batch has the source of a module."""
+    return f"source-{checksum}"
 
 
 class Setup(NamedTuple):

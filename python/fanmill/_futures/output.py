@@ -11,7 +11,7 @@ import re
 import sys
 from typing import Any
 
-from .messages import FRAME_BEGIN, FRAME_END, Frame, Stall
+from .messages import FRAME_BEGIN, FRAME_END, HIDE_BEGIN, HIDE_END, Frame, Stall
 from .schedule import Job
 from .tool.printing import handlers_of, target_of
 
@@ -60,6 +60,7 @@ class Output:
             self._print("stdout", b"".join(stdout))
 
     def _on_frame(self, kind: bytes, content: bytes) -> None:
+        content = content.rpartition(HIDE_BEGIN)[2].removesuffix(HIDE_END)
         if kind == Frame.LOG:
             _log(*json.loads(content))
         elif kind == Frame.STALL:

@@ -6,7 +6,7 @@ import time
 from typing import Any, Iterator
 
 from .._codec import VALUE_BYTES_MAX
-from .._errors import printable
+from .._errors import Error, printable
 from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
 from .answers import failure_of
 from .backlog import Backlog
@@ -175,7 +175,7 @@ class SharedPacks(Packs):
                 self._unsent = None
                 self._backlog.pack_of(self.taken)
                 self._backlog.settle(self.taken, [
-                    calls if len(calls.items) > 1 else failure_of(calls, error)])
+                    calls if len(calls.items) > 1 else failure_of(calls, Error(str(error)))])
                 return None
             if references is None:
                 self._ask_for_room_at = time.monotonic() + ASK_FOR_ROOM_S

@@ -32,6 +32,7 @@ from .schedule import Calls
 from .steering import Steering
 
 _COUNT_PLACES_S = 1.0
+_NUDGE_S = 0.05
 _TOOLS_EXIT_S = 12.0  # R207
 
 
@@ -40,6 +41,7 @@ class Pump(threading.Thread):
 
     def __init__(self, home: Home, options: dict[str, Any], first: Pump | None = None) -> None:
         super().__init__(name="fanmill-executor", daemon=True)  # the Executor joins it at exit
+        self._needs = needs_of(options)
         self.backlog = Backlog(home.counts)
         self.opened = concurrent.futures.Future[int]()  # it receives the number of the batch
         self.ended = threading.Event()  # before Python 3.13, join() does not wait after a Ctrl-C
@@ -49,7 +51,6 @@ class Pump(threading.Thread):
         self.steering: Steering | None = None
         self._home = home
         self._options = options
-        self._needs = needs_of(options)
         self._pid = os.getpid()
         self._kill_error: BaseException | None = None
         self._watch: Watch | None = None
@@ -88,7 +89,7 @@ class Pump(threading.Thread):
         """Runs on the caller's thread."""
         if self._last_report is None and self._connection:
             with contextlib.closing(self._connection.clone()) as connection:
-                return make_report(connection, self.opened.result(), self.backlog.counts)
+                return self._make_report(connection)
         if self._last_report is None:
             raise Error("the executor has no report, because its cluster has failed")
         return self._last_report
@@ -102,6 +103,7 @@ class Pump(threading.Thread):
                 self.opened.set_exception(error)
             self._fail(error)
         finally:
+            self.backlog.on_end()
             self.ended.set()
 
     def _run(self, cleanup: contextlib.ExitStack) -> None:
@@ -112,6 +114,8 @@ class Pump(threading.Thread):
         if home.is_private and self.first is self:
             cleanup.callback(self._keep_report, connection)
         cleanup.callback(self._await_others)
+        if home.is_private and self._options.get("min_workers", 1) > 1:
+            raise Error("a private cluster has only one worker; drop min_workers, or pass cluster=")
         self._count_places(connection)
         is_current = connection.revision() >= REVISION_CALLS
         source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.is_private
@@ -123,13 +127,13 @@ class Pump(threading.Thread):
                 cleanup.callback(guard.start(connection.access, writer.batch, folder))
             source.begin(writer.store)
             writer.store.releases_results = True
-            self.steering = Steering(connection, writer, self.backlog)
+            self._live = LiveOutput(cleanup.enter_context(connection.link("ventilator")),
+                                    writer.batch, connection.requests, self.backlog, self._on_stall)
+            self.steering = Steering(connection, writer, self.backlog, self._live)
             cleanup.callback(self.steering.close)
             self.opened.set_result(writer.batch)
             try:
-                with connection.link("sink") as sink, connection.link("ventilator") as ventilator:
-                    self._live = LiveOutput(ventilator, writer.batch, connection.requests,
-                                            self.backlog, self._on_stall)
+                with connection.link("sink") as sink:
                     self._serve(connection, writer, self._watch, source,
                                 Cursor(sink, writer.batch, connection.requests, release=True))
             except BaseException as error:
@@ -156,6 +160,7 @@ class Pump(threading.Thread):
                cursor: Cursor) -> None:
         backlog, decoder = self.backlog, ResultDecoder(bytes, writer.store)
         count_at = math.inf if self._home.is_private else time.monotonic() + _COUNT_PLACES_S
+        nudge_at = 0.0
         while not self._kill_error:
             if page := cursor.next_page(watch):
                 for result in decoder.results(page):
@@ -181,7 +186,12 @@ class Pump(threading.Thread):
                 watch.on_progress()
             watch.check()
             self._live.step()
-            if time.monotonic() > count_at:
+            if (now := time.monotonic()) > nudge_at:
+                nudge_at = now + _NUDGE_S
+                for reader in backlog.open_readers():
+                    reader.send_if_blocked()
+                    del reader
+            if now > count_at:
                 self._count_places(connection)
                 count_at = time.monotonic() + _COUNT_PLACES_S
             elif await_message(cursor.link, writer.link, *self._live.links(),
@@ -195,8 +205,8 @@ class Pump(threading.Thread):
                 pass
         if pack := self.backlog.pack_of(result.task):
             output = self._live.finish(pack, result)
-            is_stopped = result.status == "cancelled" and self.backlog.has_stopped(pack)
-            self.backlog.settle(result.task, [pack] if is_stopped
+            is_recalled = result.status == "cancelled" and pack.is_recalled
+            self.backlog.settle(result.task, [pack] if is_recalled
                                 else list(self._answers.read(pack, result, output)))
 
     def _on_stall(self, task: int, output: Output, host: str) -> None:
@@ -247,10 +257,13 @@ class Pump(threading.Thread):
             pump.backlog.close(cancel=False)
             pump.ended.wait()
 
+    def _make_report(self, connection: Connection) -> CallReport:
+        backlog = self.backlog
+        return make_report(connection, self.opened.result(), backlog.counts, backlog.withdrawn)
+
     def _keep_report(self, connection: Connection) -> None:
         """A private cluster ends with the executor, and callers ask for the report after that."""
         if self.opened.done():
             with contextlib.suppress(Error):
-                self._last_report = make_report(connection, self.opened.result(),
-                                                self.backlog.counts)
+                self._last_report = self._make_report(connection)
         self._connection = None

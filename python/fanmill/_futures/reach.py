@@ -7,10 +7,8 @@ attributes of a class count, because a library may call any method.
 from __future__ import annotations
 
 import collections
-import contextlib
 import dis
 import itertools
-import marshal
 import sys
 import zlib
 from importlib.machinery import SourceFileLoader
@@ -18,7 +16,8 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Iterable, Iterator
 
 from .captures import read_code
-from .values.fingerprints import LARGE_COUNT_MAX, fingerprint, inner_of, is_code, state_of
+from .values.fingerprints import (LARGE_COUNT_MAX, cells_of, fingerprint, has_state, inner_of,
+                                  is_code, plain_checksum, state_of)
 from .values.modules import home_of, is_users
 from .values.snapshots import ATOMS
 
@@ -48,7 +47,7 @@ class Reach:
         self._quick_codes = self._codes[:_QUICK_COUNT]
         self._quick_contents = [
             (value, content) for _, _, value in self._quick_variables
-            if (content := _content_of(value)) and len(content) <= _QUICK_BYTES]
+            if (content := _content_of(value)) and content[1] <= _QUICK_BYTES]
 
     def seems_current(self) -> bool:
         """Checks the nearest variables, and the contents of the small ones."""
@@ -78,10 +77,9 @@ class Reach:
 
     def _read_contents(self) -> list[int]:
         """Returns checksums of the values that can change, which only this process compares."""
-        return [zlib.crc32(content) if (content := _content_of(value))
-                else fingerprint(value, module)[0]
+        return [(_content_of(value) or fingerprint(value, module))[0]
                 for key, (_, _, value) in self._variables.items()
-                if type(value) not in ATOMS and not is_code(value)
+                if type(value) not in ATOMS and has_state(value)
                 and (module := sys.modules.get(key[0]))]
 
 
@@ -142,11 +140,11 @@ class _Search:
         if module and is_users(module):
             self.functions.append(function)
             self._queue += function.__code__, function.__defaults__
-            for cell in function.__closure__ or ():
-                with contextlib.suppress(ValueError):  # the variable has no value yet
-                    self._queue.append(cell.cell_contents)
+            self._queue += cells_of(function)
+            if not {"globals", "eval", "exec"}.isdisjoint(function.__code__.co_names):
+                self._queue.append(module)
             for name in read_code(function.__code__)[0]:
-                if name[:2] != "__":
+                if name[:2] != "__" and name.isidentifier():  # pytest adds other names
                     self._watch(module, name)
 
     def _watch(self, owner: Any, name: str) -> None:
@@ -168,17 +166,14 @@ def _are_unchanged(codes: list[tuple[FunctionType, Any, Any, Any]]) -> bool:
     return True
 
 
-def _content_of(value: Any) -> bytes | None:
-    """Returns the bytes of plain data that can change, or None. This is quicker than a pickle."""
+def _content_of(value: Any) -> tuple[int, int] | None:
+    """Returns the checksum and the size of plain data that can change, or None."""
     if type(value) not in (list, dict, set, bytearray):
-        if type(value).__name__ == "ndarray":
-            return bytes(value.tobytes()) if value.nbytes <= _QUICK_BYTES else None
+        if type(value).__name__ == "ndarray" and value.nbytes <= _QUICK_BYTES:
+            return zlib.crc32(value.tobytes()), value.nbytes
         if type(value) in ATOMS or (value := state_of(value)) is None:
             return None
-    try:
-        return marshal.dumps(value, 2) if len(value) <= LARGE_COUNT_MAX else None
-    except ValueError:
-        return None
+    return plain_checksum(value) if len(value) <= LARGE_COUNT_MAX else None
 
 
 def _is_first(key: Key, module: ModuleType, value: Any) -> bool:

@@ -42,14 +42,14 @@ class CallReport(Report):
                 f'srcdoc="{html.escape(self.html)}"></iframe>')
 
 
-def make_report(connection: Connection, batch: int, counts: Counts) -> CallReport:
+def make_report(connection: Connection, batch: int, counts: Counts, withdrawn: int) -> CallReport:
     tasks = Batch(connection, batch, "bytes", None).report()
     try:
         page, why_no_page = _make_page(connection, batch), ""
     except (Error, OSError) as error:
         page, why_no_page = "", str(error)
-    return CallReport(**{**vars(tasks), **vars(counts)}, tasks=tasks.ok + tasks.failed, html=page,
-                      why_no_page=why_no_page)
+    return CallReport(**{**vars(tasks), **vars(counts)}, html=page, why_no_page=why_no_page,
+                      tasks=max(tasks.ok, tasks.ok + tasks.failed - withdrawn))
 
 
 def _make_page(connection: Connection, batch: int) -> str:

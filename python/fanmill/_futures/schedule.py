@@ -92,6 +92,7 @@ class Calls:
     pace: Pace | None = None  # None: that of the job's kind
     failures: int = 0
     is_claimed: bool = False  # they may have started, and can no longer be cancelled
+    is_recalled: bool = False  # the client has asked the cluster to cancel their task
     skipped: int = 0  # the calls of their task before them, which have ended
 
     def part(self, begin: int, end: int | None, pace: Pace | None) -> Calls:
@@ -110,14 +111,14 @@ class Schedule:
     def __init__(self) -> None:
         self.places = 1  # packs that can run at once
         self.window = 1  # packs of slow calls that may be in the cluster
-        self.sent: dict[int, Calls] = {}  # by task
-        self.ahead = collections.OrderedDict[int, Calls]()  # these are also in `sent`
+        self.sent: dict[int, Calls] = {}  # by task; these may have started
+        self.ahead = collections.OrderedDict[int, Calls]()
         self._waiting: collections.deque[Calls] = collections.deque()
         self.waiting_calls = 0
         self._paces: dict[Any, Pace] = {}
 
     def is_empty(self) -> bool:
-        return not self._waiting and not self.sent
+        return not (self._waiting or self.sent or self.ahead)
 
     def add(self, calls: Calls) -> None:
         self.waiting_calls += len(calls.items)
@@ -133,11 +134,12 @@ class Schedule:
         self.waiting_calls += len(calls.items)
         self._waiting.appendleft(calls)
 
-    def promote(self) -> Iterator[Calls]:
-        """Yields the packs that have gone ahead, and that the window now reaches."""
-        while self.ahead and len(self.sent) - len(self.ahead) < self.window and not (
-                self._waiting and self._waiting[0].is_claimed):
-            yield self.ahead.popitem(last=False)[1]
+    def next_to_start(self) -> int | None:
+        """Returns the first task that has gone ahead, if the window now reaches it."""
+        has_repeat = self._waiting and self._waiting[0].is_claimed
+        if self.ahead and len(self.sent) < self.window and not has_repeat:
+            return next(iter(self.ahead))
+        return None
 
     def take(self, blind_max: int | None = None) -> Calls | None:
         """Returns the next pack, or None if no call waits or the cluster has enough packs.
@@ -157,7 +159,7 @@ class Schedule:
         else:
             most = max(self.window, self.places * _QUICK_PACKS * pace.is_quick)
             most += len(self.ahead) * first.is_claimed
-        if len(self.sent) >= most:
+        if len(self.sent) + len(self.ahead) >= most:
             return None
         # As many calls as there are places may wait for each other, so they get a pack each.
         count = max(1, min(pace.calls, _PACK_BYTES_AIM // first.item_bytes,
@@ -198,7 +200,7 @@ class Schedule:
         return None
 
     def drop_all(self) -> list[Calls]:
-        dropped = [*self.sent.values(), *self._waiting]
+        dropped = [*self.sent.values(), *self.ahead.values(), *self._waiting]
         self.sent, self._waiting, self.waiting_calls = {}, collections.deque(), 0
         self.ahead.clear()
         return dropped

@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import threading
-from typing import Any, Iterable
+from typing import Any, Callable, Iterable
 
 from .. import fanmill_pb2 as pb
 from .._connection import Connection, pauses
@@ -13,6 +13,7 @@ from .._errors import Cancelled, Error, printable
 from .._terms import ranges_of
 from .._writer import Writer
 from .backlog import Backlog
+from .live import LiveOutput
 
 _PATIENCE_S = 5.0
 _APPEND_S = 0.5  # the ventilator knows a task only when it has stored it
@@ -21,13 +22,15 @@ _APPEND_S = 0.5  # the ventilator knows a task only when it has stored it
 class Steering:
     """Any thread may use it, because it has a connection of its own."""
 
-    def __init__(self, connection: Connection, writer: Writer, backlog: Backlog) -> None:
+    def __init__(self, connection: Connection, writer: Writer, backlog: Backlog,
+                 live: LiveOutput) -> None:
         self.lock = threading.RLock()  # held until the backlog knows the withdrawn tasks
         self._model = connection
         self._connection: Connection | None = None
         self._is_closed = False
         self._writer = writer
         self._backlog = backlog
+        self._live = live
 
     def recall(self) -> None:
         """Withdraws all tasks that have gone ahead, so that further cancels need no message."""
@@ -51,6 +54,7 @@ class Steering:
             if (task := self._backlog.stop(future)) is None:
                 break
             with self.lock:
+                self._live.rescue(task, self._peek)
                 reply = self._steer(pb.SteerBatch.CANCEL_TASKS, [task])
             if reply.error and not reply.not_found:
                 raise Error(f"could not stop the call: {printable(reply.error)}")
@@ -67,12 +71,19 @@ class Steering:
                 self._connection.close()
 
     def _steer(self, action: pb.SteerBatch.Action, tasks: Iterable[int]) -> pb.Steered:
-        if self._is_closed:
-            return pb.Steered()
-        connection = self._connection = self._connection or self._model.clone()
-        request = pb.SteerBatch(batch=self._writer.batch, request=next(connection.requests),
+        request = pb.SteerBatch(batch=self._writer.batch, request=next(self._model.requests),
                                 action=action, tasks=ranges_of(set(tasks)))
-        with connection.link("ventilator") as link:
-            return link.ask(pb.Envelope(steer=request),
-                            lambda reply: reply.steered.request == request.request,
-                            _PATIENCE_S).steered
+        return self._ask(pb.Envelope(steer=request),
+                         lambda reply: reply.steered.request == request.request).steered
+
+    def _peek(self, request: pb.OutputRequest) -> pb.OutputReply:
+        request.request = next(self._model.requests)
+        return self._ask(pb.Envelope(output_request=request),
+                         lambda reply: reply.output_reply.request == request.request).output_reply
+
+    def _ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool]) -> pb.Envelope:
+        if self._is_closed:
+            return pb.Envelope()
+        self._connection = self._connection or self._model.clone()
+        with self._connection.link("ventilator") as link:
+            return link.ask(request, is_reply, _PATIENCE_S)

@@ -28,13 +28,13 @@ from .values.modules import Budget, is_users
 _REACHES_MAX = 128
 _QUICK_MODULES = 64
 _PATH_BYTES_MAX = 4096
-_LEVEL_PROBE = -1
+_LEVEL_PROBE = "fanmill"
 
 _getcwd = ctypes.PyDLL(None).getcwd
 _getcwd.argtypes, _getcwd.restype = [ctypes.c_char_p, ctypes.c_size_t], ctypes.c_char_p
 _cwd_buffer = ctypes.create_string_buffer(_PATH_BYTES_MAX)
-# The version of each module of the user: its spec, the code of its functions, and the checksum.
-_versions: dict[str, tuple[object, list[CodeType], int]] = {}
+# The checksum of each module of the user, behind the objects that a reload replaces.
+_versions: dict[str, tuple[list[object], int]] = {}
 
 
 class Observer:
@@ -75,6 +75,16 @@ class Observer:
                 tuple(state._replace(fingerprints=reach.fingerprints)))
         return reach.message[1]
 
+    def sources(self) -> dict[int, bytes]:
+        """Returns the files of the user's modules by their checksum, if the program runs those."""
+        sources = {}
+        for name, checksum in self._state.files.items():
+            path = getattr(sys.modules.get(name), "__file__", "")
+            with contextlib.suppress(OSError), open(path, "rb") as file:
+                if zlib.crc32(source := file.read()) == checksum:
+                    sources[checksum] = source
+        return sources
+
     def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
         """Adds the variables of further code to the message of a call that has waited."""
         first = Surroundings(*pickle.loads(message))
@@ -91,8 +101,8 @@ class Observer:
                 return False
         return (len(modules) == self._module_count and sys.path == self._path
                 and _getcwd(_cwd_buffer, _PATH_BYTES_MAX) == self._cwd
-                and self._environment == self._variables and _LEVEL_PROBE in _level_cache()
-                and self._folder.kept == self._state.kept)
+                and self._environment == self._variables and self._folder.kept == self._state.kept
+                and _level_cache().get(_LEVEL_PROBE) is self._probe)
 
     def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool,
                pause: float) -> Reach:
@@ -125,6 +135,7 @@ class Observer:
         self._quick_modules = [(name, module, module.__spec__)
                                for name in self._modules[-_QUICK_MODULES:]
                                if (module := sys.modules.get(name))]
+        self._probe = _level_cache().setdefault(_LEVEL_PROBE, object())
         self._path, self._variables = list(sys.path), dict(self._environment)
         self._cwd = _getcwd(_cwd_buffer, _PATH_BYTES_MAX)
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
@@ -145,22 +156,32 @@ class Observer:
 
 def _checksums_of(names: list[str]) -> dict[str, int]:
     """Reads a file only if its module has new code, because an edit alone does not reach it."""
-    checksums = {}
+    checksums, reloads = {}, _autoreloads()
     for name in names:
         module = sys.modules.get(name)
         if module is None or not (spec := module.__spec__) or not spec.origin:
             continue
-        known, codes = _versions.get(name), list(_codes_of(vars(module), name, depth=1))
-        if not known or known[0] is not spec or list(map(id, known[1])) != list(map(id, codes)):
+        known = _versions.get(name)
+        marks: list[object] = [spec, reloads.get(name), *_codes_of(vars(module), name, depth=1)]
+        if not known or list(map(id, known[0])) != list(map(id, marks)):
             with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
-                known = _versions[name] = spec, codes, zlib.crc32(file.read())
+                known = _versions[name] = marks, zlib.crc32(file.read())
         if known:
-            checksums[name] = known[2]
+            checksums[name] = known[1]
     return checksums
 
 
+def _autoreloads() -> dict[str, float]:
+    """Returns the time of each file that IPython's autoreload has applied, often in place."""
+    try:
+        magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
+        return dict(magics._reloader.modules_mtimes)
+    except (KeyError, AttributeError):
+        return {}
+
+
 def _codes_of(names: Any, module: str, depth: int) -> Iterator[CodeType]:
-    """IPython's autoreload replaces this code without a reload of the module."""
+    """Some tools replace this code without a reload of the module."""
     for value in list(names.values()):
         if type(value) in (staticmethod, classmethod):
             value = value.__func__
@@ -181,13 +202,12 @@ def _split_path() -> tuple[list[str], list[str]]:
     return folders[:first], [folder for folder in folders[first:] if folder in added]
 
 
-def _level_cache() -> dict[int, bool]:
+def _level_cache() -> dict[object, object]:
     """Each change of a level clears this cache."""
     return logging.root._cache  # type: ignore[attr-defined, no-any-return]
 
 
 def _levels() -> dict[str, int]:
-    _level_cache()[_LEVEL_PROBE] = False
     loggers: dict[str, Any] = {"root": logging.root, **logging.root.manager.loggerDict}
     return {name: level for name, each in loggers.items() if (level := getattr(each, "level", 0))
             or each is logging.root}

@@ -42,16 +42,16 @@ class Uploads:
         by_name = {blob.name: blob for blob in blobs}
         self.flush()
         while True:
-            refusal = None
+            refusal = ""
             try:
                 if all(map(self._try_send, by_name.values())):
                     break
             except NoRoom as error:
-                refusal = error
+                refusal = str(error)  # the error itself would keep the blobs in a cycle
             idle = self._holds.keys() - self._users.keys() - by_name.keys()
             if not (idle and self._can_drop):
                 if refusal and not self._names:
-                    raise refusal
+                    raise NoRoom(refusal)
                 return None
             self._dead += idle  # a later task sends them again
             self.flush()

@@ -8,13 +8,13 @@ import os
 import sys
 import time
 import zlib
-from types import FunctionType, ModuleType
+from types import ModuleType
 from typing import Any, Iterator, Sequence
 
 from ..._errors import Error
-from ..messages import Surroundings
-from ..values import generators
-from ..values.fingerprints import COMPILER, fingerprint, is_code
+from ..messages import Surroundings, source_file
+from ..values import blobs, generators
+from ..values.fingerprints import COMPILER, fingerprint, has_state, is_code
 from ..values.modules import Budget, Version, is_users, is_users_file, version_of
 
 _MISSING = object()
@@ -30,9 +30,13 @@ class _Import:
 
 
 class Imports:
-    """A finder for sys.meta_path, which records each module of the user as it is imported."""
+    """A finder for sys.meta_path, which records each module of the user as it is imported.
 
-    def __init__(self) -> None:
+    `folder` may have the client's source of a module, as detached calls bring it.
+    """
+
+    def __init__(self, folder: str) -> None:
+        self._folder = folder
         self._imports: dict[str, _Import] = {}
         self._expected: dict[str, int] = {}
         self._differing: list[str] = []
@@ -92,7 +96,8 @@ class Imports:
                 yield (f"{name}.{path} has another value in the calls than in the program, because "
                        f"the workers import {name} from its file. After an edit of the file, "
                        "reload the module. Otherwise pass the value as an argument, or call "
-                       f"cloudpickle.register_pickle_by_value({name})")
+                       f"cloudpickle.register_pickle_by_value({name}). If the value may differ, as "
+                       "that of a cache or a clock, ignore this warning")
 
     def take_packages(self) -> dict[str, Version]:
         """Returns the installed packages that this process has imported since the last call."""
@@ -104,13 +109,18 @@ class Imports:
         return {name: version for name in new - sys.stdlib_module_names
                 if not is_users(sys.modules.get(name)) and any(version := version_of(name))}
 
-    def on_import(self, name: str, path: str, source: bytes, stamp: object) -> _Import:
+    def on_import(self, name: str, path: str, source: bytes,
+                  stamp: object) -> tuple[_Import, bytes]:
+        """Returns the record of the module, and the source to run."""
         checksum = zlib.crc32(source)
-        if self._expected.get(name, checksum) != checksum:
-            raise _refusal(path)
+        if (expected := self._expected.get(name, checksum)) != checksum:
+            try:
+                source = bytes(blobs.read(self._folder, source_file(expected)))
+            except FileNotFoundError:
+                raise _refusal(path) from None
         self._has_news = True
-        self._imports[name] = _Import(path, checksum, stamp)
-        return self._imports[name]
+        self._imports[name] = _Import(path, expected, stamp)
+        return self._imports[name], source
 
 
 class _Loader(importlib.machinery.SourceFileLoader):
@@ -122,28 +132,28 @@ class _Loader(importlib.machinery.SourceFileLoader):
         return importlib.machinery.SourceFileLoader, (self.name, self.path)
 
     def exec_module(self, module: ModuleType) -> None:
-        stamp, source = _stamp_of(self.path), self.get_data(self.path)
-        record = self._imports.on_import(self.name, self.path, source, stamp)
+        stamp, found = _stamp_of(self.path), self.get_data(self.path)
+        record, source = self._imports.on_import(self.name, self.path, found, stamp)
         code = None
         with contextlib.suppress(OSError, KeyError, AttributeError, TypeError):
             cache = vars(module)["__spec__"].cached
-            if os.stat(cache).st_mtime > os.stat(self.path).st_ctime + _CACHE_LAG_S:
+            lag = os.stat(cache).st_mtime - os.stat(self.path).st_ctime
+            if source is found and lag > _CACHE_LAG_S:
                 code = self.get_code(self.name)
         exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
             record.fingerprints[path] = fingerprint(value, module)[0]
             if generators.is_generator(type(value)):
-                with generators.owned_by(self.name):
-                    generators.watch(value, -zlib.crc32(f"{self.name}.{path}".encode()))
+                generators.watch_variable(f"{self.name}.{path}", value)
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
-    """Leaves out the functions, which seldom change after the import."""
+    """Leaves out the plain functions, which seldom change after the import."""
     for name, value in list(vars(module).items()):
         if issubclass(type(value), type) and value.__module__ == module.__name__:
             yield from ((f"{name}.{inner}", each) for inner, each in vars(value).items()
-                        if inner[:2] != "__" and type(each) is not FunctionType)
-        elif name[:2] != "__" and type(value) is not FunctionType:
+                        if inner[:2] != "__" and has_state(each))
+        elif name[:2] != "__" and has_state(value):
             yield name, value
 
 

@@ -33,7 +33,7 @@ class Loader:
         self.parents: dict[int, Snapshot] = {}
         self.mapped: list[mmap.mmap] | None = None  # if set, it receives the mapped files
         self.warnings: list[str] = []
-        self._folder = folder
+        self.folder = folder
         self._kept: dict[str | type, dict[str, _Kept]] = {}  # by the name of a module, or by class
         self._definitions: list[Any] = []  # the classes that came with the initializer
         self._handles: dict[str, Any] = {}  # the values that are loaded once, by their file
@@ -58,6 +58,8 @@ class Loader:
                 first, mark = old.get(name) or (_MISSING, _MISSING)
                 if name[-2:] != "__" and (value is not first or self._has_changed(value, mark)):
                     self._kept.setdefault(owner, {})[name] = _Kept(value, mark)
+                    if generators.is_generator(type(value)):
+                        generators.watch_variable(name, value)
 
     def load(self, snapshot: Snapshot) -> Any:
         try:
@@ -83,7 +85,7 @@ class Loader:
         return self.content_of(name)
 
     def content_of(self, name: str) -> Any:
-        content = blobs.read(self._folder, name)
+        content = blobs.read(self.folder, name)
         self._read_bytes += len(content)
         if self.mapped is not None and isinstance(content, mmap.mmap):
             self.mapped.append(content)

@@ -9,7 +9,8 @@ import os
 import sys
 from typing import Any
 
-from ..messages import FRAME_BEGIN, FRAME_END, Frame
+from ..._errors import printable
+from ..messages import FRAME_BEGIN, FRAME_END, HIDE_BEGIN, HIDE_END, Frame
 
 _FRAME_BYTES_MAX = 4000  # a pipe does not mix such a write with those of other processes
 
@@ -143,4 +144,5 @@ def _encode(record: logging.LogRecord, handled_by: list[logging.Handler]) -> byt
     if record.exc_info and not record.exc_text:
         fields["exc_text"] = logging.Formatter().formatException(record.exc_info)
     targets = [target_of(each) for each in handled_by if record.levelno >= each.level]
-    return json.dumps([fields, targets]).encode()
+    line = printable(f"{record.levelname}:{record.name}:{message}\n")
+    return line.encode() + HIDE_BEGIN + json.dumps([fields, targets]).encode() + HIDE_END

@@ -1,6 +1,7 @@
 """The tool of an Executor: it runs packs of calls."""
 from __future__ import annotations
 
+import base64
 import functools
 import math
 import os
@@ -11,9 +12,10 @@ import time
 import types
 from typing import Any, Callable
 
+from ..._errors import Failed
 from ..._tool import answer_tasks, take_pipes
-from ..messages import (EARLY_VARIABLE, INLINE_BYTES_MAX, SETUP_FILE, Answer, Frame, Pack, Setup,
-                        Style, Surroundings)
+from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
+                        Answer, Frame, Pack, Setup, Style, Surroundings)
 from ..values import blobs, generators, local_files
 from ..values.errors import freeze_error
 from ..values.snapshots import ATOMS, Freezer, Snapshot, explain
@@ -26,6 +28,7 @@ from .stalls import StallWatch
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
+_TRACEBACK_BYTES_MAX = 8 << 10
 _EXIT_S = 5.0
 
 
@@ -95,11 +98,17 @@ class _Calls:
             self._stalls.end()
         seconds = time.monotonic() - begun
         if not copy.is_intact():  # only the first call has certainly seen the right function
-            del answer.values[first + 1:]
-            answer.snapshots[:] = [at for at in answer.snapshots if at <= first]
-            for at in [at for at in answer.errors if at > first]:
-                del answer.errors[at]
+            self._drop_calls(answer, first + 1)
         return seconds
+
+    def _drop_calls(self, answer: Answer, begin: int) -> None:
+        while answer.snapshots and answer.snapshots[-1] >= begin:
+            for part in answer.values[answer.snapshots.pop()]:
+                if type(part) is str:
+                    blobs.delete(f"{self._loader.folder}/{part}")
+        for at in range(begin, len(answer.values)):
+            answer.errors.pop(at, None)
+        del answer.values[begin:]
 
     def _call_each(self, call: Callable[[Any], Any], items: list[Any],
                    load: Callable[[Snapshot], Any], answer: Answer, stop: float) -> None:
@@ -132,7 +141,7 @@ class _Runner:
         self.printer = Printer(is_private)
         self._process = Process(setup, Surroundings(*pickle.loads(setup.surroundings)))
         self._surroundings = b""
-        self._imports = Imports()
+        self._imports = Imports(folder)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
         self._is_private = is_private
@@ -155,19 +164,25 @@ class _Runner:
 
     def answer(self, message: bytes) -> bytes:
         self.printer.begin_tasks()
+        fields = pickle.loads(memoryview(message)[message.index(b"\n") + 1:])
+        pack = Pack(*pickle.loads(self._loader.read(fields)) if type(fields) is str else fields)
+        if pack.retries is not None and self._initializer:  # it may import an edited module
+            self._imports.expect(Surroundings(*pickle.loads(pack.surroundings)))
         self.initialize()
         if self._breakage:
             answer = Answer([None], [], {0: self._breakage}, is_broken=True)
         else:
-            pack = pickle.loads(memoryview(message)[message.index(b"\n") + 1:])
-            if type(pack) is str:
-                pack = pickle.loads(self._loader.read(pack))
-            answer = self._run(Pack(*pack))
+            answer = self._run(pack)
             self._loader.after_pack(len(message))
         warnings = [*self._imports.take_warnings(), *self._process.warnings, *self._loader.warnings]
         del self._process.warnings[:], self._loader.warnings[:]
         data = pickle.dumps((*answer[:5], self.printer.take(), warnings, generators.take_draws(),
                              self._imports.take_packages(), answer.is_broken), 5)
+        if answer.errors and pack.retries is not None and len(data) <= INLINE_BYTES_MAX:
+            # Without a client, only a failed task shows the exception in `fanmill status`.
+            traceback = next(iter(answer.errors.values()))[1].rstrip().encode(errors="replace")
+            text = traceback[-_TRACEBACK_BYTES_MAX:].decode(errors="ignore")
+            raise Failed(f"{ANSWER_LINE}{base64.b64encode(data).decode()}\n{text}\n", RAISED_CODE)
         if self._store and len(data) > INLINE_BYTES_MAX:
             return pickle.dumps(self._store(data))
         return data

@@ -50,8 +50,9 @@ def reduce(generator: Any) -> tuple[Any, ...]:
     return make, arguments, (entry[1], rest[0] if rest else None), None, None, _restore
 
 
-def watch(generator: Any, number: int) -> None:
-    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
+def watch_variable(name: str, generator: Any) -> None:
+    """Each process makes this generator by itself, perhaps from the same seed."""
+    _copies.append(_Copy(generator, (-zlib.crc32(name.encode()), _state_of(generator)), name))
 
 
 def take_draws() -> list[Draw]:
@@ -87,7 +88,7 @@ def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
     number, state = numbered
     if state is not None:
         generator.__setstate__(state)
-    watch(generator, number)
+    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
 
 
 def _state_of(generator: Any) -> int:

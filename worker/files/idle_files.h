@@ -1,8 +1,10 @@
-// FilesUsedOnce: decides which files of single tasks leave the cache early. A file stays if a
-// second task uses it, also after it has left once. The class deletes nothing itself. Thread-safe.
-#ifndef FANMILL_WORKER_FILES_FILES_USED_ONCE_H_
-#define FANMILL_WORKER_FILES_FILES_USED_ONCE_H_
+// IdleFiles: decides which files of single tasks leave the cache early. A file stays longer
+// if a second task uses it, also after it has left once. Only new files displace others, so a fixed
+// set of files stays. The class deletes nothing itself. Thread-safe.
+#ifndef FANMILL_WORKER_FILES_IDLE_FILES_H_
+#define FANMILL_WORKER_FILES_IDLE_FILES_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -16,7 +18,7 @@
 
 namespace fanmill {
 
-class FilesUsedOnce {
+class IdleFiles {
  public:
   // These limit the files that wait for a second use, without those of the newest task.
   static constexpr uint64_t kBytesMax = 32 << 20;
@@ -30,6 +32,7 @@ class FilesUsedOnce {
     std::unordered_set<std::string> names;
     for (const pb::Content& file : files) names.insert(file.name());
     std::erase_if(waiting_, [&](const pb::Content& file) { return names.contains(file.name()); });
+    std::erase_if(reused_, [&](const Reused& each) { return names.contains(each.file.name()); });
     uint64_t bytes = 0;
     for (const pb::Content& file : waiting_) bytes += file.size();
     std::vector<pb::Content> leaving;
@@ -37,18 +40,34 @@ class FilesUsedOnce {
       bytes -= waiting_.front().size();
       leaving.push_back(std::move(waiting_.front()));
     }
+    std::erase_if(reused_, [&](const Reused& each) {
+      if (each.until < new_bytes_) leaving.push_back(each.file);
+      return each.until < new_bytes_;
+    });
     for (const pb::Content& file : files) {
-      if (seen_.insert(file.name()).second) waiting_.push_back(file);
+      if (seen_.insert(file.name()).second) {
+        waiting_.push_back(file);
+        new_bytes_ += std::max<uint64_t>(file.size(), kBytesMax / kFilesMax);
+      } else {  // A second fetch then costs at most half as much as the new files have.
+        reused_.push_back({file, new_bytes_ + kBytesMax + 2 * file.size()});
+      }
     }
     return leaving;
   }
 
  private:
+  struct Reused {
+    pb::Content file;
+    uint64_t until;  // of new_bytes_
+  };
+
   std::mutex mutex_;
+  uint64_t new_bytes_ = 0;
+  std::vector<Reused> reused_;
   std::deque<pb::Content> waiting_;  // oldest first
   std::unordered_set<std::string> seen_;
 };
 
 }  // namespace fanmill
 
-#endif  // FANMILL_WORKER_FILES_FILES_USED_ONCE_H_
+#endif  // FANMILL_WORKER_FILES_IDLE_FILES_H_
