@@ -5,6 +5,7 @@ repeated here.
 """
 from __future__ import annotations
 
+import itertools
 import math
 import operator
 import re
@@ -189,6 +190,11 @@ def _exit_codes(word: str) -> range:
 def ranges_of(numbers: set[int]) -> pb.Ranges:
     edges = sorted(numbers ^ {number + 1 for number in numbers})
     return pb.Ranges(step=[edge - before for before, edge in zip([0, *edges], edges)])
+
+
+def numbers_in(ranges: pb.Ranges) -> list[int]:
+    edges = list(itertools.accumulate(ranges.step))
+    return [number for span in map(range, edges[::2], edges[1::2]) for number in span]
 
 
 def _add_halt(halt: pb.Halt, text: str) -> None:  # R156

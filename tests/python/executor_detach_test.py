@@ -194,6 +194,19 @@ class Detach(ClientTest):
         self.assertTrue(failed.error.endswith("ZeroDivisionError: division by zero"), failed.error)
         self.assertRaises(ZeroDivisionError, list, pool.attach("night"))
 
+    def test_yields_the_results_of_fanmill_retry_in_their_places(self):
+        pool, paths = self.executor(), [self.signals / str(number) for number in range(5)]
+        for number in 0, 2:
+            paths[number].write_text(str(number))
+        batch = pool.detach(lambda path: int(path.read_text()), paths, name="night")
+        for missing in (1, 4), (3,):
+            rig.until(lambda: self.cluster.batch(batch).report().phase == "failed")
+            for number in missing:
+                paths[number].write_text(str(number))
+            self.command("retry", str(batch))
+            batch += 1
+        self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), list(range(5)))
+
     def test_an_edit_does_not_reach_the_calls(self):
         own = self.module("own", "def number(_): return 1")
         pool = self.executor()

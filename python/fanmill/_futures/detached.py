@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import dataclasses
 import math
 import re
 import sys
@@ -10,12 +11,14 @@ from typing import Any, Iterable, Iterator
 
 from .. import fanmill_pb2 as pb
 from .._batch import Batch
+from .._cluster import Cluster
 from .._connection import REVISION_CALLS, Connection, pauses
-from .._errors import Error, TaskFailed, printable
+from .._errors import Cancelled, Error, TaskFailed, printable
 from .._inputs import Inputs
 from .._result import Result
 from .._spec import _owner
 from .._store import Item, Reference
+from .._terms import numbers_in
 from .._watch import Watch
 from . import guard
 from .answers import AnswerLoader, check_initializer
@@ -102,11 +105,16 @@ def attach(home: Home, number: int, timeout: float | None,
     """Yields the values in the order of the items."""
     loader = AnswerLoader(home.folder.path, home.notices)
     early: dict[int, Result] = {}
+    repeated: dict[int, Result] | None = None
     turn = position = 0
     with home.connect() as cluster:
         connection = cluster._connection
         inputs = Inputs(connection, Watch(connection, number, None, None), bytes)
         for result in cluster.batch(number).results(timeout=timeout):
+            if not result.ok:
+                repeated = _repeated(cluster, number, timeout) if repeated is None else repeated
+                again = repeated.pop(result.task, None)
+                result = dataclasses.replace(again, task=result.task) if again else result
             early[result.task] = result
             while turn in early:
                 values, errors = _outcome(early.pop(turn), position, loader, inputs)
@@ -115,6 +123,20 @@ def attach(home: Home, number: int, timeout: float | None,
                         raise errors[at]
                     yield errors.get(at, value)
                 turn, position = turn + 1, position + len(values)
+
+
+def _repeated(cluster: Cluster, number: int, timeout: float | None) -> dict[int, Result]:
+    """Returns the newest result of each task that `fanmill retry` has run again (R158)."""
+    family, results = {number}, {}
+    for batch in sorted(_list_batches(cluster._connection), key=lambda each: each.batch):
+        if batch.retry_of in family:
+            family.add(batch.batch)
+            if not batch.results_dropped and (spec := _spec_of(cluster._connection, batch.batch)):
+                numbers = numbers_in(spec.numbers)
+                with contextlib.suppress(Cancelled):
+                    for result in cluster.batch(batch.batch).results(timeout=timeout):
+                        results[numbers[result.task] - 1 if numbers else result.task] = result
+    return results
 
 
 def _read_all(intake: Intake, function: Any, iterables: tuple[Iterable[Any], ...]) -> list[Calls]:

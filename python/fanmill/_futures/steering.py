@@ -3,14 +3,13 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
-import itertools
 import threading
 from typing import Any, Callable, Iterable
 
 from .. import fanmill_pb2 as pb
 from .._connection import Connection, pauses
 from .._errors import Cancelled, Error, printable
-from .._terms import ranges_of
+from .._terms import numbers_in, ranges_of
 from .._writer import Writer
 from .backlog import Backlog
 from .live import LiveOutput
@@ -42,8 +41,7 @@ class Steering:
                 for waited in pauses():
                     is_stored = tasks[-1] < self._writer.durable
                     reply = self._steer(pb.SteerBatch.WITHDRAW_TASKS, tasks)
-                    edges = list(itertools.accumulate(reply.withdrawn.step))
-                    withdrawn.update(*map(range, edges[::2], edges[1::2]))
+                    withdrawn.update(numbers_in(reply.withdrawn))
                     if is_stored or tasks[-1] in withdrawn or waited > _APPEND_S:
                         break
             self._backlog.on_withdrawn(tasks, withdrawn)
