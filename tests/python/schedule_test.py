@@ -67,6 +67,27 @@ class Packs(unittest.TestCase):
         self.schedule.repeat(self.schedule.take())
         self.assertEqual(self.send(), [1, 1])
 
+    def go_ahead(self):
+        sizes = []
+        while pack := self.schedule.take(blind_max=0):
+            self.schedule.ahead[self.tasks] = pack
+            self.tasks += 1
+            sizes.append(len(pack.items))
+        return sizes
+
+    def test_sends_only_some_calls_of_unknown_speed_ahead_and_then_all_slow_ones(self):
+        self.schedule.add(calls(1000))
+        self.assertEqual((self.send(), self.go_ahead()), ([1, 1], [1] * 254))
+        self.answer(1.0)
+        self.assertEqual(self.go_ahead(), [1] * 744)
+        self.assertEqual(self.schedule.next_to_start(), 2)
+
+    def test_one_odd_answer_does_not_size_the_packs_that_go_ahead(self):
+        self.schedule.add(calls(60_000))
+        self.sizes(6, 0.0001)
+        self.schedule.take().pace.learn(1, 0.002, 9)
+        self.assertIn(self.go_ahead()[0], range(90, 101))
+
     def test_drops_a_cancelled_map_at_once(self):
         self.schedule.add(whole := calls(60_000))
         whole.job.receiver.is_cancelled = True

@@ -25,7 +25,6 @@ _AHEAD_EVERY_S = 0.1
 _AHEAD_BYTES_MAX = 256 << 20
 _INLINE_WEIGHT = 16  # the ventilator has far less space for values than the sink has for files
 # Calls of unknown speed go ahead singly, which wastes time if they turn out to be quick.
-_BLIND_PACKS = 256
 _BLIND_PACKS_PER_S = 8000  # after the time that a process needs to start
 _START_S = 0.3
 
@@ -154,7 +153,7 @@ class SharedPacks(Packs):
             return None
         room = min(_AHEAD_BYTES_MAX, self._store.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
         silence = max(0.0, now - self._answered_at - _START_S)
-        blind_max = _BLIND_PACKS + int(_BLIND_PACKS_PER_S * silence)
+        blind_max = int(_BLIND_PACKS_PER_S * silence)
         if self._weight < room and (calls := self._backlog.take(self.taken, blind_max)):
             if self._weight > room // 2:
                 move_function_to_file(calls.job, self._folder)

@@ -20,6 +20,7 @@ _QUICK_PACKS = 3  # for each slot, so that it has work while answers and new pac
 _PACES_MAX = 1024
 _PACK_PER_CHECK = 10  # a pack takes this many times as long as the check of its function
 _AHEAD_PACKS_MAX = 100_000
+_BLIND_PACKS = 256
 _CLASSES_MAX = 32  # of joined calls, which keep all of them alive
 _job_numbers = itertools.count(1)
 
@@ -64,16 +65,27 @@ class Pace:
 
     calls: int = 1  # in a pack
     is_quick: bool = False
-    is_settled: bool = False  # the packs no longer grow
+    # In a pack that goes ahead; 0: unknown. It rests on many answers, because it sizes many packs.
+    steady_calls: int = 0
+    _sums: tuple[float, float, float] = 0, 0, 0  # the calls, seconds and bytes of the last answers
 
     def learn(self, count: int, seconds: float, answer_bytes: int,
               check_seconds: float = 0) -> None:
         aim = max(_PACK_AIM_S, _PACK_PER_CHECK * check_seconds)
-        share = min(aim / max(seconds, 1e-9), _PACK_BYTES_AIM / answer_bytes)
         most = max(self.calls, _GROWTH_MAX * count)
-        self.is_settled = min(count * share, _PACK_CALLS_MAX) <= most
-        self.calls = max(1, min(int(count * share), most, _PACK_CALLS_MAX))
+        self.calls = min(_fitting(count, seconds, answer_bytes, aim), most)
         self.is_quick = seconds < _QUICK_S
+        calls, time, size = self._sums
+        kept = min(1.0, _QUICK_S / max(time, 1e-9))
+        self._sums = calls, time, size = (kept * calls + count, kept * time + seconds,
+                                          kept * size + answer_bytes)
+        if (fitting := _fitting(calls, time, size, aim)) <= _GROWTH_MAX * calls:
+            self.steady_calls = fitting
+
+
+def _fitting(count: float, seconds: float, answer_bytes: float, aim: float) -> int:
+    share = min(aim / max(seconds, 1e-9), _PACK_BYTES_AIM / answer_bytes)
+    return max(1, min(int(count * share), _PACK_CALLS_MAX))
 
 
 @dataclasses.dataclass(eq=False, slots=True)
@@ -145,7 +157,7 @@ class Schedule:
         """Returns the next pack, or None if no call waits or the cluster has enough packs.
 
         With `blind_max`, the pack may go ahead. Its size is only a guess before its pace has
-        settled, so the cluster then gets at most that many packs.
+        settled, so the cluster then gets only some packs, and `blind_max` further ones.
         """
         if not self._waiting:
             return None
@@ -154,15 +166,19 @@ class Schedule:
             self.waiting_calls -= len(first.items)
             return self._waiting.popleft()
         pace = first.pace or self._pace_of(first.job.kind)
+        size = pace.calls
         if blind_max is not None:
-            most = _AHEAD_PACKS_MAX if pace.is_settled else min(blind_max, _AHEAD_PACKS_MAX)
+            # The pace of quick calls settles soon, and so does that of the rest of a pack.
+            blind_max += _BLIND_PACKS * (not first.is_claimed and not pace.is_quick)
+            size = pace.steady_calls or size
+            most = _AHEAD_PACKS_MAX if pace.steady_calls else min(blind_max, _AHEAD_PACKS_MAX)
         else:
             most = max(self.window, self.places * _QUICK_PACKS * pace.is_quick)
             most += len(self.ahead) * first.is_claimed
         if len(self.sent) + len(self.ahead) >= most:
             return None
         # As many calls as there are places may wait for each other, so they get a pack each.
-        count = max(1, min(pace.calls, _PACK_BYTES_AIM // first.item_bytes,
+        count = max(1, min(size, _PACK_BYTES_AIM // first.item_bytes,
                            self.waiting_calls // self.places))
         pack = first.part(0, count, pace)
         del first.items[:count]

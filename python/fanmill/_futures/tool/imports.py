@@ -2,14 +2,13 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import importlib.machinery
 import os
 import sys
 import time
 import zlib
 from types import ModuleType
-from typing import Any, Iterator, Sequence
+from typing import Any, Iterator, NamedTuple, Sequence
 
 from ..._errors import Error
 from ..messages import Surroundings, source_file
@@ -21,12 +20,11 @@ _MISSING = object()
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
 
 
-@dataclasses.dataclass
-class _Import:
+class _Import(NamedTuple):
     path: str
     checksum: int
     stamp: object
-    fingerprints: dict[str, int] = dataclasses.field(default_factory=dict)  # after the import
+    fingerprints: dict[str, int]  # after the import
 
 
 class Imports:
@@ -119,7 +117,7 @@ class Imports:
             except FileNotFoundError:
                 raise _refusal(path) from None
         self._has_news = True
-        self._imports[name] = _Import(path, expected, stamp)
+        self._imports[name] = _Import(path, expected, stamp, {})
         return self._imports[name], source
 
 

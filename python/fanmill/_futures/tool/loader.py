@@ -1,7 +1,6 @@
 """Loads the snapshots of calls, and adds the values that the process keeps for all its calls."""
 from __future__ import annotations
 
-import dataclasses
 import functools
 import gc
 import mmap
@@ -9,7 +8,7 @@ import os
 import pickle
 import sys
 import types
-from typing import Any, Iterator
+from typing import Any, Iterator, NamedTuple
 
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
@@ -20,8 +19,7 @@ _GARBAGE_BYTES_MAX = 16 << 20
 _MISSING = object()
 
 
-@dataclasses.dataclass
-class _Kept:
+class _Kept(NamedTuple):
     """A global or an attribute of a class that the initializer has set or changed."""
 
     value: Any
@@ -129,7 +127,7 @@ class Loader:
         if value is kept.value:
             return
         if value is not _MISSING and kept.first and self._mark(value) != kept.first:
-            kept.first = None
+            self._kept[owner][name] = kept._replace(first=None)
             self.warnings.append(
                 f"the program has changed {name!r} since it made the executor, but the calls keep "
                 "the value that the initializer has set. Make a new Executor, or use another "

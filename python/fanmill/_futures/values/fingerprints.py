@@ -1,7 +1,6 @@
 """Gives a variable of a module a checksum that is equal in two processes with equal values."""
 from __future__ import annotations
 
-import argparse
 import contextlib
 import itertools
 import marshal
@@ -9,8 +8,7 @@ import os
 import pickle
 import sys
 import zlib
-from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType, ModuleType,
-                   SimpleNamespace)
+from types import BuiltinFunctionType, CodeType, FunctionType, MappingProxyType, ModuleType
 from typing import Any
 
 from .modules import is_users
@@ -27,6 +25,7 @@ _ATOMS = (int, float, complex, bool, type(None), range, slice)
 _PRINTABLE = ("pathlib", "datetime", "decimal", "fractions", "re", "uuid")
 # Dataclasses, the models of Pydantic and the estimators of scikit-learn have one of these.
 _MARKS_OF_SETTINGS = ("__dataclass_fields__", "__pydantic_fields__", "get_params")
+_NAMESPACES = ("SimpleNamespace", "Namespace")
 _WRAPPED = ("__func__", "fget", "__wrapped__", "func")
 
 
@@ -89,8 +88,7 @@ def state_of(value: Any) -> dict[str, Any] | None:
     kind = type(value)
     if kind.__module__ == "configparser" and hasattr(kind, "sections"):
         return {"defaults": dict(value.defaults()), "sections": value._sections}
-    if kind in (SimpleNamespace, argparse.Namespace) or any(
-            hasattr(kind, mark) for mark in _MARKS_OF_SETTINGS) or (
+    if kind.__name__ in _NAMESPACES or any(hasattr(kind, mark) for mark in _MARKS_OF_SETTINGS) or (
             is_users(sys.modules.get(kind.__module__)) and not issubclass(kind, type)):
         if kind.__dictoffset__:
             return dict(object.__getattribute__(value, "__dict__"))

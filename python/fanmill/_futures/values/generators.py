@@ -6,12 +6,11 @@ because many objects carry a generator that they never use.
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import itertools
 import pickle
 import random
 import zlib
-from typing import Any, Iterator
+from typing import Any, Iterator, NamedTuple
 
 WARNING = ("several calls get a copy of one random generator, so they draw the same numbers. Pass "
            "a seed to each call, and make the generator there")
@@ -25,8 +24,7 @@ _numbers = itertools.count()
 _numbered: dict[int, tuple[Any, int]] = {}  # by id; the entry keeps the id from being reused
 
 
-@dataclasses.dataclass
-class _Copy:
+class _Copy(NamedTuple):
     generator: Any
     draw: Draw
     owner: object  # None: it ends with its call
@@ -79,9 +77,7 @@ def owned_by(owner: object) -> Iterator[None]:
 
 def release(gone: object) -> None:
     """Stops watching the copies of an owner after the next take_draws()."""
-    for copy in _copies:
-        if copy.owner == gone:
-            copy.owner = None
+    _copies[:] = [copy._replace(owner=None) if copy.owner == gone else copy for copy in _copies]
 
 
 def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
