@@ -129,6 +129,16 @@ class Shared(SharedTest):
             call(pool, lambda: bool(atexit.register(finish)))
         self.assertTrue((signals / "finished").exists())
 
+    def test_quick_calls_that_have_waited_for_a_worker_are_packed(self):
+        self.parts.kill("worker")
+        pool = self.executor()
+        results = pool.map(abs, range(-20_000, 0), timeout=rig.LONG_S)
+        rig.until(lambda: pool._pump.steering._writer.durable == 20_000)
+        self.parts.start("worker")
+        self.assertTrue(list(results) == list(range(20_000, 0, -1)))
+        pool.shutdown()
+        self.assertLess(pool.report().tasks, 10_000)
+
     def test_a_cancel_without_a_reply_fails_no_other_call(self):
         def wait(number):
             while not (signals / "go").exists():

@@ -28,7 +28,7 @@ class Backlog:
     def __init__(self, counts: Counts) -> None:
         self.counts = counts
         self.is_closing = False
-        self.has_cancelled_map = False
+        self.wants_recall = False
         self.wake_fd, self._alarm_fd = os.pipe()  # it has a byte after a change
         self._lock = threading.RLock()  # a finalizer may close the executor at any moment
         self._schedule = Schedule()
@@ -91,7 +91,7 @@ class Backlog:
 
     def on_cancelled_map(self) -> None:
         with self._lock:
-            self.has_cancelled_map = True
+            self.wants_recall = True
             self._wake()
 
     def _wake(self) -> None:
@@ -205,12 +205,14 @@ class Backlog:
         """The calls of withdrawn tasks wait here again, and the other ones count as started."""
         with self._lock:
             self._calm_until, schedule = time.monotonic() + _CALM_S, self._schedule
-            for task in reversed(tasks):
+            packs = []
+            for task in tasks:
                 if task not in withdrawn:
                     self._start(task)
                 elif pack := schedule.ahead.pop(task, None) or schedule.sent.pop(task, None):
-                    schedule.put_back(pack)
-                    self.withdrawn += 1
+                    packs.append(pack)
+            schedule.put_back(packs)
+            self.withdrawn += len(packs)
             self._wake()
 
     def stop(self, future: Any) -> int | None:

@@ -127,7 +127,7 @@ class SharedPacks(Packs):
         while (calls := self._unsent or self._next()) and (value := self._send(calls)):
             values.append(value)
             # A repeated pack overtakes those that wait ahead.
-            self.costs_us.append(calls.is_claimed and self._backlog.has_ahead())
+            self.costs_us.append(int(calls.is_claimed and self._backlog.has_ahead()))
             size += len(value)
             if (self.last or calls.is_claimed or size > _APPEND_BYTES_AIM
                     or len(values) >= _APPEND_TASKS_MAX):

@@ -171,8 +171,8 @@ class Pump(threading.Thread):
                     if page.closed.cancelled:
                         raise watch.cancellation()
                     return
-            if backlog.has_cancelled_map:
-                backlog.has_cancelled_map = False
+            if backlog.wants_recall:
+                backlog.wants_recall = False
                 self.recall()
             while writer.step() and source.has_more:
                 pass
@@ -208,6 +208,8 @@ class Pump(threading.Thread):
             is_recalled = result.status == "cancelled" and pack.is_recalled
             self.backlog.settle(result.task, [pack] if is_recalled
                                 else list(self._answers.read(pack, result, output)))
+            if pack.pace and pack.pace.take_was_misjudged():
+                self.backlog.wants_recall = True
 
     def _on_stall(self, task: int, output: Output, host: str) -> None:
         """Ends the calls before the slow one, and sends those behind it to other slots."""

@@ -67,6 +67,7 @@ class Pace:
     is_quick: bool = False
     # In a pack that goes ahead; 0: unknown. It rests on many answers, because it sizes many packs.
     steady_calls: int = 0
+    blind_packs: int = 0  # these have gone ahead with single calls, before any answer
     _sums: tuple[float, float, float] = 0, 0, 0  # the calls, seconds and bytes of the last answers
 
     def learn(self, count: int, seconds: float, answer_bytes: int,
@@ -81,6 +82,13 @@ class Pace:
                                           kept * size + answer_bytes)
         if (fitting := _fitting(calls, time, size, aim)) <= _GROWTH_MAX * calls:
             self.steady_calls = fitting
+
+    def take_was_misjudged(self) -> bool:
+        """Returns True, once, if many calls have gone ahead singly and turn out to be quick."""
+        if self.blind_packs <= 2 * _BLIND_PACKS or self.calls < _GROWTH_MAX:
+            return False
+        self.blind_packs = 0
+        return True
 
 
 def _fitting(count: float, seconds: float, answer_bytes: float, aim: float) -> int:
@@ -140,11 +148,17 @@ class Schedule:
     def repeat(self, calls: Calls) -> None:
         """Puts calls first. They start with packs of one, since one of them was slow or fatal."""
         calls.pace, calls.skipped = Pace(), 0
-        self.put_back(calls)
-
-    def put_back(self, calls: Calls) -> None:
         self.waiting_calls += len(calls.items)
         self._waiting.appendleft(calls)
+
+    def put_back(self, packs: list[Calls]) -> None:
+        """Puts withdrawn packs first, and lets their calls form new packs."""
+        later, self._waiting = self._waiting, collections.deque()
+        for pack in packs:
+            if pack.pace and not pack.is_claimed:
+                pack.pace.blind_packs, pack.pace = 0, None
+            self.add(pack)
+        self._waiting += later
 
     def next_to_start(self) -> int | None:
         """Returns the first task that has gone ahead, if the window now reaches it."""
@@ -181,6 +195,7 @@ class Schedule:
         count = max(1, min(size, _PACK_BYTES_AIM // first.item_bytes,
                            self.waiting_calls // self.places))
         pack = first.part(0, count, pace)
+        pace.blind_packs += blind_max is not None and size == 1 and not pace.steady_calls
         del first.items[:count]
         if type(first.targets) is range:
             first.targets = first.targets[count:]
