@@ -61,14 +61,14 @@ void Releases::Take(const Step& step, SpentRows& spent) {
 }
 
 void Releases::AskedFrom(uint64_t cursor) {
-  if (cursor < answered_) steps_.resize(steps_before_);
-  steps_before_ = steps_.size();
+  steps_.resize(cursor < answered_ ? steps_before_ : steps_answered_);
+  steps_before_ = steps_answered_ = steps_.size();
 }
 
 void Releases::TakeSpent(SpentRows& spent) {
   for (const Step& step : steps_) Take(step, spent);
   steps_.clear();
-  steps_before_ = 0;
+  steps_before_ = steps_answered_ = 0;
   for (const uint64_t row : spent.rows) gone_ = std::max(gone_, row);
 }
 

@@ -49,7 +49,10 @@ class Releases {
   void Passed(const LedgerRow& row, const BatchFold& fold);
   void PartUsed(uint64_t row, uint64_t bytes);
   // The answer goes out, and ends before `cursor`.
-  void Answered(uint64_t cursor) { answered_ = cursor; }
+  void Answered(uint64_t cursor) {
+    answered_ = cursor;
+    steps_answered_ = steps_.size();
+  }
 
   // The reader asks from `cursor` on. From before the end of the answer: it did not get that one.
   void AskedFrom(uint64_t cursor);
@@ -78,8 +81,9 @@ class Releases {
 
   uint64_t keeps_;  // bytes of rows to come that stay though they are spent
   uint64_t connection_ = 0;
-  std::vector<Step> steps_;  // of what was answered since rows were let go of last
-  size_t steps_before_ = 0;  // the last answer
+  std::vector<Step> steps_;    // of what was answered since rows were let go of last
+  size_t steps_before_ = 0;    // the last answer
+  size_t steps_answered_ = 0;  // The later ones belong to an answer that has not gone out.
   uint64_t answered_ = 0;
   absl::btree_set<std::pair<uint64_t, uint64_t>> attempts_;  // task and row; they await a verdict
   absl::btree_map<uint64_t, Owed> owed_;                     // by row that was passed

@@ -294,5 +294,16 @@ TEST(Releases, OfABatchThatHadEndedChangeNothingAboutItsEnd) {
   EXPECT_EQ(rig.Summary().cancelled_tasks(), 0u);
 }
 
+TEST(ReleasedRows, StayIfARepeatedRequestHasReplacedTheirAnswer) {
+  Releases releases(0);
+  releases.PartUsed(1, 10);
+  releases.Answered(2);
+  releases.PartUsed(2, 10);
+  releases.AskedFrom(2);
+  SpentRows spent;
+  releases.TakeSpent(spent);
+  EXPECT_EQ(spent.rows, std::vector<uint64_t>{1});
+}
+
 }  // namespace
 }  // namespace fanmill
