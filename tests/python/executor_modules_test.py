@@ -227,15 +227,102 @@ class Assignments(executor_rig.PrivateTest):
     def test_warns_of_a_change_inside_a_large_value(self):
         tables = self.module("tables", """
             import numpy
-            ARRAY, ROWS = numpy.zeros(1_000_000), {n: 0 for n in range(100_000)}
-            def of_array(): return ARRAY[777_777]
-            def of_rows(): return ROWS[77_777]""")
+            ARRAY, ROWS = numpy.zeros(10_000_000), {n: 0 for n in range(100_000)}
+            LIST, SAME = [0] * 1_200_000, numpy.zeros(10_000_000)
+            def of_array(): return ARRAY[9_777_777], SAME[0]
+            def of_rows(): return ROWS[77_777]
+            def of_list(): return LIST[1_177_777]""")
         pool = self.executor(1)
-        tables.ARRAY[777_777] = tables.ROWS[77_777] = 1
-        for name, function in ("ARRAY", tables.of_array), ("ROWS", tables.of_rows):
+        tables.ARRAY[9_777_777] = tables.ROWS[77_777] = tables.LIST[1_177_777] = 1
+        for name, function in (("ARRAY", tables.of_array), ("ROWS", tables.of_rows),
+                               ("LIST", tables.of_list)):
             with self.subTest(name):
                 call(pool, function)
                 self.assert_warns_once_of(name)
+        self.assertEqual(self.warned("SAME"), [])
+
+    def test_warns_by_the_shutdown_of_a_change_that_a_tight_loop_has_hidden(self):
+        tables = self.module("tables", """
+            LIST = [0] * 1_200_000
+            def first(): return LIST[0]""")
+        pool = self.executor(1)
+        for _ in range(5):
+            pool.submit(tables.first)
+        tables.LIST[0] = 1
+        pool.submit(tables.first)
+        pool.shutdown()
+        self.assert_warns_once_of("tables.LIST")
+
+    def test_warns_of_a_value_that_is_too_large_for_the_check(self):
+        tables = self.module("tables", """
+            import numpy
+            HUGE = numpy.broadcast_to(1, 1 << 32)
+            def size(): return HUGE.size""")
+        pool = self.executor(1)
+        self.assertEqual([call(pool, tables.size) for _ in range(2)], [1 << 32] * 2)
+        self.assert_warns_once_of("tables.HUGE is too large")
+
+    def test_warns_of_a_change_inside_an_object_of_a_library(self):
+        made = {"deque": ("collections.deque([1])", "value.append(2)"),
+                "array": ("array.array('i', [1])", "value[0] = 2"),
+                "wrapper": ("textwrap.TextWrapper()", "value.width = 3"),
+                "chain": ("collections.ChainMap({'a': [1]})", "value['a'][0] = 2"),
+                "text": ("io.StringIO('a')", "value.write('b')"),
+                "with_lock": ("queue.Queue()", "value.maxsize = 3"),
+                "method": ("collections.UserDict().get", "value.__self__['a'] = 1"),
+                "order": ("{'a': 1, 'b': 2}", "value['a'] = value.pop('a')"),
+                "generator": ("random.Random(1)", "value.seed(2)"),
+                "deep": ("functools.reduce(lambda a, _: [a], range(99), [])",
+                         "functools.reduce(lambda a, _: a[0], range(99), value).append(1)"),
+                "objects": ("numpy.array(['a', None])", "value[1] = 'b'")}
+        if importlib.util.find_spec("pandas"):
+            made["frame"] = ("__import__('pandas').DataFrame({'a': range(99), 'b': 'x'})",
+                             "value.loc[77, 'b'] = 'y'")
+        held = self.module("held", "\n".join([
+            "import array, collections, functools, io, queue, random, textwrap, numpy",
+            *(f"{name}_ = {text}\ndef of_{name}(): return bool({name}_ is None)"
+              for name, (text, _) in made.items())]))
+        pool = self.executor(1)
+        for name, (_, change) in made.items():
+            with self.subTest(name):
+                call(pool, getattr(held, f"of_{name}"))
+                self.assertEqual(self.warned(f"held.{name}_"), [])
+                exec(change, {**vars(held), "value": getattr(held, f"{name}_")})
+                call(pool, getattr(held, f"of_{name}"))
+                self.assert_warns_once_of(f"held.{name}_")
+
+    def test_finds_a_variable_behind_a_function_in_a_large_table_or_an_object(self):
+        rules = self.module("rules", """
+            import collections
+            A = B = 1
+            TABLE = {**{n: abs for n in range(5000)}, "last": lambda: A}
+            HELD = collections.UserDict(rule=lambda: B)
+            def apply(): return TABLE["last"]() + HELD["rule"]()""")
+        rules.A = rules.B = 2
+        call(self.executor(1), rules.apply)
+        self.assert_warns_once_of("rules.A")
+        self.assert_warns_once_of("rules.B")
+
+    def test_does_not_warn_of_objects_that_the_program_has_only_used(self):
+        used = self.module("used", """
+            import concurrent.futures, ipaddress, logging, random, re, sqlite3, threading
+            from os import environ
+            LOG, LOCK, WORDS = logging.getLogger("used"), threading.Lock(), re.compile("a+")
+            DB, NET = sqlite3.connect(":memory:"), ipaddress.ip_network("10.0.0.0/8")
+            THREADS, RANDOM = concurrent.futures.ThreadPoolExecutor(1), random.Random()
+            PATHS = [f"{__file__}.{n}" for n in range(5000)]
+            SETS = {str(n): {"a", "b", "c"} for n in range(99)}
+            def use():
+                with LOCK:
+                    LOG.debug("%s", (WORDS.match("a"), DB.execute("select 1"), PATHS, SETS))
+                return THREADS.submit(abs, -1).result(), str(NET.hostmask), bool(RANDOM and environ)
+            """)
+        self.addCleanup(used.THREADS.shutdown)
+        self.addCleanup(used.DB.close)
+        pool = self.executor(1)
+        for _ in range(2):
+            self.assertEqual(used.use(), call(pool, used.use))
+        self.assertEqual(self.warned(), [])
 
     def test_warns_of_an_assignment_before_the_executor(self):
         self.config.LIMIT = 2

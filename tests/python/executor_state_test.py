@@ -155,6 +155,40 @@ class Copies(PoolTest):
         state = {"is_special": False}
         self.assertEqual(set(values(self.pool, look, range(3000))), {False})
 
+    def test_a_call_of_a_map_does_not_see_a_hidden_write_that_a_later_call_undoes(self):
+        def swap(target, key, value):
+            seen, target[key] = target[key], value
+            return seen
+
+        def swap_in_table(value):
+            seen, table[7] = table[7], value
+            return seen
+
+        def slowly(item):
+            time.sleep(0.004)
+            return swap(rows, 7, item == 2)
+
+        class Slots:
+            __slots__ = ("flag",)
+
+            def __init__(self):
+                self.flag = False
+
+        def in_slot(item):
+            seen = slots.flag
+            setattr(slots, "flag", item % 100 == 50)
+            return seen
+        nested, array, slots = {"a": [[False]]}, numpy.zeros(3, bool), Slots()
+        table, rows = [False] * 3000, [False] * 300
+        for name, function, calls in (
+                ("argument", lambda item: swap(nested["a"][0], 0, item % 100 == 50), 3000),
+                ("array", lambda item: bool(swap(array, 1, item % 100 == 50)), 3000),
+                ("slot", in_slot, 3000),
+                ("large, in a helper", lambda item: swap_in_table(item % 100 == 50), 3000),
+                ("large, in a slow call", slowly, 40)):
+            with self.subTest(name):
+                self.assertEqual(set(values(self.pool, function, range(calls))), {False})
+
     def test_each_call_of_a_map_has_its_own_copy_of_a_repeated_item(self):
         for item in numpy.zeros(3), self.pool.share(numpy.zeros(3)):
             self.assertEqual(set(values(self.pool, bump, range(300), [item] * 300)), {1})

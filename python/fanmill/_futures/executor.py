@@ -208,6 +208,8 @@ class Executor(_Calls):
         if wait and getattr(threading.current_thread(), "first", None) is not self._pump:
             self._pump.ended.wait()
             self._pump.join()
+            if not kill:
+                self._home.observer.check_last_calls()
 
     def terminate_workers(self) -> None:
         """Ends all calls and processes, and shuts down, as ProcessPoolExecutor does."""
@@ -332,3 +334,5 @@ def _finish_all() -> None:
         pump.close()
     for pump in pumps:
         pump.ended.wait()
+        if pump.first is pump and pump.opened.done() and not pump.opened.exception():
+            pump.home.observer.check_last_calls()

@@ -49,7 +49,7 @@ class Pump(threading.Thread):
         self.first = first or self
         self.others: list[Pump] = []
         self.steering: Steering | None = None
-        self._home = home
+        self.home = home
         self._options = options
         self._pid = os.getpid()
         self._kill_error: BaseException | None = None
@@ -82,7 +82,7 @@ class Pump(threading.Thread):
 
     def recall(self) -> None:
         """Takes the calls back that wait in the cluster, so that they can be cancelled."""
-        if self.steering and not self._home.is_private and self._pid == os.getpid():
+        if self.steering and not self.home.is_private and self._pid == os.getpid():
             self.steering.recall()
 
     def report(self) -> CallReport:
@@ -107,7 +107,7 @@ class Pump(threading.Thread):
             self.ended.set()
 
     def _run(self, cleanup: contextlib.ExitStack) -> None:
-        home = self._home
+        home = self.home
         cluster = (home.open(cleanup, self._options) if self.first is self
                    else cleanup.enter_context(home.connect()))
         connection = self._connection = cluster._connection
@@ -143,7 +143,7 @@ class Pump(threading.Thread):
             self._await_tools(connection, writer.batch)
 
     def _submission(self, cluster: Cluster, source: Any, is_current: bool) -> Any:
-        home, options = self._home, dict(self._options)
+        home, options = self.home, dict(self._options)
         starts_early = home.launch.has_initializer and options.get("task_timeout") is not None
         self._answers = AnswerReader(AnswerLoader(home.folder.path, home.notices),
                                      options.pop("retries"), starts_early)
@@ -159,7 +159,7 @@ class Pump(threading.Thread):
     def _serve(self, connection: Connection, writer: Writer, watch: Watch, source: Packs,
                cursor: Cursor) -> None:
         backlog, decoder = self.backlog, ResultDecoder(bytes, writer.store)
-        count_at = math.inf if self._home.is_private else time.monotonic() + _COUNT_PLACES_S
+        count_at = math.inf if self.home.is_private else time.monotonic() + _COUNT_PLACES_S
         nudge_at = 0.0
         while not self._kill_error:
             if page := cursor.next_page(watch):
@@ -227,7 +227,7 @@ class Pump(threading.Thread):
         self.backlog.settle(task, parts, rest)
 
     def _count_places(self, connection: Connection) -> None:
-        home = self._home
+        home = self.home
         count = count_private_places if home.is_private else count_places
         with contextlib.suppress(Unavailable):
             if places := count(connection, self._needs):

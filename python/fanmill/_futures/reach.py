@@ -8,26 +8,33 @@ from __future__ import annotations
 
 import collections
 import dis
-import itertools
 import sys
 import zlib
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Iterable, Iterator
+from typing import Any, Iterable, Iterator, NamedTuple
 
 from .captures import read_code
-from .values.fingerprints import (LARGE_COUNT_MAX, cells_of, fingerprint, has_state, inner_of,
-                                  is_code, plain_checksum, state_of)
-from .values.modules import home_of, is_users
+from .values import generators
+from .values.fingerprints import (FULL, Fingerprint, fingerprint, has_state, is_code,
+                                  plain_checksum, state_of)
+from .values.modules import Budget, home_of, is_users
 from .values.snapshots import ATOMS
 
 Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
 _QUICK_COUNT = 32  # variables that each call checks; the others have a budget
 _QUICK_BYTES = 2048
-_MEMBERS_MAX = 256  # of a container, in the search for functions and objects
 _MISSING = object()
-_first_values: dict[Key, tuple[object, int]] = {}  # the spec of the module, and the value's id
+_first_values: dict[Key, tuple[object, int | None, object]] = {}  # see _is_first()
+
+
+class _Variable(NamedTuple):
+    names: Any  # of its module or class
+    name: str
+    value: Any
+    module: ModuleType
+    first: Fingerprint
 
 
 class Reach:
@@ -36,56 +43,54 @@ class Reach:
     def __init__(self, roots: Iterable[Any]) -> None:
         self.roots = list(roots)  # their ids are the key of this object
         self.message: tuple[object, bytes] = None, b""  # a cache for the owner
+        self.budget = Budget()  # for is_current()
         search = _Search(self.roots)
-        self._variables = search.variables
+        variables = search.variables
+        self._bindings = [each[:3] for each in variables.values()]
         self._owners = [(vars(each), len(vars(each))) for each in search.owners]
         self._codes = [(each, each.__code__, each.__defaults__, each.__kwdefaults__)
                        for each in search.functions]
-        self.fingerprints = dict(self._take_fingerprints())
-        self._contents = self._read_contents()
-        self._quick_variables = list(self._variables.values())[:_QUICK_COUNT]
+        self.unread = [key for key, each in variables.items() if each.first.checksum is None]
+        self.fingerprints = dict(_fingerprints_of(variables))
+        self._quick_bindings = self._bindings[:_QUICK_COUNT]
         self._quick_codes = self._codes[:_QUICK_COUNT]
-        self._quick_contents = [
-            (value, content) for _, _, value in self._quick_variables
-            if (content := _content_of(value)) and content[1] <= _QUICK_BYTES]
+        self._quick_contents: list[tuple[Any, int]] = []
+        self._contents: list[tuple[Key, _Variable, int | None]] = []
+        for at, (key, each) in enumerate(variables.items()):
+            if at < _QUICK_COUNT and (content := _content_of(each.value, _QUICK_BYTES)):
+                self._quick_contents.append((each.value, content))
+            elif type(each.value) not in ATOMS and has_state(
+                    each.value) and each.first.checksum is not None:
+                self._contents.append((key, each, _content_of(each.value) or each.first.checksum))
 
     def seems_current(self) -> bool:
         """Checks the nearest variables, and the contents of the small ones."""
-        for names, name, value in self._quick_variables:
+        for names, name, value in self._quick_bindings:
             if names.get(name, _MISSING) is not value:
                 return False
         if not _are_unchanged(self._quick_codes):
             return False
         for value, content in self._quick_contents:
-            if _content_of(value) != content:
+            if _content_of(value, _QUICK_BYTES) != content:
                 return False
         return True
 
     def is_current(self) -> bool:
-        return (all(names.get(name, _MISSING) is value
-                    for names, name, value in self._variables.values())
+        """Checks what seems_current() leaves out."""
+        return (all(names.get(name, _MISSING) is value for names, name, value in self._bindings)
                 and all(len(names) == count for names, count in self._owners)
-                and _are_unchanged(self._codes) and self._read_contents() == self._contents)
+                and _are_unchanged(self._codes) and not any(self.changed()))
 
-    def _take_fingerprints(self) -> Iterator[tuple[Key, int]]:
-        for key, (_, _, value) in self._variables.items():
-            module = sys.modules.get(key[0])
-            # Another loader, such as that of pytest, changes the code.
-            if module and (not is_code(value) or isinstance(module.__loader__, SourceFileLoader)):
-                checksum, is_whole = fingerprint(value, module)
-                yield key, checksum if is_whole or _is_first(key, module, value) else -1
-
-    def _read_contents(self) -> list[int]:
-        """Returns checksums of the values that can change, which only this process compares."""
-        return [(_content_of(value) or fingerprint(value, module))[0]
-                for key, (_, _, value) in self._variables.items()
-                if type(value) not in ATOMS and has_state(value)
-                and (module := sys.modules.get(key[0]))]
+    def changed(self) -> Iterator[Key]:
+        """Yields the variables with another content, apart from those of seems_current()."""
+        for key, each, content in self._contents:
+            if content != (_content_of(each.value) or fingerprint(each.value, each.module)[0]):
+                yield key
 
 
 class _Search:
     def __init__(self, roots: list[Any]) -> None:
-        self.variables: dict[Key, tuple[Any, str, Any]] = {}  # the namespace, name and value
+        self.variables: dict[Key, _Variable] = {}
         self.owners: list[Any] = []  # modules and classes
         self.functions: list[FunctionType] = []
         self._names: set[str] = set()
@@ -95,10 +100,12 @@ class _Search:
         for root in roots:
             if (home := home_of(root)) and "." not in root.__qualname__:
                 self._watch(home, root.__qualname__)
+            elif home and is_users(home):
+                self._queue += fingerprint(root, home).code
         while self._queue:
             while self._queue:
                 value = self._queue.popleft()
-                if type(value) not in ATOMS and id(value) not in self._seen:
+                if id(value) not in self._seen:
                     self._seen[id(value)] = value
                     self._visit(value)
             for owner in self.owners:
@@ -126,21 +133,12 @@ class _Search:
             if is_users(home_of(value)):
                 self.owners.append(value)
                 self._queue += value.__bases__
-        elif kind in (list, tuple, dict):
-            self._queue += list(itertools.islice(value.values() if kind is dict else value,
-                                                 _MEMBERS_MAX))
-        elif (inner := inner_of(value)) is not None:
-            self._queue.append(inner)
-        elif (state := state_of(value)) is not None:
-            self._queue += kind, state
 
     def _visit_function(self, function: FunctionType) -> None:
-        self._queue.append(vars(function).get("__wrapped__"))
         module = sys.modules.get(function.__globals__.get("__name__", ""))
         if module and is_users(module):
             self.functions.append(function)
-            self._queue += function.__code__, function.__defaults__
-            self._queue += cells_of(function)
+            self._queue.append(function.__code__)
             if not {"globals", "eval", "exec"}.isdisjoint(function.__code__.co_names):
                 self._queue.append(module)
             for name in read_code(function.__code__)[0]:
@@ -152,10 +150,22 @@ class _Search:
                else (owner.__name__, name))
         if key not in self._keys and (value := vars(owner).get(name, _MISSING)) is not _MISSING:
             self._keys.add(key)
-            self._queue.append(value)
+            module = sys.modules.get(key[0])
             # A worker has a submodule as an attribute only after it has imported that.
-            if not (isinstance(value, ModuleType) and value.__name__ == ".".join(key)):
-                self.variables[key] = vars(owner), name, value
+            if isinstance(value, ModuleType) and value.__name__ == ".".join(key):
+                self._queue.append(value)
+            elif module:
+                found = fingerprint(value, module)
+                self._queue += found.code
+                self.variables[key] = _Variable(vars(owner), name, value, module, found)
+
+
+def _fingerprints_of(variables: dict[Key, _Variable]) -> Iterator[tuple[Key, int]]:
+    for key, each in variables.items():
+        # Another loader, such as that of pytest, changes the code.
+        if each.first.checksum is not None and (
+                not is_code(each.value) or isinstance(each.module.__loader__, SourceFileLoader)):
+            yield key, each.first.checksum if _is_first(key, each) else -1
 
 
 def _are_unchanged(codes: list[tuple[FunctionType, Any, Any, Any]]) -> bool:
@@ -166,19 +176,27 @@ def _are_unchanged(codes: list[tuple[FunctionType, Any, Any, Any]]) -> bool:
     return True
 
 
-def _content_of(value: Any) -> tuple[int, int] | None:
-    """Returns the checksum and the size of plain data that can change, or None."""
-    if type(value) not in (list, dict, set, bytearray):
-        if type(value).__name__ == "ndarray" and value.nbytes <= _QUICK_BYTES:
-            return zlib.crc32(value.tobytes()), value.nbytes
-        if type(value) in ATOMS or (value := state_of(value)) is None:
+def _content_of(value: Any, bytes_max: int = FULL.bytes) -> int | None:
+    """Returns a checksum of plain data that can change, which only this process compares."""
+    kind = type(value)
+    if kind not in (list, dict, set, bytearray):
+        if kind.__name__ == "ndarray" and value.nbytes <= _QUICK_BYTES:
+            return None if value.dtype.hasobject else zlib.crc32(value.tobytes()) + 1
+        if generators.is_generator(kind):
+            return generators.state_of(value) if bytes_max > _QUICK_BYTES else None
+        if kind in ATOMS or (value := state_of(value)) is None:
             return None
-    return plain_checksum(value) if len(value) <= LARGE_COUNT_MAX else None
+    found = plain_checksum(value, bytes_max) if len(value) <= bytes_max else None
+    return found and found[0]
 
 
-def _is_first(key: Key, module: ModuleType, value: Any) -> bool:
-    """Returns False if the program has replaced the value since the first call that used it."""
-    spec, first = _first_values.setdefault(key, (module.__spec__, id(value)))
-    if spec is not module.__spec__:
-        _first_values[key] = module.__spec__, id(value)
-    return spec is not module.__spec__ or first == id(value)
+def _is_first(key: Key, variable: _Variable) -> bool:
+    """Returns False after a change since the first call that a fingerprint leaves out."""
+    value, spec = variable.value, variable.module.__spec__
+    mark = (None if variable.first.is_whole else id(value),
+            hash(tuple(value)) if type(value) is dict else None,  # the order
+            generators.state_of(value) if generators.is_generator(type(value)) else None)
+    first = _first_values.get(key)
+    if not first or first[0] is not spec or first[1] != variable.first.checksum:
+        first = _first_values[key] = spec, variable.first.checksum, mark
+    return first[2] == mark

@@ -19,7 +19,7 @@ from typing import Any, Iterable, Iterator
 from .._spec import _module_path
 from .messages import Surroundings
 from .notices import warn_caller
-from .reach import Reach
+from .reach import Key, Reach
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
@@ -51,7 +51,9 @@ class Observer:
         self._first_variables = dict(self._environment)
         self._sent = {path: _stamp_of(path) for path in sent}
         self._reaches: dict[tuple[int, ...], Reach] = {}
-        self._budgets = Budget(), Budget(), Budget()
+        self._unchecked: dict[tuple[int, ...], Reach] = {}  # their last call had no full check
+        self._warned: set[Key] = set()
+        self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
 
@@ -65,7 +67,10 @@ class Observer:
         now = time.monotonic()
         pause, self._asked_at = now - self._asked_at, now
         is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
-        if is_stale or not reach or now >= self._due or pause > self._pause:
+        if reach:
+            self._unchecked[key] = reach
+        if is_stale or not reach or now >= self._due or pause > self._pause or (
+                reach.budget.allows(now, pause)):
             with self._lock:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
@@ -74,6 +79,13 @@ class Observer:
             reach.message = state, pickle.dumps(
                 tuple(state._replace(fingerprints=reach.fingerprints)))
         return reach.message[1]
+
+    def check_last_calls(self) -> None:
+        """Warns of a change that the calls since the last full check may have missed."""
+        with self._lock:
+            reaches, self._unchecked = list(self._unchecked.values()), {}
+            for key in [key for reach in reaches for key in reach.changed()]:
+                self._warn(key, "has changed in the program, perhaps before the last calls")
 
     def sources(self) -> dict[int, bytes]:
         """Returns the files of the user's modules by their checksum, if the program runs those."""
@@ -107,10 +119,11 @@ class Observer:
     def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool,
                pause: float) -> Reach:
         now, reach = time.monotonic(), self._reaches.get(key)
-        of_reach, of_modules, of_files = self._budgets
-        if reach and not is_stale and of_reach.allows(now, pause):
-            with of_reach:
+        of_modules, of_files = self._budgets
+        if reach and not is_stale and reach.budget.allows(now, pause):
+            with reach.budget:
                 is_stale = not reach.is_current()
+            self._unchecked.pop(key, None)
         if not is_stale and (not reach or of_modules.allows(now, pause)):
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
@@ -120,13 +133,26 @@ class Observer:
         if is_stale:
             self._reaches.clear()
             self._read()
-        if is_stale or not reach:
-            if len(self._reaches) >= _REACHES_MAX:
-                self._reaches.clear()
-            reach = self._reaches[key] = Reach(code.values())
         self._due = min(each.due for each in self._budgets)
         self._pause = min(each.pause for each in self._budgets)
+        return self._add_reach(key, code) if is_stale or not reach else reach
+
+    def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
+        self._unchecked.pop(key, None)
+        for table in self._reaches, self._unchecked:
+            if len(table) >= _REACHES_MAX:
+                table.clear()
+        reach = self._reaches[key] = Reach(code.values())
+        for each in reach.unread:
+            self._warn(each, "is too large to check for changes, or a thread is changing it")
         return reach
+
+    def _warn(self, key: Key, finding: str) -> None:
+        if key not in self._warned:
+            self._warned.add(key)
+            warn_caller(f"{'.'.join(key)} {finding}. The calls see the value that the import of "
+                        f"{key[0]} gives. If they need a later value, pass it as an argument, or "
+                        f"call cloudpickle.register_pickle_by_value({key[0]})")
 
     def _read(self) -> None:
         self._module_count = len(sys.modules)

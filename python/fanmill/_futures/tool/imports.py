@@ -13,7 +13,7 @@ from typing import Any, Iterator, NamedTuple, Sequence
 from ..._errors import Error
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators
-from ..values.fingerprints import COMPILER, fingerprint, has_state, is_code
+from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint, has_state, is_code
 from ..values.modules import Budget, Version, is_users, is_users_file, version_of
 
 _MISSING = object()
@@ -24,7 +24,7 @@ class _Import(NamedTuple):
     path: str
     checksum: int
     stamp: object
-    fingerprints: dict[str, int]  # after the import
+    fingerprints: dict[str, int | None]  # after the import
 
 
 class Imports:
@@ -90,12 +90,15 @@ class Imports:
             for word in path.split("."):
                 value = getattr(value, "__dict__", {}).get(word, _MISSING)
             if (self._has_clients_compiler or not is_code(value)) and (
-                    value is _MISSING or fingerprint(value, module)[0] != expected):
+                    value is _MISSING or fingerprint(value, module).checksum != expected):
                 yield (f"{name}.{path} has another value in the calls than in the program, because "
                        f"the workers import {name} from its file. After an edit of the file, "
                        "reload the module. Otherwise pass the value as an argument, or call "
                        f"cloudpickle.register_pickle_by_value({name}). If the value may differ, as "
                        "that of a cache or a clock, ignore this warning")
+
+    def is_used(self, module: str, path: str) -> bool:
+        return (module, path) in self._unchecked
 
     def take_packages(self) -> dict[str, Version]:
         """Returns the installed packages that this process has imported since the last call."""
@@ -140,7 +143,8 @@ class _Loader(importlib.machinery.SourceFileLoader):
                 code = self.get_code(self.name)
         exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
-            record.fingerprints[path] = fingerprint(value, module)[0]
+            limits = FULL if self._imports.is_used(self.name, path) else BRIEF
+            record.fingerprints[path] = fingerprint(value, module, limits).checksum
             if generators.is_generator(type(value)):
                 generators.watch_variable(f"{self.name}.{path}", value)
 

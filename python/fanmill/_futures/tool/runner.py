@@ -25,6 +25,7 @@ from .loader import Loader
 from .printing import Printer
 from .process import Process
 from .stalls import StallWatch
+from .writes import Witness
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
@@ -93,12 +94,12 @@ class _Calls:
             self._stalls.begin(answer, stop, copy.needs_single_calls or not copy.can_change)
         load = self._loader.load if pack.style < Style.KEYWORDS else self._loader.load_alone
         self._call_each(call, pack.items[first:first + 1 if copy.needs_single_calls else None],
-                        load, answer, stop)
+                        load, answer, stop, copy.witness)
         if is_watched:
             self._stalls.end()
         seconds = time.monotonic() - begun
-        if not copy.is_intact():  # only the first call has certainly seen the right function
-            self._drop_calls(answer, first + 1)
+        if not copy.is_intact(seconds / (len(answer.values) - first)):
+            self._drop_calls(answer, first + 1)  # only the first has certainly seen the right copy
         return seconds
 
     def _drop_calls(self, answer: Answer, begin: int) -> None:
@@ -111,7 +112,8 @@ class _Calls:
         del answer.values[begin:]
 
     def _call_each(self, call: Callable[[Any], Any], items: list[Any],
-                   load: Callable[[Snapshot], Any], answer: Answer, stop: float) -> None:
+                   load: Callable[[Snapshot], Any], answer: Answer, stop: float,
+                   witness: Witness | None) -> None:
         values, now, atoms = answer.values, time.monotonic, ATOMS
         for item in items:
             try:
@@ -122,7 +124,7 @@ class _Calls:
             except BaseException as error:
                 value, answer.errors[len(values)] = None, freeze_error(error, self.error_freezer)
             values.append(value)
-            if now() > stop:
+            if now() > stop or witness and witness.sees_change():
                 break
 
     def _freeze_result(self, value: Any) -> Snapshot:

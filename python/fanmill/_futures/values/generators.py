@@ -50,14 +50,14 @@ def reduce(generator: Any) -> tuple[Any, ...]:
 
 def watch_variable(name: str, generator: Any) -> None:
     """Each process makes this generator by itself, perhaps from the same seed."""
-    _copies.append(_Copy(generator, (-zlib.crc32(name.encode()), _state_of(generator)), name))
+    _copies.append(_Copy(generator, (-zlib.crc32(name.encode()), state_of(generator)), name))
 
 
 def take_draws() -> list[Draw]:
     """Returns each copy that has changed, once."""
     draws, unused = [], []
     for copy in _copies:
-        if _state_of(copy.generator) != copy.draw[1]:
+        if state_of(copy.generator) != copy.draw[1]:
             draws.append(copy.draw)
         elif copy.owner is not None:
             unused.append(copy)
@@ -84,10 +84,10 @@ def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
     number, state = numbered
     if state is not None:
         generator.__setstate__(state)
-    _copies.append(_Copy(generator, (number, _state_of(generator)), _owners[-1]))
+    _copies.append(_Copy(generator, (number, state_of(generator)), _owners[-1]))
 
 
-def _state_of(generator: Any) -> int:
+def state_of(generator: Any) -> int:
     if isinstance(generator, random.Random):
         return zlib.crc32(pickle.dumps(random.Random.getstate(generator)))
     if hasattr(generator, "initial_seed"):  # PyTorch

@@ -44,7 +44,8 @@ class Budget:
         now = time.monotonic()
         cost = (now - self._begun + _BUDGET_COST_MIN_S) / _BUDGET_SHARE
         self.pause = cost * _BUDGET_SHARE * _PAUSE_PER_CHECK
-        self.due = max(self.due, now - _BUDGET_BURST_S) + min(cost, 2 * _BUDGET_BURST_S)
+        self.due = max(self.due, now - _BUDGET_BURST_S) + min(
+            cost, max(2 * _BUDGET_BURST_S, self.pause))  # a stopped process has a large cost
 
 
 @functools.lru_cache(maxsize=1 << 14)
