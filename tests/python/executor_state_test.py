@@ -2,6 +2,7 @@
 """The state that a call of an Executor sees: globals, copies, generators, files and variables."""
 import functools
 import gc
+import heapq
 import os
 import pathlib
 import random
@@ -179,11 +180,12 @@ class Copies(PoolTest):
             setattr(slots, "flag", item % 100 == 50)
             return seen
         nested, array, slots = {"a": [[False]]}, numpy.zeros(3, bool), Slots()
-        table, rows = [False] * 3000, [False] * 300
+        heap, table, rows = [False], [False] * 3000, [False] * 300
         for name, function, calls in (
                 ("argument", lambda item: swap(nested["a"][0], 0, item % 100 == 50), 3000),
                 ("array", lambda item: bool(swap(array, 1, item % 100 == 50)), 3000),
                 ("slot", in_slot, 3000),
+                ("library", lambda item: heapq.heapreplace(heap, item % 100 == 50), 3000),
                 ("large, in a helper", lambda item: swap_in_table(item % 100 == 50), 3000),
                 ("large, in a slow call", slowly, 40)):
             with self.subTest(name):

@@ -9,15 +9,15 @@ from __future__ import annotations
 import collections
 import dis
 import sys
+import time
 import zlib
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Iterable, Iterator, NamedTuple
+from typing import Any, Iterable, Iterator
 
 from .captures import read_code
 from .values import generators
-from .values.fingerprints import (FULL, Fingerprint, fingerprint, has_state, is_code,
-                                  plain_checksum, state_of)
+from .values.fingerprints import FULL, fingerprint, has_state, is_code, plain_checksum, state_of
 from .values.modules import Budget, home_of, is_users
 from .values.snapshots import ATOMS
 
@@ -25,43 +25,77 @@ Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
 _QUICK_COUNT = 32  # variables that each call checks; the others have a budget
 _QUICK_BYTES = 2048
+_LARGE_S = 0.005  # a variable that takes longer to read is large
 _MISSING = object()
 _first_values: dict[Key, tuple[object, int | None, object]] = {}  # see _is_first()
 
 
-class _Variable(NamedTuple):
-    names: Any  # of its module or class
-    name: str
-    value: Any
-    module: ModuleType
-    first: Fingerprint
+class Variable:
+    """The value of a variable, and the checksums of its content at one time."""
+
+    def __init__(self, value: Any, module: ModuleType) -> None:
+        begun = time.monotonic()
+        self.value, self.module = value, module
+        self.first = fingerprint(value, module)
+        self.can_change = type(value) not in ATOMS and has_state(value) and (
+            self.first.checksum is not None)
+        self._content = self.can_change and (_content_of(value) or self.first.checksum)
+        self._has_changed = False
+        self.own_mark = (  # the parts that a fingerprint leaves out
+            None if self.first.is_whole else id(value),
+            hash(tuple(value)) if type(value) is dict else None,
+            self._content if generators.is_generator(type(value)) else None)
+        self.checked_at = time.monotonic()
+        # The functions that use a large value share its checksums, and one budget for its checks.
+        self.budget = Budget() if self.checked_at - begun > _LARGE_S else None
+
+    def has_changed(self) -> bool:
+        if self.can_change and not self._has_changed:
+            self._has_changed = self._content != (
+                _content_of(self.value) or fingerprint(self.value, self.module).checksum)
+            self.checked_at = time.monotonic()
+        return self._has_changed
+
+    def seems_current(self, now: float, pause: float) -> bool:
+        """REQUIRES: the value is large."""
+        assert self.budget
+        if self.budget.allows(now, pause):
+            with self.budget:
+                self.has_changed()
+        return not self._has_changed
 
 
 class Reach:
-    """`roots` are code objects, and the functions, classes and modules that travel by name."""
+    """`roots` are code objects, and the functions, classes and modules that travel by name.
 
-    def __init__(self, roots: Iterable[Any]) -> None:
+    `large` has the large variables of earlier searches, and receives those of this one.
+    """
+
+    def __init__(self, roots: Iterable[Any], large: dict[Key, Variable]) -> None:
         self.roots = list(roots)  # their ids are the key of this object
         self.message: tuple[object, bytes] = None, b""  # a cache for the owner
-        self.budget = Budget()  # for is_current()
-        search = _Search(self.roots)
+        self.used_at = 0.0  # the owner notes the time of each call
+        self.due = self.pause = 0.0  # like those of a Budget, for is_current()
+        search = _Search(self.roots, large)
         variables = search.variables
-        self._bindings = [each[:3] for each in variables.values()]
+        self.unread = [key for key, each in variables.items() if each.first.checksum is None]
+        self.fingerprints = dict(_fingerprints_of(variables))
+        self._budget = Budget()
+        self._bindings = search.bindings
         self._owners = [(vars(each), len(vars(each))) for each in search.owners]
         self._codes = [(each, each.__code__, each.__defaults__, each.__kwdefaults__)
                        for each in search.functions]
-        self.unread = [key for key, each in variables.items() if each.first.checksum is None]
-        self.fingerprints = dict(_fingerprints_of(variables))
         self._quick_bindings = self._bindings[:_QUICK_COUNT]
         self._quick_codes = self._codes[:_QUICK_COUNT]
         self._quick_contents: list[tuple[Any, int]] = []
-        self._contents: list[tuple[Key, _Variable, int | None]] = []
+        self._contents: dict[Key, Variable] = {}  # the others
         for at, (key, each) in enumerate(variables.items()):
-            if at < _QUICK_COUNT and (content := _content_of(each.value, _QUICK_BYTES)):
+            if at < _QUICK_COUNT and not each.budget and (
+                    content := _content_of(each.value, _QUICK_BYTES)):
                 self._quick_contents.append((each.value, content))
-            elif type(each.value) not in ATOMS and has_state(
-                    each.value) and each.first.checksum is not None:
-                self._contents.append((key, each, _content_of(each.value) or each.first.checksum))
+            elif each.can_change:
+                self._contents[key] = each
+        self._large = [each for each in self._contents.values() if each.budget]
 
     def seems_current(self) -> bool:
         """Checks the nearest variables, and the contents of the small ones."""
@@ -75,24 +109,37 @@ class Reach:
                 return False
         return True
 
-    def is_current(self) -> bool:
-        """Checks what seems_current() leaves out."""
-        return (all(names.get(name, _MISSING) is value for names, name, value in self._bindings)
-                and all(len(names) == count for names, count in self._owners)
-                and _are_unchanged(self._codes) and not any(self.changed()))
+    def is_current(self, now: float, pause: float) -> bool:
+        """Checks the rest, as far as the budgets allow."""
+        if self._budget.allows(now, pause):
+            with self._budget:
+                if (any(names.get(name, _MISSING) is not value
+                        for names, name, value in self._bindings)
+                        or any(len(names) != count for names, count in self._owners)
+                        or not _are_unchanged(self._codes)
+                        or any(not each.budget and each.has_changed()
+                               for each in self._contents.values())):
+                    return False
+        self.due, self.pause = self._budget.due, self._budget.pause
+        for each in self._large:
+            if not each.seems_current(now, pause):
+                return False
+            if each.budget:
+                self.due = min(self.due, each.budget.due)
+        return True
 
-    def changed(self) -> Iterator[Key]:
-        """Yields the variables with another content, apart from those of seems_current()."""
-        for key, each, content in self._contents:
-            if content != (_content_of(each.value) or fingerprint(each.value, each.module)[0]):
-                yield key
+    def unchecked(self) -> list[tuple[Key, Variable]]:
+        """Returns the variables whose content had no check since the last call."""
+        return [each for each in self._contents.items() if each[1].checked_at < self.used_at]
 
 
 class _Search:
-    def __init__(self, roots: list[Any]) -> None:
-        self.variables: dict[Key, _Variable] = {}
+    def __init__(self, roots: list[Any], large: dict[Key, Variable]) -> None:
+        self.variables: dict[Key, Variable] = {}
+        self.bindings: list[tuple[Any, str, Any]] = []  # the namespace, name and value of each
         self.owners: list[Any] = []  # modules and classes
         self.functions: list[FunctionType] = []
+        self._large = large
         self._names: set[str] = set()
         self._keys: set[Key] = set()
         self._seen: dict[int, Any] = {}
@@ -155,12 +202,20 @@ class _Search:
             if isinstance(value, ModuleType) and value.__name__ == ".".join(key):
                 self._queue.append(value)
             elif module:
-                found = fingerprint(value, module)
-                self._queue += found.code
-                self.variables[key] = _Variable(vars(owner), name, value, module, found)
+                self.variables[key] = variable = self._read(key, value, module)
+                self.bindings.append((vars(owner), name, value))
+                self._queue += variable.first.code
+
+    def _read(self, key: Key, value: Any, module: ModuleType) -> Variable:
+        found = self._large.pop(key, None)
+        if not found or found.value is not value or not found.seems_current(time.monotonic(), 0):
+            found = Variable(value, module)
+        if found.budget:
+            self._large[key] = found
+        return found
 
 
-def _fingerprints_of(variables: dict[Key, _Variable]) -> Iterator[tuple[Key, int]]:
+def _fingerprints_of(variables: dict[Key, Variable]) -> Iterator[tuple[Key, int]]:
     for key, each in variables.items():
         # Another loader, such as that of pytest, changes the code.
         if each.first.checksum is not None and (
@@ -190,12 +245,9 @@ def _content_of(value: Any, bytes_max: int = FULL.bytes) -> int | None:
     return found and found[0]
 
 
-def _is_first(key: Key, variable: _Variable) -> bool:
-    """Returns False after a change since the first call that a fingerprint leaves out."""
-    value, spec = variable.value, variable.module.__spec__
-    mark = (None if variable.first.is_whole else id(value),
-            hash(tuple(value)) if type(value) is dict else None,  # the order
-            generators.state_of(value) if generators.is_generator(type(value)) else None)
+def _is_first(key: Key, variable: Variable) -> bool:
+    """Returns False if the own mark has changed since the first call with this fingerprint."""
+    spec, mark = variable.module.__spec__, variable.own_mark
     first = _first_values.get(key)
     if not first or first[0] is not spec or first[1] != variable.first.checksum:
         first = _first_values[key] = spec, variable.first.checksum, mark

@@ -4,6 +4,7 @@ Each call checks all cheap parts of it, so the checks avoid calls that release t
 """
 from __future__ import annotations
 
+import collections
 import contextlib
 import ctypes
 import logging
@@ -19,7 +20,7 @@ from typing import Any, Iterable, Iterator
 from .._spec import _module_path
 from .messages import Surroundings
 from .notices import warn_caller
-from .reach import Key, Reach
+from .reach import Key, Reach, Variable
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
@@ -51,7 +52,8 @@ class Observer:
         self._first_variables = dict(self._environment)
         self._sent = {path: _stamp_of(path) for path in sent}
         self._reaches: dict[tuple[int, ...], Reach] = {}
-        self._unchecked: dict[tuple[int, ...], Reach] = {}  # their last call had no full check
+        self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
+        self._large: dict[Key, Variable] = {}
         self._warned: set[Key] = set()
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
@@ -67,14 +69,12 @@ class Observer:
         now = time.monotonic()
         pause, self._asked_at = now - self._asked_at, now
         is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
-        if reach:
-            self._unchecked[key] = reach
         if is_stale or not reach or now >= self._due or pause > self._pause or (
-                reach.budget.allows(now, pause)):
+                now >= reach.due or pause > reach.pause):
             with self._lock:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
-        state = self._state
+        state, reach.used_at = self._state, now
         if reach.message[0] is not state:
             reach.message = state, pickle.dumps(
                 tuple(state._replace(fingerprints=reach.fingerprints)))
@@ -83,8 +83,12 @@ class Observer:
     def check_last_calls(self) -> None:
         """Warns of a change that the calls since the last full check may have missed."""
         with self._lock:
-            reaches, self._unchecked = list(self._unchecked.values()), {}
-            for key in [key for reach in reaches for key in reach.changed()]:
+            self._retire()
+            keys = [key for reach in self._retired for key, each in reach.unchecked()
+                    if each.has_changed()]
+            self._retired.clear()
+            self._large.clear()
+            for key in keys:
                 self._warn(key, "has changed in the program, perhaps before the last calls")
 
     def sources(self) -> dict[int, bytes]:
@@ -120,10 +124,7 @@ class Observer:
                pause: float) -> Reach:
         now, reach = time.monotonic(), self._reaches.get(key)
         of_modules, of_files = self._budgets
-        if reach and not is_stale and reach.budget.allows(now, pause):
-            with reach.budget:
-                is_stale = not reach.is_current()
-            self._unchecked.pop(key, None)
+        is_stale = is_stale or bool(reach and not reach.is_current(now, pause))
         if not is_stale and (not reach or of_modules.allows(now, pause)):
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
@@ -131,21 +132,27 @@ class Observer:
             with of_files:
                 self._check_sent()
         if is_stale:
-            self._reaches.clear()
+            self._reaches.pop(key, None)
+            self._retire()
+            files = self._state.files
             self._read()
+            if files != self._state.files:
+                self._large.clear()
         self._due = min(each.due for each in self._budgets)
         self._pause = min(each.pause for each in self._budgets)
         return self._add_reach(key, code) if is_stale or not reach else reach
 
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
-        self._unchecked.pop(key, None)
-        for table in self._reaches, self._unchecked:
-            if len(table) >= _REACHES_MAX:
-                table.clear()
-        reach = self._reaches[key] = Reach(code.values())
+        if len(self._reaches) >= _REACHES_MAX:
+            self._retire()
+        reach = self._reaches[key] = Reach(code.values(), self._large)
         for each in reach.unread:
             self._warn(each, "is too large to check for changes, or a thread is changing it")
         return reach
+
+    def _retire(self) -> None:
+        self._retired += (each for each in self._reaches.values() if each.unchecked())
+        self._reaches.clear()
 
     def _warn(self, key: Key, finding: str) -> None:
         if key not in self._warned:

@@ -30,7 +30,8 @@ class Copy:
         self.can_change = bool(pack.classes or pack.function and not pack.is_constant)
         self.needs_single_calls = self.can_change  # until the first call has passed the check
         self.has_changed = False
-        self.witness: Witness | None = None  # for a quick look after each call
+        self.look: Callable[[], bool] | None = None  # quickly returns True after most changes
+        self._witness: Witness | None = None
         self._call: Callable[[Any], Any] | None = None
         self._loaded: Any = None
         self._ignored: list[Any] = []
@@ -49,13 +50,15 @@ class Copy:
         if not self.can_change or self._call is None:
             return True
         if not self.has_changed and self._take_mark() == self._mark:
-            self.witness = self.witness or Witness(self._loaded, self._ignored)
-            self.witness.accept()
-            self.needs_single_calls = self.witness.has_seen_writes or (
+            witness = self._witness = self._witness or Witness(self._loaded, self._ignored)
+            witness.accept()
+            self.look = witness.sees_change if witness.needs_looks else None
+            self.needs_single_calls = witness.has_seen_writes or (
                 call_seconds > _CALL_PER_CHECK * self.check_seconds)
             return True
         self.has_changed = self.needs_single_calls = True
-        self._call, self.witness, self.check_seconds = None, None, 0.0
+        self._call = self.look = self._witness = None
+        self.check_seconds = 0.0
         return False
 
     def _load(self) -> None:

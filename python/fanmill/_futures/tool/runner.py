@@ -25,7 +25,6 @@ from .loader import Loader
 from .printing import Printer
 from .process import Process
 from .stalls import StallWatch
-from .writes import Witness
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
@@ -94,7 +93,7 @@ class _Calls:
             self._stalls.begin(answer, stop, copy.needs_single_calls or not copy.can_change)
         load = self._loader.load if pack.style < Style.KEYWORDS else self._loader.load_alone
         self._call_each(call, pack.items[first:first + 1 if copy.needs_single_calls else None],
-                        load, answer, stop, copy.witness)
+                        load, answer, stop, copy.look)
         if is_watched:
             self._stalls.end()
         seconds = time.monotonic() - begun
@@ -113,7 +112,7 @@ class _Calls:
 
     def _call_each(self, call: Callable[[Any], Any], items: list[Any],
                    load: Callable[[Snapshot], Any], answer: Answer, stop: float,
-                   witness: Witness | None) -> None:
+                   look: Callable[[], bool] | None) -> None:
         values, now, atoms = answer.values, time.monotonic, ATOMS
         for item in items:
             try:
@@ -124,7 +123,7 @@ class _Calls:
             except BaseException as error:
                 value, answer.errors[len(values)] = None, freeze_error(error, self.error_freezer)
             values.append(value)
-            if now() > stop or witness and witness.sees_change():
+            if now() > stop or look and look():
                 break
 
     def _freeze_result(self, value: Any) -> Snapshot:

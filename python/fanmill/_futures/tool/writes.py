@@ -7,7 +7,8 @@ import contextlib
 import dis
 import functools
 import gc
-from types import CodeType, FunctionType, ModuleType
+import math
+from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, Iterable
 
 from ..values.modules import home_of
@@ -19,6 +20,9 @@ _BYTES_MAX = 8 << 10  # likewise
 _CONSTANT = (tuple, frozenset, type)  # a look covers only their inner objects
 _CHANGING_METHODS = {"add", "append", "clear", "discard", "extend", "fill", "insert", "pop",
                      "remove", "setdefault", "sort", "update"}
+_DATA = (tuple, frozenset, list, dict, set, CellType, FunctionType)
+_READING_NAMES = {"abs", "bool", "divmod", "float", "get", "int", "len", "math", "max", "min",
+                  "range", "round", "str", "sum", *dir(math)}
 
 
 class Witness:
@@ -29,6 +33,7 @@ class Witness:
 
     def __init__(self, loaded: list[Any], ignored: Iterable[Any]) -> None:
         self.has_seen_writes = _writes_to_arguments(loaded[-1])
+        self.needs_looks = False  # False: the code can only read plain data
         self._objects: list[Any] = []
         self._arrays: list[Any] = []
         self._references: list[Any] = []
@@ -39,6 +44,7 @@ class Witness:
             if queue and id(value := queue.popleft()) not in seen:
                 seen.add(id(value))
                 queue += (each for each in self._visit(value) if type(each) not in ATOMS)
+        self.needs_looks |= bool(queue)
 
     def accept(self) -> None:
         """Takes the present state as the right one."""
@@ -55,12 +61,15 @@ class Witness:
     def _visit(self, value: Any) -> list[Any]:
         """Returns the inner objects."""
         kind = type(value)
-        if issubclass(kind, (ModuleType, CodeType)) or home_of(value):
+        if value is None or issubclass(kind, (ModuleType, CodeType)):
             return []
+        if home_of(value) or kind is FunctionType and "__spec__" in value.__globals__:
+            self.needs_looks = True  # such code has not travelled, and may change its arguments
+            return []
+        self.needs_looks |= kind not in _DATA and kind.__name__ != "ndarray"
         if kind is FunctionType:
-            if "__spec__" in value.__globals__:  # it has not travelled, and belongs to the process
-                return []
             self.has_seen_writes |= _writes_to_captures(value)
+            self.needs_looks |= not _only_reads(value.__code__, value.__globals__)
             return [value.__globals__, value.__closure__, value.__defaults__, value.__kwdefaults__,
                     vars(value)]
         if issubclass(kind, (list, tuple, dict, set, frozenset)) and len(value) > _VISITS_MAX:
@@ -93,6 +102,16 @@ def _writes_to_captures(function: FunctionType) -> bool:
     code, names = function.__code__, function.__globals__
     return any(name in code.co_freevars or name in code.co_names and name not in code.co_varnames
                and not isinstance(names.get(name), ModuleType) for name in _written_names(code))
+
+
+def _only_reads(code: CodeType, names: dict[str, Any]) -> bool:
+    """A name must be that of a harmless function, or of a value that has travelled."""
+    return all(name in _READING_NAMES or not isinstance(names.get(name, math), ModuleType)
+               for name in code.co_names) and not any(
+        step.opname.startswith(("STORE", "DELETE", "INPLACE")) and "FAST" not in step.opname
+        or step.opname == "BINARY_OP" and step.argrepr.endswith("=")
+        for step in dis.get_instructions(code)) and all(
+        _only_reads(each, names) for each in code.co_consts if type(each) is CodeType)
 
 
 @functools.lru_cache(maxsize=256)
