@@ -189,6 +189,16 @@ class Connection:
             reply.error = ""  # R159: the error is for older clients
         return reply
 
+    def ask(self, peer: str, kind: str, request: Any, patience: float | None = None) -> Any:
+        """Numbers a request such as `values_request`, and returns its `values_reply`."""
+        there, back = ("steer", "steered") if kind == "steer" else (
+            f"{kind}_request", f"{kind}_reply")
+        number = request.request = next(self.requests)
+        with self.link(peer) as link:
+            return getattr(link.ask(pb.Envelope(**{there: request}),
+                                    lambda reply: bool(getattr(reply, back).request == number),
+                                    patience or self.patience), back)
+
     def endpoint_of(self, peer: str) -> str:
         waits = pauses()
         while peer not in self._endpoints:

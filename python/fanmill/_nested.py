@@ -97,11 +97,8 @@ class _Slots:
     """A snapshot of the running tasks, and of the batches for which they wait (R146)."""
 
     def __init__(self, connection: Connection) -> None:
-        request = pb.ActivityRequest(request=next(connection.requests), describe=True)
-        with connection.link("ventilator") as link:
-            activity = link.ask(pb.Envelope(activity_request=request),
-                                lambda reply: reply.activity_reply.request == request.request,
-                                2 * REPEAT_S).activity_reply
+        activity = connection.ask("ventilator", "activity", pb.ActivityRequest(describe=True),
+                                  2 * REPEAT_S)
         status = connection.command(pb.Command.STATUS)
         self._workers = workers_of(status)
         self.batches = {each.batch: each for each in status.batches if not each.closed}

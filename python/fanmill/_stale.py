@@ -81,7 +81,7 @@ class InputCheck:
         most = len(batches) + _INDIRECT_BATCHES_MAX
         has_returns = False
         for _, batch in zip(range(most), batches):
-            page = self._ask("ventilator", "values", pb.ValuesRequest(batch=batch))
+            page = self._connection.ask("ventilator", "values", pb.ValuesRequest(batch=batch))
             status = self._connection.command(pb.Command.STATUS, batch)
             spec, has_ended = page.spec, any(state.phase in ENDS for state in status.states)
             returns = bool(spec.files.returned or spec.files.returned_failed)
@@ -105,7 +105,7 @@ class InputCheck:
         ended: set[int] = set()
         folder, why = spec.files.return_to or spec.cwd, _why_returned(values)
         while True:
-            page = self._ask("sink", "read", request)
+            page = self._connection.ask("sink", "read", request)
             for row in page.rows:
                 ended.add(row.task)
                 end_us = max(spec.submitted_unix_us, row.start_unix_us + row.run_us)
@@ -173,17 +173,8 @@ class InputCheck:
             if not page.tasks:  # its submitter has more to send
                 self._unfinished = page.batch
                 return
-            page = self._ask("ventilator", "values",
-                             pb.ValuesRequest(batch=page.batch, cursor=page.next))
-
-    def _ask(self, server: str, kind: str, request: Any) -> Any:
-        request.request = next(self._connection.requests)
-        with self._connection.link(server) as link:
-            answer = link.ask(
-                pb.Envelope(**{f"{kind}_request": request}),
-                lambda each: bool(getattr(each, f"{kind}_reply").request == request.request),
-                self._connection.patience)
-        return getattr(answer, f"{kind}_reply")
+            page = self._connection.ask("ventilator", "values",
+                                        pb.ValuesRequest(batch=page.batch, cursor=page.next))
 
 
 def _why_returned(page: pb.ValuesReply) -> str:

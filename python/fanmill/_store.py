@@ -204,12 +204,9 @@ class Store:
     def on_all_read(self) -> None:
         """Allows the sink to delete the large results. Without this, it keeps them for longer."""
         if self._has_large_results and not self.has_returned_files:
-            request = pb.StoreRequest(batch=self._watch.batch, is_delivered=True,
-                                      request=next(self._connection.requests))
-            with contextlib.suppress(Unavailable), self._connection.link("sink") as link:
-                link.ask(pb.Envelope(store_request=request),
-                         lambda reply: reply.store_reply.request == request.request,
-                         self._connection.patience)
+            request = pb.StoreRequest(batch=self._watch.batch, is_delivered=True)
+            with contextlib.suppress(Unavailable):
+                self._connection.ask("sink", "store", request)
 
     def _on_refusal(self, parcel: Parcel, reply: pb.StoreReply, waited: float) -> None:
         if reply.shortage:

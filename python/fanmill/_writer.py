@@ -14,7 +14,7 @@ from ._stale import InputCheck
 from ._store import ASK_FOR_ROOM_S, Item, Parcel, Store
 
 _APPEND_TASKS_MAX = 8192
-_APPEND_BYTES_AIM = 256 << 10
+APPEND_BYTES_AIM = 256 << 10
 _UNSAVED_BYTES_MAX = 2 << 20
 _UNSAVED_APPENDS_MAX = 64
 _GATHER_S = 0.01
@@ -81,7 +81,7 @@ class Source:
                 break
             values.append(value)
             size += len(value)
-            if size > _APPEND_BYTES_AIM or now() > until:
+            if size > APPEND_BYTES_AIM or now() > until:
                 break
         else:
             self.is_over = len(values) < most

@@ -194,6 +194,14 @@ class Detach(ClientTest):
         self.assertTrue(failed.error.endswith("ZeroDivisionError: division by zero"), failed.error)
         self.assertRaises(ZeroDivisionError, list, pool.attach("night"))
 
+    def test_the_cluster_reports_a_call_that_raises_beside_a_large_result(self):
+        pool = self.executor()
+        number = pool.detach(lambda n: bytes(3_000_000 // n), [1, 0], name="night", chunksize=2)
+        failed, = self.cluster.batch(number).results(timeout=rig.LONG_S)
+        self.assertEqual(failed.code, 113)
+        large, error = self.attach("night", return_exceptions=True)
+        self.assertEqual((large, type(error)), (bytes(3_000_000), ZeroDivisionError))
+
     def test_yields_the_results_of_fanmill_retry_in_their_places(self):
         pool, paths = self.executor(), [self.signals / str(number) for number in range(5)]
         for number in 0, 2:

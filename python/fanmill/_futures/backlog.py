@@ -147,7 +147,7 @@ class Backlog:
         with self._lock:
             schedule = self._schedule
             while (promoted := schedule.next_to_start()) is not None:
-                self._start(promoted)
+                self.start(promoted)
             if blind_max is not None and time.monotonic() < self._calm_until:
                 return None
             while pack := schedule.take(blind_max):
@@ -168,10 +168,13 @@ class Backlog:
         with self._lock:
             return dict(self._schedule.sent)
 
-    def pack_of(self, task: int) -> Calls | None:
-        """Returns None for a task that was withdrawn. The calls of the task count as started."""
+    def start(self, task: int) -> Calls | None:
+        """Counts the calls of the task as started, and returns them. None: it was withdrawn."""
         with self._lock:
-            self._start(task)
+            if pack := self._schedule.ahead.pop(task, None):
+                self._schedule.sent[task] = pack
+                pack.job.receiver.start(pack.targets)
+                pack.is_claimed = True
             return self._schedule.sent.get(task)
 
     def settle(self, task: int, parts: Iterable[Ends | Calls], rest: Calls | None = None) -> None:
@@ -208,7 +211,7 @@ class Backlog:
             packs = []
             for task in tasks:
                 if task not in withdrawn:
-                    self._start(task)
+                    self.start(task)
                 elif pack := schedule.ahead.pop(task, None) or schedule.sent.pop(task, None):
                     packs.append(pack)
             schedule.put_back(packs)
@@ -248,12 +251,6 @@ class Backlog:
     def _take_stopped(self) -> list[Ends]:
         calls = [self._schedule.take_waiting(each) for each in self._stopped if not each.done()]
         return [failure_of(call, Cancelled(_STOPPED)) for call in calls if call]
-
-    def _start(self, task: int) -> None:
-        if pack := self._schedule.ahead.pop(task, None):
-            self._schedule.sent[task] = pack
-            pack.job.receiver.start(pack.targets)
-            pack.is_claimed = True
 
     def _fail(self, calls: Calls, error: BaseException) -> None:
         if not calls.is_claimed:

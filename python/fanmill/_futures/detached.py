@@ -160,7 +160,8 @@ def _outcome(result: Result, position: int, loader: AnswerLoader,
     (output := Output(None)).add(result.stdout, is_last=True)
     if not result.ok and result.stderr.startswith(ANSWER_LINE.encode()):
         result.value = base64.b64decode(result.stderr.partition(b"\n")[0][len(ANSWER_LINE):])
-    if result.value:
+    if value := result.value or output.answer:
+        result.value = value
         answer = loader.answer_of(result)
         output.add(answer.output, is_last=True)
         return loader.load(answer, result.host)
@@ -185,9 +186,5 @@ def _list_batches(connection: Connection) -> list[pb.BatchProgress]:  # R174
 
 def _spec_of(connection: Connection, batch: int) -> pb.Spec | None:
     """Returns None if the ventilator has deleted the batch."""
-    request = pb.ValuesRequest(batch=batch, request=next(connection.requests))
-    with connection.link("ventilator") as link:
-        reply = link.ask(pb.Envelope(values_request=request),
-                         lambda reply: reply.values_reply.request == request.request,
-                         connection.patience).values_reply
+    reply = connection.ask("ventilator", "values", pb.ValuesRequest(batch=batch))
     return reply.spec if reply.HasField("spec") else None

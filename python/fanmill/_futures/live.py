@@ -111,7 +111,7 @@ class LiveOutput:
     def _on_reply(self, task: int, message: pb.Envelope) -> None:
         self._asked, self._due = None, 0.0
         for running in message.activity_reply.tasks:
-            self._backlog.pack_of(running.task)
+            self._backlog.start(running.task)
         reply = message.output_reply
         if reply.state != pb.OutputReply.RUNNING or not reply.stdout_bytes:
             return

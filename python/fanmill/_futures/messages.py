@@ -31,6 +31,7 @@ class Frame(bytes, enum.Enum):
     INITIALIZING = b"\x04"
     INITIALIZED = b"\x05"
     STALL = b"\x06"  # a call is slow; a hidden Stall in base64
+    ANSWER = b"\x07"  # likewise the Answer of a failed task, if it is too large for its stderr
 
 
 def source_file(checksum: int) -> str:

@@ -15,8 +15,8 @@ from .messages import FRAME_BEGIN, FRAME_END, HIDE_BEGIN, HIDE_END, Frame, Stall
 from .schedule import Job
 from .tool.printing import handlers_of, target_of
 
-_FRAME = re.compile(b"%b([\x01-\x06])([^%b]*)%b" % (FRAME_BEGIN, FRAME_END, FRAME_END))
-_OPEN_FRAME = re.compile(b"%b[\x01-\x06]|(%b)\\Z" % (
+_FRAME = re.compile(b"%b([\x01-\x07])([^%b]*)%b" % (FRAME_BEGIN, FRAME_END, FRAME_END))
+_OPEN_FRAME = re.compile(b"%b[\x01-\x07]|(%b)\\Z" % (
     FRAME_BEGIN, b"|".join(FRAME_BEGIN[:size] for size in range(1, len(FRAME_BEGIN) + 1))))
 _Decoder = codecs.getincrementaldecoder("utf-8")
 
@@ -28,6 +28,7 @@ class Output:
         self.size = 0
         self.is_initializing = False
         self.stall: Stall | None = None
+        self.answer = b""
         self._job = job
         self._rest = b""
         self._decoders = {name: _Decoder("backslashreplace") for name in ("stdout", "stderr")}
@@ -65,6 +66,8 @@ class Output:
             _log(*json.loads(content))
         elif kind == Frame.STALL:
             self.stall = Stall(*pickle.loads(base64.b64decode(content)))
+        elif kind == Frame.ANSWER:
+            self.answer = base64.b64decode(content)
         elif kind in (Frame.INITIALIZING, Frame.INITIALIZED):
             self.is_initializing = kind == Frame.INITIALIZING
 

@@ -8,6 +8,7 @@ from typing import Any, Iterator
 from .._codec import VALUE_BYTES_MAX
 from .._errors import Error, printable
 from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
+from .._writer import APPEND_BYTES_AIM
 from .answers import failure_of
 from .backlog import Backlog
 from .captures import name_of
@@ -18,7 +19,6 @@ from .uploads import Uploads
 from .values import blobs
 from .values.blobs import Blob, BlobFolder
 
-_APPEND_BYTES_AIM = 256 << 10
 _APPEND_TASKS_MAX = 256
 _FUNCTION_BYTES_MAX = 2048
 _AHEAD_EVERY_S = 0.1
@@ -129,7 +129,7 @@ class SharedPacks(Packs):
             # A repeated pack overtakes those that wait ahead.
             self.costs_us.append(int(calls.is_claimed and self._backlog.has_ahead()))
             size += len(value)
-            if (self.last or calls.is_claimed or size > _APPEND_BYTES_AIM
+            if (self.last or calls.is_claimed or size > APPEND_BYTES_AIM
                     or len(values) >= _APPEND_TASKS_MAX):
                 break
         if not any(self.costs_us):
@@ -172,7 +172,7 @@ class SharedPacks(Packs):
                 references = self._uploads.try_send(self.taken, files)
             except NoRoom as error:
                 self._unsent = None
-                self._backlog.pack_of(self.taken)
+                self._backlog.start(self.taken)
                 self._backlog.settle(self.taken, [
                     calls if len(calls.items) > 1 else failure_of(calls, Error(str(error)))])
                 return None

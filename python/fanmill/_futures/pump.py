@@ -203,7 +203,7 @@ class Pump(threading.Thread):
         if result.status == "cancelled" and self.steering:
             with self.steering.lock:  # another thread may be withdrawing the task
                 pass
-        if pack := self.backlog.pack_of(result.task):
+        if pack := self.backlog.start(result.task):
             output = self._live.finish(pack, result)
             is_recalled = result.status == "cancelled" and pack.is_recalled
             self.backlog.settle(result.task, [pack] if is_recalled
@@ -213,7 +213,7 @@ class Pump(threading.Thread):
 
     def _on_stall(self, task: int, output: Output, host: str) -> None:
         """Ends the calls before the slow one, and sends those behind it to other slots."""
-        pack, stall = self.backlog.pack_of(task), output.stall
+        pack, stall = self.backlog.start(task), output.stall
         if not pack or not stall or pack.skipped or stall.at >= len(pack.items):
             return
         parts: list[Ends | Calls] = []

@@ -4,7 +4,7 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import threading
-from typing import Any, Callable, Iterable
+from typing import Any, Iterable
 
 from .. import fanmill_pb2 as pb
 from .._connection import Connection, pauses
@@ -69,19 +69,15 @@ class Steering:
                 self._connection.close()
 
     def _steer(self, action: pb.SteerBatch.Action, tasks: Iterable[int]) -> pb.Steered:
-        request = pb.SteerBatch(batch=self._writer.batch, request=next(self._model.requests),
-                                action=action, tasks=ranges_of(set(tasks)))
-        return self._ask(pb.Envelope(steer=request),
-                         lambda reply: reply.steered.request == request.request).steered
+        request = pb.SteerBatch(batch=self._writer.batch, action=action,
+                                tasks=ranges_of(set(tasks)))
+        return self._ask("steer", request) or pb.Steered()
 
     def _peek(self, request: pb.OutputRequest) -> pb.OutputReply:
-        request.request = next(self._model.requests)
-        return self._ask(pb.Envelope(output_request=request),
-                         lambda reply: reply.output_reply.request == request.request).output_reply
+        return self._ask("output", request) or pb.OutputReply()
 
-    def _ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool]) -> pb.Envelope:
+    def _ask(self, kind: str, request: Any) -> Any:
         if self._is_closed:
-            return pb.Envelope()
+            return None
         self._connection = self._connection or self._model.clone()
-        with self._connection.link("ventilator") as link:
-            return link.ask(request, is_reply, _PATIENCE_S)
+        return self._connection.ask("ventilator", kind, request, _PATIENCE_S)

@@ -24,7 +24,7 @@ from .reach import Key, Reach, Variable
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
-from .values.modules import Budget, is_users
+from .values.modules import Budget, is_users, stamp_of
 
 _REACHES_MAX = 128
 _QUICK_MODULES = 64
@@ -50,7 +50,7 @@ class Observer:
             {} if own_variables is None else getattr(os.environ, "_data"))
         self._own_variables = set(map(os.fsencode, own_variables or ()))
         self._first_variables = dict(self._environment)
-        self._sent = {path: _stamp_of(path) for path in sent}
+        self._sent = {path: stamp_of(path) for path in sent}
         self._reaches: dict[tuple[int, ...], Reach] = {}
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
         self._large: dict[Key, Variable] = {}
@@ -180,7 +180,7 @@ class Observer:
 
     def _check_sent(self) -> None:
         for path, stamp in self._sent.items():
-            if _stamp_of(path) != stamp:
+            if stamp_of(path) != stamp:
                 self._sent = {}
                 warn_caller(f"{path} has changed since the executor sent it, and the calls get its "
                             "earlier version. Make a new Executor to send it again")
@@ -244,14 +244,3 @@ def _levels() -> dict[str, int]:
     loggers: dict[str, Any] = {"root": logging.root, **logging.root.manager.loggerDict}
     return {name: level for name, each in loggers.items() if (level := getattr(each, "level", 0))
             or each is logging.root}
-
-
-def _stamp_of(path: str) -> object:
-    """A folder changes only if it gains or loses a file, apart from Python's caches."""
-    try:
-        if os.path.isdir(path):
-            return set(os.listdir(path)) - {"__pycache__"}
-        status = os.stat(path)
-    except OSError:
-        return None
-    return status.st_size, status.st_mtime_ns

@@ -14,7 +14,7 @@ from ..._errors import Error
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators
 from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint, has_state, is_code
-from ..values.modules import Budget, Version, is_users, is_users_file, version_of
+from ..values.modules import Budget, Version, is_users, is_users_file, stamp_of, version_of
 
 _MISSING = object()
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
@@ -69,7 +69,7 @@ class Imports:
             return True
         if self._imports and self._budget.allows(time.monotonic()):
             with self._budget:  # only the calls import these modules, so their files decide
-                return any(_stamp_of(each.path) != each.stamp
+                return any(stamp_of(each.path) != each.stamp
                            for name, each in self._imports.items() if name not in self._expected)
         return False
 
@@ -133,7 +133,7 @@ class _Loader(importlib.machinery.SourceFileLoader):
         return importlib.machinery.SourceFileLoader, (self.name, self.path)
 
     def exec_module(self, module: ModuleType) -> None:
-        stamp, found = _stamp_of(self.path), self.get_data(self.path)
+        stamp, found = stamp_of(self.path), self.get_data(self.path)
         record, source = self._imports.on_import(self.name, self.path, found, stamp)
         code = None
         with contextlib.suppress(OSError, KeyError, AttributeError, TypeError):
@@ -157,14 +157,6 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
                         if inner[:2] != "__" and has_state(each))
         elif name[:2] != "__" and has_state(value):
             yield name, value
-
-
-def _stamp_of(path: str) -> object:
-    try:
-        status = os.stat(path)
-    except OSError:
-        return None
-    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _refusal(path: str) -> Error:

@@ -1,6 +1,7 @@
 """Sends the prints and the log records of the calls to the client."""
 from __future__ import annotations
 
+import base64
 import contextlib
 import io
 import json
@@ -54,12 +55,16 @@ class Printer:
     def send(self, frame: Frame, content: bytes = b"") -> None:
         self.write(FRAME_BEGIN + frame.value + content + FRAME_END)
 
+    def send_hidden(self, frame: Frame, content: bytes) -> None:
+        self.send(frame, HIDE_BEGIN + base64.b64encode(content) + HIDE_END)
+
     def write(self, data: bytes) -> None:
         if not self.is_live:
             self._waiting += data
             return
-        while data:
-            data = data[os.write(2, data):]
+        rest = memoryview(data)
+        while rest:
+            rest = rest[os.write(2, rest):]
 
     def _on_fork(self) -> None:
         if not self.is_live:

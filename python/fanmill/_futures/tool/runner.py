@@ -29,6 +29,7 @@ from .stalls import StallWatch
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
 _TRACEBACK_BYTES_MAX = 8 << 10
+_FAILED_BYTES_MAX = 256 << 20  # of an answer that travels as output, whose limit is 1 GiB
 _EXIT_S = 5.0
 
 
@@ -179,14 +180,21 @@ class _Runner:
         del self._process.warnings[:], self._loader.warnings[:]
         data = pickle.dumps((*answer[:5], self.printer.take(), warnings, generators.take_draws(),
                              self._imports.take_packages(), answer.is_broken), 5)
-        if answer.errors and pack.retries is not None and len(data) <= INLINE_BYTES_MAX:
-            # Without a client, only a failed task shows the exception in `fanmill status`.
-            traceback = next(iter(answer.errors.values()))[1].rstrip().encode(errors="replace")
-            text = traceback[-_TRACEBACK_BYTES_MAX:].decode(errors="ignore")
-            raise Failed(f"{ANSWER_LINE}{base64.b64encode(data).decode()}\n{text}\n", RAISED_CODE)
+        if answer.errors and pack.retries is not None:
+            self._fail(answer, data)
         if self._store and len(data) > INLINE_BYTES_MAX:
             return pickle.dumps(self._store(data))
         return data
+
+    def _fail(self, answer: Answer, data: bytes) -> None:
+        """Without a client, only a failed task shows the exception in `fanmill status`."""
+        traceback = next(iter(answer.errors.values()))[1].rstrip().encode(errors="replace")
+        text = traceback[-_TRACEBACK_BYTES_MAX:].decode(errors="ignore")
+        if len(data) <= INLINE_BYTES_MAX:
+            raise Failed(f"{ANSWER_LINE}{base64.b64encode(data).decode()}\n{text}\n", RAISED_CODE)
+        if self.printer.is_live and len(data) <= _FAILED_BYTES_MAX:
+            self.printer.send_hidden(Frame.ANSWER, data)
+            raise Failed(f"{text}\n", RAISED_CODE)
 
     def _run(self, pack: Pack) -> Answer:
         if pack.surroundings != self._surroundings:

@@ -1,12 +1,11 @@
 """Reports a slow call in a pack, so that the other calls of the pack do not wait for it."""
 from __future__ import annotations
 
-import base64
 import pickle
 import threading
 import time
 
-from ..messages import HIDE_BEGIN, HIDE_END, INLINE_BYTES_MAX, Answer, Frame, Stall
+from ..messages import INLINE_BYTES_MAX, Answer, Frame, Stall
 from .printing import Printer
 
 _LOOK_S = 0.1
@@ -54,4 +53,4 @@ class StallWatch:
         data = pickle.dumps(tuple(Stall(at, tuple(before) if is_final else None)))
         if len(data) > INLINE_BYTES_MAX:
             data = pickle.dumps(tuple(Stall(at, None)))
-        self._printer.send(Frame.STALL, HIDE_BEGIN + base64.b64encode(data) + HIDE_END)
+        self._printer.send_hidden(Frame.STALL, data)

@@ -28,7 +28,7 @@ class Limits(NamedTuple):
     bytes: int
 
 
-FULL, BRIEF = Limits(1_000_000, 4 << 30), Limits(10_000, 64 << 20)
+FULL, BRIEF = Limits(500_000, 4 << 30), Limits(10_000, 64 << 20)
 
 _SINGLY_MAX = 3000  # parts of a value that the reader takes singly, although they are plain
 _DEPTH_MAX = 30  # of the recursion; deeper parts wait in a list

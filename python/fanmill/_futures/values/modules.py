@@ -6,6 +6,7 @@ import functools
 import importlib.util
 import os
 import re
+import stat
 import sys
 import sysconfig
 import time
@@ -73,6 +74,17 @@ def home_of(value: Any) -> ModuleType | None:
         if found is value:
             return module
     return None
+
+
+def stamp_of(path: str) -> object:
+    """A folder changes only if it gains or loses a file, apart from Python's caches."""
+    try:
+        status = os.stat(path)
+        if stat.S_ISDIR(status.st_mode):
+            return set(os.listdir(path)) - {"__pycache__"}
+    except OSError:
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def version_of(package: str) -> Version:
