@@ -126,6 +126,12 @@ void FileClient::Ask(Outbox& outbox) {
     request.set_release(plan_.seed % 4 == 0);
     Send(std::exchange(request, {}), outbox);
   }
+  if (plan_.seed % 3 == 0 && durable_ > 2) {  // The other holds must keep their pieces. R205
+    pb::Hold& dropped = *request.add_dropped() = holds_.front();
+    dropped.clear_names();
+    has_dropped_first_ = true;
+    Send(std::exchange(request, {}), outbox);
+  }
   if (durable_ == holds_.size()) return;
   *request.add_holds() = holds_[durable_];
   Send(std::move(request), outbox);
@@ -180,6 +186,8 @@ void FileClient::OnPieces(const pb::StoreReply& reply) {
       ++counters_["piece_read"];
     } else if (!bytes.empty()) {
       checker_.Fail("the store has returned other bytes for a piece");
+    } else if (has_dropped_first_ && i < kPiecesPerHold) {
+      ++counters_["piece_dropped"];
     } else if (files_.IsNeeded(batch_, hold) && !plan_.may_be_lost) {
       checker_.Fail("the store has lost a durable piece of a hold of the kind " +
                     pb::Hold::Kind_Name(hold.kind()));

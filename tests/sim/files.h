@@ -1,5 +1,5 @@
 // Files in the simulator: a client that keeps pieces in the store for one batch, and the checks of
-// the store and of the workers' uploads. R178 to R180, R183
+// the store and of the workers' uploads. R178 to R180, R183, R205
 #ifndef FANMILL_TESTS_SIM_FILES_H_
 #define FANMILL_TESTS_SIM_FILES_H_
 
@@ -74,6 +74,7 @@ class FileClient final : public Node {
   uint32_t batch_ = 0;
   std::vector<pb::Hold> holds_;
   size_t durable_ = 0;  // So many of the first holds are acknowledged.
+  bool has_dropped_first_ = false;
   uint64_t request_ = 0;
   uint64_t hold_request_ = 0;
   uint64_t get_request_ = 0;
