@@ -274,6 +274,11 @@ class Assignments(executor_rig.PrivateTest):
                 "generator": ("random.Random(1)", "value.seed(2)"),
                 "deep": ("functools.reduce(lambda a, _: [a], range(99), [])",
                          "functools.reduce(lambda a, _: a[0], range(99), value).append(1)"),
+                "square": ("[numpy.arange(4).reshape(2, 2)]", "value[0] = value[0].T"),
+                "function": ("[textwrap.wrap]", "value[0] = textwrap.fill"),
+                "seeded": ("[numpy.random.default_rng(0)]",
+                           "value[0] = numpy.random.default_rng(5)"),
+                "factory": ("collections.defaultdict(int)", "value.default_factory = list"),
                 "objects": ("numpy.array(['a', None])", "value[1] = 'b'")}
         if importlib.util.find_spec("pandas"):
             made["frame"] = ("__import__('pandas').DataFrame({'a': range(99), 'b': 'x'})",
@@ -291,6 +296,28 @@ class Assignments(executor_rig.PrivateTest):
                 call(pool, getattr(held, f"of_{name}"))
                 self.assert_warns_once_of(f"held.{name}_")
 
+    def test_warns_of_a_nested_setting_that_a_tight_loop_changes_and_restores(self):
+        held = self.module("held", """
+            from types import SimpleNamespace
+            SETTINGS = SimpleNamespace(fit=SimpleNamespace(rate=0))
+            def rate(): return SETTINGS.fit.rate""")
+        pool = self.executor(1)
+        for held.SETTINGS.fit.rate in *[0] * 3000, 1, 0:
+            pool.submit(held.rate)
+        pool.shutdown()
+        self.assert_warns_once_of("held.SETTINGS")
+
+    def test_warns_of_a_deleted_attribute_and_of_a_variable_with_a_computed_name(self):
+        held = self.module("held", """
+            A = 1
+            class Base: k = 1
+            class Child(Base): k = 2""")
+        del held.Child.k
+        held.A = 2
+        call(self.executor(1), lambda name: (held.Child.k, getattr(held, name)), "a".upper())
+        self.assert_warns_once_of("held.Child.k")
+        self.assert_warns_once_of("held.A")
+
     def test_finds_a_variable_behind_a_function_in_a_large_table_or_an_object(self):
         rules = self.module("rules", """
             import collections
@@ -307,6 +334,7 @@ class Assignments(executor_rig.PrivateTest):
         used = self.module("used", """
             import concurrent.futures, ipaddress, logging, random, re, sqlite3, threading
             from os import environ
+            from sys import stdout
             LOG, LOCK, WORDS = logging.getLogger("used"), threading.Lock(), re.compile("a+")
             DB, NET = sqlite3.connect(":memory:"), ipaddress.ip_network("10.0.0.0/8")
             THREADS, RANDOM = concurrent.futures.ThreadPoolExecutor(1), random.Random()
@@ -315,7 +343,8 @@ class Assignments(executor_rig.PrivateTest):
             def use():
                 with LOCK:
                     LOG.debug("%s", (WORDS.match("a"), DB.execute("select 1"), PATHS, SETS))
-                return THREADS.submit(abs, -1).result(), str(NET.hostmask), bool(RANDOM and environ)
+                THREADS.submit(abs, -1).result()
+                return str(NET.hostmask), all((RANDOM, environ, stdout))
             """)
         self.addCleanup(used.THREADS.shutdown)
         self.addCleanup(used.DB.close)

@@ -12,10 +12,12 @@ import unittest.mock
 import weakref
 from concurrent.futures import BrokenExecutor
 
+import cloudpickle
 import executor_rig
 import fanmill
 import numpy
 import rig
+from fanmill._futures.tool.writes import Witness
 from executor_rig import call, needs, values
 
 CONFIG = {"model": "small", "cut": 1}
@@ -165,6 +167,11 @@ class Copies(PoolTest):
             seen, table[7] = table[7], value
             return seen
 
+        def add_in_table(item):
+            seen, row = grid[0][item * 0], grid[0]
+            row[item * 0] += {50: 1, 51: -1}.get(item % 100, 0)
+            return seen
+
         def slowly(item):
             time.sleep(0.004)
             return swap(rows, 7, item == 2)
@@ -180,6 +187,7 @@ class Copies(PoolTest):
             setattr(slots, "flag", item % 100 == 50)
             return seen
         nested, array, slots = {"a": [[False]]}, numpy.zeros(3, bool), Slots()
+        grid = [[0] * 3000]
         heap, table, rows = [False], [False] * 3000, [False] * 300
         for name, function, calls in (
                 ("argument", lambda item: swap(nested["a"][0], 0, item % 100 == 50), 3000),
@@ -187,9 +195,20 @@ class Copies(PoolTest):
                 ("slot", in_slot, 3000),
                 ("library", lambda item: heapq.heapreplace(heap, item % 100 == 50), 3000),
                 ("large, in a helper", lambda item: swap_in_table(item % 100 == 50), 3000),
+                ("large, by an alias", add_in_table, 3000),
                 ("large, in a slow call", slowly, 40)):
             with self.subTest(name):
                 self.assertEqual(set(values(self.pool, function, range(calls))), {False})
+
+    def test_only_a_write_to_a_captured_value_calls_for_single_checks(self):
+        def label(row, table):
+            row["name"] = table[row["id"]]
+            return numpy.sort([row["id"]])
+        for keywords, is_write in ({"table": {}}, False), ({"row": {}}, True):
+            witness = Witness([None, functools.partial(label, **keywords)], ())
+            self.assertEqual(witness.has_seen_writes, is_write)
+        reader = cloudpickle.loads(cloudpickle.dumps(lambda key: keywords.get(key)))
+        self.assertFalse(Witness([None, reader], ()).needs_looks)
 
     def test_each_call_of_a_map_has_its_own_copy_of_a_repeated_item(self):
         for item in numpy.zeros(3), self.pool.share(numpy.zeros(3)):

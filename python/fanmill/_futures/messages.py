@@ -59,7 +59,7 @@ class Surroundings(NamedTuple):
     levels: dict[str, int]  # of the loggers
     kept: set[str]  # the names of the blobs that a process may keep loaded
     files: dict[str, int]  # the checksum of each module of the user
-    fingerprints: dict[tuple[str, str], int]  # of the variables that the calls use, by module
+    fingerprints: dict[tuple[str, str], int | None]  # of the used variables; None: it is absent
     compiler: str
 
 

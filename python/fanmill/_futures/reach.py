@@ -10,21 +10,22 @@ import collections
 import dis
 import sys
 import time
-import zlib
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, Iterable, Iterator
 
 from .captures import read_code
 from .values import generators
-from .values.fingerprints import FULL, fingerprint, has_state, is_code, plain_checksum, state_of
+from .values.fingerprints import fingerprint, plain_checksum, small_checksum
 from .values.modules import Budget, home_of, is_users
+from .values.parts import has_settings, has_state, is_code, is_own
 from .values.snapshots import ATOMS
 
 Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
 _QUICK_COUNT = 32  # variables that each call checks; the others have a budget
-_QUICK_BYTES = 2048
+_QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
+_DYNAMIC_NAMES = {"globals", "eval", "exec", "getattr", "vars", "__dict__"}
 _LARGE_S = 0.005  # a variable that takes longer to read is large
 _MISSING = object()
 _first_values: dict[Key, tuple[object, int | None, object]] = {}  # see _is_first()
@@ -34,7 +35,7 @@ class Variable:
     """The value of a variable, and the checksums of its content at one time."""
 
     def __init__(self, value: Any, module: ModuleType) -> None:
-        begun = time.monotonic()
+        begun = time.thread_time()
         self.value, self.module = value, module
         self.first = fingerprint(value, module)
         self.can_change = type(value) not in ATOMS and has_state(value) and (
@@ -43,11 +44,11 @@ class Variable:
         self._has_changed = False
         self.own_mark = (  # the parts that a fingerprint leaves out
             None if self.first.is_whole else id(value),
-            hash(tuple(value)) if type(value) is dict else None,
             self._content if generators.is_generator(type(value)) else None)
         self.checked_at = time.monotonic()
         # The functions that use a large value share its checksums, and one budget for its checks.
-        self.budget = Budget() if self.checked_at - begun > _LARGE_S else None
+        self.budget = Budget() if time.thread_time() - begun > _LARGE_S and not (
+            small_checksum(value) or (0, False))[1] else None
 
     def has_changed(self) -> bool:
         if self.can_change and not self._has_changed:
@@ -79,7 +80,7 @@ class Reach:
         search = _Search(self.roots, large)
         variables = search.variables
         self.unread = [key for key, each in variables.items() if each.first.checksum is None]
-        self.fingerprints = dict(_fingerprints_of(variables))
+        self.fingerprints = {**dict.fromkeys(search.inherited), **dict(_fingerprints_of(variables))}
         self._budget = Budget()
         self._bindings = search.bindings
         self._owners = [(vars(each), len(vars(each))) for each in search.owners]
@@ -87,13 +88,15 @@ class Reach:
                        for each in search.functions]
         self._quick_bindings = self._bindings[:_QUICK_COUNT]
         self._quick_codes = self._codes[:_QUICK_COUNT]
-        self._quick_contents: list[tuple[Any, int]] = []
+        self._quick_contents: list[tuple[Any, object]] = []
         self._contents: dict[Key, Variable] = {}  # the others
         for at, (key, each) in enumerate(variables.items()):
-            if at < _QUICK_COUNT and not each.budget and (
-                    content := _content_of(each.value, _QUICK_BYTES)):
+            kind, content = type(each.value), None
+            if at < _QUICK_COUNT and each.can_change and (
+                    kind.__name__ in _QUICK_KINDS or has_settings(kind)) and (
+                    content := small_checksum(each.value)):
                 self._quick_contents.append((each.value, content))
-            elif each.can_change:
+            if each.can_change and (each.budget or not (content and content[1])):
                 self._contents[key] = each
         self._large = [each for each in self._contents.values() if each.budget]
 
@@ -105,7 +108,7 @@ class Reach:
         if not _are_unchanged(self._quick_codes):
             return False
         for value, content in self._quick_contents:
-            if _content_of(value, _QUICK_BYTES) != content:
+            if small_checksum(value) != content:
                 return False
         return True
 
@@ -139,11 +142,16 @@ class _Search:
         self.bindings: list[tuple[Any, str, Any]] = []  # the namespace, name and value of each
         self.owners: list[Any] = []  # modules and classes
         self.functions: list[FunctionType] = []
+        self.inherited: list[Key] = []  # a worker's class must not have these itself
         self._large = large
+        self._open: list[Any] = []  # modules of which the code may use any variable
         self._names: set[str] = set()
         self._keys: set[Key] = set()
         self._seen: dict[int, Any] = {}
         self._queue = collections.deque(roots)
+        if any(type(each) is CodeType and _DYNAMIC_NAMES.intersection(each.co_names)
+               for each in roots):
+            self._open += filter(is_users, roots)
         for root in roots:
             if (home := home_of(root)) and "." not in root.__qualname__:
                 self._watch(home, root.__qualname__)
@@ -158,8 +166,9 @@ class _Search:
             for owner in self.owners:
                 for name, value in list(vars(owner).items()):
                     is_special = name[:1] == name[-1:] == "_"
-                    if (not is_special or is_code(value) if isinstance(owner, type)
-                            else not is_special and name in self._names):
+                    if (not is_special or is_code(value) and "annotate" not in name
+                            if isinstance(owner, type)
+                            else not is_special and (name in self._names or owner in self._open)):
                         self._watch(owner, name)
 
     def _visit(self, value: Any) -> None:
@@ -180,14 +189,21 @@ class _Search:
             if is_users(home_of(value)):
                 self.owners.append(value)
                 self._queue += value.__bases__
+                self.inherited += ((value.__module__, f"{value.__qualname__}.{name}")
+                                   for base in value.__mro__ if is_own(base) for name in vars(base)
+                                   if name[:2] != "__" and name not in vars(value))
 
     def _visit_function(self, function: FunctionType) -> None:
         module = sys.modules.get(function.__globals__.get("__name__", ""))
         if module and is_users(module):
             self.functions.append(function)
             self._queue.append(function.__code__)
-            if not {"globals", "eval", "exec"}.isdisjoint(function.__code__.co_names):
+            names = function.__code__.co_names
+            if not {"globals", "eval", "exec"}.isdisjoint(names):
                 self._queue.append(module)
+                self._open.append(module)
+            if _DYNAMIC_NAMES.intersection(names):
+                self._open += filter(is_users, map(vars(module).get, names))
             for name in read_code(function.__code__)[0]:
                 if name[:2] != "__" and name.isidentifier():  # pytest adds other names
                     self._watch(module, name)
@@ -231,18 +247,10 @@ def _are_unchanged(codes: list[tuple[FunctionType, Any, Any, Any]]) -> bool:
     return True
 
 
-def _content_of(value: Any, bytes_max: int = FULL.bytes) -> int | None:
-    """Returns a checksum of plain data that can change, which only this process compares."""
-    kind = type(value)
-    if kind not in (list, dict, set, bytearray):
-        if kind.__name__ == "ndarray" and value.nbytes <= _QUICK_BYTES:
-            return None if value.dtype.hasobject else zlib.crc32(value.tobytes()) + 1
-        if generators.is_generator(kind):
-            return generators.state_of(value) if bytes_max > _QUICK_BYTES else None
-        if kind in ATOMS or (value := state_of(value)) is None:
-            return None
-    found = plain_checksum(value, bytes_max) if len(value) <= bytes_max else None
-    return found and found[0]
+def _content_of(value: Any) -> int | None:
+    """Returns a checksum that only this process compares, or None if there is no quick one."""
+    return generators.state_of(value) if generators.is_generator(type(value)) else (
+        plain_checksum(value))
 
 
 def _is_first(key: Key, variable: Variable) -> bool:

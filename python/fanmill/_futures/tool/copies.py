@@ -17,6 +17,10 @@ from .writes import Witness
 
 _OWNER = "function"
 _CALL_PER_CHECK = 10  # a call that takes so much longer than a check gets a check of its own
+_LOSS_MIN_S, _LOSS_MAX_S = 0.001, 3.0  # for one call, and for all of them
+_SLOW = ("a map is slow, because its function writes to a large value that it has taken along, so "
+         "each call needs its own copy or check. Write to a new object instead, or keep a cache in "
+         "the initializer or in an imported module")
 
 
 class Copy:
@@ -37,11 +41,14 @@ class Copy:
         self._ignored: list[Any] = []
         self._mapped: list[mmap.mmap] = []
         self._mark: object = None
+        self._load_seconds = self._lost_seconds = 0.0
 
     def caller(self) -> Callable[[Any], Any]:
         """Returns a function that takes an item."""
         if self._call is None:
+            begun = time.monotonic()
             self._load()
+            self._load_seconds = time.monotonic() - begun
             self._call = _caller(self._loaded[1], self._pack.style)
         return self._call
 
@@ -49,6 +56,9 @@ class Copy:
         """Returns False if a call may have changed the copy. The next call then gets a new one."""
         if not self.can_change or self._call is None:
             return True
+        if self.needs_single_calls:
+            self._count_loss(self._load_seconds if self.has_changed else self.check_seconds,
+                             call_seconds - self._load_seconds * self.has_changed)
         if not self.has_changed and self._take_mark() == self._mark:
             witness = self._witness = self._witness or Witness(self._loaded, self._ignored)
             witness.accept()
@@ -60,6 +70,13 @@ class Copy:
         self._call = self.look = self._witness = None
         self.check_seconds = 0.0
         return False
+
+    def _count_loss(self, seconds: float, call_seconds: float) -> None:
+        if seconds > max(_LOSS_MIN_S, _CALL_PER_CHECK * call_seconds) and self._lost_seconds >= 0:
+            self._lost_seconds += seconds
+            if self._lost_seconds > _LOSS_MAX_S + seconds:
+                self._lost_seconds = -1.0
+                self._loader.warnings.append(_SLOW)
 
     def _load(self) -> None:
         pack, loader = self._pack, self._loader

@@ -13,8 +13,9 @@ from typing import Any, Iterator, NamedTuple, Sequence
 from ..._errors import Error
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators
-from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint, has_state, is_code
+from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
 from ..values.modules import Budget, Version, is_users, is_users_file, stamp_of, version_of
+from ..values.parts import has_state, is_code
 
 _MISSING = object()
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
@@ -38,7 +39,7 @@ class Imports:
         self._imports: dict[str, _Import] = {}
         self._expected: dict[str, int] = {}
         self._differing: list[str] = []
-        self._unchecked: dict[tuple[str, str], int] = {}
+        self._unchecked: dict[tuple[str, str], int | None] = {}
         self._has_clients_compiler = True
         self._has_news = False
         self._budget = Budget()

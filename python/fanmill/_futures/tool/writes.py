@@ -3,13 +3,15 @@ from __future__ import annotations
 
 import builtins
 import collections
-import contextlib
 import dis
 import functools
 import gc
 import math
+import operator
+import re
+import sys
 from types import CellType, CodeType, FunctionType, ModuleType
-from typing import Any, Iterable
+from typing import Any, Callable, Iterable, Iterator
 
 from ..values.modules import home_of
 from ..values.snapshots import ATOMS
@@ -17,9 +19,10 @@ from ..values.snapshots import ATOMS
 _VISITS_MAX = 2000
 _REFERENCES_MAX = 200  # that each look compares
 _BYTES_MAX = 8 << 10  # likewise
+_STACK_MIN = 8  # the reader of the code ignores jumps, so its stack needs a reserve
 _CONSTANT = (tuple, frozenset, type)  # a look covers only their inner objects
 _CHANGING_METHODS = {"add", "append", "clear", "discard", "extend", "fill", "insert", "pop",
-                     "remove", "setdefault", "sort", "update"}
+                     "popitem", "remove", "reverse", "setdefault", "sort", "update"}
 _DATA = (tuple, frozenset, list, dict, set, CellType, FunctionType)
 _READING_NAMES = {"abs", "bool", "divmod", "float", "get", "int", "len", "math", "max", "min",
                   "range", "round", "str", "sum", *dir(math)}
@@ -35,9 +38,9 @@ class Witness:
         self.has_seen_writes = _writes_to_arguments(loaded[-1])
         self.needs_looks = False  # False: the code can only read plain data
         self._objects: list[Any] = []
-        self._arrays: list[Any] = []
+        self._readers: list[Callable[[], Any]] = []  # each returns the bytes of a buffer
         self._references: list[Any] = []
-        self._bytes: list[bytearray] = []
+        self._bytes: list[Any] = []
         self._references_left, self._bytes_left = _REFERENCES_MAX, _BYTES_MAX
         seen, queue = {id(vars(builtins)), *map(id, ignored)}, collections.deque(loaded)
         for _ in range(_VISITS_MAX):
@@ -49,14 +52,12 @@ class Witness:
     def accept(self) -> None:
         """Takes the present state as the right one."""
         self._references = gc.get_referents(*self._objects)
-        self._bytes = [bytearray(memoryview(each)) for each in self._arrays]
+        self._bytes = [read() for read in self._readers]
 
     def sees_change(self) -> bool:
-        try:
-            return gc.get_referents(*self._objects) != self._references or (
-                self._bytes != self._arrays)
-        except Exception:  # a new member refuses the comparison with the old one
-            return True
+        found, known = gc.get_referents(*self._objects), self._references
+        return len(found) != len(known) or any(map(operator.is_not, found, known)) or bool(
+            self._readers) and [read() for read in self._readers] != self._bytes
 
     def _visit(self, value: Any) -> list[Any]:
         """Returns the inner objects."""
@@ -74,10 +75,12 @@ class Witness:
                     vars(value)]
         if issubclass(kind, (list, tuple, dict, set, frozenset)) and len(value) > _VISITS_MAX:
             return []
-        with contextlib.suppress(Exception), memoryview(value) as view:
-            if not view.readonly and view.c_contiguous and view.nbytes <= self._bytes_left:
-                self._bytes_left -= view.nbytes
-                self._arrays.append(value)
+        if kind.__name__ in ("ndarray", "array", "bytearray") and kind.__module__ in (
+                "numpy", "array", "builtins"):
+            size = value.nbytes if kind.__name__ == "ndarray" else sys.getsizeof(value)
+            if size <= self._bytes_left:
+                self._bytes_left -= size
+                self._readers.append(value.copy if kind is bytearray else value.tobytes)
         inner = gc.get_referents(value)
         if (gc.is_tracked(value) or kind is dict) and not issubclass(kind, _CONSTANT) and (
                 len(inner) < self._references_left):
@@ -87,21 +90,33 @@ class Witness:
 
 
 def _writes_to_arguments(function: Any) -> bool:
-    """The arguments of a partial or a method belong to the copy."""
-    if isinstance(function, FunctionType):
-        return False
+    """The arguments of a partial, and the object of a method, belong to the copy."""
+    arguments: list[Any] = []
+    keywords: dict[str, Any] = {}
     while isinstance(function, functools.partial):
+        arguments[:0], keywords = function.args, {**function.keywords, **keywords}
         function = function.func
+    if not isinstance(function, FunctionType):
+        arguments.insert(0, getattr(function, "__self__", function))
     code = getattr(function, "__code__", None) or getattr(type(function).__call__, "__code__", None)
-    return isinstance(code, CodeType) and not _written_names(code).isdisjoint(
-        code.co_varnames[:code.co_argcount + code.co_kwonlyargcount])
+    return isinstance(code, CodeType) and _writes(
+        code, {**dict(zip(code.co_varnames[:code.co_argcount], arguments)), **keywords})
 
 
 def _writes_to_captures(function: FunctionType) -> bool:
-    """A name such as `numpy.sort` is no write."""
-    code, names = function.__code__, function.__globals__
-    return any(name in code.co_freevars or name in code.co_names and name not in code.co_varnames
-               and not isinstance(names.get(name), ModuleType) for name in _written_names(code))
+    code = function.__code__
+    values = {name: function.__globals__.get(name) for name in code.co_names
+              if name not in code.co_varnames}
+    for name, cell in zip(code.co_freevars, function.__closure__ or ()):
+        values[name] = next(iter(gc.get_referents(cell)), None)
+    return _writes(code, values)
+
+
+def _writes(code: CodeType, values: dict[str, Any]) -> bool:
+    """A name such as `numpy.sort` or `series.add` is no write."""
+    return any(name in values and not (is_method and (
+        isinstance(values[name], ModuleType) or hasattr(type(values[name]), "__array_priority__")
+        and type(values[name]).__name__ != "ndarray")) for name, is_method in _visible_writes(code))
 
 
 def _only_reads(code: CodeType, names: dict[str, Any]) -> bool:
@@ -115,15 +130,43 @@ def _only_reads(code: CodeType, names: dict[str, Any]) -> bool:
 
 
 @functools.lru_cache(maxsize=256)
-def _written_names(code: CodeType) -> set[str]:
-    """Returns the outer variables that the code assigns, and all whose value it visibly changes."""
-    steps, names = list(dis.get_instructions(code)), set()
-    for step, second, third in zip(steps, steps[1:], [*steps[2:], steps[-1]]):
-        verb, _, scope = step.opname.partition("_")
-        if verb in ("STORE", "DELETE") and scope in ("GLOBAL", "DEREF") or (
-                verb == "LOAD" and scope.startswith(("GLOBAL", "DEREF", "FAST")) and (
-                    second.opname == "STORE_ATTR" or third.opname == "STORE_SUBSCR"
-                    or second.opname in ("LOAD_METHOD", "LOAD_ATTR")
-                    and second.argval in _CHANGING_METHODS)):
-            names.add(step.argval)
-    return names
+def _visible_writes(code: CodeType) -> set[tuple[str, bool]]:
+    """Returns the variables that the code changes, each with True if a method does that.
+
+    It notes for each place of the stack the variable from which the value was taken.
+    """
+    writes = set()
+    stack: list[str] = []
+    aliases: dict[str, str] = {}
+    for name, value, effect in _steps_of(code):
+        verb, _, scope = name.partition("_")
+        stack[:0] = [""] * (_STACK_MIN - len(stack))
+        taken = [stack.pop() for _ in range(min(-effect, len(stack) - 1))]
+        stack += [""] * effect
+        if verb == "LOAD" and scope.startswith(("GLOBAL", "DEREF", "FAST")):
+            stack[-effect:] = [aliases.get(value, value)] * effect
+        elif verb == "LOAD" and scope in ("ATTR", "METHOD") and value in _CHANGING_METHODS:
+            writes.add((stack[-1 - effect], True))
+        elif verb in ("STORE", "DELETE") and scope in ("GLOBAL", "DEREF"):
+            writes.add((value, False))
+        elif verb in ("STORE", "DELETE") and scope in ("ATTR", "SUBSCR", "SLICE"):
+            writes.add((taken[-1 if verb == "DELETE" else -2], False))
+        elif name == "STORE_FAST":
+            aliases[value] = taken[0]
+        elif verb in ("CALL", "BUILD"):
+            stack[-1] = ""  # a new value
+        elif verb == "SWAP" and value <= len(stack):
+            stack[-1], stack[-value] = stack[-value], stack[-1]
+        elif name in ("ROT_TWO", "ROT_THREE"):  # Python 3.10
+            stack.insert(-1 if scope == "TWO" else -2, stack.pop())
+    return writes
+
+
+def _steps_of(code: CodeType) -> Iterator[tuple[str, Any, int]]:
+    """Yields the name, the argument and the effect on the stack. It splits double instructions."""
+    for step in dis.get_instructions(code):
+        if len(verbs := re.findall("LOAD_FAST|STORE_FAST", step.opname)) == 2:
+            for verb, name in zip(verbs, step.argval):
+                yield verb, name, 1 if verb == "LOAD_FAST" else -1
+        else:
+            yield step.opname, step.argval, dis.stack_effect(step.opcode, step.arg, jump=False)

@@ -2,22 +2,18 @@
 from __future__ import annotations
 
 import collections
-import contextlib
-import copyreg
-import functools
 import itertools
 import marshal
 import os
 import pickle
-import re
 import sys
 import zlib
-from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType,
-                   MemberDescriptorType, MethodType, ModuleType)
+from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from .generators import is_generator
-from .modules import is_users
+from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
+                    parts_of, reduced)
 
 # Equal source gives equal code only to equal compilers.
 COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize}"
@@ -34,17 +30,12 @@ _SINGLY_MAX = 3000  # parts of a value that the reader takes singly, although th
 _DEPTH_MAX = 30  # of the recursion; deeper parts wait in a list
 _MEMBER_BYTES_MAX = 1024  # on average, in a container that counts as one part
 _SLICE_COUNT = 4096
+_COPY_BYTES = 4 << 20  # of an array whose elements are not in order
+_SMALL_BYTES = 2048
+_SMALL_OBJECTS = 8
 _ATOMS = (int, float, complex, bool, type(None), range, slice)
 _CONTAINERS = (list, tuple, dict, set, frozenset, collections.deque)
 _SETTINGS = (*_ATOMS, str, bytes, *_CONTAINERS)
-_ORDERED = (list, tuple, collections.deque, collections.OrderedDict)
-_PRINTABLE = ("pathlib", "datetime", "decimal", "fractions", "uuid")
-# Dataclasses, the models of Pydantic and the estimators of scikit-learn have one of these.
-_MARKS_OF_SETTINGS = ("__dataclass_fields__", "__pydantic_fields__", "get_params")
-_NAMESPACES = ("SimpleNamespace", "Namespace")
-_WRAPPED = ("__func__", "fget", "__wrapped__", "func")
-# A library fills such attributes when the program only reads its object.
-_RECORD = re.compile(r"_(.*cache|has_|.*_id$)")
 
 
 class Fingerprint(NamedTuple):
@@ -61,49 +52,23 @@ def fingerprint(value: Any, module: ModuleType, limits: Limits = FULL) -> Finger
         return Fingerprint(None, False, reader.code)
 
 
-def plain_checksum(value: Any, bytes_max: int, is_tree: bool = False,
-                   refused: bytes = b"") -> tuple[int, int] | None:
-    """Returns the checksum and the size of atoms in built-in containers, and otherwise None.
+def plain_checksum(value: Any) -> int | None:
+    """Reads atoms in built-in containers quickly, but only for a comparison in this process."""
+    found = _PlainPickler(FULL.bytes).run(value)
+    return found and found[0]
 
-    With `is_tree`, each reference to a container counts, and a cycle gives None.
+
+def small_checksum(value: Any) -> tuple[int, bool] | None:
+    """Likewise reads a small value of plain data, arrays and settings.
+
+    Any other part counts by its identity, and then the second member is False.
     """
-    target = _Checksum(bytes_max, refused)
-    pickler = _PlainPickler(target, 5)
-    pickler.fast = is_tree
-    try:
-        pickler.dump(value)
-    except (ValueError, RuntimeError):
-        return None
-    return target.checksum, target.size
-
-
-def is_code(value: Any) -> bool:
-    return type(value) is FunctionType or _inner_of(value) is not None
-
-
-def has_state(value: Any) -> bool:
-    """Returns False for a function that only an assignment can change."""
-    return type(value) is not FunctionType or bool(
-        value.__closure__ or vars(value) or value.__defaults__ or value.__kwdefaults__)
-
-
-def state_of(value: Any) -> dict[str, Any] | None:
-    """Returns the attributes of an object that only holds settings, or that has a user's class."""
-    kind: Any = type(value)
-    if kind.__name__ in _NAMESPACES or (
-            (kind.__new__ is object.__new__ or type(kind.__new__) is FunctionType)
-            and not issubclass(kind, type) and (
-                is_users(sys.modules.get(kind.__module__))
-                or any(hasattr(kind, mark) for mark in _MARKS_OF_SETTINGS))):
-        return _attributes_of(value)
-    return None
+    pickler = _SmallPickler(_SMALL_BYTES)
+    found = pickler.run(value)
+    return found and (found[0], pickler.is_whole)
 
 
 class _TooLarge(Exception):
-    pass
-
-
-class _Unreadable(Exception):
     pass
 
 
@@ -121,8 +86,39 @@ class _Checksum:
 
 
 class _PlainPickler(pickle.Pickler):
+    def __init__(self, bytes_max: int, refused: bytes = b"") -> None:
+        self._target = _Checksum(bytes_max, refused)
+        super().__init__(self._target, 5)
+
+    def run(self, value: Any) -> tuple[int, int] | None:
+        """Returns the checksum and the size, or None if it refuses the value."""
+        try:
+            self.dump(value)
+        except (ValueError, RuntimeError):
+            return None
+        return self._target.checksum, self._target.size
+
     def reducer_override(self, value: Any) -> Any:
         raise ValueError("the value is not plain")
+
+
+class _SmallPickler(_PlainPickler):
+    is_whole = True
+    _count = 0
+
+    def reducer_override(self, value: Any) -> Any:
+        if value is int:
+            return NotImplemented
+        kind, self._count = type(value), self._count + 1
+        if self._count > _SMALL_OBJECTS:
+            raise ValueError("the value is too large")
+        if kind.__name__ == "ndarray" and value.nbytes <= _SMALL_BYTES:
+            self.is_whole &= not value.dtype.hasobject
+            return int, (value.tobytes(), value.shape)
+        if has_settings(kind):
+            return int, (id(kind),), dict(attributes_of(value))
+        self.is_whole = False
+        return int, (id(value),)
 
 
 class _Reader:
@@ -149,7 +145,7 @@ class _Reader:
         texts = [self._text(value, _SINGLY_MAX)]
         while self._deep:
             texts.append(self._text(self._deep.pop(), 0))
-        return _checksum_of(sorted(texts))
+        return _checksum_of(texts)
 
     def _text(self, value: Any, singly: int) -> str:
         kind = type(value)
@@ -167,6 +163,9 @@ class _Reader:
             return str(value.__name__)
         if known := self._texts.get(id(value)):
             return known[0]
+        if not self._is_in_library and (
+                value is os.environ or value is sys.stdout or value is sys.stderr):
+            return "of the process"
         if self._depth >= _DEPTH_MAX:
             self._deep.append(value)
             return kind.__name__
@@ -183,17 +182,20 @@ class _Reader:
 
     def _content(self, value: Any, singly: int) -> object:
         kind = type(value)
+        if kind in (list, tuple, dict, set, frozenset, Attributes):
+            return self._members(value, singly)
         if issubclass(kind, _CONTAINERS):
-            is_own = kind not in _CONTAINERS and is_users(sys.modules.get(kind.__module__))
-            return self._members(value, singly), is_own and self._text(
-                (kind, _attributes_of(value)), singly)
+            rest = (is_own(kind) and (kind, attributes_of(value)),
+                    isinstance(value, collections.deque) and value.maxlen,
+                    isinstance(value, collections.defaultdict) and value.default_factory)
+            return self._members(value, singly), self._text(rest, singly)
         if kind is FunctionType:
             self.code.append(value)
-        if (array := _array_of(value)) is not None:
-            return array.shape, str(array.dtype), self._elements(array)
-        if (parts := _parts_of(value)) is not None:
+        if arrays := arrays_of(value):
+            return [(each.shape, str(each.dtype), self._elements(each)) for each in arrays]
+        if (parts := parts_of(value)) is not None:
             return self._text(parts, singly)
-        if is_generator(kind) or value is os.environ:  # these have their own rules
+        if is_generator(kind):  # its seed may come from the operating system
             self.is_whole = False
             return None
         return self._of_library(value, singly)
@@ -201,44 +203,68 @@ class _Reader:
     def _of_library(self, value: Any, singly: int) -> object:
         """An object that pickle refuses, such as a connection, counts by its public settings."""
         if self._is_in_library:
-            return self._text(_reduced(value), singly)
+            return self._text(reduced(value), singly)
         self._is_in_library, deep_count = True, len(self._deep)
         try:
-            return self._text(_reduced(value), singly)
-        except _Unreadable:
+            return self._text(reduced(value), singly)
+        except Unreadable:
             self.is_whole = False
             del self._deep[deep_count:]
         finally:
             self._is_in_library = False
-        return self._text({name: each for name, each in _attributes_of(value).items()
-                           if name[:1] != "_" and issubclass(type(each), _SETTINGS)}, singly)
+        return self._text(Attributes((name, each) for name, each in attributes_of(value).items()
+                                     if name[:1] != "_" and issubclass(type(each), _SETTINGS)),
+                          singly)
 
     def _members(self, container: Any, singly: int) -> int:
-        """The order of a dict or a set does not count, because it may depend on hashes."""
-        is_ordered, count = isinstance(container, _ORDERED), len(container)
-        members = container.items() if isinstance(container, dict) else container
-        if count > singly:
-            if count > self._bytes_left // 8:
-                raise _TooLarge
-            members = list(members)
-            if found := plain_checksum(members, count * _MEMBER_BYTES_MAX, is_tree=True,
-                                       refused=os.fsencode(self._root)):
-                self._spend(found[1])
-                slices = ((at, members[at:at + _SLICE_COUNT])
-                          for at in range(0, count, _SLICE_COUNT))
-                return sum(map(zlib.crc32, map(marshal.dumps, slices if is_ordered else members,
-                                               itertools.repeat(2))))
+        """A library may fill a dict in the order of a set, so that order does not count."""
+        kind, count = type(container), len(container)
+        is_ordered = not issubclass(kind, (set, frozenset, Attributes)) and not (
+            kind is dict and self._is_in_library)
+        members = container
+        if issubclass(kind, collections.OrderedDict):
+            members = collections.OrderedDict.items(container)
+        elif issubclass(kind, dict):  # the method of a subclass may load values
+            members = dict.items(container)
+        if count > singly and (checksum := self._plain(list(members), is_ordered)) is not None:
+            return checksum
         texts = list(map(self._text, members, itertools.repeat(singly // (count or 1))))
         return _checksum_of(texts if is_ordered else sorted(texts))
 
+    def _plain(self, members: list[Any], is_ordered: bool) -> int | None:
+        """The quick way reads plain data, and a list of equal records with plain attributes."""
+        kind = type(members[0])
+        if len(members) > _SINGLY_MAX and is_own(kind) and has_settings(kind) and (
+                set(map(type, members)) == {kind}):
+            self.code.append(kind)
+            members = [(kind.__name__, dict(attributes_of(each))) for each in members]
+        pickler = _PlainPickler(len(members) * _MEMBER_BYTES_MAX, os.fsencode(self._root))
+        pickler.fast = True  # it refuses a cycle, on which marshal may not end
+        if not (found := pickler.run(members)):
+            return None
+        self._spend(found[1])
+        slices = ((at, members[at:at + _SLICE_COUNT])
+                  for at in range(0, len(members), _SLICE_COUNT))
+        return sum(map(zlib.crc32, map(marshal.dumps, slices if is_ordered else members,
+                                       itertools.repeat(2))))
+
     def _elements(self, array: Any) -> object:
+        """Leaves out the padding of records and of long doubles."""
         if getattr(array, "filename", None) and array.mode != "c":
             return None  # the values are those of the file
-        if array.nbytes > self._bytes_left:
-            raise _TooLarge
-        flat = array.__array__().ravel("K")
-        return self._members(flat.tolist(), 0) if flat.dtype.hasobject else self._bytes(
-            flat.view("u1"))
+        array = array.__array__()
+        if array.dtype.names:
+            return [self._elements(array[name]) for name in array.dtype.names]
+        self._spend(array.nbytes)
+        if array.dtype.hasobject:
+            return self._members(array.ravel().tolist(), 0)
+        checksum, rows = 0, array if array.ndim else array.reshape(1)
+        step = _COPY_BYTES * len(rows) // (array.nbytes or 1) + 1
+        for at in range(0, len(rows) if array.nbytes else 0, step):
+            part = rows[at:at + step].ravel()
+            checksum = zlib.crc32((part.astype(complex) if part.dtype.char in "gG" else part).view(
+                "u1"), checksum)
+        return checksum
 
     def _bytes(self, data: Any) -> str:
         self._spend(len(data))
@@ -252,102 +278,3 @@ class _Reader:
 
 def _checksum_of(texts: list[str]) -> int:
     return zlib.crc32(",".join(texts).encode(errors="replace"))
-
-
-def _parts_of(value: Any) -> Any:
-    """Returns the parts of code and of settings, and None for an object of another kind."""
-    kind = type(value)
-    package = kind.__module__.partition(".")[0]
-    if kind is FunctionType:
-        is_own = is_users(sys.modules.get(value.__globals__.get("__name__", "")))
-        own = (value.__code__, value.__defaults__, value.__kwdefaults__, _cells_of(value))
-        return own if is_own else (), vars(value)
-    if kind is CodeType:
-        return value.co_code, value.co_names, value.co_consts
-    if kind in (MethodType, BuiltinFunctionType):
-        return getattr(value, "__func__", value.__name__), value.__self__
-    if kind is MappingProxyType:
-        return dict(value)
-    if (inner := _inner_of(value)) is not None:
-        return inner, getattr(value, "args", ()), getattr(value, "keywords", ())
-    if (state := state_of(value)) is not None:
-        if not is_users(sys.modules.get(kind.__module__)):
-            state = _without_caches(kind, state)
-        return kind, {name: each for name, each in state.items()
-                      if name[:2] != "__" or name == "__pydantic_extra__"}
-    if package == "pandas" and kind.__name__ == "DataFrame":  # a mere read may merge its blocks
-        return value.columns, value.index, value.attrs, [each.array for _, each in value.items()]
-    return str(value) if package in _PRINTABLE else None
-
-
-def _reduced(value: Any) -> Any:
-    """Returns the parts that pickle would write, without the caches."""
-    kind: Any = type(value)
-    try:
-        if callable(value) and (hasattr(kind, "__wrapped__")
-                                or "__wrapped__" in _attributes_of(value)):
-            return value.__wrapped__  # a decorator, such as a compiler, has records of its process
-        reduce = copyreg.dispatch_table.get(kind)
-        parts = reduce(value) if reduce else kind.__reduce_ex__(value, 4)
-    except Exception:
-        raise _Unreadable from None
-    if isinstance(parts, str):
-        return parts
-    arguments, state, items, pairs = (*parts, None, None, None)[1:5]
-    if type(state) is dict:
-        state = _without_caches(kind, state)
-    return arguments, state, items and list(items), pairs and dict(pairs)
-
-
-def _without_caches(kind: type, state: dict[Any, Any]) -> dict[Any, Any]:
-    """A cached property stores its value under its own name."""
-    return {name: each for name, each in state.items() if type(name) is not str or not (
-        _RECORD.match(name) or name in _cached_properties(kind))}
-
-
-@functools.lru_cache(maxsize=256)
-def _cached_properties(kind: type) -> set[str]:
-    return {name for base in kind.__mro__ for name, each in vars(base).items()
-            if "cache" in type(each).__name__.lower() and hasattr(type(each), "__get__")}
-
-
-def _array_of(value: Any) -> Any:
-    kind = type(value)
-    if kind.__module__ == "numpy" and hasattr(kind, "flat"):
-        return value
-    if kind.__module__.startswith("torch") and hasattr(kind, "data_ptr") and hasattr(kind, "numpy"):
-        with contextlib.suppress(Exception):  # the pickle of a tensor has its address
-            tensor = value.detach().cpu().to_dense()
-            return (tensor.float() if "bfloat" in str(tensor.dtype) else tensor).numpy()
-    return None
-
-
-def _inner_of(value: Any) -> Any:
-    """Returns the function inside a method, a property, a cache or a partial, or else None."""
-    if type(value).__module__ in ("builtins", "functools") and not isinstance(
-            value, (type, ModuleType)):
-        for name in _WRAPPED:
-            if (inner := getattr(value, name, None)) is not None:
-                return inner
-    return None
-
-
-def _attributes_of(value: Any) -> dict[str, Any]:
-    """Does not run the code of a proxy."""
-    found = {}
-    with contextlib.suppress(AttributeError, TypeError):
-        found.update(object.__getattribute__(value, "__dict__"))
-    for base in type(value).__mro__:
-        for name, slot in vars(base).items() if vars(base).get("__slots__") else ():
-            if type(slot) is MemberDescriptorType:
-                with contextlib.suppress(AttributeError):
-                    found[name] = slot.__get__(value)
-    return found
-
-
-def _cells_of(function: FunctionType) -> list[Any]:
-    contents = []
-    for cell in function.__closure__ or ():
-        with contextlib.suppress(ValueError):  # the variable has no value yet
-            contents.append(cell.cell_contents)
-    return contents

@@ -39,6 +39,16 @@ def is_generator(kind: type) -> bool:
         kind.__name__ in NAMES and kind.__module__.startswith(("numpy.random", "torch")))
 
 
+def seeded_state_of(value: Any) -> Any:
+    """Returns the state of a generator of NumPy that has a seed from the program, or else None."""
+    if type(value).__name__ != "Generator" or not is_generator(type(value)):
+        return None
+    bits = getattr(value, "bit_generator", None)
+    entropy = getattr(getattr(bits, "_seed_seq", None), "entropy", None)
+    is_drawn = type(entropy) is int and entropy >> 64  # NumPy takes 128 bits from the system
+    return bits.state if bits and entropy is not None and not is_drawn else None
+
+
 def reduce(generator: Any) -> tuple[Any, ...]:
     make, arguments, *rest = generator.__reduce_ex__(5)
     entry = _numbered.pop(id(generator), None) or (generator, next(_numbers))
