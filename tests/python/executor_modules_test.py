@@ -134,6 +134,17 @@ class Edits(executor_rig.PrivateTest):
                 InteractiveShell.instance().run_cell(cell).raise_error()"""))
         self.assertEqual(done.stdout.split(), ["3", "3", "60", "60", "8000", "8000"])
 
+    def test_a_module_with_a_class_of_its_own_travels_by_its_name(self):
+        odd = self.module("odd", """
+            import sys
+            number = 7
+            class Odd(type(sys)): pass
+            sys.modules[__name__].__class__ = Odd""")
+        pool = self.executor(1)
+        self.assertEqual(call(pool, lambda: odd.number), 7)
+        odd.number = 8
+        self.assert_right_or_loud(pool, lambda: odd.number)
+
     def test_calls_follow_the_path_of_the_program(self):
         pool = self.executor(1)
         call(pool, abs, 1)
@@ -246,12 +257,36 @@ class Assignments(executor_rig.PrivateTest):
             LIST = [0] * 1_200_000
             def first(): return LIST[0]""")
         pool = self.executor(1)
-        for _ in range(5):
+        for n in range(6):
+            if n == 5:
+                tables.LIST.append(1)
             pool.submit(tables.first)
-        tables.LIST[0] = 1
-        pool.submit(tables.first)
         pool.shutdown()
         self.assert_warns_once_of("tables.LIST")
+
+    def test_warns_of_a_large_value_that_a_loop_changes_for_one_call(self):
+        tables = self.module("tables", """
+            LIST = [0] * 300_000
+            def first(): return LIST[0]""")
+        pool, alias = self.executor(1), tables.LIST
+        for alias[0] in *[0] * 20, 1, 0:
+            pool.submit(tables.first)
+        pool.shutdown()
+        self.assert_warns_once_of("tables.LIST has another value")
+
+    def test_warns_if_a_loop_that_may_write_is_too_quick_for_the_checks(self):
+        tables = self.module("tables", """
+            LIST, SMALL = [0] * 1_200_000, list(range(1000))
+            def first(*_): return LIST[0] + SMALL[0]""")
+        pool, state = self.executor(1), {}
+        futures = [pool.submit(tables.first) for _ in range(3000)]
+        self.assertEqual({each.result(rig.LONG_S) for each in futures}, {0})
+        self.assertEqual(set(values(pool, tables.first, range(1000), buffersize=1)), {0})
+        self.assertEqual(self.warned(), [])
+        for state["n"] in range(3000):
+            pool.submit(tables.first)
+        self.assert_warns_once_of("tables.LIST is too large")
+        self.assertEqual(self.warned("SMALL"), [])
 
     def test_warns_of_a_value_that_is_too_large_for_the_check(self):
         tables = self.module("tables", """

@@ -19,6 +19,7 @@ from .._spec import Tool, _module_path
 from .._store import Data, EmptyFolder
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .surroundings import Observer
+from .values import settings
 from .values.blobs import Blob, BlobFolder
 from .values.snapshots import ClientFreezer, Found, throw
 
@@ -58,6 +59,7 @@ class Launch:
         self._cwd = cwd and os.path.abspath(cwd)
         self._sent = _files_to_send(send)
         self._found = Found()
+        self._settings = settings.changed()  # some belong to the caller's thread
         # Two processes have to put equal strings into the same group.
         seed = os.environ.get("PYTHONHASHSEED", "")
         self._variables = {
@@ -71,7 +73,7 @@ class Launch:
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._variables, *_THREAD_VARIABLES, "CUDA_VISIBLE_DEVICES"]
         observer = Observer(blobs, bool(self._cwd), own_variables if self._is_private else None,
-                            _watched(self._sent))
+                            _watched(self._sent), self._settings)
         freezer = ClientFreezer(blobs.add_lasting, blobs, self._is_private)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None

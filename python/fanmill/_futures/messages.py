@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from .values.generators import Draw
 from .values.local_files import Place
 from .values.modules import Version
+from .values.settings import Settings
 from .values.snapshots import Snapshot
 
 SETUP_FILE = "setup"
@@ -61,6 +62,7 @@ class Surroundings(NamedTuple):
     files: dict[str, int]  # the checksum of each module of the user
     fingerprints: dict[tuple[str, str], int | None]  # of the used variables; None: it is absent
     compiler: str
+    settings: Settings
 
 
 class Style(enum.IntEnum):

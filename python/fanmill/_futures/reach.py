@@ -18,12 +18,11 @@ from .captures import read_code
 from .values import generators
 from .values.fingerprints import fingerprint, plain_checksum, small_checksum
 from .values.modules import Budget, home_of, is_users
-from .values.parts import has_settings, has_state, is_code, is_own
-from .values.snapshots import ATOMS
+from .values.parts import has_settings, is_code, is_fixed, is_own
 
 Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
-_QUICK_COUNT = 32  # variables that each call checks; the others have a budget
+_QUICK_COUNT = 32  # variables that each call checks, also within a stretch
 _QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
 _DYNAMIC_NAMES = {"globals", "eval", "exec", "getattr", "vars", "__dict__"}
 _LARGE_S = 0.005  # a variable that takes longer to read is large
@@ -38,16 +37,16 @@ class Variable:
         begun = time.thread_time()
         self.value, self.module = value, module
         self.first = fingerprint(value, module)
-        self.can_change = type(value) not in ATOMS and has_state(value) and (
-            self.first.checksum is not None)
+        self.can_change = not is_fixed(value) and self.first.checksum is not None
         self._content = self.can_change and (_content_of(value) or self.first.checksum)
         self._has_changed = False
         self.own_mark = (  # the parts that a fingerprint leaves out
             None if self.first.is_whole else id(value),
             self._content if generators.is_generator(type(value)) else None)
         self.checked_at = time.monotonic()
+        self.read_seconds = time.thread_time() - begun
         # The functions that use a large value share its checksums, and one budget for its checks.
-        self.budget = Budget() if time.thread_time() - begun > _LARGE_S and not (
+        self.budget = Budget() if self.read_seconds > _LARGE_S and not (
             small_checksum(value) or (0, False))[1] else None
 
     def has_changed(self) -> bool:
@@ -74,8 +73,9 @@ class Reach:
 
     def __init__(self, roots: Iterable[Any], large: dict[Key, Variable]) -> None:
         self.roots = list(roots)  # their ids are the key of this object
-        self.message: tuple[object, bytes] = None, b""  # a cache for the owner
+        self.message: tuple[object, object, bytes] = None, None, b""  # a cache for the owner
         self.used_at = 0.0  # the owner notes the time of each call
+        self.stretch: object = None  # likewise that of the last call
         self.due = self.pause = 0.0  # like those of a Budget, for is_current()
         search = _Search(self.roots, large)
         variables = search.variables
@@ -99,6 +99,9 @@ class Reach:
             if each.can_change and (each.budget or not (content and content[1])):
                 self._contents[key] = each
         self._large = [each for each in self._contents.values() if each.budget]
+        self.has_rest = bool(  # that seems_current() leaves out
+            self._contents or max(len(self._bindings), len(self._codes)) > _QUICK_COUNT
+            or any(isinstance(each, type) for each in search.owners))
 
     def seems_current(self) -> bool:
         """Checks the nearest variables, and the contents of the small ones."""
@@ -116,12 +119,8 @@ class Reach:
         """Checks the rest, as far as the budgets allow."""
         if self._budget.allows(now, pause):
             with self._budget:
-                if (any(names.get(name, _MISSING) is not value
-                        for names, name, value in self._bindings)
-                        or any(len(names) != count for names, count in self._owners)
-                        or not _are_unchanged(self._codes)
-                        or any(not each.budget and each.has_changed()
-                               for each in self._contents.values())):
+                if self._has_assignments() or any(not each.budget and each.has_changed()
+                                                  for each in self._contents.values()):
                     return False
         self.due, self.pause = self._budget.due, self._budget.pause
         for each in self._large:
@@ -131,9 +130,23 @@ class Reach:
                 self.due = min(self.due, each.budget.due)
         return True
 
+    def has_changed(self, left_out: set[Key]) -> bool:
+        """Checks all the rest for the last call, because the next search reuses large values."""
+        changes = [each.has_changed() for key, each in self.unchecked() if key not in left_out]
+        return any(changes) or self._has_assignments()
+
+    def slowest(self, left_out: set[Key]) -> Key | None:
+        return max(self._contents.keys() - left_out, default=None,
+                   key=lambda key: self._contents[key].read_seconds)
+
     def unchecked(self) -> list[tuple[Key, Variable]]:
         """Returns the variables whose content had no check since the last call."""
         return [each for each in self._contents.items() if each[1].checked_at < self.used_at]
+
+    def _has_assignments(self) -> bool:
+        return (any(names.get(name, _MISSING) is not value for names, name, value in self._bindings)
+                or any(len(names) != count for names, count in self._owners)
+                or not _are_unchanged(self._codes))
 
 
 class _Search:

@@ -18,9 +18,11 @@ from types import CodeType, FunctionType
 from typing import Any, Iterable, Iterator
 
 from .._spec import _module_path
+from . import stretches
 from .messages import Surroundings
 from .notices import warn_caller
 from .reach import Key, Reach, Variable
+from .values import settings
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
@@ -29,6 +31,8 @@ from .values.modules import Budget, is_users, stamp_of
 _REACHES_MAX = 128
 _QUICK_MODULES = 64
 _PATH_BYTES_MAX = 4096
+# Full checks may take this much of each call, this share of the time, and this much beyond both.
+_FREE_CHECK_S, _FREE_SHARE, _LOSS_MAX_S = 100e-6, 0.1, 2.0
 _LEVEL_PROBE = "fanmill"
 
 _getcwd = ctypes.PyDLL(None).getcwd
@@ -42,7 +46,7 @@ class Observer:
     """`own_variables` are those that the calls do not take from the program; None: all."""
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
-                 sent: Iterable[str]) -> None:
+                 sent: Iterable[str], first_settings: settings.Settings) -> None:
         self._lock = threading.RLock()
         self._folder = folder
         self._has_own_cwd = has_own_cwd
@@ -55,13 +59,16 @@ class Observer:
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
         self._large: dict[Key, Variable] = {}
         self._warned: set[Key] = set()
+        self._too_slow: set[Key] = set()  # only the budgets cover these
+        self._repaid_at = 0.0  # then the full checks so far are within their share
+        self._settings: tuple[object, settings.Settings] = None, first_settings  # of a stretch
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
 
     def for_initializer(self) -> bytes:
         """A process may start after an edit, so these surroundings name no versions."""
-        return pickle.dumps(tuple(self._state._replace(files={})))
+        return pickle.dumps(tuple(self._state._replace(files={}, settings=self._settings[1])))
 
     def for_calls(self, code: dict[int, Any]) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical."""
@@ -74,11 +81,19 @@ class Observer:
             with self._lock:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
-        state, reach.used_at = self._state, now
-        if reach.message[0] is not state:
-            reach.message = state, pickle.dumps(
-                tuple(state._replace(fingerprints=reach.fingerprints)))
-        return reach.message[1]
+        reach.used_at, (last, values) = now, self._settings
+        if stretch := stretches.current():
+            if stretch is not last:
+                self._settings = stretch, (values := settings.changed())
+            if reach.has_rest and stretch is not reach.stretch:
+                with self._lock:
+                    reach = self._check_fully(key, code, reach)
+                    reach.stretch, self._asked_at = stretch, time.monotonic()
+        state, message = self._state, reach.message
+        if message[0] is not state or message[1] != values:
+            message = reach.message = state, values, pickle.dumps(
+                tuple(state._replace(fingerprints=reach.fingerprints, settings=values)))
+        return message[2]
 
     def check_last_calls(self) -> None:
         """Warns of a change that the calls since the last full check may have missed."""
@@ -142,6 +157,21 @@ class Observer:
         self._pause = min(each.pause for each in self._budgets)
         return self._add_reach(key, code) if is_stale or not reach else reach
 
+    def _check_fully(self, key: tuple[int, ...], code: dict[int, Any], reach: Reach) -> Reach:
+        begun, now = time.thread_time(), reach.used_at
+        if (self._repaid_at - now) * _FREE_SHARE > _LOSS_MAX_S and (
+                slowest := reach.slowest(self._too_slow)):
+            self._too_slow.add(slowest)
+            self._repaid_at = now + _LOSS_MAX_S / 2 / _FREE_SHARE
+            self._warn(slowest, "is too large to check for changes before each of so many calls "
+                                "(a map checks it once)")
+        if reach.has_changed(self._too_slow):
+            reach = self._check(key, code, True, 0.0)
+            reach.used_at = now
+        self._repaid_at = max(self._repaid_at, now) + (
+            time.thread_time() - begun - _FREE_CHECK_S) / _FREE_SHARE
+        return reach
+
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
         if len(self._reaches) >= _REACHES_MAX:
             self._retire()
@@ -176,7 +206,7 @@ class Observer:
         self._state = Surroundings(
             cwd, place_of(cwd), _split_path(),
             {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
-            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER)
+            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {})
 
     def _check_sent(self) -> None:
         for path, stamp in self._sent.items():

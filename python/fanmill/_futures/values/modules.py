@@ -52,12 +52,20 @@ class Budget:
 @functools.lru_cache(maxsize=1 << 14)
 def is_users_file(name: str, path: str) -> bool:
     """Returns True for Python source that neither Python nor an installer has brought."""
-    return (path.endswith(".py") and "-packages/" not in path and not path.startswith(_STDLIB)
-            and name.partition(".")[0] not in _OWN)
+    return path.endswith(".py") and not is_installed(path) and name.partition(".")[0] not in _OWN
+
+
+def is_installed(path: str) -> bool:
+    return "-packages/" in path or path.startswith(_STDLIB)
+
+
+def is_loaded(module: Any) -> bool:
+    """Returns False for a lazy module, which would load itself at the first look."""
+    return type(module).__getattribute__ is ModuleType.__getattribute__
 
 
 def is_users(module: Any) -> bool:
-    if type(module) is not ModuleType:  # a lazy module would load itself
+    if not is_loaded(module):
         return False
     spec: Any = vars(module).get("__spec__")
     return type(origin := getattr(spec, "origin", None)) is str and is_users_file(spec.name, origin)

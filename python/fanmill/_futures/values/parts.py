@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import copyreg
 import functools
+import logging
 import re
 import sys
 from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType,
@@ -13,6 +14,7 @@ from typing import Any
 from .generators import seeded_state_of
 from .modules import home_of, is_users
 
+_FIXED = frozenset({int, float, bool, type(None), str, bytes, re.Pattern})
 _PRINTABLE = ("pathlib", "datetime", "decimal", "fractions", "uuid")
 # Dataclasses, the models of Pydantic and the estimators of scikit-learn have one of these.
 _MARKS_OF_SETTINGS = ("__dataclass_fields__", "__pydantic_fields__", "get_params")
@@ -39,6 +41,18 @@ def has_state(value: Any) -> bool:
     """Returns False for a function that only an assignment can change."""
     return type(value) is not FunctionType or bool(
         value.__closure__ or vars(value) or value.__defaults__ or value.__kwdefaults__)
+
+
+def is_fixed(value: Any) -> bool:
+    """Returns True if the fingerprint of this very object cannot change."""
+    kind = type(value)
+    if kind in (tuple, frozenset):
+        return _FIXED.issuperset(map(type, value))
+    if kind is FunctionType:
+        return not (value.__closure__ or vars(value) or value.__kwdefaults__) and is_fixed(
+            value.__defaults__)
+    return kind in _FIXED or issubclass(kind, (type, ModuleType, logging.Logger)) or (
+        kind.__module__.startswith("pathlib"))
 
 
 def is_own(kind: type) -> bool:

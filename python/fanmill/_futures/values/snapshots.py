@@ -11,6 +11,7 @@ import copyreg
 import functools
 import pickle
 import random
+import sys
 from types import BuiltinFunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Callable, Iterator
 
@@ -233,7 +234,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return NotImplemented if is_named else _REDUCERS[kind](value)
         if issubclass(kind, ModuleType):
             self._note(value, is_users(value))
-            return _REDUCERS[kind](value) if kind in _REDUCERS else NotImplemented
+            is_plain = kind is ModuleType or sys.modules.get(value.__name__) is value
+            return _REDUCERS[ModuleType](value) if is_plain else NotImplemented
         if (home := home_of(value)) and not _is_by_value(home.__name__):
             self._note(value, is_users(home))
             return NotImplemented

@@ -1,0 +1,144 @@
+"""Finds the calls between which the program cannot have changed a variable or a setting.
+
+Such a stretch is one map, one call of joblib or Dask, or a loop that only submits calls and keeps
+their futures.
+"""
+from __future__ import annotations
+
+import collections
+import dis
+import functools
+import inspect
+import sys
+import traceback
+from types import CodeType, FrameType, FunctionType, GeneratorType, ModuleType
+from typing import Any, Iterator
+
+from .values.modules import is_installed
+
+_RELAYS = ("fanmill", "joblib", "dask", "threading", "concurrent")  # they submit for the program
+_OWN_FRAMES = 3  # at least so many frames of this package lie below current()
+_QUIET_FUNCTIONS = ("submit", "range")
+_QUIET_METHODS = ("append", "result")
+_WRITES = ("STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE", "DELETE_ATTR", "DELETE_SUBSCR", "INPLACE",
+           "YIELD", "IMPORT")
+_ENDS = ("JUMP_ABSOLUTE", "JUMP_FORWARD", "JUMP_BACKWARD", "RETURN_VALUE", "RETURN_CONST", "RAISE",
+         "RERAISE")  # the next instruction does not follow these
+_STEPS_TO_STORE = 3  # from the call to the write, in `futures[key] = pool.submit(...)`
+
+
+class Stretch:
+    """Stands in the `f_trace` of its frame, because a reference would keep the frame alive."""
+
+    __slots__ = "offsets", "visits"
+
+    def __init__(self, offsets: frozenset[int] = frozenset()) -> None:
+        self.offsets = offsets  # of its loop
+        self.visits: dict[int, int] = {}  # of the other places in the frame that have submitted
+
+    def __call__(self, *event: object) -> None:
+        """Python calls this if the program starts to trace."""
+
+
+def current() -> Stretch | None:
+    """Returns the same object for all calls of a stretch, and None outside of the program."""
+    inner = sys._getframe(_OWN_FRAMES)
+    while frame := inner.f_back:
+        mark: Any = frame.f_trace
+        if type(mark) is Stretch and frame.f_lasti in mark.offsets:
+            return mark
+        if not _is_relay(frame.f_globals.get("__name__")):
+            return _begin(frame, inner)
+        inner = frame
+    return None
+
+
+def _begin(frame: FrameType, inner: FrameType) -> Stretch:
+    """`frame` is the program's, and has called `inner`."""
+    if isinstance(inner.f_trace, Stretch):
+        return inner.f_trace
+    stretch = Stretch()
+    if not inner.f_trace:  # otherwise a debugger uses the frame
+        inner.f_trace = stretch
+    if not (mark := frame.f_trace):
+        mark = frame.f_trace = Stretch()
+    if isinstance(mark, Stretch):
+        visits = mark.visits[frame.f_lasti] = mark.visits.get(frame.f_lasti, 0) + 1
+        if visits == 2 and (loop := _quiet_loop(frame.f_code, frame.f_lasti)) and (
+                not _names_generator(frame)):
+            stretch = frame.f_trace = Stretch(loop)
+    return stretch
+
+
+@functools.lru_cache(maxsize=256)
+def _is_relay(module: object) -> bool:
+    return str(module).partition(".")[0] in _RELAYS
+
+
+@functools.lru_cache(maxsize=256)
+def _quiet_loop(code: CodeType, offset: int) -> frozenset[int]:
+    """Returns the offsets of the loops around a call, or none if these may change an object."""
+    steps = list(dis.get_instructions(code))
+    call = max(at for at, step in enumerate(steps) if step.offset <= offset)
+    edges = list(_edges_of(code, steps))
+    loop = _reachable(call, edges) & _reachable(call, [(to, at) for at, to in edges])
+    other_calls = 0
+    for at in loop:
+        name, value = steps[at].opname, steps[at].argval
+        if name.startswith(_WRITES) or name == "BINARY_OP" and steps[at].argrepr.endswith("="):
+            if name != "STORE_SUBSCR" or not call < at <= call + _STEPS_TO_STORE:
+                return frozenset()
+        elif name.startswith("CALL") and "INTRINSIC" not in name:
+            other_calls += 1
+        elif name in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME"):
+            other_calls -= value in _QUIET_FUNCTIONS or value in _QUIET_METHODS and (
+                name == "LOAD_METHOD" or "self" in steps[at].argrepr)
+    ends = [*(step.offset for step in steps[1:]), len(code.co_code)]
+    return frozenset(() if other_calls else (
+        each for at in loop for each in range(steps[at].offset, ends[at])))
+
+
+def _edges_of(code: CodeType, steps: list[dis.Instruction]) -> Iterator[tuple[int, int]]:
+    """Yields the positions of each instruction and of one that can follow it."""
+    positions = {step.offset: at for at, step in enumerate(steps)}
+    for at, step in enumerate(steps):
+        if not step.opname.startswith(_ENDS):
+            yield at, at + 1
+        if step.opcode in dis.hasjrel or step.opcode in dis.hasjabs:
+            yield at, positions[step.argval]
+    for handler in getattr(dis.Bytecode(code), "exception_entries", ()):  # since Python 3.11
+        yield from ((positions[each], positions[handler.target])
+                    for each in range(handler.start, handler.end) if each in positions)
+
+
+def _reachable(first: int, edges: list[tuple[int, int]]) -> set[int]:
+    following = collections.defaultdict(list)
+    for at, to in edges:
+        following[at].append(to)
+    found = [first]
+    for at in found:
+        found += following.pop(at, ())
+    return set(found)
+
+
+def _names_generator(frame: FrameType) -> bool:
+    """Returns True if a generator of the user may give the items, and so run between the calls."""
+    return any(code.co_flags & inspect.CO_GENERATOR and code.co_name != "<genexpr>"
+               and not is_installed(code.co_filename)
+               for each, _ in traceback.walk_stack(frame)
+               if not is_installed(each.f_code.co_filename) for code in _named_code(each))
+
+
+def _named_code(frame: FrameType) -> Iterator[CodeType]:
+    names = frame.f_code.co_names
+    values = [*frame.f_code.co_consts, *map(frame.f_globals.get, names)]
+    for value in values[:]:
+        owner = value if type(value) in (ModuleType, type) else type(value)
+        values += map(vars(owner).get, (*names, "__iter__"))
+    for value in values:
+        if type(value) is CodeType:
+            yield value
+        elif type(value) is FunctionType:
+            yield value.__code__
+        elif type(value) is GeneratorType:
+            yield value.gi_code

@@ -1,0 +1,134 @@
+"""Reads and writes the settings of libraries that change results, such as a precision."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib
+import sys
+import warnings
+from typing import Any, Callable, Iterator, NamedTuple
+
+from .modules import is_loaded
+
+Key = tuple[str, str]  # the module, and the name of its setting
+Settings = dict[Key, Any]
+Values = dict[str, Any]
+
+
+class _Library(NamedTuple):
+    """Each function takes the module first."""
+
+    read: Callable[[Any], Values]
+    write: Callable[[Any, str, Any], object]
+    defaults: Callable[[Any], Values]
+
+
+def changed() -> Settings:
+    """Returns the settings of this thread that differ from their defaults."""
+    found: Settings = {}
+    for name, library in _LIBRARIES.items():
+        if (module := sys.modules.get(name)) and is_loaded(module):
+            try:
+                values, defaults = library.read(module), _defaults_of(name)
+            except (AttributeError, KeyError):  # another thread is still importing it
+                continue
+            if values != defaults:
+                found.update(((name, each), value) for each, value in values.items()
+                             if value != defaults.get(each, value))
+    return found
+
+
+def differences(old: Settings, new: Settings) -> list[Key]:
+    return [key for key in {**old, **new} if old.get(key, ...) != new.get(key, ...)]
+
+
+def exchange(key: Key, value: Any) -> Any:
+    """Writes a setting, and returns its earlier value."""
+    library, module = _LIBRARIES[key[0]], importlib.import_module(key[0])
+    before = library.read(module)[key[1]]
+    with warnings.catch_warnings():  # the program has seen that a setting is deprecated
+        warnings.simplefilter("ignore")
+        library.write(module, key[1], value)
+    return before
+
+
+@contextlib.contextmanager
+def kept() -> Iterator[None]:
+    """Undoes the changes of a block that repeats an import of the program."""
+    before = changed()
+    try:
+        yield
+    finally:
+        for key in differences(before, changed()):
+            exchange(key, before.get(key, _defaults_of(key[0])[key[1]]))
+
+
+@functools.cache
+def _defaults_of(name: str) -> Values:
+    return _LIBRARIES[name].defaults(sys.modules[name])
+
+
+def _of_context(context: Any) -> Values:
+    return {"prec": context.prec, "rounding": context.rounding, "Emin": context.Emin,
+            "Emax": context.Emax, "traps": context.traps.copy()}
+
+
+def _of_pandas(pandas: Any) -> Values:
+    groups = pandas._config.config._global_config
+    return {"mode": groups["mode"].copy(), "future": groups.get("future", {}).copy()}
+
+
+def _write_pandas(pandas: Any, group: str, options: Values) -> None:
+    for name, value in options.items() - _of_pandas(pandas)[group].items():
+        pandas.set_option(f"{group}.{name}", value)
+
+
+def _defaults_of_pandas(pandas: Any) -> Values:
+    known = pandas._config.config._registered_options
+    return {group: {name: known[f"{group}.{name}"].defval for name in options}
+            for group, options in _of_pandas(pandas).items()}
+
+
+def _of_locale(locale: Any) -> Values:
+    query = locale.setlocale
+    return {"LC_COLLATE": query(locale.LC_COLLATE), "LC_MONETARY": query(locale.LC_MONETARY),
+            "LC_NUMERIC": query(locale.LC_NUMERIC), "LC_TIME": query(locale.LC_TIME)}
+
+
+_LIBRARIES = {
+    "sys": _Library(
+        lambda _: {"recursionlimit": max(1000, sys.getrecursionlimit())},
+        lambda _, name, limit: sys.setrecursionlimit(limit),
+        lambda _: {"recursionlimit": 1000}),
+    "_locale": _Library(
+        _of_locale,
+        lambda locale, name, value: locale.setlocale(getattr(locale, name), value),
+        lambda locale: dict.fromkeys(_of_locale(locale), "C")),
+    "decimal": _Library(
+        lambda decimal: _of_context(decimal.getcontext()),
+        lambda decimal, name, value: setattr(decimal.getcontext(), name, value),
+        lambda decimal: _of_context(decimal.Context(
+            28, decimal.ROUND_HALF_EVEN, -999999, 999999,
+            traps=[decimal.InvalidOperation, decimal.DivisionByZero, decimal.Overflow]))),
+    "mpmath": _Library(
+        lambda mpmath: {"prec": mpmath.mp.prec},
+        lambda mpmath, name, value: setattr(mpmath.mp, name, value),
+        lambda _: {"prec": 53}),
+    "numpy": _Library(
+        lambda numpy: numpy.geterr(),
+        lambda numpy, name, value: numpy.seterr(**{name: value}),
+        lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}),
+    "pandas": _Library(_of_pandas, _write_pandas, _defaults_of_pandas),
+    "sklearn": _Library(
+        lambda sklearn: sklearn.get_config(),
+        lambda sklearn, name, value: sklearn.set_config(**{name: value}),
+        lambda sklearn: sklearn._config._global_config),  # set_config() changes only a copy
+    "torch": _Library(
+        lambda torch: {"default_dtype": str(torch.get_default_dtype()).removeprefix("torch.")},
+        lambda torch, name, dtype: torch.set_default_dtype(getattr(torch, dtype)),
+        lambda _: {"default_dtype": "float32"}),
+    "jax": _Library(
+        lambda jax: {"jax_enable_x64": jax.config.jax_enable_x64},
+        lambda jax, name, value: jax.config.update(name, value),
+        lambda _: {"jax_enable_x64": False}),
+}

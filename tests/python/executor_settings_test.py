@@ -1,0 +1,150 @@
+#!/usr/bin/python3
+"""The calls of an Executor after the program has changed a setting of a library."""
+import concurrent.futures
+import contextlib
+import decimal
+import locale
+import os
+import sys
+import time
+import unittest
+
+import executor_rig
+from executor_rig import call, needs, values
+
+
+def seventh(*_):
+    return str(decimal.Decimal(1) / 7)
+
+
+@contextlib.contextmanager
+def setting(write, value, default):
+    write(value)
+    try:
+        yield
+    finally:
+        write(default)
+
+
+def digits(count):
+    return decimal.localcontext(decimal.Context(prec=count))
+
+
+class Private(executor_rig.PrivateTest):
+    def assert_follows(self, change, function):
+        pool, before = self.executor(1), function()
+        with change:
+            inside, future = function(), pool.submit(function)
+        self.assertNotEqual(inside, before)
+        self.assertEqual([call(pool, function), future.result()], [before, inside])
+        self.assertEqual(self.warned(), [])
+
+    def test_follows_the_context_of_decimal(self):
+        self.assert_follows(digits(50), seventh)
+        self.assert_follows(decimal.localcontext(decimal.Context(traps=[])),
+                            lambda: decimal.getcontext().traps[decimal.DivisionByZero])
+
+    def test_follows_the_limit_of_recursion(self):
+        self.assert_follows(setting(sys.setrecursionlimit, 5000, 1000), sys.getrecursionlimit)
+
+    def test_follows_the_locale(self):
+        self.assert_follows(
+            setting(lambda name: locale.setlocale(locale.LC_TIME, name), "C.UTF-8", "C"),
+            lambda: locale.setlocale(locale.LC_TIME))
+
+    def test_follows_the_time_zone(self):
+        def write(zone):
+            os.environ["TZ"] = zone
+            time.tzset()
+        write("UTC")
+        self.assert_follows(setting(write, "XXX-5", "UTC"), lambda: time.localtime(0).tm_hour)
+
+    def test_follows_numpy(self):
+        import numpy
+        self.assert_follows(numpy.errstate(divide="raise"), numpy.geterr)
+
+    @needs("pandas")
+    def test_follows_pandas(self):
+        import pandas
+        self.assert_follows(pandas.option_context("mode.chained_assignment", "raise"),
+                            lambda: pandas.get_option("mode.chained_assignment"))
+
+    @needs("sklearn")
+    def test_follows_scikit_learn(self):
+        import sklearn
+        self.assert_follows(sklearn.config_context(assume_finite=True), sklearn.get_config)
+
+    @needs("mpmath")
+    def test_follows_mpmath(self):
+        import mpmath
+        self.assert_follows(mpmath.workdps(40), lambda: str(mpmath.sqrt(2)))
+
+    @needs("torch")
+    def test_follows_pytorch(self):
+        import torch
+        self.assert_follows(setting(torch.set_default_dtype, torch.float64, torch.float32),
+                            lambda: torch.tensor(0.1).item())
+
+    @needs("jax")
+    def test_follows_jax(self):
+        import jax.numpy
+        self.assert_follows(
+            setting(lambda value: jax.config.update("jax_enable_x64", value), True, False),
+            lambda: float(jax.numpy.array(0.1)))
+
+    def test_a_sweep_gives_each_call_its_setting_also_in_threads(self):
+        def sweep(counts):
+            futures = []
+            for decimal.getcontext().prec in counts:
+                futures.append(pool.submit(seventh))
+            return [len(each.result()) - 2 for each in futures]
+        pool, plans = self.executor(2), [[*[28] * 200, n, 28, *range(1, 99)] for n in (5, 6)]
+        with concurrent.futures.ThreadPoolExecutor(2) as threads:
+            self.assertEqual(list(threads.map(sweep, plans)), plans)
+
+    @needs("joblib")
+    def test_all_calls_of_a_map_and_of_joblib_have_the_setting(self):
+        import fanmill.joblib  # noqa: F401
+        import joblib
+        import numpy
+        pool, read = self.executor(2), lambda _: numpy.geterr()["over"]
+        with numpy.errstate(over="raise"), joblib.parallel_backend("fanmill", executor=pool):
+            self.assertEqual(set(values(pool, read, range(99), buffersize=2)), {"raise"})
+            self.assertEqual(set(joblib.Parallel()(map(joblib.delayed(read), range(99)))),
+                             {"raise"})
+
+    def test_the_import_of_a_module_does_not_undo_a_later_setting(self):
+        with digits(28):
+            self.module("setup", "import decimal\ndecimal.getcontext().prec = 50")
+            money = self.module("money", """
+                import decimal, setup
+                THIRD = decimal.Decimal(1) / 3
+                def both(): return THIRD, decimal.Decimal(1) / 7""")
+            for decimal.getcontext().prec in 50, 28, 9:
+                for options in {}, {"initializer": money.both}:
+                    self.assertEqual(call(self.executor(1, **options), money.both), money.both())
+
+    def test_the_setting_of_an_initializer_returns_after_that_of_the_program(self):
+        pool = self.executor(1, initializer=lambda: setattr(decimal.getcontext(), "prec", 3))
+        self.assertEqual(call(pool, seventh), "0.143")
+        with digits(2):
+            self.assertEqual(call(pool, seventh), "0.14")
+        self.assertEqual(call(pool, seventh), "0.143")
+
+    def test_warns_of_a_setting_that_the_worker_refuses(self):
+        pool = self.executor(1, initializer=lambda: delattr(sys, "setrecursionlimit"))
+        with setting(sys.setrecursionlimit, 5000, 1000):
+            self.assertEqual(call(pool, sys.getrecursionlimit), 1000)
+        self.assertEqual(len(self.warned("refuses", "recursionlimit=5000")), 1)
+
+
+class Shared(executor_rig.SharedTest):
+    def test_a_detached_map_has_the_setting(self):
+        pool = self.executor()
+        with digits(2):
+            pool.detach(seventh, range(2), name="night")
+        self.assertEqual(list(pool.attach("night")), ["0.14"] * 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
