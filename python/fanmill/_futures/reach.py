@@ -136,8 +136,8 @@ class Reach:
         return any(changes) or self._has_assignments()
 
     def slowest(self, left_out: set[Key]) -> Key | None:
-        return max(self._contents.keys() - left_out, default=None,
-                   key=lambda key: self._contents[key].read_seconds)
+        keys = self._contents.keys() - left_out
+        return max((self._contents[key].read_seconds, key) for key in keys)[1] if keys else None
 
     def unchecked(self) -> list[tuple[Key, Variable]]:
         """Returns the variables whose content had no check since the last call."""

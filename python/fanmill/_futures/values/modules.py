@@ -61,7 +61,8 @@ def is_installed(path: str) -> bool:
 
 def is_loaded(module: Any) -> bool:
     """Returns False for a lazy module, which would load itself at the first look."""
-    return type(module).__getattribute__ is ModuleType.__getattribute__
+    kind: Any = type(module)
+    return kind.__getattribute__ is ModuleType.__getattribute__
 
 
 def is_users(module: Any) -> bool:

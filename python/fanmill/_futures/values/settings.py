@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import importlib
+import operator
 import sys
 import warnings
 from typing import Any, Callable, Iterator, NamedTuple
@@ -115,14 +116,14 @@ _LIBRARIES = {
         lambda mpmath, name, value: setattr(mpmath.mp, name, value),
         lambda _: {"prec": 53}),
     "numpy": _Library(
-        lambda numpy: numpy.geterr(),
+        operator.methodcaller("geterr"),
         lambda numpy, name, value: numpy.seterr(**{name: value}),
         lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}),
     "pandas": _Library(_of_pandas, _write_pandas, _defaults_of_pandas),
     "sklearn": _Library(
-        lambda sklearn: sklearn.get_config(),
+        operator.methodcaller("get_config"),
         lambda sklearn, name, value: sklearn.set_config(**{name: value}),
-        lambda sklearn: sklearn._config._global_config),  # set_config() changes only a copy
+        operator.attrgetter("_config._global_config")),  # set_config() changes only a copy
     "torch": _Library(
         lambda torch: {"default_dtype": str(torch.get_default_dtype()).removeprefix("torch.")},
         lambda torch, name, dtype: torch.set_default_dtype(getattr(torch, dtype)),
