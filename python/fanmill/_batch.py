@@ -60,8 +60,14 @@ class Batch:
 
         With `inputs`, each result contains its item.
         """
+        return self._results(timeout, inputs=inputs)
+
+    def _results(self, timeout: float | None, inputs: bool = False,
+                 keeps: bool = False) -> Iterator[Result]:
+        """With `keeps`, they count as unread until the last one, or until the batch lacks room."""
         watch = Watch(self._connection, self.id, timeout, self._open_notice)
         store = Store(self._connection, watch)
+        store.kept = [] if keeps else None
         decoder = ResultDecoder(self._decode, store)
         items = Inputs(self._connection, watch, self._decode)
         for page in read_pages(self._connection, watch, store):

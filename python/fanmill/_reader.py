@@ -1,14 +1,15 @@
 """Reads the results of a batch from the sink, through restarts of any part (R79)."""
 from __future__ import annotations
 
+import contextlib
 import os
 import time
 from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._connection import REPEAT_S, Connection, Link, await_message
-from ._errors import Error, printable
-from ._store import Store
+from ._errors import Error, Unavailable, printable
+from ._store import ALL_TASKS, Store
 from ._watch import Watch
 from ._writer import Writer
 
@@ -22,11 +23,15 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
     connection.claim()
     pid = os.getpid()
     with connection.link("sink") as link:
-        cursor = Cursor(link, watch.batch, connection.requests)
+        stays_unread = store.kept is not None
+        cursor = Cursor(link, watch.batch, connection.requests, stays_unread=stays_unread)
         links = [link, writer.link] if writer else [link]
         while True:
-            cursor.is_used = not store.has_returned_files
-            if page := cursor.next_page(watch):
+            cursor.is_used = not store.has_returned_files and store.kept is None
+            page = cursor.next_page(watch)
+            if watch.is_sink_full() or page and page.lacks_room and not page.rows:
+                store.stop_keeping()  # the batch cannot end otherwise
+            if page:
                 if page.rows or not page.lacks_room:
                     watch.on_progress()  # the caller stops waiting here
                 yield page
@@ -35,6 +40,8 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
                 if page.closed.cancelled:
                     raise watch.cancellation()
                 if page.HasField("closed"):
+                    if stays_unread:
+                        _mark_as_read(connection, page)
                     return
                 connection.claim()
                 if page.rows:
@@ -42,6 +49,11 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
             watch.check()
             if not (writer and writer.step()):
                 await_message(*links)
+
+
+def _mark_as_read(connection: Connection, last: pb.ReadReply) -> None:
+    with contextlib.suppress(Unavailable):
+        connection.ask("sink", "read", pb.ReadRequest(batch=last.batch, cursor=last.next))
 
 
 def _on_error(page: pb.ReadReply, watch: Watch) -> None:
@@ -59,14 +71,14 @@ class Cursor:
     """Keeps one read request on its way, so that the sink works while the caller does."""
 
     def __init__(self, link: Link, batch: int, requests: Iterator[int],
-                 release: bool = False) -> None:
+                 release: bool = False, stays_unread: bool = False) -> None:
         """With `release`, the sink deletes the results that have arrived here (R105)."""
         self.is_used = False  # the sink may delete the pages that the caller has passed (R189)
         self.link = link
         self._requests = requests
         self._message = pb.Envelope(read_request=pb.ReadRequest(
             batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests),
-            release=release))
+            release=release, tasks=ALL_TASKS if stays_unread else None))
         self._send()
 
     def next_page(self, watch: Watch) -> pb.ReadReply | None:

@@ -137,6 +137,7 @@ class Store:
         self._has_large_results = False
         self.has_returned_files = False  # these wait for `fanmill results`
         self.releases_results = False  # no other reader needs them
+        self.kept: list[int] | None = None  # if set, results stay unread, and it notes their tasks
         self.input_bytes_max = 0  # the sink's space for uploads; 0: unknown
         self._refused_at = 0.0  # the sink has lacked space for an upload since then
         self._has_warned = False
@@ -195,11 +196,22 @@ class Store:
         """Returns a large value. The sink may then delete it if it needs space (R187)."""
         self._has_large_results = True
         value = self.get(content)
+        if self.kept is None:
+            self._deliver(task)
+        else:
+            self.kept.append(task)
+        return value
+
+    def stop_keeping(self) -> None:
+        tasks, self.kept = self.kept, None
+        for task in tasks or ():
+            self._deliver(task)
+
+    def _deliver(self, task: int) -> None:
         if not self.has_returned_files:
             hold = pb.Hold(kind=pb.Hold.RETURNED, task=task, is_delivered=True)
             with contextlib.suppress(Cancelled):  # an older sink takes no hold after the end
                 [*self._ask([pb.StoreRequest(holds=[hold], release=self.releases_results)])]
-        return value
 
     def on_all_read(self) -> None:
         """Allows the sink to delete the large results. Without this, it keeps them for longer."""

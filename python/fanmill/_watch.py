@@ -42,6 +42,9 @@ class Watch:
         if self.nested:
             self.nested.end()
 
+    def is_sink_full(self) -> bool:
+        return self._wait_kind == pb.WAIT_SINK_FULL
+
     def expire(self) -> None:
         """Makes the next check() raise Timeout. Any thread may call this."""
         self._timeout, self._deadline = 0, -math.inf

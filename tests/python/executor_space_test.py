@@ -10,6 +10,7 @@ import unittest
 import weakref
 
 import executor_rig
+import fanmill
 import numpy
 import rig
 from executor_rig import bytes_in, call, needs, values
@@ -102,6 +103,26 @@ class SmallSink(Space, executor_rig.SharedTest):
             self.assertTrue(call(pool, bytes, piece) == piece)
         (self.signals / "go").touch()
         slow.result(rig.LONG_S)
+
+    def test_a_look_at_one_detached_result_does_not_offer_any_for_deletion(self):
+        pool, sizes = self.executor(), {"small": 10, "large": 5 * MIB // 4}
+        for name, size in sizes.items():
+            self.command("wait", str(pool.detach(os.urandom, [size] * 2, name=name)))
+            self.assertEqual(len(next(pool.attach(name))), size)
+        for _ in range(8):
+            pool.detach(os.urandom, [2 * MIB], name="other")
+            self.assertEqual([*map(len, pool.attach("other", timeout=rig.LONG_S))], [2 * MIB])
+        for name, size in sizes.items():
+            self.assertEqual([*map(len, pool.attach(name))], [size] * 2)
+
+    def test_attach_makes_room_for_its_own_batch_and_a_second_one_reports_the_loss(self):
+        pool = self.executor()
+        for size in 100_000, 2 * MIB:
+            sizes = [size] * (2 * SINK_BYTES // size)
+            pool.detach(os.urandom, sizes, name="much")
+            self.assertEqual([*map(len, pool.attach("much", timeout=rig.LONG_S))], sizes)
+            with self.assertRaisesRegex(fanmill.Error, "deleted"):
+                list(pool.attach("much", timeout=rig.LONG_S))
 
     def test_takes_more_arguments_at_once_than_the_sink_holds(self):
         pool = self.executor()

@@ -110,7 +110,7 @@ def attach(home: Home, number: int, timeout: float | None,
     with home.connect() as cluster:
         connection = cluster._connection
         inputs = Inputs(connection, Watch(connection, number, None, None), bytes)
-        for result in cluster.batch(number).results(timeout=timeout):
+        for result in cluster.batch(number)._results(timeout, keeps=True):
             if not result.ok:
                 repeated = _repeated(cluster, number, timeout) if repeated is None else repeated
                 again = repeated.pop(result.task, None)

@@ -12,7 +12,7 @@ from typing import Any, Iterator, NamedTuple, Sequence
 
 from ..._errors import Error
 from ..messages import Surroundings, source_file
-from ..values import blobs, generators, settings
+from ..values import blobs, generators
 from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
 from ..values.modules import Budget, Version, is_users, is_users_file, stamp_of, version_of
 from ..values.parts import has_state, is_code
@@ -42,7 +42,6 @@ class Imports:
         self._unchecked: dict[tuple[str, str], int | None] = {}
         self._has_clients_compiler = True
         self._has_news = False
-        self._depth = 0  # of the running imports
         self._budget = Budget()
         self._packages = {name.partition(".")[0] for name in sys.modules}
         self._module_count = len(sys.modules)
@@ -125,17 +124,6 @@ class Imports:
         self._imports[name] = _Import(path, expected, stamp, {})
         return self._imports[name], source
 
-    @contextlib.contextmanager
-    def running(self, name: str) -> Iterator[None]:
-        """The program's settings are newer than those that its modules make at their import."""
-        is_repeat = name in self._expected and not self._depth
-        self._depth += 1
-        try:
-            with settings.kept() if is_repeat else contextlib.nullcontext():
-                yield
-        finally:
-            self._depth -= 1
-
 
 class _Loader(importlib.machinery.SourceFileLoader):
     def __init__(self, name: str, path: str, imports: Imports) -> None:
@@ -154,8 +142,7 @@ class _Loader(importlib.machinery.SourceFileLoader):
             lag = os.stat(cache).st_mtime - os.stat(self.path).st_ctime
             if source is found and lag > _CACHE_LAG_S:
                 code = self.get_code(self.name)
-        with self._imports.running(self.name):
-            exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
+        exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             record.fingerprints[path] = fingerprint(value, module, limits).checksum

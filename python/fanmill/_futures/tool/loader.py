@@ -10,7 +10,7 @@ import sys
 import types
 from typing import Any, Iterator, NamedTuple
 
-from ..values import blobs, classes, generators, settings, snapshots
+from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
 from .marks import mark_of
 
@@ -44,7 +44,7 @@ class Loader:
                 *self._handles.values()]
 
     def initialize(self, snapshot: Snapshot) -> None:
-        with collect_globals() as modules, generators.owned_by("initializer"), settings.kept():
+        with collect_globals() as modules, generators.owned_by("initializer"):
             function, arguments = self.load(snapshot)
         self._definitions = list(classes.filled.values())
         spaces = list(self._spaces(modules))

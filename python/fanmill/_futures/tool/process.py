@@ -7,11 +7,9 @@ import logging
 import multiprocessing.resource_tracker
 import os
 import sys
-import time
 from typing import Any
 
 from ..messages import Setup, Surroundings
-from ..values import settings
 from ..values.local_files import place_of
 
 
@@ -26,8 +24,7 @@ class Process:
             multiprocessing.current_process().authkey = setup.authkey
         _leave_shared_memory()
         self._first_variables = dict(os.environb)
-        self._own_settings: settings.Settings = {}  # the values that the client's have replaced
-        self._last = first._replace(cwd="", levels={}, settings={})
+        self._last = first._replace(cwd="", levels={})
         self.follow(first)
 
     def follow(self, new: Surroundings) -> None:
@@ -45,26 +42,8 @@ class Process:
                 os.environb.pop(name, None)
             else:
                 os.environb[name] = value
-            if name == b"TZ":
-                time.tzset()
         for logger in {name for name, _ in new.levels.items() ^ old.levels.items()}:
             logging.getLogger(logger).setLevel(new.levels.get(logger, logging.NOTSET))
-        for key in settings.differences(old.settings, new.settings):
-            self._set(key, new.settings)
-
-    def _set(self, key: settings.Key, wanted: settings.Settings) -> None:
-        try:
-            if key in wanted:
-                self._own_settings.setdefault(key, settings.exchange(key, wanted[key]))
-            elif key in self._own_settings:
-                settings.exchange(key, self._own_settings.pop(key))
-        except ImportError:  # no call can use that library here
-            pass
-        except Exception as error:
-            self.warnings.append(
-                f"{os.uname().nodename} refuses the program's setting {key[1]}={wanted.get(key)!r} "
-                f"of {key[0].lstrip('_')} ({error}), so results may differ. Install the same "
-                "libraries and locales there")
 
     def _enter(self, new: Surroundings) -> None:
         for folder in os.path.expanduser("~"), new.cwd:
