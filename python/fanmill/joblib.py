@@ -22,6 +22,7 @@ from joblib._parallel_backends import (AutoBatchingMixin, FallbackToBackend, Par
                                        SequentialBackend)
 
 import fanmill  # a worker imports this module too, and may lack the packages that Executor needs
+from fanmill._futures.values import settings
 
 _SHARED_BYTES_MIN = 1 << 20
 _BATCH_BYTES_AIM = 4 << 20  # of the arrays that only one batch uses
@@ -75,7 +76,10 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 
     def submit(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
         gate = self._gate = self._gate or _Gate(self._given or self._take_private(), self._limit)
-        future = _Future()
+        future, parallel = _Future(), getattr(callback, "parallel", self.parallel)
+        if parallel.n_dispatched_batches <= 1:  # another thread sends most of the later batches
+            parallel._fanmill_settings = settings.changed()
+        future.settings = getattr(parallel, "_fanmill_settings", None)
         if callback:
             future.add_done_callback(callback)
         if self._given and self._limit == math.inf:
@@ -94,6 +98,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         def on_done(future: _Future) -> None:
             if callback and (hasattr(callback, "get_result") or future.exception() is None):
                 callback(future)
+        vars(on_done)["parallel"] = getattr(callback, "parallel", self.parallel)
         return self.submit(func, on_done)
 
     def retrieve_result_callback(self, out: _Future) -> Any:
@@ -140,6 +145,8 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 
 
 class _Future(concurrent.futures.Future[Any]):
+    settings: settings.Settings | None = None  # those at the start of its Parallel
+
     def get(self, timeout: float | None = None) -> Any:
         """joblib 1.2 calls this."""
         if not concurrent.futures.wait([self], timeout).done:
@@ -199,7 +206,8 @@ class _Gate:
                                 {name: self._share(value) for name, value in kwargs.items()})
                                for function, args, kwargs in batch.items]
                 self.bytes_per_item = self._new_bytes // len(batch.items)
-                sent = self.executor.submit(_run, batch)
+                sent: concurrent.futures.Future[Any] = self.executor._intake.submit(
+                    self.executor._open_pump(), _run, (batch,), {}, future.settings)
             except Exception as error:  # for example, the executor is shut down
                 sent = concurrent.futures.Future()
                 sent.set_exception(error)

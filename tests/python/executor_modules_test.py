@@ -59,7 +59,7 @@ class Edits(executor_rig.PrivateTest):
     def test_an_edit_without_a_reload_does_not_reach_a_call(self):
         low, pool = self.module("low", LOW.format(1)), self.executor(1)
         self.write("low.py", LOW.format(2))
-        self.assert_right_or_loud(pool, low.number)
+        self.assertEqual(call(pool, low.number), 1)
         importlib.reload(low)
         self.assertEqual(call(pool, low.number), 2)
 
@@ -344,7 +344,7 @@ class Assignments(executor_rig.PrivateTest):
 
     def test_warns_of_a_deleted_attribute_and_of_a_variable_with_a_computed_name(self):
         held = self.module("held", """
-            A = 1
+            A = B = 1
             class Base: k = 1
             class Child(Base): k = 2""")
         del held.Child.k
@@ -352,6 +352,9 @@ class Assignments(executor_rig.PrivateTest):
         call(self.executor(1), lambda name: (held.Child.k, getattr(held, name)), "a".upper())
         self.assert_warns_once_of("held.Child.k")
         self.assert_warns_once_of("held.A")
+        held.B = 2
+        call(self.executor(1), lambda: "{0.B}".format(held))
+        self.assert_warns_once_of("held.B")
 
     def test_finds_a_variable_behind_a_function_in_a_large_table_or_an_object(self):
         rules = self.module("rules", """

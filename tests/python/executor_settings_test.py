@@ -45,7 +45,8 @@ class Private(executor_rig.PrivateTest):
                             lambda: decimal.getcontext().traps[decimal.DivisionByZero])
 
     def test_follows_the_limit_of_recursion(self):
-        self.assert_follows(setting(sys.setrecursionlimit, 5000, 1000), sys.getrecursionlimit)
+        with setting(sys.setrecursionlimit, 5000, 1000):
+            self.assertEqual(call(self.executor(1), sys.getrecursionlimit), 5000)
 
     def test_follows_the_locale(self):
         self.assert_follows(
@@ -78,12 +79,26 @@ class Private(executor_rig.PrivateTest):
     def test_follows_mpmath(self):
         import mpmath
         self.assert_follows(mpmath.workdps(40), lambda: str(mpmath.sqrt(2)))
+        context = mpmath.mp
+        self.assert_follows(mpmath.workdps(40), lambda: str(context.sqrt(2)))
 
     @needs("torch")
     def test_follows_pytorch(self):
         import torch
         self.assert_follows(setting(torch.set_default_dtype, torch.float64, torch.float32),
                             lambda: torch.tensor(0.1).item())
+        self.assert_follows(torch.no_grad(), lambda: torch.is_grad_enabled())
+
+    @needs("torch")
+    def test_each_call_of_a_map_starts_with_the_gradient_of_the_program(self):
+        import torch
+        pool, net = self.executor(1), torch.nn.Linear(2, 1)
+
+        def gradient(_):
+            net(torch.ones(2)).sum().backward()
+            return net.bias.grad.item()
+        for _ in range(2):
+            self.assertEqual(values(pool, gradient, range(20)), [gradient(0)] * 20)
 
     @needs("jax")
     def test_follows_jax(self):
@@ -112,6 +127,38 @@ class Private(executor_rig.PrivateTest):
             self.assertEqual(set(values(pool, read, range(99), buffersize=2)), {"raise"})
             self.assertEqual(set(joblib.Parallel()(map(joblib.delayed(read), range(99)))),
                              {"raise"})
+
+    def test_a_map_keeps_the_setting_of_its_start(self):
+        with digits(2):
+            results = self.executor(1).map(seventh, range(4), buffersize=1)
+        self.assertEqual(list(results), ["0.14"] * 4)
+
+    @needs("joblib")
+    def test_another_call_does_not_change_the_setting_of_joblib(self):
+        import fanmill.joblib  # noqa: F401
+        import joblib
+        pool = self.executor(2)
+
+        def calls():
+            for _ in range(50):
+                with digits(5):
+                    pool.submit(seventh)
+                yield joblib.delayed(seventh)()
+        with digits(2), joblib.parallel_backend("fanmill", executor=pool):
+            self.assertEqual(set(joblib.Parallel()(calls())), {"0.14"})
+
+    def test_the_setting_of_the_program_returns_after_that_of_a_call(self):
+        pool = self.executor(1)
+        with digits(2):
+            call(pool, lambda: setattr(decimal.getcontext(), "prec", 9))
+            self.assertEqual(call(pool, seventh), "0.14")
+
+    def test_a_setting_waits_for_the_import_of_its_library(self):
+        import numpy
+        with numpy.errstate(over="raise"):
+            pool = self.executor(1)
+            self.assertFalse(call(pool, lambda: "numpy" in sys.modules))
+            self.assertEqual(call(pool, lambda: __import__("numpy").geterr()["over"]), "raise")
 
     def test_the_import_of_a_module_does_not_undo_a_later_setting(self):
         with digits(28):

@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, Iterator
 from .dependents import Parent, check_parents
 from .schedule import Calls, Job
 from .surroundings import Observer
+from .values import settings
 from .values.blobs import Blob
 from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Recipe, Snapshot,
                                explain, throw)
@@ -45,6 +46,7 @@ class ItemReader:
         self._job = job
         self._freezer, self._with_tokens = freezer, with_tokens
         self._observer = observer
+        self._settings = settings.changed()
         self._send = send
         self._lock = threading.RLock()  # for sending, which the pump's thread may also do
         self._begun = math.inf  # the block that is being read
@@ -149,8 +151,8 @@ class ItemReader:
             if count := len(self._unsent):
                 targets = range(self.count, self.count + count)
                 calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes,
-                              self._observer.for_calls(self._found.code), dict(self._own_classes),
-                              self._classes)
+                              self._observer.for_calls(self._found.code, self._settings),
+                              dict(self._own_classes), self._classes)
                 self._send(calls, list({**self._parents, **(parents or {})}.values()))
                 self.count += count
                 del self._unsent[:count]

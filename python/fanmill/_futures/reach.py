@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import dis
+import re
 import sys
 import time
 from importlib.machinery import SourceFileLoader
@@ -25,6 +26,7 @@ Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 _QUICK_COUNT = 32  # variables that each call checks, also within a stretch
 _QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
 _DYNAMIC_NAMES = {"globals", "eval", "exec", "getattr", "vars", "__dict__"}
+_FIELD = re.compile(r"\{\w*\.(\w+)")
 _LARGE_S = 0.005  # a variable that takes longer to read is large
 _MISSING = object()
 _first_values: dict[Key, tuple[object, int | None, object]] = {}  # see _is_first()
@@ -188,7 +190,8 @@ class _Search:
         kind = type(value)
         if kind is CodeType:
             self._names.update(value.co_names)
-            self._names.update(each for each in value.co_consts if type(each) is str)  # getattr()
+            for text in (each for each in value.co_consts if type(each) is str):
+                self._names.update([text], _FIELD.findall(text))  # for getattr() and format()
             self._queue += (each for each in value.co_consts if type(each) is CodeType)
             if dis.opmap["IMPORT_NAME"] in value.co_code[::2]:
                 words = {word for name in value.co_names for word in name.split(".")}

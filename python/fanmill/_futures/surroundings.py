@@ -15,14 +15,14 @@ import threading
 import time
 import zlib
 from types import CodeType, FunctionType
-from typing import Any, Iterable, Iterator
+from typing import Any, Container, Iterable, Iterator
 
 from .._spec import _module_path
 from . import stretches
-from .messages import Surroundings
+from .messages import Surroundings, source_file
 from .notices import warn_caller
 from .reach import Key, Reach, Variable
-from .values import settings
+from .values import blobs, settings
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
@@ -43,15 +43,20 @@ _versions: dict[str, tuple[list[object], int]] = {}
 
 
 class Observer:
-    """`own_variables` are those that the calls do not take from the program; None: all."""
+    """`own_variables` are those that the calls do not take from the program.
+
+    They are None on a shared cluster, whose calls take none.
+    """
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
                  sent: Iterable[str], first_settings: settings.Settings) -> None:
         self._lock = threading.RLock()
         self._folder = folder
         self._has_own_cwd = has_own_cwd
+        self._is_private = own_variables is not None
+        self._saved: set[int] = set()  # the checksums of the sources in the folder
         self._environment: dict[bytes, bytes] = (
-            {} if own_variables is None else getattr(os.environ, "_data"))
+            getattr(os.environ, "_data") if self._is_private else {})
         self._own_variables = set(map(os.fsencode, own_variables or ()))
         self._first_variables = dict(self._environment)
         self._sent = {path: stamp_of(path) for path in sent}
@@ -70,8 +75,11 @@ class Observer:
         """A process may start after an edit, so these surroundings name no versions."""
         return pickle.dumps(tuple(self._state._replace(files={}, settings=self._settings[1])))
 
-    def for_calls(self, code: dict[int, Any]) -> bytes:
-        """Returns the message for calls that use this code. Equal messages are mostly identical."""
+    def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
+        """Returns the message for calls that use this code. Equal messages are mostly identical.
+
+        `values` are the settings at the start of a map; None: the present ones.
+        """
         reach = self._reaches.get(key := tuple(code))
         now = time.monotonic()
         pause, self._asked_at = now - self._asked_at, now
@@ -81,14 +89,15 @@ class Observer:
             with self._lock:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
-        reach.used_at, (last, values) = now, self._settings
-        if stretch := stretches.current():
-            if stretch is not last:
+        reach.used_at, stretch = now, stretches.current()
+        if stretch and reach.has_rest and stretch is not reach.stretch:
+            with self._lock:
+                reach = self._check_fully(key, code, reach)
+                reach.stretch, self._asked_at = stretch, time.monotonic()
+        if values is None:
+            last, values = self._settings
+            if stretch and stretch is not last:
                 self._settings = stretch, (values := settings.changed())
-            if reach.has_rest and stretch is not reach.stretch:
-                with self._lock:
-                    reach = self._check_fully(key, code, reach)
-                    reach.stretch, self._asked_at = stretch, time.monotonic()
         state, message = self._state, reach.message
         if message[0] is not state or message[1] != values:
             message = reach.message = state, values, pickle.dumps(
@@ -106,14 +115,15 @@ class Observer:
             for key in keys:
                 self._warn(key, "has changed in the program, perhaps before the last calls")
 
-    def sources(self) -> dict[int, bytes]:
+    def sources(self, known: Container[int] = ()) -> dict[int, bytes]:
         """Returns the files of the user's modules by their checksum, if the program runs those."""
         sources = {}
         for name, checksum in self._state.files.items():
             path = getattr(sys.modules.get(name), "__file__", "")
-            with contextlib.suppress(OSError), open(path, "rb") as file:
-                if zlib.crc32(source := file.read()) == checksum:
-                    sources[checksum] = source
+            if checksum not in known:
+                with contextlib.suppress(OSError), open(path, "rb") as file:
+                    if zlib.crc32(source := file.read()) == checksum:
+                        sources[checksum] = source
         return sources
 
     def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
@@ -207,6 +217,13 @@ class Observer:
             cwd, place_of(cwd), _split_path(),
             {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {})
+        if self._is_private:  # a process may start after the next edit
+            for checksum, source in self.sources(self._saved).items():
+                with contextlib.suppress(OSError):  # that process then refuses the edited file
+                    folder = self._folder.path
+                    os.rename(f"{folder}/{blobs.write(folder, source)}",
+                              f"{folder}/{source_file(checksum)}")
+                    self._saved.add(checksum)
 
     def _check_sent(self) -> None:
         for path, stamp in self._sent.items():

@@ -16,6 +16,7 @@ from ..values import blobs, generators
 from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
 from ..values.modules import Budget, Version, is_users, is_users_file, stamp_of, version_of
 from ..values.parts import has_state, is_code
+from .own_settings import OwnSettings
 
 _MISSING = object()
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
@@ -31,10 +32,11 @@ class _Import(NamedTuple):
 class Imports:
     """A finder for sys.meta_path, which records each module of the user as it is imported.
 
-    `folder` may have the client's source of a module, as detached calls bring it.
+    `folder` has the client's source of each module on a private cluster, and for detached calls.
     """
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, settings: OwnSettings) -> None:
+        self._settings = settings
         self._folder = folder
         self._imports: dict[str, _Import] = {}
         self._expected: dict[str, int] = {}
@@ -54,6 +56,7 @@ class Imports:
                 if type(spec.loader) is importlib.machinery.SourceFileLoader and is_users_file(
                         name, spec.origin):
                     spec.loader = _Loader(name, spec.origin, self)
+                self._settings.on_found(name, spec.loader)
                 return spec  # type: ignore[no-any-return]
         return None
 
@@ -124,6 +127,9 @@ class Imports:
         self._imports[name] = _Import(path, expected, stamp, {})
         return self._imports[name], source
 
+    def running(self, name: str) -> contextlib.AbstractContextManager[None]:
+        return self._settings.importing(is_repeat=name in self._expected)
+
 
 class _Loader(importlib.machinery.SourceFileLoader):
     def __init__(self, name: str, path: str, imports: Imports) -> None:
@@ -142,7 +148,8 @@ class _Loader(importlib.machinery.SourceFileLoader):
             lag = os.stat(cache).st_mtime - os.stat(self.path).st_ctime
             if source is found and lag > _CACHE_LAG_S:
                 code = self.get_code(self.name)
-        exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
+        with self._imports.running(self.name):
+            exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             record.fingerprints[path] = fingerprint(value, module, limits).checksum

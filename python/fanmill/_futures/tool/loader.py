@@ -13,6 +13,7 @@ from typing import Any, Iterator, NamedTuple
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
 from .marks import mark_of
+from .own_settings import OwnSettings
 
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
 _GARBAGE_BYTES_MAX = 16 << 20
@@ -43,14 +44,17 @@ class Loader:
         return [*(each.value for kept in self._kept.values() for each in kept.values()),
                 *self._handles.values()]
 
-    def initialize(self, snapshot: Snapshot) -> None:
-        with collect_globals() as modules, generators.owned_by("initializer"):
+    def initialize(self, snapshot: Snapshot, settings: OwnSettings) -> None:
+        settings.apply()
+        with (collect_globals() as modules, generators.owned_by("initializer"),
+              settings.importing(is_repeat=True)):
             function, arguments = self.load(snapshot)
         self._definitions = list(classes.filled.values())
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
         function(*arguments)
+        settings.after_initializer()
         for (owner, names), old in zip(spaces, before):
             for name, value in list(names.items()):
                 first, mark = old.get(name) or (_MISSING, _MISSING)

@@ -10,7 +10,7 @@ from typing import Any, Iterable
 
 import cloudpickle
 
-from ..values import local_files
+from ..values import local_files, lossy
 from ..values.modules import home_of
 
 _PAGE_ENTRY_BYTES = 8
@@ -54,6 +54,8 @@ class _Marker(cloudpickle.CloudPickler):  # type: ignore[misc]
         kind = type(value)
         if kind.__module__ == "numpy" and kind.__name__ in ("ndarray", "memmap"):
             return local_files.reduce_array(value, needs_copy=False)
+        if kind.__name__ in lossy.NAMES:
+            return lossy.reduce(value)
         if home_of(value):
             return NotImplemented
         if not self._has_code and issubclass(kind, (type, FunctionType)):

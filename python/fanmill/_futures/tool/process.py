@@ -7,10 +7,12 @@ import logging
 import multiprocessing.resource_tracker
 import os
 import sys
+import time
 from typing import Any
 
 from ..messages import Setup, Surroundings
 from ..values.local_files import place_of
+from .own_settings import OwnSettings
 
 
 class Process:
@@ -18,6 +20,7 @@ class Process:
 
     def __init__(self, setup: Setup, first: Surroundings) -> None:
         self.warnings: list[str] = []
+        self.settings = OwnSettings(self.warnings)
         self._sent = [os.environ["FANMILL_FILES"]] if setup.sent_modules else []
         sys.path[:0] = self._sent
         if setup.authkey:
@@ -42,8 +45,11 @@ class Process:
                 os.environb.pop(name, None)
             else:
                 os.environb[name] = value
+            if name == b"TZ":
+                time.tzset()
         for logger in {name for name, _ in new.levels.items() ^ old.levels.items()}:
             logging.getLogger(logger).setLevel(new.levels.get(logger, logging.NOTSET))
+        self.settings.follow(new.settings)
 
     def _enter(self, new: Surroundings) -> None:
         for folder in os.path.expanduser("~"), new.cwd:

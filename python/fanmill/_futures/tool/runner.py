@@ -143,7 +143,7 @@ class _Runner:
         self.printer = Printer(is_private)
         self._process = Process(setup, Surroundings(*pickle.loads(setup.surroundings)))
         self._surroundings = b""
-        self._imports = Imports(folder)
+        self._imports = Imports(folder, self._process.settings)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
         self._is_private = is_private
@@ -159,7 +159,7 @@ class _Runner:
         if snapshot is not None:
             self.printer.send(Frame.INITIALIZING)
             try:
-                self._loader.initialize(snapshot)
+                self._loader.initialize(snapshot, self._process.settings)
             except BaseException as error:
                 self._breakage = freeze_error(error, Freezer(has_no_client=True))
             self.printer.send(Frame.INITIALIZED)
@@ -203,6 +203,7 @@ class _Runner:
             self._process.follow(surroundings)
             self._imports.expect(surroundings)
             self._loader.keep_only(surroundings.kept)
+        self._process.settings.apply()
         if pack.retries is not None:
             answer = self._calls.run_all(pack, pack.retries)
         elif not self._is_new and self._imports.is_stale():

@@ -1,13 +1,11 @@
 """Reads and writes the settings of libraries that change results, such as a precision."""
 from __future__ import annotations
 
-import contextlib
 import functools
-import importlib
 import operator
 import sys
 import warnings
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 from .modules import is_loaded
 
@@ -27,10 +25,10 @@ class _Library(NamedTuple):
 def changed() -> Settings:
     """Returns the settings of this thread that differ from their defaults."""
     found: Settings = {}
-    for name, library in _LIBRARIES.items():
+    for name, library in LIBRARIES.items():
         if (module := sys.modules.get(name)) and is_loaded(module):
             try:
-                values, defaults = library.read(module), _defaults_of(name)
+                values, defaults = library.read(module), defaults_of(name)
             except (AttributeError, KeyError):  # another thread is still importing it
                 continue
             if values != defaults:
@@ -43,30 +41,19 @@ def differences(old: Settings, new: Settings) -> list[Key]:
     return [key for key in {**old, **new} if old.get(key, ...) != new.get(key, ...)]
 
 
-def exchange(key: Key, value: Any) -> Any:
-    """Writes a setting, and returns its earlier value."""
-    library, module = _LIBRARIES[key[0]], importlib.import_module(key[0])
-    before = library.read(module)[key[1]]
+def read(key: Key) -> Any:
+    return LIBRARIES[key[0]].read(sys.modules[key[0]])[key[1]]
+
+
+def write(key: Key, value: Any) -> None:
     with warnings.catch_warnings():  # the program has seen that a setting is deprecated
         warnings.simplefilter("ignore")
-        library.write(module, key[1], value)
-    return before
-
-
-@contextlib.contextmanager
-def kept() -> Iterator[None]:
-    """Undoes the changes of a block that repeats an import of the program."""
-    before = changed()
-    try:
-        yield
-    finally:
-        for key in differences(before, changed()):
-            exchange(key, before.get(key, _defaults_of(key[0])[key[1]]))
+        LIBRARIES[key[0]].write(sys.modules[key[0]], key[1], value)
 
 
 @functools.cache
-def _defaults_of(name: str) -> Values:
-    return _LIBRARIES[name].defaults(sys.modules[name])
+def defaults_of(name: str) -> Values:
+    return LIBRARIES[name].defaults(sys.modules[name])
 
 
 def _of_context(context: Any) -> Values:
@@ -96,10 +83,10 @@ def _of_locale(locale: Any) -> Values:
             "LC_NUMERIC": query(locale.LC_NUMERIC), "LC_TIME": query(locale.LC_TIME)}
 
 
-_LIBRARIES = {
+LIBRARIES = {
     "sys": _Library(
-        lambda _: {"recursionlimit": max(1000, sys.getrecursionlimit())},
-        lambda _, name, limit: sys.setrecursionlimit(limit),
+        lambda _: {"recursionlimit": sys.getrecursionlimit()},
+        lambda _, name, limit: sys.setrecursionlimit(max(limit, sys.getrecursionlimit())),
         lambda _: {"recursionlimit": 1000}),
     "_locale": _Library(
         _of_locale,
@@ -112,12 +99,13 @@ _LIBRARIES = {
             28, decimal.ROUND_HALF_EVEN, -999999, 999999,
             traps=[decimal.InvalidOperation, decimal.DivisionByZero, decimal.Overflow]))),
     "mpmath": _Library(
-        lambda mpmath: {"prec": mpmath.mp.prec},
-        lambda mpmath, name, value: setattr(mpmath.mp, name, value),
-        lambda _: {"prec": 53}),
+        lambda mpmath: {"mp": mpmath.mp.prec, "iv": mpmath.iv.prec},
+        lambda mpmath, name, value: setattr(getattr(mpmath, name), "prec", value),
+        lambda _: {"mp": 53, "iv": 53}),
     "numpy": _Library(
         operator.methodcaller("geterr"),
-        lambda numpy, name, value: numpy.seterr(**{name: value}),
+        # The function of seterrcall() does not travel.
+        lambda numpy, name, way: numpy.seterr(**{name: "warn" if way in ("call", "log") else way}),
         lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}),
     "pandas": _Library(_of_pandas, _write_pandas, _defaults_of_pandas),
     "sklearn": _Library(
@@ -125,9 +113,11 @@ _LIBRARIES = {
         lambda sklearn, name, value: sklearn.set_config(**{name: value}),
         operator.attrgetter("_config._global_config")),  # set_config() changes only a copy
     "torch": _Library(
-        lambda torch: {"default_dtype": str(torch.get_default_dtype()).removeprefix("torch.")},
-        lambda torch, name, dtype: torch.set_default_dtype(getattr(torch, dtype)),
-        lambda _: {"default_dtype": "float32"}),
+        lambda torch: {"default_dtype": str(torch.get_default_dtype()).removeprefix("torch."),
+                       "grad_enabled": torch.is_grad_enabled()},
+        lambda torch, name, value: torch.set_grad_enabled(value) if name == "grad_enabled"
+        else torch.set_default_dtype(getattr(torch, value)),
+        lambda _: {"default_dtype": "float32", "grad_enabled": True}),
     "jax": _Library(
         lambda jax: {"jax_enable_x64": jax.config.jax_enable_x64},
         lambda jax, name, value: jax.config.update(name, value),

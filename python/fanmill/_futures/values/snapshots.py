@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterator
 
 import cloudpickle
 
-from . import classes, generators, local_files
+from . import classes, generators, local_files, lossy
 from .blobs import Blob, BlobFolder, Buffer
 from .modules import NAMED, home_of, is_users
 
@@ -32,7 +32,7 @@ _REUSED_BYTES_MAX = 2048  # the memo of a pickler does not shrink, and each use 
 _CachedFunction = type(functools.cache(int))
 _dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
-_SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES}
+_SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES, *lossy.NAMES}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
 
 # Returns the value of a future, by its key. A tool sets this.
@@ -132,7 +132,7 @@ class Freezer:
         kind = type(value)
         if kind.__module__ == "partd.file":
             return local_files.reduce_partd(value)
-        return NotImplemented
+        return lossy.reduce(value) if kind.__name__ in lossy.NAMES else NotImplemented
 
 
 class _ClassCopier(Freezer):
