@@ -99,6 +99,8 @@ class Private(executor_rig.PrivateTest):
             return net.bias.grad.item()
         for _ in range(2):
             self.assertEqual(values(pool, gradient, range(20)), [gradient(0)] * 20)
+        net.bias.data = torch.zeros(3)
+        self.assertEqual(call(pool, len, net.bias), 3)
 
     @needs("jax")
     def test_follows_jax(self):
@@ -170,6 +172,30 @@ class Private(executor_rig.PrivateTest):
             for decimal.getcontext().prec in 50, 28, 9:
                 for options in {}, {"initializer": money.both}:
                     self.assertEqual(call(self.executor(1, **options), money.both), money.both())
+
+    def test_the_setting_of_a_call_does_not_reach_the_import_of_its_module(self):
+        money = self.module("money", """
+            import decimal
+            THIRD = decimal.Decimal(1) / 3
+            def both(): return THIRD, decimal.Decimal(1) / 7""")
+        self.assert_follows(digits(2), money.both)
+
+    def test_the_settings_of_the_initializer_and_of_a_module_of_the_calls_stay(self):
+        self.write("late.py", "import decimal\ndecimal.getcontext().prec = 4")
+        with digits(2):
+            pool = self.executor(1, initializer=lambda: setattr(decimal.getcontext(), "prec", 3))
+            self.assertEqual(call(pool, seventh), "0.143")
+        self.assertEqual(call(pool, seventh), "0.143")
+        with digits(2):
+            call(pool, lambda: bool(__import__("late")))
+            self.assertEqual(call(pool, seventh), "0.1429")
+
+    def test_a_thread_of_a_library_does_not_get_the_setting_of_an_earlier_call(self):
+        pool = self.executor(1)
+        with digits(2):
+            call(pool, seventh)
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            self.assertEqual(thread.submit(pool.submit, seventh).result().result(), seventh())
 
     def test_the_setting_of_an_initializer_returns_after_that_of_the_program(self):
         pool = self.executor(1, initializer=lambda: setattr(decimal.getcontext(), "prec", 3))

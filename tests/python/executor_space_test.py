@@ -19,6 +19,7 @@ MIB = 1 << 20
 SINK_BYTES = 16 * MIB
 TOTAL_BYTES = 4 * SINK_BYTES
 PREPARED = None
+NOISE = "import fanmill, os; fanmill.serve(lambda _: os.urandom(2 << 20), codec='bytes')"
 
 
 def pieces(size, total=TOTAL_BYTES):
@@ -109,9 +110,9 @@ class SmallSink(Space, executor_rig.SharedTest):
         for name, size in sizes.items():
             self.command("wait", str(pool.detach(os.urandom, [size] * 2, name=name)))
             self.assertEqual(len(next(pool.attach(name))), size)
-        for _ in range(8):
-            pool.detach(os.urandom, [2 * MIB], name="other")
-            self.assertEqual([*map(len, pool.attach("other", timeout=rig.LONG_S))], [2 * MIB])
+        with self.cluster.caller(fanmill.Tool(*self.script(NOISE)), codec="bytes") as noise:
+            for _ in range(10):
+                self.assertEqual(len(noise(b"")), 2 * MIB)
         for name, size in sizes.items():
             self.assertEqual([*map(len, pool.attach(name))], [size] * 2)
 

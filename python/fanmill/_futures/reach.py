@@ -137,9 +137,9 @@ class Reach:
         changes = [each.has_changed() for key, each in self.unchecked() if key not in left_out]
         return any(changes) or self._has_assignments()
 
-    def slowest(self, left_out: set[Key]) -> Key | None:
-        keys = self._contents.keys() - left_out
-        return max((self._contents[key].read_seconds, key) for key in keys)[1] if keys else None
+    def slowest_first(self, left_out: set[Key]) -> list[Key]:
+        return sorted(self._contents.keys() - left_out,
+                      key=lambda key: -self._contents[key].read_seconds)
 
     def unchecked(self) -> list[tuple[Key, Variable]]:
         """Returns the variables whose content had no check since the last call."""

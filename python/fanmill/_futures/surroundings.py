@@ -96,7 +96,7 @@ class Observer:
                 reach.stretch, self._asked_at = stretch, time.monotonic()
         if values is None:
             last, values = self._settings
-            if stretch and stretch is not last:
+            if not stretch or stretch is not last:
                 self._settings = stretch, (values := settings.changed())
         state, message = self._state, reach.message
         if message[0] is not state or message[1] != values:
@@ -129,7 +129,7 @@ class Observer:
     def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
         """Adds the variables of further code to the message of a call that has waited."""
         first = Surroundings(*pickle.loads(message))
-        later = Surroundings(*pickle.loads(self.for_calls(code)))
+        later = Surroundings(*pickle.loads(self.for_calls(code, first.settings)))
         if later.files != first.files:
             return message
         fingerprints = {**later.fingerprints, **first.fingerprints}
@@ -170,11 +170,12 @@ class Observer:
     def _check_fully(self, key: tuple[int, ...], code: dict[int, Any], reach: Reach) -> Reach:
         begun, now = time.thread_time(), reach.used_at
         if (self._repaid_at - now) * _FREE_SHARE > _LOSS_MAX_S and (
-                slowest := reach.slowest(self._too_slow)):
-            self._too_slow.add(slowest)
-            self._repaid_at = now + _LOSS_MAX_S / 2 / _FREE_SHARE
-            self._warn(slowest, "is too large to check for changes before each of so many calls "
-                                "(a map checks it once)")
+                slow := reach.slowest_first(self._too_slow)):
+            self._too_slow.update(slow)
+            self._repaid_at = now
+            others = ", and so are further variables of these calls" * (len(slow) > 1)
+            self._warn(slow[0], "is too large to check for changes before each of so many calls"
+                                f"{others}; map() needs only one check")
         if reach.has_changed(self._too_slow):
             reach = self._check(key, code, True, 0.0)
             reach.used_at = now

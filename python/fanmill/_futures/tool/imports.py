@@ -128,7 +128,7 @@ class Imports:
         return self._imports[name], source
 
     def running(self, name: str) -> contextlib.AbstractContextManager[None]:
-        return self._settings.importing(is_repeat=name in self._expected)
+        return self._settings.setting_up(is_repeat=name in self._expected)
 
 
 class _Loader(importlib.machinery.SourceFileLoader):

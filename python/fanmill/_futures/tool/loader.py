@@ -47,14 +47,14 @@ class Loader:
     def initialize(self, snapshot: Snapshot, settings: OwnSettings) -> None:
         settings.apply()
         with (collect_globals() as modules, generators.owned_by("initializer"),
-              settings.importing(is_repeat=True)):
+              settings.setting_up(is_repeat=True)):
             function, arguments = self.load(snapshot)
         self._definitions = list(classes.filled.values())
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
-        function(*arguments)
-        settings.after_initializer()
+        with settings.setting_up(is_repeat=False):
+            function(*arguments)
         for (owner, names), old in zip(spaces, before):
             for name, value in list(names.items()):
                 first, mark = old.get(name) or (_MISSING, _MISSING)

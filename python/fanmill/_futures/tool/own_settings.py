@@ -19,61 +19,81 @@ class OwnSettings:
     def __init__(self, warnings: list[str]) -> None:
         self._warnings = warnings
         self._programs: Settings = {}
-        self._wanted: Settings = {}  # the same, unless the initializer has set one later
-        self._replaced: Settings = {}
-        self._depth = 0  # of the running imports
+        self._wanted: Settings = {}  # the same, without those that the process has set later
+        self._own: Settings = {}  # from the initializer, the environment, or a module of the calls
+        self._of_imports: Settings = {}  # as the imports of the program's modules have left them
+        self._is_repeating = False
 
     def follow(self, new: Settings) -> None:
         for key in settings.differences(self._programs, new):
-            self._wanted.pop(key, None)
             if key in new:
                 self._wanted[key] = new[key]
-            elif key in self._replaced:
-                settings.write(key, self._replaced.pop(key))
+            else:
+                self._wanted.pop(key, None)
+                self._write(key, self._own)
         self._programs = new
 
     def apply(self, library: str | None = None) -> None:
         """Also undoes the changes of earlier calls."""
-        for key, value in list(self._wanted.items()):
-            if key[0] in sys.modules and library in (None, key[0]):
-                self._write(key, value)
-
-    def after_initializer(self) -> None:
-        self._wanted.update({key: settings.read(key) for key in self._replaced})
+        for key in list(self._wanted):
+            if library in (None, key[0]):
+                self._write(key, self._wanted)
 
     def on_found(self, name: str, loader: Any) -> None:
         """Lets the loader of a library apply its settings after the import."""
         def run(module: ModuleType) -> None:
             vars(loader).pop("exec_module", None)
             loader.exec_module(module)
-            self.apply(name)
+            self._own.update(each for each in settings.changed().items() if each[0][0] == name)
+            if not self._is_repeating:
+                self.apply(name)
 
         if name in settings.LIBRARIES and isinstance(loader, SourceFileLoader):
             vars(loader)["exec_module"] = run
 
     @contextlib.contextmanager
-    def importing(self, is_repeat: bool) -> Iterator[None]:
-        """Undoes the changes of an import that the program has made before its own settings."""
-        before = {**{key: each for key, each in self._wanted.items() if key[0] not in sys.modules},
-                  **settings.changed()}
-        self._depth += 1
+    def setting_up(self, is_repeat: bool) -> Iterator[None]:
+        """Surrounds an import or the initializer, whose settings then stay.
+
+        With `is_repeat`, the program has made the same import before its own settings. The import
+        then neither sees nor changes those.
+        """
+        if self._is_repeating:
+            yield
+            return
+        before, absent = settings.changed(), settings.LIBRARIES.keys() - sys.modules.keys()
+        if is_repeat:
+            self._become({**self._of_imports, **self._own})
+        self._is_repeating = is_repeat
         try:
             yield
         finally:
-            self._depth -= 1
-        if is_repeat and not self._depth:
-            for key in settings.differences(before, settings.changed()):
-                with contextlib.suppress(Exception):  # the library is absent, or apply() has warned
-                    settings.write(key, before.get(key, settings.defaults_of(key[0])[key[1]]))
+            self._is_repeating, after = False, settings.changed()
+            before.update(each for each in {**self._own, **self._wanted}.items()
+                          if each[0][0] in absent and each[0][0] in sys.modules)
+            if is_repeat:
+                self._of_imports = after
+                self._become(before)
+            else:
+                for key in settings.differences(before, after):
+                    self._own[key] = settings.read(key)
+                    self._wanted.pop(key, None)
 
-    def _write(self, key: Key, value: Any) -> None:
+    def _become(self, values: Settings) -> None:
+        for key in settings.differences(settings.changed(), values):
+            self._write(key, values)
+
+    def _write(self, key: Key, values: Settings) -> None:
+        """Writes the default if `values` lacks the key."""
+        if key[0] not in sys.modules:
+            return
         try:
-            if (before := settings.read(key)) != value:
+            value = values.get(key, settings.defaults_of(key[0])[key[1]])
+            if settings.read(key) != value:
                 settings.write(key, value)
-            self._replaced.setdefault(key, before)
         except Exception as error:
-            self._wanted.pop(key, None)
-            self._warnings.append(
-                f"{os.uname().nodename} refuses the program's setting {key[1]}={value!r} of "
-                f"{key[0].lstrip('_')} ({error}), so results may differ. Install the same "
-                "libraries and locales there")
+            if key in self._wanted:
+                self._warnings.append(
+                    f"{os.uname().nodename} refuses the program's setting {key[1]}="
+                    f"{self._wanted.pop(key)!r} of {key[0].lstrip('_')} ({error}), so results may "
+                    "differ. Install the same libraries and locales there")

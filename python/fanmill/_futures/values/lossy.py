@@ -1,6 +1,7 @@
 """Pickles the objects of libraries whose own pickles lose a part of them."""
 from __future__ import annotations
 
+import contextlib
 import importlib
 import sys
 from typing import Any
@@ -25,4 +26,5 @@ def _context(name: str) -> Any:
 
 
 def _set_gradient(tensor: Any, gradient: Any) -> None:
-    tensor.grad = gradient
+    with contextlib.suppress(RuntimeError):  # the tensor has changed its shape or type since
+        tensor.grad = gradient
