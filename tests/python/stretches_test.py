@@ -33,7 +33,10 @@ QUIET = ["[pool.submit(abs, n * 2) for n in range(9)]",
          "with guard: pass\nwith guard:\n for n in range(9): pool.submit(abs)\n table[0] = 1",
          "each(range(9))",
          "pool.map(range(9))"]
-WRITING = ["for table[0] in range(9): pool.submit(abs)",
+if sys.version_info >= (3, 11):
+    QUIET.append("for n in range(9): print(end=''); pool.submit(len, str(n).strip())")
+WRITING = ["for n in range(9): pool.submit(str, setattr(box, 'n', n), len)",
+           "for table[0] in range(9): pool.submit(abs)",
            "for n in range(9): box.n = n; pool.submit(abs)",
            "for n in range(9): pool.submit(abs); table[0] = n",
            "for n in range(9): table.clear(); pool.submit(abs, box.result)",

@@ -73,7 +73,7 @@ class Launch:
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._variables, *_THREAD_VARIABLES, "CUDA_VISIBLE_DEVICES"]
         observer = Observer(blobs, bool(self._cwd), own_variables if self._is_private else None,
-                            _watched(self._sent), self._settings)
+                            _watched(self._sent))
         freezer = ClientFreezer(blobs.add_lasting, blobs, self._is_private)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None
@@ -81,8 +81,8 @@ class Launch:
             raise TypeError("an initializer cannot take a future; pass the future's result()")
         authkey = bytes(multiprocessing.current_process().authkey) if self._is_private else b""
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
-            pickle.dump(tuple(Setup(snapshot, observer.for_initializer(), bool(self._sent), authkey,
-                                    self._calls_max)), file)
+            pickle.dump(tuple(Setup(snapshot, observer.for_initializer(self._settings),
+                                    bool(self._sent), authkey, self._calls_max)), file)
         self._own = {part.name: part.path for part in snapshot or () if type(part) is Blob}
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
         return observer

@@ -18,8 +18,10 @@ from .values.modules import is_installed
 
 _RELAYS = ("fanmill", "joblib", "dask", "threading", "concurrent")  # they submit for the program
 _OWN_FRAMES = 3  # at least so many frames of this package lie below current()
-_QUIET_FUNCTIONS = ("submit", "range")
-_QUIET_METHODS = ("append", "result")
+_QUIET_FUNCTIONS = ("abs", "dict", "enumerate", "float", "int", "len", "list", "print", "round",
+                    "str", "tuple", "zip")
+_QUIET_METHODS = ("append", "copy", "format", "items", "join", "result", "split", "strip")
+_NULL_STEP = 1 if sys.version_info >= (3, 13) else -1  # from a called name to its PUSH_NULL
 _WRITES = ("STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE", "DELETE_ATTR", "DELETE_SUBSCR", "INPLACE",
            "YIELD", "IMPORT")
 _ENDS = ("JUMP_ABSOLUTE", "JUMP_FORWARD", "JUMP_BACKWARD", "RETURN_VALUE", "RETURN_CONST", "RAISE",
@@ -27,47 +29,51 @@ _ENDS = ("JUMP_ABSOLUTE", "JUMP_FORWARD", "JUMP_BACKWARD", "RETURN_VALUE", "RETU
 _STEPS_TO_STORE = 3  # from the call to the write, in `futures[key] = pool.submit(...)`
 
 
-class Stretch:
-    """Stands in the `f_trace` of its frame, because a reference would keep the frame alive."""
+class _Mark(dict[int, object]):
+    """Has the stretch of each offset in a frame's code. None: each call there starts a new one.
 
-    __slots__ = "offsets", "visits"
+    It stands in the `f_trace` of its frame, because a reference would keep the frame alive.
+    """
 
-    def __init__(self, offsets: frozenset[int] = frozenset()) -> None:
-        self.offsets = offsets  # of its loop
-        self.visits: dict[int, int] = {}  # of the other places in the frame that have submitted
+    def __init__(self) -> None:
+        self.visited: set[int] = set()
+        self.whole: object = None  # the stretch of a relay's frame
 
     def __call__(self, *event: object) -> None:
         """Python calls this if the program starts to trace."""
 
 
-def current() -> Stretch | None:
+def current() -> object:
     """Returns the same object for all calls of a stretch, and None outside of the program."""
-    inner = sys._getframe(_OWN_FRAMES)
-    while frame := inner.f_back:
-        mark: Any = frame.f_trace
-        if type(mark) is Stretch and frame.f_lasti in mark.offsets:
-            return mark
-        if not _is_relay(frame.f_globals.get("__name__")):
-            return _begin(frame, inner)
+    try:
+        caller: Any = sys._getframe(_OWN_FRAMES + 1)
+        return caller.f_trace[caller.f_lasti] or object()  # the quick way, for a loop of submit()
+    except (ValueError, TypeError, KeyError):
+        inner = sys._getframe(_OWN_FRAMES)
+    while (frame := inner.f_back) and _is_relay(frame.f_globals.get("__name__")):
         inner = frame
-    return None
+    if frame is None:
+        return None
+    relay = _mark_of(inner)
+    relay.whole = relay.whole or _loop_of(frame) or object()
+    return relay.whole
 
 
-def _begin(frame: FrameType, inner: FrameType) -> Stretch:
-    """`frame` is the program's, and has called `inner`."""
-    if isinstance(inner.f_trace, Stretch):
-        return inner.f_trace
-    stretch = Stretch()
-    if not inner.f_trace:  # otherwise a debugger uses the frame
-        inner.f_trace = stretch
-    if not (mark := frame.f_trace):
-        mark = frame.f_trace = Stretch()
-    if isinstance(mark, Stretch):
-        visits = mark.visits[frame.f_lasti] = mark.visits.get(frame.f_lasti, 0) + 1
-        if visits == 2 and (loop := _quiet_loop(frame.f_code, frame.f_lasti)) and (
-                not _names_generator(frame)):
-            stretch = frame.f_trace = Stretch(loop)
-    return stretch
+def _loop_of(frame: FrameType) -> object:
+    """Reads the code only at the second call from a place, because most places have no loop."""
+    mark, offset = _mark_of(frame), frame.f_lasti
+    if offset not in mark and offset in mark.visited:
+        mark[offset] = None
+        if (loop := _quiet_loop(frame.f_code, offset)) and not _names_generator(frame):
+            mark.update(dict.fromkeys(loop, object()))
+    mark.visited.add(offset)
+    return mark.get(offset)
+
+
+def _mark_of(frame: Any) -> _Mark:
+    if frame.f_trace is None:
+        frame.f_trace = _Mark()
+    return frame.f_trace if type(frame.f_trace) is _Mark else _Mark()  # a debugger uses the frame
 
 
 @functools.lru_cache(maxsize=256)
@@ -84,18 +90,25 @@ def _quiet_loop(code: CodeType, offset: int) -> frozenset[int]:
     loop = _reachable(call, edges) & _reachable(call, [(to, at) for at, to in edges])
     other_calls = 0
     for at in loop:
-        name, value = steps[at].opname, steps[at].argval
+        name = steps[at].opname
         if name.startswith(_WRITES) or name == "BINARY_OP" and steps[at].argrepr.endswith("="):
             if name != "STORE_SUBSCR" or not call < at <= call + _STEPS_TO_STORE:
                 return frozenset()
         elif name.startswith("CALL") and "INTRINSIC" not in name:
             other_calls += 1
         elif name in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME"):
-            other_calls -= value in _QUIET_FUNCTIONS or value in _QUIET_METHODS and (
-                name == "LOAD_METHOD" or "self" in steps[at].argrepr)
+            other_calls -= _starts_quiet_call(steps[at], steps[at + _NULL_STEP])
     ends = [*(step.offset for step in steps[1:]), len(code.co_code)]
     return frozenset(() if other_calls else (
         each for at in loop for each in range(steps[at].offset, ends[at])))
+
+
+def _starts_quiet_call(step: dis.Instruction, neighbour: dis.Instruction) -> bool:
+    """A name such as `str` may also be an argument, and Python 3.10 does not show which it is."""
+    is_called = (step.opname == "LOAD_METHOD" or "NULL" in step.argrepr
+                 or step.opname == "LOAD_NAME" and neighbour.opname == "PUSH_NULL")
+    return step.argval in ("submit", "range") or is_called and step.argval in (
+        _QUIET_METHODS if step.opname in ("LOAD_ATTR", "LOAD_METHOD") else _QUIET_FUNCTIONS)
 
 
 def _edges_of(code: CodeType, steps: list[dis.Instruction]) -> Iterator[tuple[int, int]]:

@@ -49,7 +49,7 @@ class Observer:
     """
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
-                 sent: Iterable[str], first_settings: settings.Settings) -> None:
+                 sent: Iterable[str]) -> None:
         self._lock = threading.RLock()
         self._folder = folder
         self._has_own_cwd = has_own_cwd
@@ -66,14 +66,14 @@ class Observer:
         self._warned: set[Key] = set()
         self._too_slow: set[Key] = set()  # only the budgets cover these
         self._repaid_at = 0.0  # then the full checks so far are within their share
-        self._settings: tuple[object, settings.Settings] = None, first_settings  # of a stretch
+        self._settings: tuple[object, settings.Settings] = None, {}  # of the last stretch
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
 
-    def for_initializer(self) -> bytes:
+    def for_initializer(self, values: settings.Settings) -> bytes:
         """A process may start after an edit, so these surroundings name no versions."""
-        return pickle.dumps(tuple(self._state._replace(files={}, settings=self._settings[1])))
+        return pickle.dumps(tuple(self._state._replace(files={}, settings=values)))
 
     def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical.
@@ -90,7 +90,7 @@ class Observer:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
         reach.used_at, stretch = now, stretches.current()
-        if stretch and reach.has_rest and stretch is not reach.stretch:
+        if reach.has_rest and stretch and stretch is not reach.stretch:
             with self._lock:
                 reach = self._check_fully(key, code, reach)
                 reach.stretch, self._asked_at = stretch, time.monotonic()

@@ -13,6 +13,8 @@ Key = tuple[str, str]  # the module, and the name of its setting
 Settings = dict[Key, Any]
 Values = dict[str, Any]
 
+_LOCALES = ("LC_COLLATE", "LC_MONETARY", "LC_NUMERIC", "LC_TIME")
+
 
 class _Library(NamedTuple):
     """Each function takes the module first."""
@@ -25,15 +27,14 @@ class _Library(NamedTuple):
 def changed() -> Settings:
     """Returns the settings of this thread that differ from their defaults."""
     found: Settings = {}
-    for name, library in LIBRARIES.items():
-        if (module := sys.modules.get(name)) and is_loaded(module):
-            try:
-                values, defaults = library.read(module), defaults_of(name)
-            except (AttributeError, KeyError):  # another thread is still importing it
-                continue
-            if values != defaults:
-                found.update(((name, each), value) for each, value in values.items()
-                             if value != defaults.get(each, value))
+    for name, module, read_all in _loaded(len(sys.modules)):
+        try:
+            values, defaults = read_all(module), defaults_of(name)
+        except (AttributeError, KeyError):  # its import has not ended
+            continue
+        if values != defaults:
+            found.update(((name, each), value) for each, value in values.items()
+                         if value != defaults.get(each, value))
     return found
 
 
@@ -54,6 +55,12 @@ def write(key: Key, value: Any) -> None:
 @functools.cache
 def defaults_of(name: str) -> Values:
     return LIBRARIES[name].defaults(sys.modules[name])
+
+
+@functools.lru_cache(maxsize=1)
+def _loaded(module_count: int) -> list[tuple[str, Any, Callable[[Any], Values]]]:
+    return [(name, module, library.read) for name, library in LIBRARIES.items()
+            if is_loaded(module := sys.modules.get(name))]
 
 
 def _of_context(context: Any) -> Values:
@@ -77,10 +84,9 @@ def _defaults_of_pandas(pandas: Any) -> Values:
             for group, options in _of_pandas(pandas).items()}
 
 
-def _of_locale(locale: Any) -> Values:
-    query = locale.setlocale
-    return {"LC_COLLATE": query(locale.LC_COLLATE), "LC_MONETARY": query(locale.LC_MONETARY),
-            "LC_NUMERIC": query(locale.LC_NUMERIC), "LC_TIME": query(locale.LC_TIME)}
+@functools.lru_cache(maxsize=1)
+def _of_locale(locale: Any, all_names: str) -> Values:
+    return {name: locale.setlocale(getattr(locale, name)) for name in _LOCALES}
 
 
 LIBRARIES = {
@@ -89,9 +95,9 @@ LIBRARIES = {
         lambda _, name, limit: sys.setrecursionlimit(max(limit, sys.getrecursionlimit())),
         lambda _: {"recursionlimit": 1000}),
     "_locale": _Library(
-        _of_locale,
+        lambda locale: _of_locale(locale, locale.setlocale(locale.LC_ALL)),
         lambda locale, name, value: locale.setlocale(getattr(locale, name), value),
-        lambda locale: dict.fromkeys(_of_locale(locale), "C")),
+        lambda _: dict.fromkeys(_LOCALES, "C")),
     "decimal": _Library(
         lambda decimal: _of_context(decimal.getcontext()),
         lambda decimal, name, value: setattr(decimal.getcontext(), name, value),
