@@ -36,8 +36,10 @@ _FREE_CHECK_S, _FREE_SHARE, _LOSS_MAX_S = 100e-6, 0.1, 2.0
 _LEVEL_PROBE = "fanmill"
 
 _getcwd = ctypes.PyDLL(None).getcwd
-_getcwd.argtypes, _getcwd.restype = [ctypes.c_char_p, ctypes.c_size_t], ctypes.c_char_p
-_cwd_buffer = ctypes.create_string_buffer(_PATH_BYTES_MAX)
+_getcwd.restype = ctypes.c_char_p
+_cwd_buffer = (  # converted once, because that takes as long as the call
+    ctypes.byref(ctypes.create_string_buffer(_PATH_BYTES_MAX)),
+    ctypes.c_size_t.from_param(_PATH_BYTES_MAX))
 # The checksum of each module of the user, behind the objects that a reload replaces.
 _versions: dict[str, tuple[list[object], int]] = {}
 
@@ -141,7 +143,7 @@ class Observer:
             if modules.get(name) is not module or module.__spec__ is not spec:
                 return False
         return (len(modules) == self._module_count and sys.path == self._path
-                and _getcwd(_cwd_buffer, _PATH_BYTES_MAX) == self._cwd
+                and _getcwd(*_cwd_buffer) == self._cwd
                 and self._environment == self._variables and self._folder.kept == self._state.kept
                 and _level_cache().get(_LEVEL_PROBE) is self._probe)
 
@@ -211,7 +213,7 @@ class Observer:
                                if (module := sys.modules.get(name))]
         self._probe = _level_cache().setdefault(_LEVEL_PROBE, object())
         self._path, self._variables = list(sys.path), dict(self._environment)
-        self._cwd = _getcwd(_cwd_buffer, _PATH_BYTES_MAX)
+        self._cwd = _getcwd(*_cwd_buffer)
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
         self._state = Surroundings(
