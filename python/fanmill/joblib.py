@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
+import contextvars
 import functools
 import math
 import multiprocessing
@@ -206,8 +207,9 @@ class _Gate:
                                 {name: self._share(value) for name, value in kwargs.items()})
                                for function, args, kwargs in batch.items]
                 self.bytes_per_item = self._new_bytes // len(batch.items)
-                sent: concurrent.futures.Future[Any] = self.executor._intake.submit(
-                    self.executor._open_pump(), _run, (batch,), {}, future.settings)
+                context = contextvars.copy_context()
+                context.run(settings.pinned.set, future.settings)
+                sent = context.run(lambda: self.executor.submit(_run, batch))
             except Exception as error:  # for example, the executor is shut down
                 sent = concurrent.futures.Future()
                 sent.set_exception(error)

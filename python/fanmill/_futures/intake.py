@@ -16,7 +16,6 @@ from .messages import Style
 from .pump import Pump
 from .receivers import Future, MapResults
 from .schedule import Calls
-from .values.settings import Settings
 from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
 
 
@@ -31,7 +30,7 @@ class Intake:
         self.dependents = Dependents(self._freezer, home.observer)
 
     def submit(self, pump: Pump, function: Any, args: tuple[Any, ...],
-               kwargs: dict[str, Any], settings: Settings | None = None) -> Future:
+               kwargs: dict[str, Any]) -> Future:
         future, found = Future(pump), None
         item: Any
         try:
@@ -53,7 +52,7 @@ class Intake:
             pump.backlog.counts.failed += 1
             return future
         job.context = contextvars.copy_context()
-        calls = Calls(job, [item], [future], size, self._observer.for_calls(code, settings),
+        calls = Calls(job, [item], [future], size, self._observer.for_calls(code),
                       found.classes if found else {})
         if found and found.futures:
             self.dependents.add(calls, pump.backlog, found.futures.values())

@@ -56,7 +56,7 @@ class Observer:
         self._folder = folder
         self._has_own_cwd = has_own_cwd
         self._is_private = own_variables is not None
-        self._saved: set[int] = set()  # the checksums of the sources in the folder
+        self._saved: set[int] = set()  # the checksums of the sources in the cluster's folder
         self._environment: dict[bytes, bytes] = (
             getattr(os.environ, "_data") if self._is_private else {})
         self._own_variables = set(map(os.fsencode, own_variables or ()))
@@ -96,7 +96,7 @@ class Observer:
             with self._lock:
                 reach = self._check_fully(key, code, reach)
                 reach.stretch, self._asked_at = stretch, time.monotonic()
-        if values is None:
+        if values is None and (values := settings.pinned.get()) is None:
             last, values = self._settings
             if not stretch or stretch is not last:
                 self._settings = stretch, (values := settings.changed())
@@ -223,7 +223,7 @@ class Observer:
         if self._is_private:  # a process may start after the next edit
             for checksum, source in self.sources(self._saved).items():
                 with contextlib.suppress(OSError):  # that process then refuses the edited file
-                    folder = self._folder.path
+                    folder = os.path.dirname(self._folder.path)
                     os.rename(f"{folder}/{blobs.write(folder, source)}",
                               f"{folder}/{source_file(checksum)}")
                     self._saved.add(checksum)

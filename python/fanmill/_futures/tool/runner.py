@@ -143,7 +143,8 @@ class _Runner:
         self.printer = Printer(is_private)
         self._process = Process(setup, Surroundings(*pickle.loads(setup.surroundings)))
         self._surroundings = b""
-        self._imports = Imports(folder, self._process.settings)
+        self._imports = Imports(os.path.dirname(folder) if is_private else folder,
+                                self._process.settings)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
         self._is_private = is_private

@@ -1,6 +1,7 @@
 """Reads and writes the settings of libraries that change results, such as a precision."""
 from __future__ import annotations
 
+import contextvars
 import functools
 import operator
 import sys
@@ -12,6 +13,9 @@ from .modules import is_loaded
 Key = tuple[str, str]  # the module, and the name of its setting
 Settings = dict[Key, Any]
 Values = dict[str, Any]
+
+# If this is set, submit() sends these settings instead of the present ones.
+pinned: contextvars.ContextVar[Settings | None] = contextvars.ContextVar("pinned", default=None)
 
 _LOCALES = ("LC_COLLATE", "LC_MONETARY", "LC_NUMERIC", "LC_TIME")
 
