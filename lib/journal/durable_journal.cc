@@ -126,9 +126,10 @@ void DurableJournal::Collect(std::vector<Message>& messages) {
   changed_.notify_all();
 }
 
-void DurableJournal::Put(Message answer) {
+void DurableJournal::Put(Message answer, std::optional<JournalRoom> room) {
   const std::lock_guard lock(mutex_);
   answers_.push_back(std::move(answer));
+  if (room.has_value()) answers_.push_back(*room);
   if (!std::exchange(told_, true)) eventfd_write(event_.get(), 1);
 }
 
@@ -180,8 +181,14 @@ bool DurableJournal::CarryOut(absl::Span<Message> orders) {
     if (!DoChore()) return false;
   }
   const uint64_t before = store_.last();
+  const uint64_t bytes_before = store_.bytes();
   if (!Apply(orders)) return false;
-  if (store_.last() > before) Put(JournalDurable{store_.last()});
+  if (store_.last() > before) {
+    // The node stops counting durable rows as waiting, and would use their room a second time.
+    const bool is_large = store_.bytes() > bytes_before + told_room_.bytes / kRoomSteps;
+    Put(JournalDurable{store_.last()},
+        is_large ? std::optional(told_room_ = Room()) : std::nullopt);
+  }
   AnswerReads(orders);
   for (Message& order : orders) {
     if (auto* piece = std::get_if<JournalCheckpoint>(&order)) TakePiece(std::move(*piece));

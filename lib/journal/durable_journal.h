@@ -100,7 +100,7 @@ class DurableJournal final : public LocalPeer {
   JournalRows RowsOf(const JournalRead& read, RowStore::Page page) const;
   void TellRoom();
   JournalRoom Room();
-  void Put(Message answer);
+  void Put(Message answer, std::optional<JournalRoom> room = std::nullopt);
   void AwaitTaken();
 
   const DurableJournalOptions options_;
