@@ -41,6 +41,20 @@ TEST(JournalSpace, OfADeletedBatchGoesBackToTheDisk) {
   EXPECT_EQ(Talk(file).recovered.size(), kRows);
 }
 
+// A node that heard of the commit first would use the room of those rows a second time.
+TEST(JournalSpace, OfALargeCommitIsReportedTogetherWithIt) {
+  constexpr uint64_t kLargeBytes = 512 << 10;
+  constexpr uint64_t kLargeRows = 32;
+  const TempDir dir;
+  Talk talk(dir / "x.db", "ledger", Durability::kFull, false, kLargeRows * kLargeBytes);
+  for (uint64_t row = 1; row < kLargeRows; ++row) {
+    talk.Write(row, 1, std::string(kLargeBytes, 'x'));
+    talk.Ask(1, 1, kBytes);  // The read keeps the journal busy after the commit.
+    talk.AwaitDurable(row);
+    ASSERT_LE(talk.room.back(), (kLargeRows - row) * kLargeBytes) << row;
+  }
+}
+
 // `alone`: a file that never gets shorter, as those of older versions. In a file system of its own,
 // which only root can make. It has no space for two batches.
 TEST(JournalSpace, OfADeletedBatchIsRoomForTheNextAtOnce) {

@@ -22,9 +22,11 @@ inline constexpr int kPatienceMillis = 20'000;
 class Talk {
  public:
   explicit Talk(const std::string& file, const std::string& what = "ledger",
-                Durability durability = Durability::kFull, bool alone = false) {
+                Durability durability = Durability::kFull, bool alone = false,
+                uint64_t bytes_max = DurableJournalOptions().bytes_max) {
     DurableJournalOptions options;
     options.alone = alone;
+    options.bytes_max = bytes_max;
     options.durability = durability;
     options.file = file;
     options.what = what;
