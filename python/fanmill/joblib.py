@@ -79,7 +79,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         gate = self._gate = self._gate or _Gate(self._given or self._take_private(), self._limit)
         future, parallel = _Future(), getattr(callback, "parallel", self.parallel)
         if parallel.n_dispatched_batches <= 1:  # another thread sends most of the later batches
-            parallel._fanmill_settings = settings.changed()
+            parallel._fanmill_settings = settings.of_program()
         future.settings = getattr(parallel, "_fanmill_settings", None)
         if callback:
             future.add_done_callback(callback)

@@ -8,6 +8,7 @@ import os
 import sys
 import time
 import unittest
+import warnings
 
 import executor_rig
 from executor_rig import call, needs, values
@@ -28,6 +29,21 @@ def setting(write, value, default):
 
 def digits(count):
     return decimal.localcontext(decimal.Context(prec=count))
+
+
+@contextlib.contextmanager
+def filtered(*arguments, **keywords):
+    with warnings.catch_warnings():
+        warnings.filterwarnings(*arguments, **keywords)
+        yield
+
+
+def is_raised(category=UserWarning):
+    try:
+        warnings.warn("no fit", category)
+    except Warning:
+        return True
+    return False
 
 
 class Private(executor_rig.PrivateTest):
@@ -60,13 +76,57 @@ class Private(executor_rig.PrivateTest):
         write("UTC")
         self.assert_follows(setting(write, "XXX-5", "UTC"), lambda: time.localtime(0).tm_hour)
 
+    def test_follows_the_filters_of_warnings(self):
+        class Own(UserWarning):
+            pass
+
+        def count():
+            with warnings.catch_warnings(record=True) as caught:
+                warnings.warn("no fit")
+            return len(caught)
+        self.assert_follows(filtered("error"), is_raised)
+        self.assert_follows(filtered("error", "no f", Own), lambda: (is_raised(Own), is_raised()))
+        self.assert_follows(filtered("ignore"), count)
+
+    def test_an_import_neither_meets_nor_overrides_a_later_filter(self):
+        old = self.module("old", """
+            import warnings
+            warnings.warn("this module is old", FutureWarning)
+            warnings.simplefilter("ignore", UserWarning)
+            def run(function): return function()""")
+        self.assert_follows(filtered("error"), lambda: old.run(is_raised))
+
+    def test_only_a_later_filter_of_the_program_overrides_that_of_the_initializer(self):
+        warnings.simplefilter("ignore", UserWarning)
+        pool = self.executor(1, initializer=warnings.simplefilter, initargs=("error", UserWarning))
+        for message, expected in ("other", True), ("no fit", False), ("other", True):
+            with filtered("ignore", message):
+                self.assertEqual(call(pool, is_raised), expected)
+
+    @needs("matplotlib")
+    def test_follows_matplotlib(self):
+        import matplotlib.style
+        self.assert_follows(matplotlib.style.context("ggplot"), lambda: [
+            matplotlib.rcParams[name] for name in ("axes.grid", "axes.prop_cycle")])
+
+    @needs("xarray")
+    def test_follows_xarray(self):
+        import xarray
+        one, two = (xarray.DataArray([1], {"x": [x]}, "x") for x in (1, 2))
+        self.assert_follows(
+            setting(lambda way: xarray.set_options(arithmetic_join=way), "outer", "inner"),
+            lambda: len(one + two))
+
     def test_follows_numpy(self):
         import numpy
+        self.assert_follows(numpy.printoptions(precision=2), lambda: str(numpy.ones(1) / 7))
         self.assert_follows(numpy.errstate(divide="raise"), numpy.geterr)
 
     @needs("pandas")
     def test_follows_pandas(self):
         import pandas
+        self.assert_follows(pandas.option_context("display.precision", 2),
+                            lambda: str(pandas.Series([1 / 7])))
         self.assert_follows(pandas.option_context("mode.chained_assignment", "raise"),
                             lambda: pandas.get_option("mode.chained_assignment"))
 
@@ -155,6 +215,26 @@ class Private(executor_rig.PrivateTest):
             call(pool, lambda: setattr(decimal.getcontext(), "prec", 9))
             self.assertEqual(call(pool, seventh), "0.14")
 
+    def test_warns_once_if_a_call_leaves_a_setting_changed(self):
+        pool = self.executor(1)
+        for count in 9, 10:
+            call(pool, lambda n: setattr(decimal.getcontext(), "prec", n), count)
+            self.assertEqual(len(self.warned("a call has changed", "prec of decimal")), 1)
+
+    def test_warns_once_if_the_iterator_of_a_map_changes_a_setting(self):
+        def items():
+            for count in range(1, 99):
+                with digits(count):
+                    yield count
+        self.assertEqual(set(values(self.executor(1), seventh, items())), {seventh()})
+        self.assertEqual(len(self.warned("the iterator of a map", "prec of decimal")), 1)
+
+    def test_warns_that_the_error_handler_of_numpy_stays_behind(self):
+        import numpy
+        with numpy.errstate(over="call", call=print):
+            call(self.executor(1), numpy.geterr)
+        self.assertEqual(len(self.warned("seterrcall", "initializer")), 1)
+
     def test_a_setting_waits_for_the_import_of_its_library(self):
         import numpy
         with numpy.errstate(over="raise"):
@@ -189,6 +269,7 @@ class Private(executor_rig.PrivateTest):
         with digits(2):
             call(pool, lambda: bool(__import__("late")))
             self.assertEqual(call(pool, seventh), "0.1429")
+        self.assertEqual(self.warned(), [])
 
     def test_a_thread_of_a_library_does_not_get_the_setting_of_an_earlier_call(self):
         pool = self.executor(1)

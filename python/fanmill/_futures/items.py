@@ -9,6 +9,7 @@ import time
 from typing import Any, Callable, Iterable, Iterator
 
 from .dependents import Parent, check_parents
+from .notices import warn_caller
 from .schedule import Calls, Job
 from .surroundings import Observer
 from .values import settings
@@ -46,7 +47,8 @@ class ItemReader:
         self._job = job
         self._freezer, self._with_tokens = freezer, with_tokens
         self._observer = observer
-        self._settings = settings.changed()
+        self._settings = settings.of_program()
+        self._watches_settings = not self._is_at_hand
         self._send = send
         self._lock = threading.RLock()  # for sending, which the pump's thread may also do
         self._begun = math.inf  # the block that is being read
@@ -65,7 +67,10 @@ class ItemReader:
         while self._items is not None and self.count < end:
             most, begun = int(min(self._block, end - self.count)), time.monotonic()
             goal, self._begun = self.count + most, begun
+            before = settings.changed() if self._watches_settings else None
             self._read(itertools.islice(self._items, most))
+            if before is not None:
+                self._check_settings(before)
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
             self._block = max(1, min(fits, 4 * most, _BLOCK_ITEMS_MAX))
             self._begun = math.inf
@@ -103,6 +108,13 @@ class ItemReader:
                 unsent.append(item)
             else:
                 self._add(item)
+
+    def _check_settings(self, before: settings.Settings) -> None:
+        if keys := settings.lasting_changes(before, settings.changed()):
+            self._watches_settings = False
+            warn_caller(f"the iterator of a map has changed {settings.name_of(keys[0])}, but the "
+                        "calls have the value from the start of the map. Change it before the map, "
+                        "or call submit() for each item")
 
     def _add(self, item: Any) -> None:
         found = self._found

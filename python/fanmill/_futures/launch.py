@@ -59,7 +59,7 @@ class Launch:
         self._cwd = cwd and os.path.abspath(cwd)
         self._sent = _files_to_send(send)
         self._found = Found()
-        self._settings = settings.changed()  # some belong to the caller's thread
+        self._settings = settings.of_program()  # some belong to the caller's thread
         # Two processes have to put equal strings into the same group.
         seed = os.environ.get("PYTHONHASHSEED", "")
         self._variables = {

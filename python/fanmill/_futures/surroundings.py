@@ -99,7 +99,7 @@ class Observer:
         if values is None and (values := settings.pinned.get()) is None:
             last, values = self._settings
             if not stretch or stretch is not last:
-                self._settings = stretch, (values := settings.changed())
+                self._settings = stretch, (values := settings.of_program())
         state, message = self._state, reach.message
         if message[0] is not state or message[1] != values:
             message = reach.message = state, values, pickle.dumps(

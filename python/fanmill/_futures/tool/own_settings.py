@@ -10,6 +10,7 @@ from types import ModuleType
 from typing import Any, Iterator
 
 from ..values import settings
+from ..values.filters import ToolFilters
 from ..values.settings import Key, Settings
 
 
@@ -23,8 +24,12 @@ class OwnSettings:
         self._own: Settings = {}  # from the initializer, the environment, or a module of the calls
         self._of_imports: Settings = {}  # as the imports of the program's modules have left them
         self._is_repeating = False
+        self._filters = ToolFilters()
+        self._before_calls: Settings = {}
 
     def follow(self, new: Settings) -> None:
+        new = dict(new)
+        self._filters.follow(new.pop(settings.FILTERS, ()))
         for key in settings.differences(self._programs, new):
             if key in new:
                 self._wanted[key] = new[key]
@@ -35,9 +40,24 @@ class OwnSettings:
 
     def apply(self, library: str | None = None) -> None:
         """Also undoes the changes of earlier calls."""
-        for key in list(self._wanted):
-            if library in (None, key[0]):
+        present = settings.changed()
+        for key, value in list(self._wanted.items()):
+            if library in (None, key[0]) and present.get(key, ...) != value:
                 self._write(key, self._wanted)
+
+    def before_calls(self) -> None:
+        if self._wanted:
+            self.apply()
+        self._before_calls = settings.changed()
+
+    def after_calls(self) -> None:
+        """Only warns of a call's change, because a function may set up its process once."""
+        present = settings.changed()
+        for key in settings.lasting_changes(self._before_calls, present):
+            if present.get(key) != self._wanted.get(key, self._own.get(key)):
+                return self._warnings.append(
+                    f"a call has changed {settings.name_of(key)}, so other calls may see either "
+                    "value. Change it in a `with` block, in the initializer, or in the program")
 
     def on_found(self, name: str, loader: Any) -> None:
         """Lets the loader of a library apply its settings after the import."""
@@ -96,4 +116,5 @@ class OwnSettings:
                 self._warnings.append(
                     f"{os.uname().nodename} refuses the program's setting {key[1]}="
                     f"{self._wanted.pop(key)!r} of {key[0].lstrip('_')} ({error}), so results may "
-                    "differ. Install the same libraries and locales there")
+                    "differ. Install the same libraries and locales there, or change the setting "
+                    "in the initializer instead")

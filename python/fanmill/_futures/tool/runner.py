@@ -204,7 +204,7 @@ class _Runner:
             self._process.follow(surroundings)
             self._imports.expect(surroundings)
             self._loader.keep_only(surroundings.kept)
-        self._process.settings.apply()
+        self._process.settings.before_calls()
         if pack.retries is not None:
             answer = self._calls.run_all(pack, pack.retries)
         elif not self._is_new and self._imports.is_stale():
@@ -213,6 +213,7 @@ class _Runner:
         else:
             del pack.items[self._calls_left:]
             answer = self._calls.run_some(pack)
+        self._process.settings.after_calls()
         self._is_new = False
         self._calls_left -= len(answer.values)
         self.is_over = self._calls_left <= 0

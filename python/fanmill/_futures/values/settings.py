@@ -1,13 +1,19 @@
 """Reads and writes the settings of libraries that change results, such as a precision."""
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import functools
+import io
 import operator
+import pickle
 import sys
 import warnings
 from typing import Any, Callable, NamedTuple
 
+import cloudpickle
+
+from . import filters
 from .modules import is_loaded
 
 Key = tuple[str, str]  # the module, and the name of its setting
@@ -17,7 +23,19 @@ Values = dict[str, Any]
 # If this is set, submit() sends these settings instead of the present ones.
 pinned: contextvars.ContextVar[Settings | None] = contextvars.ContextVar("pinned", default=None)
 
+FILTERS = "warnings", "filters"
+
 _LOCALES = ("LC_COLLATE", "LC_MONETARY", "LC_NUMERIC", "LC_TIME")
+_NUMPY_FORMAT = {"precision": 8, "threshold": 1000, "edgeitems": 3, "linewidth": 75,
+                 "suppress": False, "sign": "-", "floatmode": "maxprec", "legacy": False}
+_PANDAS_FORMAT = ("precision", "max_rows", "max_columns", "max_colwidth", "width")
+_XARRAY = {"arithmetic_join": "inner", "keep_attrs": "default"}
+_OF_SCREEN = ("backend", "backend_fallback", "interactive")  # a tool has no screen
+
+_numpy_format = operator.itemgetter(*_NUMPY_FORMAT)
+_pandas_format = operator.itemgetter(*_PANDAS_FORMAT)
+_last_reads: dict[str, tuple[Values, Settings]] = {}  # all values, and the changed ones
+_last_style: tuple[Values, Values] = {}, {}  # the rcParams, and their values as settings
 
 
 class _Library(NamedTuple):
@@ -28,22 +46,43 @@ class _Library(NamedTuple):
     defaults: Callable[[Any], Values]
 
 
+def of_program() -> Settings:
+    """Returns the settings for the calls."""
+    found = changed()
+    if described := filters.described():
+        found[FILTERS] = described
+    return found
+
+
 def changed() -> Settings:
     """Returns the settings of this thread that differ from their defaults."""
     found: Settings = {}
     for name, module, read_all in _loaded(len(sys.modules)):
         try:
-            values, defaults = read_all(module), defaults_of(name)
+            values, last = read_all(module), _last_reads.get(name)
+            if not last or last[0] is not values and last[0] != values:
+                defaults = defaults_of(name)
+                last = _last_reads[name] = values, {
+                    (name, each): value for each, value in values.items()
+                    if value != defaults.get(each, value)}
         except (AttributeError, KeyError):  # its import has not ended
             continue
-        if values != defaults:
-            found.update(((name, each), value) for each, value in values.items()
-                         if value != defaults.get(each, value))
+        if last[1]:
+            found.update(last[1])
     return found
 
 
 def differences(old: Settings, new: Settings) -> list[Key]:
     return [key for key in {**old, **new} if old.get(key, ...) != new.get(key, ...)]
+
+
+def lasting_changes(old: Settings, new: Settings) -> list[Key]:
+    """Leaves out the recursion limit, since a higher one changes no result."""
+    return [] if old == new else [key for key in differences(old, new) if key[0] != "sys"]
+
+
+def name_of(key: Key) -> str:
+    return f"the setting {key[1]} of {key[0].lstrip('_')}"
 
 
 def read(key: Key) -> Any:
@@ -72,9 +111,49 @@ def _of_context(context: Any) -> Values:
             "Emax": context.Emax, "traps": context.traps.copy()}
 
 
+def _of_numpy(numpy: Any) -> Values:
+    values: Values = numpy.geterr()
+    values["printoptions"] = _numpy_format(numpy.get_printoptions())
+    return values
+
+
+def _write_numpy(numpy: Any, name: str, value: Any) -> None:
+    if name == "printoptions":
+        numpy.set_printoptions(**dict(zip(_NUMPY_FORMAT, value)))
+    elif value in ("call", "log") and numpy.geterrcall() is None:
+        raise ValueError("the function of seterrcall() does not travel")
+    else:
+        numpy.seterr(**{name: value})
+
+
+def _of_matplotlib(matplotlib: Any) -> Values:
+    """A value is a pickle, so that only a process with Matplotlib loads it."""
+    global _last_style
+    last = _last_style
+    with contextlib.suppress(ValueError):  # a value has become an array
+        if dict.__eq__(last[0], matplotlib.rcParams):
+            return last[1]
+    style = {name: value.copy() if type(value) is list else value
+             for name, value in dict.items(matplotlib.rcParams)}
+    edited = {name: value for name, value in style.items() if last[0].get(name, ...) is not value}
+    last = _last_style = style, {**last[1], **_pickled_style(edited)}
+    return last[1]
+
+
+def _pickled_style(style: Values) -> Values:
+    def pickled(value: Any) -> bytes:
+        pickler = cloudpickle.CloudPickler(file := io.BytesIO(), 5)
+        pickler.fast = True  # equal values then give equal bytes
+        with contextlib.suppress(Exception):  # the tool refuses the incomplete pickle, and warns
+            pickler.dump(value)
+        return file.getvalue()
+    return {name: pickled(value) for name, value in dict.items(style) if name not in _OF_SCREEN}
+
+
 def _of_pandas(pandas: Any) -> Values:
     groups = pandas._config.config._global_config
-    return {"mode": groups["mode"].copy(), "future": groups.get("future", {}).copy()}
+    return {"mode": groups["mode"].copy(), "future": groups.get("future", {}).copy(),
+            "display": dict(zip(_PANDAS_FORMAT, _pandas_format(groups["display"])))}
 
 
 def _write_pandas(pandas: Any, group: str, options: Values) -> None:
@@ -113,10 +192,17 @@ LIBRARIES = {
         lambda mpmath, name, value: setattr(getattr(mpmath, name), "prec", value),
         lambda _: {"mp": 53, "iv": 53}),
     "numpy": _Library(
-        operator.methodcaller("geterr"),
-        # The function of seterrcall() does not travel.
-        lambda numpy, name, way: numpy.seterr(**{name: "warn" if way in ("call", "log") else way}),
-        lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}),
+        _of_numpy, _write_numpy,
+        lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn",
+                   "printoptions": _numpy_format(_NUMPY_FORMAT)}),
+    "matplotlib": _Library(
+        _of_matplotlib,
+        lambda matplotlib, name, value: matplotlib.rcParams.update({name: pickle.loads(value)}),
+        lambda matplotlib: _pickled_style(matplotlib.rcParamsDefault)),
+    "xarray": _Library(
+        lambda xarray: {name: xarray.core.options.OPTIONS[name] for name in _XARRAY},
+        lambda xarray, name, value: xarray.set_options(**{name: value}),
+        lambda _: _XARRAY),
     "pandas": _Library(_of_pandas, _write_pandas, _defaults_of_pandas),
     "sklearn": _Library(
         operator.methodcaller("get_config"),
