@@ -5,6 +5,8 @@ import contextlib
 import decimal
 import locale
 import os
+import pickle
+import subprocess
 import sys
 import time
 import unittest
@@ -95,6 +97,26 @@ class Private(executor_rig.PrivateTest):
             warnings.simplefilter("ignore", UserWarning)
             def run(function): return function()""")
         self.assert_follows(filtered("error"), lambda: old.run(is_raised))
+        warnings.resetwarnings()
+        self.assert_follows(filtered("error"), lambda: old.run(is_raised))
+
+    def test_the_filters_return_after_a_call_has_changed_or_replaced_them(self):
+        def spoil(number):
+            found = is_raised()
+            if number % 2:
+                warnings.filters = list(warnings.filters)
+            warnings.simplefilter("ignore")
+            return found
+        pool = self.executor(1)
+        with filtered("error"):
+            self.assertEqual(set(values(pool, spoil, range(500))), {True})
+        self.assertFalse(call(pool, is_raised))
+
+    def test_a_call_can_pickle_its_filters(self):
+        def with_copy():
+            warnings.filters = pickle.loads(pickle.dumps(warnings.filters))
+            return is_raised()
+        self.assert_follows(filtered("error"), with_copy)
 
     def test_only_a_later_filter_of_the_program_overrides_that_of_the_initializer(self):
         warnings.simplefilter("ignore", UserWarning)
@@ -108,6 +130,23 @@ class Private(executor_rig.PrivateTest):
         import matplotlib.style
         self.assert_follows(matplotlib.style.context("ggplot"), lambda: [
             matplotlib.rcParams[name] for name in ("axes.grid", "axes.prop_cycle")])
+
+    @needs("matplotlib")
+    def test_follows_the_default_style_in_spite_of_a_matplotlibrc(self):
+        self.write("matplotlibrc", "font.size: 20")
+        program = self.write("plot.py", """
+            import fanmill, matplotlib.style
+            matplotlib.style.use("default")
+            print(fanmill.Executor(1).submit(lambda: matplotlib.rcParams["font.size"]).result())""")
+        self.assertEqual(subprocess.check_output([sys.executable, program]), b"10.0\n")
+
+    @needs("matplotlib")
+    def test_warns_of_a_colormap_that_the_worker_lacks(self):
+        import matplotlib
+        with matplotlib.rc_context({"image.cmap": "own"}):
+            self.assertEqual(call(self.executor(1), lambda: matplotlib.rcParams["image.cmap"]),
+                             "viridis")
+        self.assertEqual(len(self.warned("colormap own", "initializer")), 1)
 
     @needs("xarray")
     def test_follows_xarray(self):

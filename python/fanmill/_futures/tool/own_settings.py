@@ -24,12 +24,12 @@ class OwnSettings:
         self._own: Settings = {}  # from the initializer, the environment, or a module of the calls
         self._of_imports: Settings = {}  # as the imports of the program's modules have left them
         self._is_repeating = False
-        self._filters = ToolFilters()
+        self.filters = ToolFilters()
         self._before_calls: Settings = {}
 
     def follow(self, new: Settings) -> None:
         new = dict(new)
-        self._filters.follow(new.pop(settings.FILTERS, ()))
+        self.filters.follow(new.pop(settings.FILTERS, ()))
         for key in settings.differences(self._programs, new):
             if key in new:
                 self._wanted[key] = new[key]
@@ -40,15 +40,15 @@ class OwnSettings:
 
     def apply(self, library: str | None = None) -> None:
         """Also undoes the changes of earlier calls."""
-        present = settings.changed()
-        for key, value in list(self._wanted.items()):
-            if library in (None, key[0]) and present.get(key, ...) != value:
+        for key in list(self._wanted):
+            if library in (None, key[0]):
                 self._write(key, self._wanted)
 
     def before_calls(self) -> None:
-        if self._wanted:
-            self.apply()
         self._before_calls = settings.changed()
+        if not self._wanted.items() <= self._before_calls.items():
+            self.apply()
+            self._before_calls = settings.changed()
 
     def after_calls(self) -> None:
         """Only warns of a call's change, because a function may set up its process once."""
@@ -113,8 +113,10 @@ class OwnSettings:
                 settings.write(key, value)
         except Exception as error:
             if key in self._wanted:
+                value = self._wanted.pop(key)
+                shown = "" if type(value) is bytes else f"={value!r}"
                 self._warnings.append(
-                    f"{os.uname().nodename} refuses the program's setting {key[1]}="
-                    f"{self._wanted.pop(key)!r} of {key[0].lstrip('_')} ({error}), so results may "
+                    f"{os.uname().nodename} refuses the program's setting {key[1]}"
+                    f"{shown} of {key[0].lstrip('_')} ({error}), so results may "
                     "differ. Install the same libraries and locales there, or change the setting "
                     "in the initializer instead")

@@ -18,6 +18,7 @@ from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CO
                         Answer, Frame, Pack, Setup, Style, Surroundings)
 from ..values import blobs, generators, local_files
 from ..values.errors import freeze_error
+from ..values.filters import ToolFilters
 from ..values.snapshots import ATOMS, Freezer, Snapshot, explain
 from .copies import Copy, key_of
 from .imports import Imports
@@ -36,11 +37,12 @@ _EXIT_S = 5.0
 class _Calls:
     """Runs the calls of packs. `store` puts a large result into a file."""
 
-    def __init__(self, loader: Loader, imports: Imports, printer: Printer,
+    def __init__(self, loader: Loader, imports: Imports, printer: Printer, filters: ToolFilters,
                  store: Callable[[blobs.Buffer], str] | None) -> None:
         self._loader = loader
         self._imports = imports
         self._printer = printer
+        self._filters = filters
         self._stalls = StallWatch(printer)
         self._copy: Copy | None = None
         self._freezer = Freezer(store)
@@ -83,7 +85,7 @@ class _Calls:
         begun = time.monotonic()
         try:
             self._imports.check()
-            call = copy.caller()
+            call = self._filters.guard(copy.caller())
         except BaseException as error:  # each call of the pack raises this error
             call = functools.partial(_raise_again, error, error.__traceback__)
         if not copy.has_changed:  # otherwise each call has to load the function
@@ -149,7 +151,8 @@ class _Runner:
         self._loader = Loader(folder)
         self._is_private = is_private
         self._store = functools.partial(blobs.write, folder) if is_private else None
-        self._calls = _Calls(self._loader, self._imports, self.printer, self._store)
+        self._calls = _Calls(self._loader, self._imports, self.printer,
+                             self._process.settings.filters, self._store)
         self._initializer = setup.initializer
         self._breakage: tuple[Snapshot, str] | None = None
         self._calls_left = setup.calls_max or sys.maxsize

@@ -1,10 +1,11 @@
 """Carries the filters of `warnings` to a tool. They decide whether a call raises a warning."""
 from __future__ import annotations
 
+import copyreg
 import sys
 import traceback
 import warnings
-from typing import Any, SupportsIndex
+from typing import Any, Callable, SupportsIndex
 
 Filter = tuple[str, Any, Any, Any, int]  # action, message, category, module and line
 
@@ -33,33 +34,59 @@ def described() -> tuple[Filter, ...]:
 
 
 class ToolFilters(list[Filter]):
-    """Replaces `warnings.filters` of this process."""
+    """Replaces `warnings.filters`. Only the filters of imports and of the initializer stay."""
 
     def __init__(self) -> None:
         super().__init__(warnings.filters)
+        self._lasting = list(self)
         self._programs: list[tuple[Filter, Filter]] = []  # as described and as used, oldest first
-        warnings.filters = self
+        self._has_error = False
+        self._restore()
 
     def follow(self, filters: tuple[Filter, ...]) -> None:
         """Puts only new filters first, so that older ones stay behind those of the initializer."""
         wanted, programs = list(reversed(filters)), self._programs
-        if wanted == [each for each, _ in programs]:
-            return
-        with warnings.catch_warnings():  # Python then forgets which warnings it has shown
-            while wanted[:len(programs)] != [each for each, _ in programs]:
-                if (used := programs.pop()[1]) in self:
-                    self.remove(used)
-            for each in wanted[len(programs):]:
-                programs.append((each, used := _usable(each)))
-                super().insert(0, used)
+        while wanted[:len(programs)] != [each for each, _ in programs]:
+            self._lasting.remove(programs.pop()[1])
+        for each in wanted[len(programs):]:
+            action, message, (home, name), module, line = each
+            used = action, message, _category(home, name, action == "ignore"), module, line
+            programs.append((each, used))
+            self._lasting.insert(0, used)
+        self._has_error = any(each[0] == "error" for each in filters)
+        self._restore()
+
+    def guard(self, call: Callable[[Any], Any]) -> Callable[[Any], Any]:
+        """Undoes the changes of earlier calls now, and before each call if a filter raises."""
+        def guarded(item: Any) -> Any:
+            self._restore()
+            return call(item)
+        self._restore()
+        return guarded if self._has_error else call
 
     def insert(self, index: SupportsIndex, new: Filter) -> None:
-        """If the program has made the same import, its list has this filter at the right place."""
-        if not (isinstance(new[2], type) and _is_called_by(_IMPORTS) and any(
-                each == (*new[:2], _name_of(new[2]), *new[3:]) for each, _ in self._programs)):
-            return super().insert(index, new)
-        super().insert(max((at + 1 for at, each in enumerate(self) if type(each[2]) is _Category),
-                           default=0), new)
+        """An import's filter goes behind those of the program, which has probably made it first."""
+        is_behind = _is_called_by(_IMPORTS) and (new[0] != "error" or any(
+            each == (*new[:2], _name_of(new[2]), *new[3:]) for each, _ in self._programs))
+        for filters in (self, self._lasting) if _is_called_by(_OWN_WORK) else (self,):
+            ends = (at + 1 for at, each in enumerate(filters) if type(each[2]) is _Category)
+            list.insert(filters, max(ends, default=0) if is_behind else index, new)
+        self._lasting = list(dict.fromkeys(self._lasting))
+
+    def append(self, new: Filter) -> None:
+        super().append(new)
+        if _is_called_by(_OWN_WORK):
+            self._lasting.append(new)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return list, (list(self),)
+
+    def _restore(self) -> None:
+        """Threads that use catch_warnings() may leave another list behind."""
+        if warnings.filters is not self or self != self._lasting:
+            warnings.filters = self
+            with warnings.catch_warnings():  # Python then forgets which warnings it has shown
+                self[:] = self._lasting
 
 
 class _Category(type):
@@ -72,11 +99,12 @@ class _Category(type):
             cls.is_ignored or not _is_called_by(_OWN_WORK))
 
 
-def _usable(entry: Filter) -> Filter:
-    module, name = entry[2]
-    category = _Category(name, (Warning,), {"__module__": module,
-                                            "is_ignored": entry[0] == "ignore"})
-    return entry[0], entry[1], category, entry[3], entry[4]
+def _category(module: str, name: str, is_ignored: bool) -> _Category:
+    return _Category(name, (Warning,), {"__module__": module, "is_ignored": is_ignored})
+
+
+# scikit-learn sends the filters to its own processes.
+copyreg.pickle(_Category, lambda kind: (_category, (*_name_of(kind), kind.is_ignored)))
 
 
 def _name_of(kind: type) -> tuple[str, str]:

@@ -82,7 +82,8 @@ def lasting_changes(old: Settings, new: Settings) -> list[Key]:
 
 
 def name_of(key: Key) -> str:
-    return f"the setting {key[1]} of {key[0].lstrip('_')}"
+    name = "style (rcParams)" if key[0] == "matplotlib" else f"setting {key[1]}"
+    return f"the {name} of {key[0].lstrip('_')}"
 
 
 def read(key: Key) -> Any:
@@ -130,7 +131,7 @@ def _of_matplotlib(matplotlib: Any) -> Values:
     """A value is a pickle, so that only a process with Matplotlib loads it."""
     global _last_style
     last = _last_style
-    with contextlib.suppress(ValueError):  # a value has become an array
+    with contextlib.suppress(ValueError, Warning):  # a value has become an array
         if dict.__eq__(last[0], matplotlib.rcParams):
             return last[1]
     style = {name: value.copy() if type(value) is list else value
@@ -138,6 +139,20 @@ def _of_matplotlib(matplotlib: Any) -> Values:
     edited = {name: value for name, value in style.items() if last[0].get(name, ...) is not value}
     last = _last_style = style, {**last[1], **_pickled_style(edited)}
     return last[1]
+
+
+def _write_matplotlib(matplotlib: Any, name: str, pickled: bytes) -> None:
+    value = pickle.loads(pickled)
+    if name == "image.cmap" and isinstance(value, str) and value not in matplotlib.colormaps:
+        raise ValueError(f"the registered colormap {value} does not travel")
+    matplotlib.rcParams[name] = value
+
+
+def _defaults_of_matplotlib(matplotlib: Any) -> Values:
+    """A setting of a matplotlibrc has no default, since only some workers may read that file."""
+    first = _pickled_style(matplotlib.rcParamsOrig)
+    return {name: value if value == first.get(name) else None
+            for name, value in _pickled_style(matplotlib.rcParamsDefault).items()}
 
 
 def _pickled_style(style: Values) -> Values:
@@ -163,8 +178,10 @@ def _write_pandas(pandas: Any, group: str, options: Values) -> None:
 
 def _defaults_of_pandas(pandas: Any) -> Values:
     known = pandas._config.config._registered_options
-    return {group: {name: known[f"{group}.{name}"].defval for name in options}
-            for group, options in _of_pandas(pandas).items()}
+    defaults = {group: {name: known[f"{group}.{name}"].defval for name in options}
+                for group, options in _of_pandas(pandas).items()}
+    defaults["display"]["max_columns"] = 0  # a notebook has another default than a tool
+    return defaults
 
 
 @functools.lru_cache(maxsize=1)
@@ -195,10 +212,7 @@ LIBRARIES = {
         _of_numpy, _write_numpy,
         lambda _: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn",
                    "printoptions": _numpy_format(_NUMPY_FORMAT)}),
-    "matplotlib": _Library(
-        _of_matplotlib,
-        lambda matplotlib, name, value: matplotlib.rcParams.update({name: pickle.loads(value)}),
-        lambda matplotlib: _pickled_style(matplotlib.rcParamsDefault)),
+    "matplotlib": _Library(_of_matplotlib, _write_matplotlib, _defaults_of_matplotlib),
     "xarray": _Library(
         lambda xarray: {name: xarray.core.options.OPTIONS[name] for name in _XARRAY},
         lambda xarray, name, value: xarray.set_options(**{name: value}),
