@@ -84,6 +84,12 @@ class Stretches(unittest.TestCase):
             with self.subTest(text):
                 self.assertEqual(counts_of(text), [9, 9])
 
+    def test_a_context_manager_of_the_script_does_not_count_as_a_generator(self):
+        names, seen = program()
+        exec("import contextlib\n@contextlib.contextmanager\ndef timer(): yield\n"
+             "with timer(): each(range(9))", names)
+        self.assertEqual(len(set(seen)), 2)
+
     def test_a_stretch_ends_with_its_loop(self):
         loop = "for n in range(9): pool.submit(abs)\n"
         self.assertEqual(counts_of(f"{loop}pool.submit(abs)\n{loop}"), [5, 5])

@@ -6,6 +6,7 @@ their futures.
 from __future__ import annotations
 
 import collections
+import contextlib
 import dis
 import functools
 import inspect
@@ -148,10 +149,18 @@ def _named_code(frame: FrameType) -> Iterator[CodeType]:
     for value in values[:]:
         owner = value if type(value) in (ModuleType, type) else type(value)
         values += map(vars(owner).get, (*names, "__iter__"))
+    contexts = [getattr(each, "__wrapped__").__code__ for each in values if _is_context(each)]
     for value in values:
-        if type(value) is CodeType:
+        if type(value) is CodeType and value not in contexts:
             yield value
         elif type(value) is FunctionType:
             yield value.__code__
         elif type(value) is GeneratorType:
             yield value.gi_code
+
+
+def _is_context(value: Any) -> bool:
+    """The generator of a @contextmanager gives no items, and no quiet loop has a `with`."""
+    return (type(value) is FunctionType and value.__globals__ is vars(contextlib)
+            and value.__code__.co_name == "helper"
+            and type(vars(value).get("__wrapped__")) is FunctionType)
