@@ -1,7 +1,7 @@
 # The wire and the durable records. Generated headers are included as "proto/fanmill.pb.h".
 # Without descriptors, which take a millisecond at every start and a fifth of an executable: lite.
 # Not protobuf_generate: CMake 3.25's writes beside the binary dir's root, not below proto/.
-foreach(name fanmill health records details)
+foreach(name fanmill health records details pipeline)
   set(out ${PROJECT_BINARY_DIR}/proto/${name}.pb)
   add_custom_command(OUTPUT ${out}.cc ${out}.h
     COMMAND protobuf::protoc --cpp_out=lite:${PROJECT_BINARY_DIR} -I${PROJECT_SOURCE_DIR}
@@ -20,3 +20,6 @@ target_link_libraries(fanmill_health_proto PUBLIC fanmill_proto)
 
 add_library(fanmill_details_proto STATIC ${details_generated})
 target_link_libraries(fanmill_details_proto PUBLIC fanmill_proto)
+
+add_library(fanmill_pipeline_proto STATIC ${pipeline_generated})
+target_link_libraries(fanmill_pipeline_proto PUBLIC fanmill_proto)

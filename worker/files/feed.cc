@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/os/stamp.h"
 #include "lib/transfer/part_file.h"
-#include "worker/files/stamp.h"
 
 namespace fanmill {
 namespace {

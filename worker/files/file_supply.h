@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "lib/core/local.h"
 #include "lib/files/content.h"
+#include "lib/os/stamp.h"
 #include "lib/transfer/watch.h"
-#include "worker/files/stamp.h"
 #include "worker/files/work_folder.h"
 
 namespace fanmill {

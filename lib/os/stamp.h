@@ -1,6 +1,6 @@
 // Stamp: the facts about a file that show, without reading it, whether it has changed.
-#ifndef FANMILL_WORKER_FILES_STAMP_H_
-#define FANMILL_WORKER_FILES_STAMP_H_
+#ifndef FANMILL_LIB_OS_STAMP_H_
+#define FANMILL_LIB_OS_STAMP_H_
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -70,4 +70,4 @@ struct Stamp {
 
 }  // namespace fanmill
 
-#endif  // FANMILL_WORKER_FILES_STAMP_H_
+#endif  // FANMILL_LIB_OS_STAMP_H_
