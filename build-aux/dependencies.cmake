@@ -32,6 +32,7 @@ find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
 if(FANMILL_BUILD_PROGRAMS)
   find_package(CLI11 REQUIRED)
+  find_path(TOML_INCLUDE_DIR toml++/toml.h REQUIRED)  # Its CMake target would link a shared library.
   find_package(SQLite3 REQUIRED)
   set(fanmill_sqlite SQLite::SQLite3)
   if(TARGET SQLite3::SQLite3)  # its name from CMake 4.3 on

@@ -55,7 +55,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 
 fanmill_package(fanmill cppzmq libabsl libcli11 libfmt libprotobuf libspdlog libsqlite3 libzstd nettle
-                nlohmann-json3)
+                libtomlplusplus nlohmann-json3)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SHLIBDEPS ON)
 # `fanmill dashboard` loads it on demand, so dpkg-shlibdeps does not see it.
