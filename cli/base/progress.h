@@ -22,13 +22,19 @@ class Progress {
 
   // `facts` is asked from a thread of this object.
   Progress(Style style, std::function<ProgressFacts()> facts);
+  // Redraws several rows on a terminal. The same thread calls `text`, whose result must fit the
+  // given size and have no final newline. The cursor rests at the start of the first row.
+  explicit Progress(std::function<std::string(int columns, int rows)> text);
   ~Progress();
   Progress(const Progress&) = delete;
 
  private:
+  void Repeat(bool redrawn);
   void Draw() const;
+  void DrawRows() const;
 
   std::function<ProgressFacts()> facts_;
+  std::function<std::string(int columns, int rows)> text_;
   std::mutex mutex_;
   std::condition_variable changed_;
   bool over_ = false;
