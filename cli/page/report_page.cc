@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/page/embedded.h"
+#include "cli/page/frame.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
 #include "lib/core/needs.h"
@@ -14,43 +15,34 @@
 namespace fanmill::page {
 namespace {
 
-struct Verdict {
-  const char* sign;  // a class of report.css
-  const char* path;  // the sign's symbol
-  Html headline;
-};
-
 Verdict VerdictOf(const BatchView& batch) {
-  static constexpr char kTick[] = "M5.4 10.4l3.1 3.2 6.1-6.9";
   const TimingReport& timing = batch.timing;
   const Html tasks = Plural(timing.tasks, "task");
   const auto elapsed = [&](const char* words) {
     return batch.elapsed_s > 0 ? Fill("{} {}", words, Span(batch.elapsed_s)) : Html();
   };
   if (!timing.ended && !batch.facts.stopped) {
-    return {"open", "M10 5v5l3.5 2.5",
-            batch.facts.report.phase() == pb::FORMING
-                ? Fill("The batch has {}, and has not started", tasks)
-                : Fill("Still running: {} of {} ended{}", Count(timing.ok + timing.failed), tasks,
-                       elapsed(" in"))};
+    return {kSignRunning, batch.facts.report.phase() == pb::FORMING
+                              ? Fill("The batch has {}, and has not started", tasks)
+                              : Fill("Still running: {} of {} ended{}",
+                                     Count(timing.ok + timing.failed), tasks, elapsed(" in"))};
   }
   if (!batch.ran_to_end) {
     const char* how = !timing.halted.empty() ? "Halted" : timing.ended ? "Cancelled" : "Stopped";
-    return {"open", "M5 10h10",
+    return {kSignStopped,
             Fill("{}{}: {} of {} succeeded", how, elapsed(" after"), Count(timing.ok), tasks)};
   }
   if (timing.failed > 0 && timing.failed == batch.cancelled_singly) {
-    return {"open", "M5 10h10",
-            Fill("{} of {} {} cancelled{}", Count(timing.failed), tasks,
-                 timing.failed == 1 ? "was" : "were", elapsed(". The batch took"))};
+    return {kSignStopped, Fill("{} of {} {} cancelled{}", Count(timing.failed), tasks,
+                               timing.failed == 1 ? "was" : "were", elapsed(". The batch took"))};
   }
   if (timing.failed > 0) {
-    return {"bad", "M6 6l8 8M14 6l-8 8",
+    return {kSignBad,
             Fill("{} of {} failed{}", Count(timing.failed), tasks, elapsed(". The batch took"))};
   }
-  if (timing.tasks == 0) return {"good", kTick, "The batch has no tasks"};
-  if (timing.tasks == 1) return {"good", kTick, Fill("The task succeeded{}", elapsed(" in"))};
-  return {"good", kTick, Fill("All {} succeeded{}", tasks, elapsed(" in"))};
+  if (timing.tasks == 0) return {kSignGood, "The batch has no tasks"};
+  if (timing.tasks == 1) return {kSignGood, Fill("The task succeeded{}", elapsed(" in"))};
+  return {kSignGood, Fill("All {} succeeded{}", tasks, elapsed(" in"))};
 }
 
 // Compares the batch with the best possible time, and names the data that is missing.
@@ -176,21 +168,11 @@ std::set<uint64_t> TasksNamedOnPage(const pb::BatchDetails& details) {
 
 std::string ReportPage(const PageFacts& facts) {
   const BatchView batch(facts);
-  const Verdict verdict = VerdictOf(batch);
   const Html name = batch.timing.name.empty() ? Fill("batch {}", batch.timing.batch)
                                               : Escape(batch.timing.name, 60);
-  Html page = Fill(
-      "<!doctype html>\n<html lang=en><head><meta charset=utf-8>"
-      "<meta name=viewport content='width=device-width,initial-scale=1'>\n"
-      "<meta http-equiv=Content-Security-Policy content=\"{}\">\n"
-      "<title>{}: {}</title>\n<style>{}\n{}</style></head>\n",
-      SecurityPolicy(kReportJsHash), name, verdict.headline, BaseStyle(), kReportCss);
-  page += Fill(
-      "<body><header><div class=top>{}</div>\n"
-      "<h1><svg class='sign {}' viewBox='0 0 20 20' aria-hidden=true><path d='{}'/></svg>{}</h1>\n"
-      "<p class=lead>{}{}</p>{}{}</header>\n",
-      TopLine(batch), verdict.sign, verdict.path, verdict.headline, StopReason(batch), Lead(batch),
-      MissingDetails(batch), MissingNumbers(batch));
+  Html page = PageTop(name, TopLine(batch), VerdictOf(batch));
+  page += Fill("<p class=lead>{}{}</p>{}{}</header>\n", StopReason(batch), Lead(batch),
+               MissingDetails(batch), MissingNumbers(batch));
   const Html columns = Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
                                 OwnerSection(batch), MoreSlotsSection(batch), WorkerSection(batch),
                                 FileSection(batch), DeclaredSection(batch), TaskTimeSection(batch),
@@ -198,11 +180,7 @@ std::string ReportPage(const PageFacts& facts) {
   const Html script = batch.has_every_attempt ? Fill("<script>{}</script>", kReportJs) : Html();
   const size_t other_bytes = page.text().size() + columns.text().size() + script.text().size();
   page += Fill("<main>{}{}</main>\n", Render(TimelineSection(batch, other_bytes), 0), columns);
-  page +=
-      "<footer><div>Fanmill wrote this page. It is one file, which loads nothing and sends "
-      "nothing.</div></footer>\n";
-  page += script;
-  page += "</body></html>\n";
+  page += PageEnd(script);
   return page.text();
 }
 

@@ -1,10 +1,12 @@
-// sample_pages FOLDER: writes a report page for each kind of batch, for the test in a browser.
+// sample_pages FOLDER: writes report pages of batches and pipelines, for the test in a browser.
 #include <fstream>
 #include <iostream>
 #include <map>
 #include <string>
 
+#include "cli/pipeline/views/report.h"
 #include "tests/page/made_batch.h"
+#include "tests/page/made_pipeline.h"
 
 int main(int argc, char** argv) {
   using namespace fanmill::page;  // NOLINT(google-build-using-namespace)
@@ -38,5 +40,16 @@ int main(int argc, char** argv) {
   for (const auto& [name, facts] : samples) {
     std::ofstream file(std::string(argv[1]) + "/" + name + ".html");
     if (!(file << ReportPage(facts))) return 1;
+  }
+  using fanmill::pipeline::MakePipeline;
+  const std::string text = kHostileText + std::string(500, 'W');
+  std::map<std::string, fanmill::pipeline::Summary> pipelines = {
+      {"plain", MakePipeline(4, 4)},
+      {"huge", MakePipeline(256, 100'000)},
+      {"hostile", MakePipeline(4, 3, text)}};
+  fanmill::pipeline::AddFailure(pipelines["hostile"], text, text);
+  for (const auto& [name, summary] : pipelines) {
+    std::ofstream file(std::string(argv[1]) + "/pipeline-" + name + ".html");
+    if (!(file << fanmill::pipeline::ReportHtml(summary))) return 1;
   }
 }
