@@ -168,6 +168,7 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
                 pb::BatchProgress& progress) {
   if (batch.spec.has_needs()) *progress.mutable_needs() = batch.spec.needs();
   if (batch.spec.has_order()) *progress.mutable_order() = batch.spec.order();
+  progress.set_group(batch.spec.group());
   progress.set_priority(batch.spec.priority());
   progress.set_max_running(batch.spec.max_running());
   progress.set_memory_retries(batch.memory_retries());

@@ -140,8 +140,10 @@ void BatchStarts::StartFromLines(Instant now, Outbox& outbox) {
         due_ = std::min(due_, BarrierDeadline(batch));
         break;
       }
-      if (!started.HasOwnerRoom(line, state_.options) ||
-          !started.HasLineRoom(line, suiting.places, state_.options)) {
+      // Any batch of a group may have the highest rank. R208
+      const bool has_room =
+          batch.progress.group() != 0 || started.HasLineRoom(line, suiting.places, state_.options);
+      if (!started.HasOwnerRoom(line, state_.options) || !has_room) {
         state_.Count("R173");
         break;
       }

@@ -44,11 +44,13 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
   for (const pb::BatchProgress& progress : heartbeat.batches()) {
     if (state_.reports.HasMissedCancel(progress)) missed_cancels.push_back(progress.batch());
     if (state_.reports.HasEnded(progress.batch())) listed.Add(progress.batch());
+    state_.reports.RestoreGroup(progress);
     Batch* batch = BatchFor(progress);
     if (batch == nullptr) continue;
     listed.Add(batch->id);
     batch->unlisted = kNever;
     if (!batch->end_recovered) batch->progress = Trimmed(progress);
+    batch->progress.set_group(progress.group());  // A recovered end lacks it.
     batch->opened = std::min(batch->opened, now - Believable(progress.age_us()));
     if (progress.closed() && !batch->closed && batch->ask_due == kNever) {
       sink_.AskSummary(now, *batch, outbox);

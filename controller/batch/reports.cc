@@ -186,6 +186,11 @@ void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progr
   }
 }
 
+void Reports::RestoreGroup(const pb::BatchProgress& progress) {
+  const auto found = kept_.find(progress.batch());
+  if (found != kept_.end()) found->second.progress.set_group(progress.group());
+}
+
 std::vector<uint32_t> Reports::TakeLetGo() {
   constexpr size_t kRangesPerReport = 256;
   if (let_go_.size() * kRangesPerReport < ends_.range_count()) return {};

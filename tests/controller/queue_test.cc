@@ -53,6 +53,25 @@ TEST_F(QueueTest, StartsTheNextBatchOfALineWhenAnEarlierOneHasNoTaskWaiting) {  
   EXPECT_EQ(Phase(4), pb::FORMING);
 }
 
+TEST_F(QueueTest, StartsTheBatchesOfAGroupUpToTheLimitOfTheOwner) {  // R208
+  for (uint32_t batch = 1; batch <= 5; ++batch) Add(batch).set_group(7);
+  VentilatorBeats();
+  EXPECT_EQ(Phase(4), pb::RUNNING);
+  EXPECT_EQ(Phase(5), pb::FORMING);
+}
+
+TEST_F(QueueTest, LearnsTheGroupOfAnEndedBatchAgainAfterARestart) {  // R208
+  Add(1).set_group(7);
+  VentilatorBeats();
+  End(1, 0);
+  EXPECT_EQ(Shown(1).group(), 7u);
+  Boot();
+  EXPECT_TRUE(BeatQuietly(1, 1).Contains(1));
+  VentilatorBeats();
+  EXPECT_EQ(Phase(1), pb::DONE);
+  EXPECT_EQ(Shown(1).group(), 7u);
+}
+
 TEST_F(QueueTest, StartsEnoughSmallBatchesToFillAllSlots) {  // R173
   for (uint32_t batch = 1; batch <= 4; ++batch) Add(batch).set_tasks(1);
   VentilatorBeats();

@@ -2,7 +2,7 @@
 add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc
-            sharing_plan.cc steering.cc)
+            group_checker.cc sharing_plan.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
@@ -28,4 +28,7 @@ if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
 else()
   add_pure_test(sim_seeds fanmill-sim --seeds 2000 --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
+  add_pure_test(sim_group_seeds fanmill-sim --seeds 200 --from 1000000000
+                --require ${CMAKE_CURRENT_SOURCE_DIR}/required_groups.txt)
+  set_tests_properties(sim_group_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
 endif()

@@ -115,6 +115,8 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_hold(plan_.hold);
   if (plan_.MayHalt()) *spec.mutable_halt() = plan_.halt;
   spec.set_owner(plan_.owner);
+  spec.set_group(plan_.group);
+  spec.set_costs_only_rank(plan_.group != 0);
   spec.set_priority(plan_.priority);
   spec.set_max_running(plan_.max_running);
   spec.set_limit_of(plan_.limit_of);
@@ -174,7 +176,9 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
       append.mutable_payloads()->append(payload);
       if (plan_.has_files) append.add_attachment(plan_.Attachment(task));
     }
-    if (plan_.costs) append.add_cost_us(static_cast<uint64_t>(plan_.Run(task).count()));
+    if (plan_.costs || plan_.group != 0) {
+      append.add_cost_us(plan_.rank_base + static_cast<uint64_t>(plan_.Run(task).count()));
+    }
   }
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }

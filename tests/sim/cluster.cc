@@ -246,6 +246,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.seed = seed;
   run.has_doctor = seed % 3 == 0;
   run.plan = ClusterPlan::Draw(random);
+  if (seed >= kFirstGroupSeed) DrawGroups(run.plan, random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
   if (run.faults.any() && std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
     run.faults.until += Seconds(12);

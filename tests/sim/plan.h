@@ -70,6 +70,8 @@ struct BatchPlan {
   v1::Halt halt;  // by a count
   std::string owner;
   int32_t priority = 0;
+  uint64_t group = 0;
+  uint64_t rank_base = 0;  // In a group, the rank of a task is this plus its run time.
   uint32_t max_running = 0;
   uint32_t limit_of = 0;  // Batches with the same one have the same max_running.
   v1::Needs needs;
@@ -145,6 +147,7 @@ struct ClusterPlan {
   bool forgetful = false;         // ventilator's and sink's journals do not survive a crash
   bool loses_book = false;        // the controller's journal does not
   bool impostors = false;         // a second ventilator and a second sink try to join
+  bool is_pipeline = false;       // All batches have one group, and no other options.
   // These three are limits of the controller; 0: as shipped.
   uint32_t line_width = 0;
   uint32_t started_per_owner_max = 0;
@@ -157,6 +160,9 @@ struct ClusterPlan {
 
 // Adds small batches, and draws owners, needs, offers and an order: sharing_plan.cc.
 void DrawSharing(ClusterPlan& plan, Random& random);
+// The seeds from this one on also draw groups.
+inline constexpr uint64_t kFirstGroupSeed = 1'000'000'000;
+void DrawGroups(ClusterPlan& plan, Random& random);
 
 inline bool OneIn(Random& random, uint64_t n) { return random.Uniform(n) == 0; }
 

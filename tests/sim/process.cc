@@ -19,7 +19,13 @@ constexpr Duration kFullDiskLasts = Seconds(2);
 
 }  // namespace
 
-Process::Process(World world, Setup setup) : world_(world), setup_(std::move(setup)) {}
+Process::Process(World world, Setup setup) : world_(world), setup_(std::move(setup)) {
+  if (setup_.role == pb::VENTILATOR &&
+      std::ranges::any_of(world_.plan.batches, &BatchPlan::group)) {
+    groups_ = std::make_unique<GroupChecker>(world_.checker, world_.coverage,
+                                             world_.plan.is_pipeline && !world_.faults.any());
+  }
+}
 
 std::string Process::Endpoint(HostId host, Channel channel) {
   return "sim://" + std::to_string(host) + "/" + std::string(ChannelName(channel));
@@ -120,6 +126,7 @@ void Process::Start() {
   clock_base_us_ = static_cast<int64_t>(world_.random.Uniform(1'000'000'000));
   clock_drift_ppm_ = static_cast<int64_t>(world_.random.Uniform(200)) - 100;
   if (noting()) Note("starts epoch=" + std::to_string(epoch_));
+  if (groups_ != nullptr) groups_->OnStart(disk_.durable());
   node_ = setup_.make(epoch_, world_.random.Next(), LocalNow());
   if (setup_.role != pb::CLIENT) node_ = WithHealth(std::move(node_));
   if (worker) {
@@ -291,6 +298,7 @@ void Process::Arrive(PeerId from, const Message& message) {
     if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
   }
+  if (groups_ != nullptr) groups_->OnReceives(message);
   Step([&](Instant now, Outbox& outbox) { node_->Handle(now, from, message, outbox); });
 }
 
@@ -315,6 +323,7 @@ void Process::Flush(Outbox& outbox) {
     WatchReceipts(outgoing);
     WatchReads(outgoing);
     world_.files.OnWorkerSends(epoch_, outgoing.message);
+    if (groups_ != nullptr) groups_->OnSends(outgoing.message);
     Route(outgoing);
     if (node_ == nullptr) return;
   }

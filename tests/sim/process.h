@@ -21,6 +21,7 @@
 #include "tests/sim/executor.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/grant_checker.h"
+#include "tests/sim/group_checker.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scheduler.h"
 
@@ -129,6 +130,7 @@ class Process {
   std::string control_endpoint_;  // for the guardian, as the next
   std::string lease_endpoint_;
   std::map<std::string, uint64_t> counters_before_;
+  std::unique_ptr<GroupChecker> groups_;  // Only a ventilator of a plan with groups has one.
 };
 
 }  // namespace fanmill::sim

@@ -93,6 +93,24 @@ void Shrink(BatchPlan& batch, uint64_t tasks_max) {
   }
 }
 
+ClusterPlan DrawPipeline(Random& random) {
+  ClusterPlan plan;
+  plan.is_pipeline = true;
+  plan.workers.resize(DrawUpTo(random, 3));
+  for (WorkerPlan& worker : plan.workers) worker.slots = DrawUpTo(random, 4);
+  plan.batches.resize(1 + DrawUpTo(random, 4));
+  for (uint32_t index = 0; index < plan.batches.size(); ++index) {
+    BatchPlan& batch = plan.batches[index];
+    const bool is_short = OneIn(random, 3);
+    batch.index = index;
+    batch.seed = random.Next();
+    batch.tasks = DrawUpTo(random, is_short ? 300 : 30);
+    batch.run_max = Millis(is_short ? 2 : 400);
+    batch.opens = Millis(DrawUpTo(random, 1'000));
+  }
+  return plan;
+}
+
 }  // namespace
 
 void DrawSharing(ClusterPlan& plan, Random& random) {
@@ -124,6 +142,16 @@ void DrawSharing(ClusterPlan& plan, Random& random) {
   if (OneIn(random, 3)) plan.started_per_owner_max = DrawUpTo(random, 3);
   if (OneIn(random, 2)) plan.page_batches_max = DrawUpTo(random, 3);
   if (OneIn(random, 3)) plan.heartbeat_bytes = DrawUpTo(random, 300);
+}
+
+void DrawGroups(ClusterPlan& plan, Random& random) {
+  if (OneIn(random, 3)) plan = DrawPipeline(random);
+  for (BatchPlan& batch : plan.batches) {
+    if (!plan.is_pipeline && OneIn(random, 5)) continue;
+    batch.group = !plan.is_pipeline && OneIn(random, 5) ? 2 : 1;
+    batch.rank_base = (uint64_t{1} << 32) - random.Uniform(200'000);
+    batch.costs = false;
+  }
 }
 
 }  // namespace fanmill::sim

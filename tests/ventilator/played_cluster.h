@@ -41,6 +41,7 @@ struct BatchTerms {
   Duration timeout{0};
   uint32_t caller = 0;
   bool is_tool = false;
+  uint64_t group = 0;
 };
 
 template <class Terms, class Message>
@@ -58,6 +59,7 @@ inline pb::Spec SpecWith(const BatchTerms& terms) {
   spec.set_handler(terms.is_tool ? "tool" : "exec");
   spec.set_timeout_us(static_cast<uint64_t>(terms.timeout.count()));
   spec.set_caller(terms.caller);
+  spec.set_group(terms.group);
   spec.set_owner(terms.owner);
   spec.set_priority(terms.priority);
   spec.set_max_running(terms.max_running);

@@ -73,7 +73,8 @@ Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions
       hosts(ready, needs),
       items(ready, needs, hosts),
       gate(NewGate(spec, numbers)),
-      fresh(life, blocks, states, gate.get(), options.values_may_change || spec.no_rerun()),
+      fresh(life, blocks, states, gate.get(),
+            options.values_may_change || spec.no_rerun() || spec.group() != 0),
       waiting(id, spec, options.seed ^ id, states, troubles, hosts) {}
 
 // ---- life ---------------------------------------------------------------------------------------

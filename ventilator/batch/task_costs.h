@@ -22,6 +22,7 @@ class TaskCosts {
     const uint64_t sample = std::max(run_us * 1000 / tasks, kCostNsMin);
     // In quarters: the newest word counts for one.
     learned_ns_ = learned_ns_ == 0 ? sample : learned_ns_ - learned_ns_ / 4 + sample / 4;
+    short_in_a_row_ = sample <= kShortNsMax ? short_in_a_row_ + tasks : 0;
     chunk_max_ = std::min<uint64_t>(chunk_max_ * kChunkGrowth, kTasksPerChunkMax);
   }
   // Declared, else learned, else 0.
@@ -39,17 +40,22 @@ class TaskCosts {
   }
   uint64_t learned_ns() const { return learned_ns_; }  // mean run time of a task; 0: unknown
   uint64_t chunk_max() const { return chunk_max_; }    // grows while costs prove small
+  // Returns true if many tasks have ended since the last report of a long run time. R208
+  bool HasProvedShort() const { return short_in_a_row_ >= kShortInARowMin; }
 
  private:
   static constexpr uint64_t kCostNsMin = 100;  // what costs nothing measurable costs this
   // The cost of a whole chunk has to fit into 64 bits.
   static constexpr uint64_t kCostUsMax = UINT64_MAX / 1000 / kTasksPerChunkMax;
   static constexpr uint64_t kChunkGrowth = 4;
+  static constexpr uint64_t kShortNsMax = 20'000'000;
+  static constexpr uint64_t kShortInARowMin = 32;
 
   const PayloadBlocks& blocks_;
   const FreshTasks& fresh_;
   uint64_t learned_ns_ = 0;
   uint64_t chunk_max_ = 1;
+  uint64_t short_in_a_row_ = 0;
 };
 
 }  // namespace fanmill::ventilator

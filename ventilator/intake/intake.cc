@@ -341,7 +341,7 @@ void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
     case Record::kAppended:  // R81
       if (batch->fresh.next() > batch->life.durable()) mill_.Count("R113");
       if (batch->life.live()) batch->life.MakeDurable(pending.value);
-      mill_.feed_all |= mill_.options.values_may_change;  // R113
+      mill_.feed_all |= mill_.options.values_may_change || batch->spec.group() != 0;  // R113, R208
       Answer(pending.reply_to, pending.batch, {}, outbox);
       break;
     case Record::kSealed:  // R83

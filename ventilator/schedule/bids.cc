@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "lib/core/needs.h"
+#include "ventilator/schedule/groups.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -155,6 +156,7 @@ Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) cons
   Bid bid{&shares, next, is_lonely ? lane_.slots : batch.needs.amounts.cpus,
           batch.MemoryOf(next.task)};
   bid.slots = SlotsOf(lane_, bid.cpus, bid.memory_bytes);
+  bid.is_single = GoesOneByOne(batch) || NeedsFreeSlot(batch, next.task, lane_);
   const auto lacking = [&bid](Bid::Lack lack, std::string_view scarce) {
     bid.lack = lack;
     bid.scarce = scarce;
@@ -175,7 +177,7 @@ Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) cons
   if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
   const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
-                        : GoesOneByOne(batch) ? sure_places_ + kRoundingError >= bid.cpus
+                        : bid.is_single       ? sure_places_ + kRoundingError >= bid.cpus
                                               : !HasOnlyCrumbs();
   return has_cpus ? bid : lacking(Bid::Lack::kCpus, kScarceCpus);
 }

@@ -41,6 +41,7 @@ struct Bid {
   ItemLabels barred = {};        // The task must not get these items, and they may be free. R201
   bool passes_own = false;      // It passes a wider task of its batch, which keeps its reservation.
   bool displaces_tool = false;  // R199
+  bool is_single = false;       // Its chunk has only this task, which is not sent in advance.
 
   Batch& batch() const { return *shares->batch; }
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/core/needs.h"
+#include "ventilator/schedule/groups.h"
 #include "ventilator/schedule/loans.h"
 #include "ventilator/schedule/tool_turns.h"
 
@@ -19,7 +20,10 @@ constexpr uint64_t kDelayParts = 8;
 constexpr Duration kUnsoldKept = Millis(500);
 constexpr uint64_t kLooksOfRoom = 8;  // Summing a lane's room costs as much as so many looks.
 
-bool GetsNoneInAdvance(const Batch& batch) { return GoesOneByOne(batch) || batch.spec.no_rerun(); }
+bool GetsNoneInAdvance(const Batch& batch) {
+  return GoesOneByOne(batch) || batch.spec.no_rerun() ||
+         (batch.spec.group() != 0 && !batch.costs.HasProvedShort());
+}
 
 uint64_t StartableNow(const BatchShares& shares) {
   return std::min(shares.batch->Startable(), RoomUnderLimit(*shares.batch, &shares));
@@ -202,7 +206,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   BatchShares& first = *waiting_.front();
   Batch& batch = *first.batch;
   if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch) ||
-      batch.waiting.HasLonely()) {
+      batch.waiting.HasLonely() || batch.spec.group() != 0) {
     if (HoldAuction(now, lane, outbox) || Lend(now, lane, outbox)) return true;
     lane.unsold_until = now + kUnsoldKept;
     return false;
@@ -228,6 +232,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   DropOutranked(lane);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
   KeepToolTurn(now, lane, bids_);
+  if (DropLowerRanks(now, kept_, bids_)) mill_.Count("R208");
   overdue_.Collect(now, room, bids_);
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
@@ -291,6 +296,7 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   std::erase_if(bids_,
                 [&](const Bid& bid) { return !bid.fits() || loan_for(bid) == Loan::kRefused; });
   if (bids_.empty()) return false;
+  DropLowerRanks(now, {}, bids_);
   const Bid winner = turns_.Choose(now, lane, room, bids_);
   const bool is_trial = loan_for(winner) == Loan::kOnTrial && winner.batch().HasWork();
   if (!Serve(now, lane, room, winner, outbox)) return false;
@@ -417,7 +423,7 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
   }
   pb::TaskChunk tasks;
   MadeChunk made;
-  if (GoesOneByOne(batch) || bid.next.from == NextTask::From::kLonely) {
+  if (bid.is_single || bid.next.from == NextTask::From::kLonely) {
     if (NeedsGrant(batch.spec.needs())) mill_.Count("R164");
     made = MakeChunkOf(now, batch, lane, bid.next, tasks);
   } else {
