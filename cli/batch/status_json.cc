@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/str_format.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
@@ -41,6 +42,7 @@ void AddSharing(const client::BatchStatus& status, Json& json) {
   const pb::BatchProgress& batch = status.progress;
   json["needs"] = OfNeeds(batch.needs());
   json["priority"] = batch.priority();
+  if (batch.group() != 0) json["group"] = absl::StrFormat("%016x", batch.group());
   json["max_running"] = NumberOrNull(batch.max_running());
   json["after"] = batch.order().after();
   json["after_any"] = batch.order().after_any();

@@ -138,14 +138,27 @@
 
   function batchBlock(batch, now) {
     return make('div.batch', {},
-      make('div.line', {}, make('b', {}, userText(batch.name)),
+      make('div.line', {}, make('b', {}, userText(batch.stage || batch.name)),
         batch.name !== 'Batch ' + batch.batch && make('small', {}, 'batch ' + batch.batch),
-        batch.owner && make('small', {}, 'by ', userText(batch.owner)), outlook(batch, now),
+        batch.owner && !batch.group && make('small', {}, 'by ', userText(batch.owner)), outlook(batch, now),
         batch.failed && make('span.red', {}, number(batch.failed) + ' failed')),
       batch.options && !batch.ended && make('p.soft', {}, make('code', {}, userText(batch.options))),
       ...[batch.waiting, ...batch.held_back, ...batch.set_aside].filter(Boolean)
         .map(text => make('p', {}, userText(text))),
-      ...isRunning(batch) ? progressChart(batch, now) : progressBar(batch));
+      ...isRunning(batch) && !batch.group ? progressChart(batch, now) : progressBar(batch));
+  }
+
+  function pipelineBlock(group, state) {
+    const pipeline = state.pipelines.find(each => each.group === group);
+    const stages = state.batches.filter(batch => batch.group === group), more = pipeline.batches - stages.length;
+    return make('div.batch.pipeline', {},
+      make('div.line', {}, make('h3', {}, userText(pipeline.name || 'Pipeline')),
+        stages[0].owner && make('small', {}, 'by ', userText(stages[0].owner)),
+        make('span.soft', {}, `${number(pipeline.ended_batches)} of ${count(pipeline.batches, 'batch')} ended`),
+        pipeline.failed && make('span.red', {}, number(pipeline.failed) + ' failed')),
+      ...progressBar(pipeline),
+      make('div.stages', {}, ...stages.map(batch => batchBlock(batch, state.at)),
+        more && make('p.soft', {}, count(more, 'more batch'))));
   }
 
   function drawBatches(state) {
@@ -153,7 +166,10 @@
     const order = [...running, ...state.batches.filter(batch => !batch.ended && !isRunning(batch)),
       ...state.batches.filter(batch => batch.ended).reverse()];
     byId('batches').classList.toggle('several', running.length > 1);
-    into('batches', ...order.map(batch => batchBlock(batch, state.at)),
+    // A pipeline takes the place of its first batch.
+    const blockOf = batch => !batch.group ? batchBlock(batch, state.at) :
+      batch === order.find(each => each.group === batch.group) && pipelineBlock(batch.group, state);
+    into('batches', ...order.map(blockOf),
       !order.length && make('p.soft', {}, 'There is no batch. To submit one: ', make('code', {}, 'fanmill submit')),
       state.more_batches && make('div.batch', {},
         make('p.cap', {}, `${number(state.more_batches)} more: `, make('code', {}, 'fanmill list')),
@@ -217,7 +233,8 @@
 
   function drawFailures(state) {
     const {failures, causes, failed_attempts: attempts, skipped_tasks: skipped} = state;
-    const isClear = state.batches.filter(isRunning).length === 1 || state.batches.length === 1;
+    const isClear = state.batches.length === 1 ||
+      (state.batches.filter(isRunning).length === 1 && !state.pipelines.length);
     const batchOf = cause => !isClear && state.batches.find(batch => batch.batch === cause.batch);
     into('why', attempts ? count(attempts, 'attempt') + ' failed' : 'No attempt has failed',
       skipped && ` and ${count(skipped, 'task')} never ran`, causes && `, for ${count(causes, 'cause')}`);

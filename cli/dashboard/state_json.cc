@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <tuple>
 #include <vector>
 
+#include "absl/strings/str_format.h"
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
 #include "cli/dashboard/shares.h"
@@ -24,6 +26,7 @@ constexpr size_t kHostsPerCauseMax = 6;
 
 std::string Name(const std::string& name) { return Printable(name, kShownNameBytes); }
 std::string Sentence(const std::string& text) { return Printable(text, kShownSentenceBytes); }
+std::string GroupText(uint64_t group) { return absl::StrFormat("%016x", group); }
 double Rounded(double number) { return std::round(number * 1000) / 1000; }
 
 Json BatchJson(const View& view, const WatchedBatch& batch) {
@@ -46,6 +49,11 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
   for (const std::string& host : batch.progress.set_aside()) {
     json["set_aside"].push_back(Sentence(host));
   }
+  if (batch.progress.group() != 0) {
+    const std::string name = batch.name();
+    json["group"] = GroupText(batch.progress.group());
+    json["stage"] = Name(name.substr(name.rfind('/') + 1));
+  }
   if (batch.started > 0) json["started"] = Rounded(batch.started);
   if (batch.report.has_value()) json["elapsed_s"] = InSeconds(batch.report->elapsed_us);
   if (batch.ended()) return json;
@@ -66,8 +74,44 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
   return json;
 }
 
-// The causes of the unfinished batches. If none of them has started: of the newest ended batch.
-void AddFailures(const View& view, Json& state) {
+// Lists the pipelines of the shown batches. Their sums also cover the batches that are not shown.
+void AddPipelines(const View& view, Json& state) {
+  struct Sums {
+    std::string name;
+    uint64_t batches = 0, ended = 0, tasks = 0, ok = 0, failed = 0;
+  };
+  std::map<uint64_t, Sums> pipelines;
+  for (const auto& [id, batch] : view.batches) {
+    if (batch.progress.group() == 0) continue;
+    const std::string name = batch.name();
+    pipelines.try_emplace(batch.progress.group(), Sums{name.substr(0, name.rfind('/'))});
+  }
+  for (const pb::BatchProgress& batch : view.status.batches()) {
+    if (!pipelines.contains(batch.group())) continue;
+    Sums& sums = pipelines.at(batch.group());
+    const auto shown = view.batches.find(batch.batch());
+    const bool is_shown = shown != view.batches.end();  // It has newer counts from the sink.
+    ++sums.batches;
+    sums.ended += (is_shown ? shown->second.ended() : batch.closed()) ? 1 : 0;
+    sums.tasks += batch.tasks();
+    sums.ok += is_shown ? shown->second.ok() : batch.ok();
+    sums.failed += is_shown ? shown->second.failed() : batch.failed();
+  }
+  state["pipelines"] = Json::array();
+  for (const auto& [group, sums] : pipelines) {
+    state["pipelines"].push_back({{"group", GroupText(group)},
+                                  {"name", Name(sums.name)},
+                                  {"batches", sums.batches},
+                                  {"ended_batches", sums.ended},
+                                  {"tasks", sums.tasks},
+                                  {"ok", sums.ok},
+                                  {"failed", sums.failed}});
+  }
+}
+
+// Returns the started, unfinished batches, or else the newest ended batch. It adds the ended stages
+// of their pipelines.
+std::vector<const WatchedBatch*> CurrentBatches(const View& view) {
   std::vector<const WatchedBatch*> batches;
   const WatchedBatch* newest = nullptr;
   for (const auto& [id, batch] : view.batches) {
@@ -76,10 +120,22 @@ void AddFailures(const View& view, Json& state) {
     if (!batch.ended()) batches.push_back(&batch);
   }
   if (batches.empty() && newest != nullptr) batches.push_back(newest);
+  std::set<uint64_t> groups;
+  for (const WatchedBatch* batch : batches) groups.insert(batch->progress.group());
+  groups.erase(0);
+  for (const auto& [id, batch] : view.batches) {
+    if (groups.contains(batch.progress.group()) && std::ranges::count(batches, &batch) == 0) {
+      batches.push_back(&batch);
+    }
+  }
+  return batches;
+}
+
+void AddFailures(const View& view, Json& state) {
   std::vector<std::pair<const WatchedBatch*, const FailureCause*>> causes;
   uint64_t attempts = 0;
   uint64_t skipped = 0;
-  for (const WatchedBatch* batch : batches) {
+  for (const WatchedBatch* batch : CurrentBatches(view)) {
     attempts += batch->failed_attempts();
     skipped += batch->skipped;
     for (const FailureCause& cause : batch->causes) causes.emplace_back(batch, &cause);
@@ -231,6 +287,7 @@ std::string StateJson(const View& view) {
                                 {"why", Sentence(outage.why)}});
   }
   for (const auto& [id, batch] : view.batches) state["batches"].push_back(BatchJson(view, batch));
+  AddPipelines(view, state);
   AddQueues(view, state);
   AddShares(view, state);
   for (const Throughput& step : view.throughput) {

@@ -12,6 +12,20 @@ const HOSTILE = '</script><img src=x onerror=document.title=1>"\'\u202e' + 'W'.r
 // Task 1 does not end, every ninth task fails, and the others take 0.1 to 0.9 s.
 const SCRIPT = 'n={}; [ $n = 1 ] && sleep 900; sleep 0.$((n % 9 + 1)); ' +
     '[ $((n % 9)) != 2 ] || { echo "$LINE" >&2; exit 3; }';
+// Submits a batch of one group for each pair of arguments: its name, and the seconds of its last task.
+const SUBMIT_STAGES = `
+import sys, fanmill
+from fanmill import _cluster
+plain_spec = _cluster.batch_spec
+def grouped_spec(*arguments, **options):
+    spec = plain_spec(*arguments, **options)
+    spec.group = 0xfedcba9876543210
+    return spec
+_cluster.batch_spec = grouped_spec
+with fanmill.connect() as cluster:
+    for name, seconds in zip(sys.argv[1::2], sys.argv[2::2]):
+        print(cluster.submit(fanmill.Command("sleep"), ["0", "0", seconds], name=name, cwd="/").id)
+`;
 
 const home = mkdtempSync(join(tmpdir(), 'fanmill-dashboard-'));
 const env = {PATH: `${BUILD}/bin:${process.env.PATH}`, HOME: home, FANMILL_STATE: `${home}/state`};
@@ -115,6 +129,22 @@ test('many slots are drawn as bands', async () => {
   start('fanmill', 'cancel', '2');
   await shows(tab, 'verdict', 'was cancelled');
   await checkEachView('bands');
+});
+
+test('the batches of a pipeline stand under one heading', async () => {
+  const name = 'genes/<img src=x>';
+  const stages = [`${name}/split`, '0', `${name}/<script>align`, 'invalid', `${name}/merge`, '900'];
+  const [first] = String(execFileSync('/usr/bin/python3', ['-c', SUBMIT_STAGES, ...stages],
+                                      {env: {...env, PYTHONPATH: `${BUILD}/python`}})).split('\n');
+  await shows(tab, 'batches', '2 of 3 batches ended');
+  await shows(tab, 'batches', '8 of 9 tasks ended');
+  await shows(tab, 'failures', '<script>align');
+  const textsOf = selector => tab.evaluate(`[...document.querySelectorAll('${selector}')].map(e => e.textContent)`);
+  assert.deepEqual(await textsOf('.pipeline h3'), [name]);
+  assert.deepEqual(await textsOf('.stages b bdi'), ['split', '<script>align', 'merge']);
+  assert.match(String(fanmill('status', '--json', first)), /"group": ?"fedcba9876543210"/);
+  assert.doesNotMatch(String(fanmill('status', '--json', '1')), /"group"/);
+  await checkEachView('pipeline');
 });
 
 test('an address without the key shows no data', async () => {

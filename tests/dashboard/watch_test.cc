@@ -230,6 +230,26 @@ TEST(Watch, PrefersBatchesThatHoldSlots) {
   EXPECT_THAT(Watch().QuestionsFor(StatusOf(sample)).details, ElementsAre(1, 2, 3, 4, 5, 6, 7, 20));
 }
 
+TEST(Watch, SumsAllBatchesOfAPipelineAlsoThoseThatAreNotShown) {  // R208
+  Sample sample;
+  for (uint32_t batch = 1; batch <= 21; ++batch) AddBatch(sample, batch, pb::RUNNING);
+  for (pb::BatchProgress& batch : *StatusOf(sample).mutable_batches()) {
+    batch.set_name("genes/v2/align");
+    batch.set_group(batch.batch() == 1 ? 0 : 0x0f000000000000ab);
+    batch.set_tasks(5);
+    batch.set_ok(2);
+    batch.set_failed(1);
+  }
+  Watch watch;
+  watch.Add(sample);
+  const json state = StateOf(watch);
+  EXPECT_FALSE(state["batches"][0].contains("group"));
+  EXPECT_EQ(state["batches"][1]["group"], "0f000000000000ab");
+  EXPECT_EQ(state["batches"][1]["stage"], "align");
+  EXPECT_EQ(state["pipelines"], json::parse(R"([{"group": "0f000000000000ab", "name": "genes/v2",
+      "batches": 20, "ended_batches": 0, "tasks": 100, "ok": 40, "failed": 20}])"));
+}
+
 TEST(Watch, ShowsOwnersOffersAndTheScarceResource) {
   Sample sample = Steady().At(1);
   pb::Offer& offer = *StatusOf(sample).mutable_members(0)->mutable_offer();
