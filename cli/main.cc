@@ -14,6 +14,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec.h"
+#include "cli/pipeline/verbs.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/help.h"
@@ -94,6 +95,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   app.heading = "On this machine";
   AddRun(app, line);
   AddContinue(app, line);
+  pipeline::AddCommands(app, line);
   AddDemo(app, line);
   app.heading = "On a cluster";
   AddUp(app, line);

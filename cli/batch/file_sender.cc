@@ -152,6 +152,14 @@ absl::Status FileSender::AddAgain(Task task, const std::string& attachment, bool
   return named.ok() ? Enqueue(std::move(waiting)) : named;
 }
 
+absl::Status FileSender::AddHashed(Task task, const absl::StatusOr<pb::Content>& list,
+                                   Parcel files) {
+  Waiting waiting{std::move(task), {}, std::move(files)};
+  if (!list.ok()) waiting.Refuse(list.status());
+  if (list.ok() && list->size() > 0) *waiting.attachment.mutable_files() = *list;
+  return Enqueue(std::move(waiting));
+}
+
 // A task whose files are unreadable carries the reason instead.
 absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (spec_.files().sent().empty()) return absl::OkStatus();

@@ -48,6 +48,8 @@ class FileSender {
   // Likewise for a task of an earlier batch. Its files are read again with `resends`, or if they
   // were unreadable.
   absl::Status AddAgain(Task task, const std::string& attachment, bool resends);
+  // Likewise for a task whose files are hashed into `files`. An error of the list fails the task.
+  absl::Status AddHashed(Task task, const absl::StatusOr<pb::Content>& list, Parcel files);
   absl::Status Flush();
   uint64_t added() const { return writer_.added() + waiting_.size(); }
 

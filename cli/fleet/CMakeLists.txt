@@ -6,7 +6,7 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   record/record_machine.cc record/recorded_process.cc record/worker_settings.cc slurm/allocation.cc
   slurm/allocation_report.cc slurm/demand.cc slurm/job_shape.cc
   slurm/slurm.cc slurm/slurm_job.cc slurm/slurm_options.cc slurm/slurm_plan.cc slurm/slurm_report.cc
-  supervisor/restarts.cc supervisor/supervisor_record.cc)
+  supervisor/drivers.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
 
 # host.sh becomes a part of the executable. Its comments are not for the hosts.

@@ -37,11 +37,17 @@ std::string Inside(Channel channel) { return std::string(ChannelName(channel)); 
 // How often it is looked which task runs longest; that takes a step for each slot.
 constexpr Duration kLookAtSlotsEvery = Millis(100);
 
-// A session that others may ask how many tasks run, and since when.
+// A session that others may ask how many tasks run, and since when. It also deletes the folders of
+// ended batches.
 class CountedSession final : public WrappedNode {
  public:
-  CountedSession(Session& session, std::atomic<uint32_t>& running, std::atomic<Instant>& oldest)
-      : WrappedNode(session), session_(session), running_(running), oldest_start_(oldest) {}
+  CountedSession(Session& session, std::atomic<uint32_t>& running, std::atomic<Instant>& oldest,
+                 std::optional<FileStage>& stage)
+      : WrappedNode(session),
+        session_(session),
+        stage_(stage),
+        running_(running),
+        oldest_start_(oldest) {}
 
   void Tick(Instant now, Outbox& outbox) override {
     WrappedNode::Tick(now, outbox);
@@ -49,10 +55,12 @@ class CountedSession final : public WrappedNode {
     if (now - looked_ < kLookAtSlotsEvery) return;
     looked_ = now;
     oldest_start_.store(session_.oldest_start(), std::memory_order_relaxed);
+    if (stage_) stage_->KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });
   }
 
  private:
   const Session& session_;
+  std::optional<FileStage>& stage_;
   std::atomic<uint32_t>& running_;
   std::atomic<Instant>& oldest_start_;
   Instant looked_{};
@@ -249,7 +257,7 @@ void EmbeddedCluster::AddWorker() {
   options.resources = options_.resources;
   options.start_gap = options_.start_gap;
   // They live as long as the process.
-  auto* session = new CountedSession(*new Session(options), running_, oldest_start_);
+  auto* session = new CountedSession(*new Session(options), running_, oldest_start_, stage_);
   const auto left = [this](int) {
     if (options_.on_worker_left) options_.on_worker_left();
   };

@@ -83,6 +83,22 @@ void WarnOfOffers(const std::vector<std::string>& offers, const Amounts& task) {
 
 }  // namespace
 
+absl::Status LocalWorker::AddOffers(const std::vector<std::string>& offers) {
+  for (const std::string& offer : offers) {
+    const std::string error = resources.AddOffer(offer);
+    if (!error.empty()) return absl::InvalidArgumentError("--offer: " + error);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LocalWorker::Offer(const pb::Needs& needs) {
+  absl::Status fits = OfferMemory(needs, resources);
+  for (const pb::Amount& need : needs.items()) {
+    if (fits.ok()) fits = OfferItems(need, resources);
+  }
+  return fits;
+}
+
 absl::Status LocalWorker::FitTo(const RunOptions& options) {
   BatchOptions batch = options.batch;
   batch.terms.erase("--env");     // A continued run has its stored variables instead.
@@ -90,17 +106,13 @@ absl::Status LocalWorker::FitTo(const RunOptions& options) {
   pb::Spec spec;
   spec.set_handler(options.batch.handler);
   if (absl::Status read = batch.WriteSettings(spec); !read.ok()) return read;
-  for (const std::string& offer : options.offers) {
-    const std::string error = resources.AddOffer(offer);
-    if (!error.empty()) return absl::InvalidArgumentError("--offer: " + error);
-  }
+  if (absl::Status added = AddOffers(options.offers); !added.ok()) return added;
   const absl::StatusOr<uint32_t> tasks = TasksAtOnce(options, spec);
   if (!tasks.ok()) return tasks.status();
-  if (absl::Status fits = OfferMemory(spec.needs(), resources); !fits.ok()) return fits;
+  if (absl::Status fits = Offer(spec.needs()); !fits.ok()) return fits;
   slots = *tasks * CpusOf(spec.needs());
   Amounts room{slots, resources.memory_bytes};
   for (const pb::Amount& need : spec.needs().items()) {
-    if (absl::Status fits = OfferItems(need, resources); !fits.ok()) return fits;
     room.items[need.name()] = static_cast<uint32_t>(resources.items[need.name()].size());
   }
   WarnOfOffers(options.offers, NeedsOf(spec).amounts);

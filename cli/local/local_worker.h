@@ -18,6 +18,9 @@ struct LocalWorker {
 
   // It detects only the resources that the tasks need. An error names the option and the cure.
   absl::Status FitTo(const RunOptions& options);
+  // These two steps of FitTo add the items of --offer, and then the memory and items for the needs.
+  absl::Status AddOffers(const std::vector<std::string>& offers);
+  absl::Status Offer(const pb::Needs& needs);
 };
 
 }  // namespace fanmill::cli

@@ -183,6 +183,12 @@ bool Failures::Wants(const client::Result& result) const {
          (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
 }
 
+std::string FailureText(const client::Result& result) {
+  const bool guesses = result.note != pb::OVER_MEMORY;
+  return CauseText(WhyFailed(StatusName(result.status), result.code, guesses), result.status,
+                   result.attempt, OwnError(result));
+}
+
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
   if (!Wants(result)) return;
@@ -193,9 +199,7 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   if (!command.empty()) example.push_back(Shown(command));
   if (shown_ >= kFailuresShownMax) return;
   ++shown_;
-  const bool guesses = result.note != pb::OVER_MEMORY;
-  const std::string text = CauseText(WhyFailed(StatusName(result.status), result.code, guesses),
-                                     result.status, result.attempt, OwnError(result));
+  const std::string text = FailureText(result);
   auto cause = std::ranges::find(causes_, text, &Cause::text);
   if (cause == causes_.end())
     cause = causes_.insert(cause, Cause{text, {}, {}, ToolLinesIn(result.err)});

@@ -31,6 +31,9 @@ struct FailureGroup {
 // If the cause lists no tasks, the line has only their count.
 std::string CauseLine(const FailureCause& cause, const TaskWords& words);
 
+// Returns "exit code 1: No such file", fit for a terminal.
+std::string FailureText(const client::Result& result);
+
 class Failures {
  public:
   // Returns true if Add has a use for the result: it is one of the first few, or the first one with

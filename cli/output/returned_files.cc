@@ -18,12 +18,11 @@
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/transfer/fetch_files.h"
 
 namespace fanmill::cli {
 namespace {
 
-// Small files come in groups, because each request takes a round trip.
-constexpr uint64_t kSmallFilesBytes = 8 << 20;
 constexpr uint64_t kUnreportedBytesMax = 1 << 20;
 constexpr Duration kDeliverAgainAfter = Seconds(1);
 
@@ -140,58 +139,15 @@ absl::Status ReturnedFiles::WriteList(TargetFolder& target, const pb::FileList& 
   is_list_unwritten_ = false;
   line_.emplace(TransferLine::Work::kReceiving, BytesOf(list));
   target.WriteFolders(list, number).IgnoreError();  // The second call reports it.
-  std::vector<const pb::FileEntry*> small;
-  uint64_t bytes = 0;
-  for (const pb::FileEntry& file : list.files()) {
-    absl::Status written;
-    if (file.content().size() > kPieceBytesMax) {
-      written = WriteOne(target, file, number);
-    } else {
-      small.push_back(&file);
-      bytes += file.content().size();
-      if (bytes < kSmallFilesBytes) continue;
-      written = WriteSmall(target, std::exchange(small, {}), number);
-      bytes = 0;
-    }
-    if (!written.ok()) return written;
-  }
-  const absl::Status written = WriteSmall(target, small, number);
-  return written.ok() ? Note(target.WriteFolders(list, number), number) : written;
-}
-
-absl::Status ReturnedFiles::WriteSmall(TargetFolder& target,
-                                       std::span<const pb::FileEntry* const> files,
-                                       uint64_t number) {
-  std::vector<std::string> texts(files.size());
-  absl::Status got =
-      store_->downloader().Files(files, [&texts](size_t file, std::string_view bytes) {
-        texts[file] = bytes;
-        return absl::OkStatus();
-      });
-  if (!got.ok() && !absl::IsDataLoss(got)) return got;
-  for (size_t i = 0; i < files.size(); ++i) {
-    const auto fill = [&](int fd) { return target.Append(*files[i], fd, texts[i]); };
-    absl::Status written =
-        texts[i].size() == files[i]->content().size()
-            ? Note(target.Write(*files[i], number, store_->watch(), fill), number)
-            : WriteOne(target, *files[i], number);
-    if (!written.ok()) return written;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReturnedFiles::WriteOne(TargetFolder& target, const pb::FileEntry& file,
-                                     uint64_t number) {
-  const pb::FileEntry* const only = &file;
-  const auto fill = [&](int fd) {
-    return store_->downloader().Files(
-        {&only, 1}, [&](size_t, std::string_view bytes) { return target.Append(file, fd, bytes); });
+  const auto write = [&](const pb::FileEntry& file, FillFile fill) {
+    const absl::Status written = target.Write(file, number, store_->watch(), fill);
+    if (!absl::IsDataLoss(written)) return Note(written, number);
+    if (FindWritten(file, number)) return absl::OkStatus();
+    const char* const hint = ". If an earlier reader has written the file, look in its folder";
+    return Note(absl::DataLossError(absl::StrCat(written.message(), hint)), number);
   };
-  const absl::Status written = target.Write(file, number, store_->watch(), fill);
-  if (!absl::IsDataLoss(written)) return Note(written, number);
-  if (FindWritten(file, number)) return absl::OkStatus();
-  const char* const hint = ". If an earlier reader has written the file, look in its folder";
-  return Note(absl::DataLossError(absl::StrCat(written.message(), hint)), number);
+  const absl::Status written = FetchFiles(store_->downloader(), list, target, write);
+  return written.ok() ? Note(target.WriteFolders(list, number), number) : written;
 }
 
 // Returns true if an earlier reader has written the file to the target. R187

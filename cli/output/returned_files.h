@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 
 #include "absl/status/status.h"
@@ -44,9 +43,6 @@ class ReturnedFiles {
   absl::Status Deliver(const pb::FileList& list, uint64_t number);
   absl::Status SetAside(const pb::FileList& list, uint64_t number);
   absl::Status WriteList(TargetFolder& target, const pb::FileList& list, uint64_t number);
-  absl::Status WriteSmall(TargetFolder& target, std::span<const pb::FileEntry* const> files,
-                          uint64_t number);
-  absl::Status WriteOne(TargetFolder& target, const pb::FileEntry& file, uint64_t number);
   bool FindWritten(const pb::FileEntry& file, uint64_t number);
   // Prints an error that concerns only one file, and returns any other one.
   absl::Status Note(const absl::Status& status, uint64_t number);

@@ -207,7 +207,8 @@ absl::Status InputCheck::Refusal(const pb::Spec& spec, const std::string& path,
                          FetchCommand(batch));
   return absl::InvalidArgumentError(
       absl::StrCat(PathText(BelowDirectory(spec.cwd(), path)), " would be out of date: batch ",
-                   batch, " ", why, " (", name_("--allow-stale"), " uses the file as it is)"));
+                   batch, " ", why, " (", name_("--allow-stale"),
+                   " uses the file as it is). To pass files between stages, use fanmill pipeline"));
 }
 
 }  // namespace fanmill::client

@@ -17,7 +17,13 @@ constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder be
 constexpr size_t kPathBytesInMessage = 200;
 constexpr std::string_view kWildcards = "*?[";
 
-// Returns the parts of the path, without "." and empty ones.
+bool IsOfAllValues(const Piece& piece) {
+  const auto* placeholder = std::get_if<Placeholder>(&piece);
+  return placeholder != nullptr && placeholder->of == Placeholder::Of::kAllValues;
+}
+
+}  // namespace
+
 std::vector<std::string> PartsOfPath(std::string_view path) {
   std::vector<std::string> parts;
   while (!path.empty()) {
@@ -52,13 +58,6 @@ std::string WithoutEscapes(std::string_view part) {
   }
   return text;
 }
-
-bool IsOfAllValues(const Piece& piece) {
-  const auto* placeholder = std::get_if<Placeholder>(&piece);
-  return placeholder != nullptr && placeholder->of == Placeholder::Of::kAllValues;
-}
-
-}  // namespace
 
 std::string PathText(std::string_view path) {
   return absl::StrCat("'", Printable(path, kPathBytesInMessage), "'");

@@ -39,6 +39,13 @@ inline const std::string& ReturnFolderOf(const v1::Spec& spec) {
   return spec.files().return_to().empty() ? spec.cwd() : spec.files().return_to();
 }
 
+// Returns the parts of the path, without "." and empty ones.
+std::vector<std::string> PartsOfPath(std::string_view path);
+bool HasWildcard(std::string_view part);
+// Returns the pattern that matches only this text. WithoutEscapes is the inverse.
+std::string WithEscapes(std::string_view text);
+std::string WithoutEscapes(std::string_view part);
+
 bool HasPlaceholder(std::string_view word, const Recipe& recipe);
 
 enum class ValuesAre { kPaths, kLiteralInPatterns };

@@ -34,6 +34,11 @@ class Parcel {
   // Adds pieces that the store should have already. ReadPiece fails for them.
   void AddNames(std::string names) { items_.push_back({0, std::move(names), "", ""}); }
 
+  void AddAll(const Parcel& other) {
+    items_.insert(items_.end(), other.items_.begin(), other.items_.end());
+    bytes_ += other.bytes_;
+  }
+
   const std::vector<Item>& items() const { return items_; }
   uint64_t bytes() const { return bytes_; }  // of all items
 

@@ -127,6 +127,7 @@ bool Supervisor::Repair(bool looks_at_hosts) {
     host_starts_.reset();
     return true;
   }
+  if (cluster_ != nullptr) driver_restarts_.Look(state_);
   TakeProbes();
   if (members != nullptr) LookAtHosts(*members);
   WriteNews();

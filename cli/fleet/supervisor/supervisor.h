@@ -18,6 +18,7 @@
 #include "cli/fleet/hosts/remote.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/supervisor/drivers.h"
 #include "cli/fleet/supervisor/restarts.h"
 #include "lib/client/cluster.h"
 
@@ -66,6 +67,7 @@ class Supervisor {
   std::unique_ptr<client::Cluster> cluster_;
   fleet::PartRestarts part_restarts_;
   fleet::HostRestarts host_restarts_;
+  fleet::DriverRestarts driver_restarts_;
   std::set<std::string> left_;    // as on record
   fleet::HostFailures failures_;  // of probes, not yet on record
   std::optional<fleet::RemoteCalls> probes_;

@@ -1,0 +1,296 @@
+#include "cli/local/pipeline_site.h"
+
+#include <fcntl.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/base/progress.h"
+#include "cli/base/stdout.h"
+#include "cli/local/embedded_cluster.h"
+#include "cli/local/local_worker.h"
+#include "cli/local/stopping.h"
+#include "cli/pipeline/driver/driver.h"
+#include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/views/status.h"
+#include "lib/core/needs.h"
+#include "lib/os/process.h"
+#include "lib/transfer/partial_file.h"
+#include "worker/exec/leftover_text.h"
+#include "worker/process/guardian.h"
+#include "worker/process/usable_cpus.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+class LocalSite final : public Site, public FileSupply {
+ public:
+  // The driver's part of a batch.
+  struct Batch {
+    Delivery* delivery;
+    FileSets common;
+    std::deque<std::weak_ptr<Flight>> flights = {};
+  };
+
+  client::Options ClientOptions() override {
+    client::Options options = cluster->ForClients();
+    options.only_reader = true;
+    return options;
+  }
+  absl::Status Refusal(uint32_t settings) const override { return refusals[settings]; }
+  std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) override;
+  void Stop() override { cluster->DrainWorker(); }
+  void Cancel() override { cluster->KillWorker(); }
+
+  // The tasks that still run keep their products, so an error ends only the printing.
+  absl::Status Print(bool is_stderr, const std::string& text) override {
+    if (text.empty()) return absl::OkStatus();
+    absl::Status written = is_stderr ? cli::WriteStderr(text) : cli::WriteStdout(text);
+    if (written.ok()) written = cli::FlushStdout();
+    if (!written.ok()) driver->Stop(written);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override {
+    std::unique_lock lock(mutex);
+    const FileSets common = batches[errand.batch].common;
+    lock.unlock();
+    return Locate(errand, common);
+  }
+
+  absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override {
+    const std::shared_ptr<Flight> flight = Find(errand.batch, task.task).first;
+    auto own = flight != nullptr ? Locate(errand, flight->sent) : absl::CancelledError("");
+    if (!own.ok()) return own.status();
+    return TaskFiles{*std::move(own)};
+  }
+
+  absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override {
+    const auto [flight, delivery] = Find(errand.batch, returned.task);
+    if (flight == nullptr) return absl::CancelledError("");
+    const auto copy_all = [&](const TargetFolder& target, WriteFile write) {
+      absl::Status status;
+      for (int i = 0; i < returned.list.files_size() && status.ok(); ++i) {
+        pb::FileEntry& file = *returned.list.mutable_files(i);
+        pb::FileEntry hashed = file;
+        if (!file.is_link()) status = Parcel().AddFile(returned.PathOf(i), errand.watch, hashed);
+        *file.mutable_content() = hashed.content();
+        const auto fill = [&](int to) {
+          if (IsInline(file.content())) return target.Append(file, to, file.content().name());
+          const FileDescriptor from(open(returned.PathOf(i).c_str(), O_RDONLY | O_CLOEXEC));
+          if (CopyBytes(from.get(), to, errand.watch)) return absl::OkStatus();
+          return errno == ECANCELED ? errand.watch({}) : target.CannotWrite(file.path(), errno);
+        };
+        if (status.ok()) status = write(file, fill);
+      }
+      return status;
+    };
+    const absl::Status written = delivery->Write(returned.list, errand.watch, copy_all, *flight);
+    if (absl::IsPermissionDenied(written)) driver->Stop(written);
+    flight->cause = std::string(written.message());  // A retry of the task would not help.
+    if (absl::IsCancelled(written)) return written;
+    return "";
+  }
+
+  WorkRoot root{DefaultCache()};
+  std::vector<absl::Status> refusals;
+  EmbeddedCluster* cluster = nullptr;
+  Driver* driver = nullptr;
+  std::mutex mutex;  // guards the batches
+  std::map<uint32_t, Batch> batches;
+
+ private:
+  std::pair<std::shared_ptr<Flight>, Delivery*> Find(uint32_t number, uint64_t position) {
+    const std::lock_guard lock(mutex);
+    const Batch& batch = batches[number];
+    return {position < batch.flights.size() ? batch.flights[position].lock() : nullptr,
+            batch.delivery};
+  }
+
+  // The copy fails if the original changes, so a task gets the bytes of its key.
+  absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,
+                                                           const FileSets& sets) {
+    const absl::StatusOr<std::vector<const FileAt*>> files = MergeSets(sets);
+    if (!files.ok()) return files.status();
+    const auto found = std::make_shared<Furnishing>(root);
+    for (const FileAt* file : *files) {
+      Source& source = found->sources.emplace_back();
+      source.kind = Source::Kind::kOriginal;
+      source.path = PathIn(errand.spec.cwd(), file->path);
+      struct stat status = {};
+      if (stat(source.path.c_str(), &status) == 0) source.stamp = Stamp(status);
+      if (source.stamp == file->version.stamp && !file->version.stamp.is_young &&
+          !source.stamp.is_young) {
+        source.entry.set_path(file->path);
+        source.entry.mutable_content()->set_size(source.stamp.size);
+        DescribeFile(status, source.entry);
+        continue;
+      }
+      Parcel unused;
+      const absl::Status read =
+          ReadInput(errand.spec.cwd(), *file, errand.watch, unused, source.entry);
+      if (!read.ok()) return read;
+      if (IsInline(source.entry.content())) source.kind = Source::Kind::kInEntry;
+    }
+    return found;
+  }
+};
+
+class LocalCarrier final : public Carrier {
+ public:
+  LocalCarrier(LocalSite& site, Delivery& delivery) : site_(site), batch_{&delivery, {}} {}
+  ~LocalCarrier() override {
+    const std::lock_guard lock(site_.mutex);
+    site_.batches.erase(number_);
+  }
+
+  // The same file serves a cluster, so the choice among workers is no error here.
+  void SetCommon(FileSets common, pb::Spec& spec) override {
+    batch_.common = std::move(common);
+    if (!spec.has_needs()) return;
+    spec.mutable_needs()->clear_on();
+    spec.mutable_needs()->clear_not_on();
+  }
+
+  absl::Status Begin(client::BatchWriter& writer) override {
+    const std::lock_guard lock(site_.mutex);
+    site_.batches[number_ = writer.batch()] = batch_;
+    return absl::OkStatus();
+  }
+
+  absl::Status Send(client::BatchWriter& writer, const Flights& flights) override {
+    std::unique_lock lock(site_.mutex);
+    std::ranges::copy(flights, std::back_inserter(site_.batches[number_].flights));
+    lock.unlock();
+    for (const auto& flight : flights) {
+      if (absl::Status added = writer.Add(flight->task->payload, flight->rank); !added.ok())
+        return added;
+    }
+    return writer.Flush();
+  }
+
+  absl::Status Fetch(client::Cluster&, uint32_t, const client::Result&, Flight& flight) override {
+    return flight.cause.empty() ? absl::OkStatus() : absl::InvalidArgumentError(flight.cause);
+  }
+
+ private:
+  LocalSite& site_;
+  LocalSite::Batch batch_;
+  uint32_t number_ = 0;
+};
+
+std::unique_ptr<Carrier> LocalSite::NewCarrier(Delivery& delivery) {
+  return std::make_unique<LocalCarrier>(*this, delivery);
+}
+
+// A stage that has run on a cluster may be reusable, so it fails only if a task has to run here.
+absl::Status FitWorker(const Project& project, cli::LocalWorker& worker, LocalSite& site) {
+  for (const Settings& settings : project.pipeline.settings) {
+    const uint32_t cpus = CpusOf(settings.spec.needs());
+    std::string why = InTermsOfKeys(std::string(worker.Offer(settings.spec.needs()).message()));
+    if (cpus > worker.slots)
+      why = absl::StrCat("a task needs ", cpus, " cpus, but the run has only ", worker.slots,
+                         "; lower 'cpus', or add -j ", cpus);
+    const absl::Status& refusal = site.refusals.emplace_back(
+        why.empty() ? absl::OkStatus()
+                    : project.pipeline.Fault(
+                          settings.line,
+                          absl::StrCat("stage '", project.pipeline.stages[settings.stage].name,
+                                       "': ", why)));
+    if (!refusal.ok() && project.graph.RecordedTasks(settings.stage) == 0 &&
+        project.graph.dag()[ValuesOf(settings.stage)].is_wanted)
+      return refusal;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StartCluster(const LocalRun& run, const cli::LocalWorker& worker, SlotTable& table,
+                          LocalSite& site) {
+  EmbeddedOptions options;
+  options.supply = &site;
+  options.root = &site.root;
+  options.resources = worker.resources;
+  options.executor.memory_bytes = worker.resources.memory_bytes;
+  options.executor.handlers = {"exec"};
+  options.executor.spill_dir = run.folder.path();
+  options.executor.environment = OwnEnvironment();
+  options.executor.on_leftovers = [](const auto& leftovers) { cli::Say(KilledText(leftovers)); };
+  options.on_worker_left = [&site] { site.phase = Site::Phase::kLastRead; };
+  options.on_trouble = [](const absl::Status& why) { EndGuarded(cli::Complain(why)); };
+  const absl::StatusOr<EmbeddedCluster*> cluster = EmbeddedCluster::Start(options, table);
+  if (!cluster.ok()) return cluster.status();
+  site.cluster = *cluster;
+  site.slots = worker.slots;
+  site.cluster->StartWorker();
+  return absl::OkStatus();
+}
+
+int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
+              const rows::Summary& head, int signals_fd) {
+  std::signal(SIGPIPE, SIG_IGN);
+  spdlog::set_level(spdlog::level::err);
+  cli::Stopping stopping(signals_fd);
+  LocalSite site;
+  const auto project = Project::Load(run.order, run.order.file(), run.shown);
+  absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
+  if (status.ok()) status = FitWorker(**project, worker, site);
+  if (status.ok()) status = (*project)->record.log().Open(DEFFILEMODE);
+  if (status.ok()) status = run.folder.WriteSummary(head);
+  if (status.ok()) status = run.on_checked();
+  if (status.ok()) status = StartCluster(run, worker, table, site);
+  if (!status.ok()) EndGuarded(cli::Complain(status));
+
+  Driver& driver = *(site.driver = new Driver(**project, site, run.folder, run.order.run(), head));
+  const auto stop = [&] { driver.Stop(absl::CancelledError("")); };
+  stopping.Begin({.drain = stop,
+                  .kill =
+                      [&] {
+                        stop();
+                        site.Cancel();
+                      },
+                  .running = [&] { return site.cluster->running(); },
+                  .printed = cli::StdoutBytes});
+  std::unique_ptr<cli::Progress> progress = ShowProgress(run.folder);
+  const rows::Summary summary = driver.Run();
+  progress.reset();
+  site.root.Remove();
+  if (status = run.folder.WriteSummary(summary); !status.ok()) cli::Complain(status);
+  if (absl::IsAborted(driver.why_stopped())) EndGuarded(cli::kExitSignalBase + SIGPIPE);
+  const int code = Conclude(summary);
+  EndGuarded(stopping.signal() != 0 ? cli::kExitSignalBase + stopping.signal() : code);
+}
+
+}  // namespace
+
+uint32_t DefaultSlots() { return std::min<uint32_t>(UsableCpus(), kSlotsPerWorkerMax); }
+
+int RunHere(const LocalRun& run) {
+  cli::LocalWorker worker;
+  worker.slots = run.slots != 0 ? run.slots : DefaultSlots();
+  if (const absl::Status added = worker.AddOffers(run.offers); !added.ok())
+    return cli::Complain(added);
+  rows::Summary head = HeadOf(run.order);
+  head.set_is_local(true);
+  SlotTable table(worker.slots);
+  GuardianHooks hooks;
+  hooks.on_child_death = [](const Death& death) {
+    if (!WIFSIGNALED(death.status)) return;
+    cli::Say(absl::StrCat("the run was killed by signal ", WTERMSIG(death.status),
+                          "; to resume it, type the same command again"));
+  };
+  return RunGuarded([&](int signals_fd) { return DriveHere(run, worker, table, head, signals_fd); },
+                    hooks);
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,209 @@
+// The driver of a submitted pipeline, as a process. It has one way to recover: when the cluster has
+// been silent or has changed, it executes itself again and adopts its own batches.
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <cstdlib>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/fleet/launch/parts.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/supervisor/drivers.h"
+#include "cli/pipeline/driver/cluster_site.h"
+#include "cli/pipeline/driver/driver.h"
+#include "cli/pipeline/verbs.h"
+#include "lib/client/await.h"
+#include "lib/client/connection.h"
+#include "lib/os/process.h"
+#include "lib/os/subprocess.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr Duration kSilencePatience = Seconds(5);
+constexpr Duration kAskSlotsEvery = Millis(500);
+constexpr Duration kListenEvery = Millis(20);
+constexpr Duration kRestartPause = Millis(200);
+
+absl::Status ClusterIsDown() {
+  return absl::FailedPreconditionError("the cluster was shut down; start it with fanmill up");
+}
+
+bool IsDown(const std::string& state, const rows::Order& order) {
+  return order.controller().empty() && fleet::HasShutDown(state);
+}
+
+absl::Status CountSlots(client::Cluster& cluster, Site& site) {
+  const absl::StatusOr<pb::CommandReply> reply = cluster.BriefStatus();
+  if (!reply.ok())
+    return absl::IsFailedPrecondition(reply.status()) ? absl::OkStatus() : reply.status();
+  uint32_t slots = 0;
+  for (const pb::Member& member : reply->members())
+    slots += client::IsReadyWorker(member) ? member.slots() : 0;
+  site.slots = std::max(site.slots.load(), slots);
+  return absl::OkStatus();
+}
+
+// Returns the reason why the driver has to stop.
+absl::Status WatchCluster(client::Cluster& cluster, Site& site) {
+  const uint64_t id = cluster.connection().self().cluster;
+  for (Instant ask_at = Now() + kAskSlotsEvery; !cluster.ShutdownHeard(); WaitFor(kListenEvery)) {
+    if (Now() < ask_at) continue;
+    ask_at = Now() + kAskSlotsEvery;
+    absl::Status replied = CountSlots(cluster, site);
+    if (absl::IsCancelled(replied) || cluster.ShutdownHeard()) break;
+    if (!replied.ok()) return replied;
+    if (cluster.connection().self().cluster != id)
+      return absl::UnavailableError("the cluster was replaced");
+  }
+  return ClusterIsDown();
+}
+
+class DriverProcess {
+ public:
+  DriverProcess(const std::string& state, const RunFolder& folder, rows::Order order)
+      : state_(state),
+        folder_(folder),
+        order_(std::move(order)),
+        summary_(folder.ReadSummary().value_or(rows::Summary())) {}
+
+  [[noreturn]] void Run() {
+    if (!folder_.Has("text") || HasEnded(summary_)) {  // Only its batches are left of the run.
+      const auto cluster = Reach(state_, order_, kSilencePatience);
+      _exit(cluster.ok() && CancelLogged(**cluster, folder_).ok() ? cli::kExitOk
+                                                                  : cli::kExitUnable);
+    }
+    const std::string last_reason = summary_.why_stopped();
+    Publish(rows::Summary::RUNNING, "");
+    const absl::Status why = DriveOnce();
+    const std::string reason(why.message());
+    if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {
+      if (reason != last_reason) cli::Say(reason + " (the pipeline waits)");
+      Publish(rows::Summary::RUNNING, reason);
+      WaitFor(kRestartPause);
+      const Words words = fleet::DriverWords(state_, folder_.path());
+      execv(words[0].c_str(), Pointers(words).data());
+    }
+    if (Publish(why.ok() ? summary_.state() : rows::Summary::STOPPED, reason) && why.ok()) {
+      for (const char* name : {"batches", "text"}) folder_.Remove(name);
+    }
+    _exit(why.ok() ? cli::kExitOk : cli::kExitUnable);
+  }
+
+ private:
+  absl::Status DriveOnce() {
+    cluster_ = Reach(state_, order_, kSilencePatience);
+    if (!cluster_.ok()) return cluster_.status();
+    client::Cluster& cluster = **cluster_;
+    if (absl::Status loaded = Load(); !loaded.ok()) {
+      summary_.set_state(rows::Summary::CANCELLED);
+      return folder_.Has("cancel") ? CancelLogged(cluster, folder_) : loaded;
+    }
+    ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);
+    site.slots = summary_.slots();
+    const absl::Status counted = CountSlots(cluster, site);
+    absl::StatusOr<std::deque<rows::BatchRow>> batches =
+        counted.ok() ? site.log()->Open(cluster) : counted;
+    if (!batches.ok()) return batches.status();
+    Driver& driver = *new Driver(**project_, site, folder_, order_.run(), HeadOf(order_));
+    for (; !batches->empty(); batches->pop_front()) driver.Adopt(std::move(batches->front()));
+    std::thread([&] { driver.Stop(WatchCluster(cluster, site)); }).detach();
+    summary_ = driver.Run();
+    return driver.why_stopped();
+  }
+
+  absl::Status Load() {
+    lock_ = LockProject(order_.file());
+    if (!lock_.ok()) return lock_.status();
+    project_ = Project::Load(order_, folder_.File("text"),
+                             PartOf(order_.file(), Placeholder::Part::kLast));
+    return project_.ok() ? (*project_)->record.log().Open(DEFFILEMODE) : project_.status();
+  }
+
+  bool Publish(rows::Summary::State state, const std::string& why) {
+    summary_.MergeFrom(HeadOf(order_));
+    summary_.set_state(state);
+    summary_.set_why_stopped(why);
+    if (state != rows::Summary::RUNNING) summary_.clear_pid();
+    for (rows::StageSummary& stage : *summary_.mutable_stages()) {
+      if (stage.sent() > 0 && !why.empty())
+        stage.set_obstacle(state == rows::Summary::RUNNING ? "the cluster does not answer" : "");
+    }
+    const absl::Status written = folder_.WriteSummary(summary_);
+    if (!written.ok()) cli::Complain(written);
+    return written.ok();
+  }
+
+  const std::string& state_;
+  const RunFolder& folder_;
+  const rows::Order order_;
+  rows::Summary summary_;
+  absl::StatusOr<std::unique_ptr<client::Cluster>> cluster_;
+  absl::StatusOr<FileDescriptor> lock_;
+  absl::StatusOr<std::unique_ptr<Project>> project_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
+                                                       const rows::Order& order,
+                                                       Duration patience) {
+  client::Options options =
+      order.controller().empty() ? fleet::RecordedClient(state) : client::Options();
+  if (!order.controller().empty()) options.controller = order.controller();
+  if (!order.key_file().empty()) options.key_file = order.key_file();
+  options.insecure_network = order.insecure_network();
+  options.patience = patience;
+  options.interrupted = [state, order] { return IsDown(state, order); };
+  if (IsDown(state, order)) return ClusterIsDown();
+  auto cluster = client::Cluster::Connect(options);
+  if (!cluster.ok()) return cluster;
+  absl::Status status = (*cluster)->Listen();
+  if (status.ok()) status = (*cluster)->Require(kRevisionRepeats, "pipelines");
+  if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown();
+  if (!status.ok()) return status;
+  return cluster;
+}
+
+absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder) {
+  const auto batches = BatchLog(folder.File("batches")).Open(cluster);
+  if (!batches.ok()) return batches.status();
+  for (const rows::BatchRow& row : *batches) {
+    absl::Status cancelled =
+        row.is_over() ? absl::OkStatus() : client::CancelNew(cluster, row.batch());
+    if (absl::IsUnavailable(cancelled) || absl::IsCancelled(cancelled)) return cancelled;
+  }
+  for (const rows::BatchRow& row : *batches) {
+    if (!row.is_over())
+      client::CancelAndAwait(cluster, row.batch(), std::bind_front(cli::SayWaiting, row.batch()))
+          .IgnoreError();
+  }
+  folder.Remove("batches");
+  return absl::OkStatus();
+}
+
+int Drive(const std::string& state, const RunFolder& folder) {
+  const absl::StatusOr<rows::Order> order = folder.ReadOrder();
+  if (!order.ok() || Stamp::Of(STDIN_FILENO) != Stamp::Of(folder.File("lock")) || chdir("/") != 0) {
+    cli::Say("only fanmill pipeline submit starts this command");
+    return cli::kExitUsage;
+  }
+  if (!folder.Has("batches")) return cli::kExitOk;
+  std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);
+  setenv("FANMILL_STATE", state.c_str(), 1);
+  umask(order->umask());
+  RaiseFileLimit();
+  ShareOneHeap();
+  DriverProcess(state, folder, *order).Run();
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,92 @@
+#include "cli/pipeline/driver/batches.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fanmill::pipeline {
+
+void Batches::Adopt(rows::BatchRow row,
+                    std::unordered_map<std::string, std::shared_ptr<Flight>>& flights) {
+  if (row.spec().group() == context_.run) ended_[row.batch()] = row.spec().name();
+  if (row.is_over()) return;
+  context_.limits.emplace(row.settings(),
+                          row.spec().limit_of() != 0 ? row.spec().limit_of() : row.batch());
+  const auto all_sent = std::exchange(*row.mutable_sent(), {});
+  StageBatch& batch = Keep(std::move(row), {});
+  for (const rows::Sent& sent : all_sent) {
+    const auto flight = std::make_shared<Flight>();
+    flight->fate = Flight::Fate::kUndecided;
+    flight->ticket = Digest::From(sent.ticket());
+    flight->ready = Micros(sent.ready_unix_us());
+    if (const auto older = std::exchange(flights[sent.id()], flight))
+      older->fate = Flight::Fate::kUnwanted;
+    batch.Add(flight);
+  }
+  batch.Start(true);
+}
+
+void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileSets()> common) {
+  StageBatch*& batch = open_[flight->task->settings];
+  while (batch == nullptr || !batch->Add(flight)) {
+    const Settings& settings = graph_.SettingsOf(flight->node);
+    const client::BatchToken token = client::BatchToken::New();
+    rows::BatchRow row;
+    row.set_token_high(token.high);
+    row.set_token_low(token.low);
+    row.set_settings(settings.digest.text());
+    pb::Spec& spec = *row.mutable_spec() = settings.spec;
+    if (!settings.has_scratch()) spec.clear_files();
+    spec.set_group(context_.run);
+    spec.set_costs_only_rank(true);
+    spec.set_owner(client::OwnName());
+    spec.set_submitted_unix_us(DriverTime().count());
+    batch = &Keep(std::move(row), common());
+  }
+  if (std::ranges::find(filled_, batch) == filled_.end()) filled_.push_back(batch);
+}
+
+void Batches::Flush() {
+  for (StageBatch* batch : std::exchange(filled_, {})) batch->Start(false);
+  std::erase_if(open_, [this](const auto& entry) {
+    if (graph_.UnsentWith(entry.first) > 0) return false;
+    entry.second->Start(true);
+    return true;
+  });
+}
+
+void Batches::Retire(const StageBatch* batch) {
+  if (std::erase_if(open_, [batch](const auto& entry) { return entry.second == batch; }) > 0)
+    live_.at(batch)->Start(true);
+}
+
+void Batches::OnEnd(const StageBatch* batch) {
+  Retire(batch);
+  ended_[batch->number()] = batch->name();
+  live_.erase(batch);
+}
+
+void Batches::Describe(rows::Summary& summary) const {
+  std::map<std::string, rows::StageSummary*> stages;
+  for (rows::StageSummary& stage : *summary.mutable_stages()) stages[stage.name()] = &stage;
+  const auto stage_of = [&stages](const std::string& name) {
+    return stages[name.substr(name.rfind('/') + 1)];
+  };
+  std::map<uint32_t, std::string> all = ended_;
+  for (const auto& [batch, owner] : live_) {
+    all[batch->number()] = batch->name();
+    rows::StageSummary* const stage = stage_of(batch->name());
+    if (stage != nullptr && stage->sent() > 0 && stage->obstacle().empty())
+      stage->set_obstacle(batch->obstacle());
+  }
+  for (const auto& [number, name] : all) {
+    if (number != 0 && stage_of(name) != nullptr) stage_of(name)->add_batches(number);
+  }
+}
+
+StageBatch& Batches::Keep(rows::BatchRow row, FileSets common) {
+  auto batch = std::make_unique<StageBatch>(context_, std::move(row), std::move(common));
+  const StageBatch* const key = batch.get();
+  return *(live_[key] = std::move(batch));
+}
+
+}  // namespace fanmill::pipeline

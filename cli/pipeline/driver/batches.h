@@ -1,0 +1,50 @@
+// Batches: the live batches of a driver. It opens one with the first task of each kind of settings,
+// and seals it with the last. Only the driver's thread calls it.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_BATCHES_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_BATCHES_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "cli/pipeline/driver/stage_batch.h"
+#include "cli/pipeline/graph/graph.h"
+
+namespace fanmill::pipeline {
+
+class Batches {
+ public:
+  // The arguments outlive it.
+  Batches(BatchContext& context, const Graph& graph) : context_(context), graph_(graph) {}
+
+  // Takes a batch of an earlier driver over, and adds its flights by their ids.
+  void Adopt(rows::BatchRow row, std::unordered_map<std::string, std::shared_ptr<Flight>>& flights);
+  // The flight waits until Flush. `common` is called for a new batch.
+  void Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileSets()> common);
+  void Flush();
+  // Seals the batch, so that further tasks get a new one.
+  void Retire(const StageBatch* batch);
+  void OnEnd(const StageBatch* batch);
+
+  bool empty() const { return live_.empty(); }
+  // Adds the numbers and the obstacles to the stages.
+  void Describe(rows::Summary& summary) const;
+
+ private:
+  StageBatch& Keep(rows::BatchRow row, FileSets common);
+
+  BatchContext& context_;
+  const Graph& graph_;
+  std::map<const StageBatch*, std::unique_ptr<StageBatch>> live_;
+  std::map<uint32_t, StageBatch*> open_;   // by their settings
+  std::vector<StageBatch*> filled_;        // since the last Flush, the highest rank first
+  std::map<uint32_t, std::string> ended_;  // the names, by the numbers
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_BATCHES_H_

@@ -1,0 +1,46 @@
+// ClusterSite: a cluster as the site of a pipeline. The files travel through its store.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_CLUSTER_SITE_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_CLUSTER_SITE_H_
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/driver/run_folder.h"
+#include "cli/pipeline/driver/site.h"
+
+namespace fanmill::pipeline {
+
+class ClusterSite final : public Site {
+ public:
+  // The folder outlives it.
+  ClusterSite(client::Options options, const RunFolder& folder)
+      : options_(std::move(options)), folder_(folder), log_(folder.File("batches")) {}
+
+  client::Options ClientOptions() override;
+  BatchLog* log() override { return &log_; }
+  std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) override;
+  absl::Status Print(bool is_stderr, const std::string& text) override;
+  void Stop() override { phase = Phase::kAborted; }
+  void Cancel() override { phase = std::max(phase.load(), Phase::kCancelling); }
+
+  // Hashes the files and their list into the parcel. Thread-safe.
+  absl::StatusOr<pb::Content> Pack(const std::string& folder, const FileSets& sets, Parcel& parcel);
+
+ private:
+  const client::Options options_;
+  const RunFolder& folder_;
+  BatchLog log_;
+  std::mutex mutex_;
+  // Many tasks may send the same large file, which has only one version in a run.
+  std::map<std::string, std::pair<pb::FileEntry, Parcel>> large_files_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_CLUSTER_SITE_H_

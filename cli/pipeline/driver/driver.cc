@@ -1,0 +1,256 @@
+#include "cli/pipeline/driver/driver.h"
+
+#include <poll.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <thread>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/timing.h"
+#include "lib/core/limits.h"
+#include "lib/os/await_events.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr Duration kTurnMax = Millis(20);
+constexpr Duration kLookForCancelEvery = Millis(50);
+constexpr Duration kSummaryPauseMin = Millis(100);
+constexpr Duration kIdleSummaryPause = Seconds(1);
+constexpr int kSummaryPausePerCost = 30;
+constexpr size_t kPathsInSummaryMax = 100;
+
+template <typename Item>
+std::vector<Item> AwaitItems(Mailbox<Item>& mailbox, Duration timeout) {
+  std::vector<pollfd> event = {{mailbox.event_fd(), POLLIN, 0}};
+  AwaitEvents(event, timeout);
+  return mailbox.Take();
+}
+
+}  // namespace
+
+Driver::Driver(Project& project, Site& site, const RunFolder& folder, uint64_t run,
+               rows::Summary head)
+    : project_(project), site_(site), folder_(folder), head_(std::move(head)) {
+  context_.run = run;
+  context_.admit = [this](const Flight& flight) {
+    const std::lock_guard lock(mutex_);
+    return Admit(flight);
+  };
+  context_.on_outcome = [this](const StageBatch* batch, std::shared_ptr<Flight> flight) {
+    steps_.Put([this, batch, flight = std::move(flight)] { OnOutcome(batch, *flight); });
+  };
+  context_.on_end = [this](const StageBatch* batch, bool is_over) {
+    steps_.Put([=, this] { OnBatchEnd(batch, is_over); });
+  };
+  context_.on_error = std::bind_front(&Driver::Stop, this);
+  project.versions.ReadLargeFilesWith([this](const std::string& path) { large_files_.Put(path); });
+  std::thread(&Driver::ReadLargeFiles, this).detach();
+}
+
+rows::Summary Driver::Run() {
+  Instant summary_at = Now() + kSummaryPauseMin;
+  bool has_news = true;
+  for (Duration wait{0};;) {
+    const std::vector<Step> steps = AwaitItems(steps_, wait);
+    const std::lock_guard lock(mutex_);
+    for (const Step& step : steps) step();
+    if (!Turn()) return Finish();
+    wait = graph_.has_ready() && why_stopped_.ok() ? Micros(100) : kLookForCancelEvery;
+    has_news = has_news || !steps.empty();
+    const Instant now = Now();
+    if (now < summary_at + (has_news ? Duration{0} : kIdleSummaryPause)) continue;
+    has_news = false;
+    folder_.WriteSummary(Summarise()).IgnoreError();  // The tasks do not depend on it.
+    summary_at = now + std::max(kSummaryPauseMin, (Now() - now) * kSummaryPausePerCost);
+  }
+}
+
+void Driver::Stop(const absl::Status& why) {
+  steps_.Put([this, why] { OnError(why); });
+}
+
+// Returns false if the run is over.
+bool Driver::Turn() {
+  if (!is_cancelled_ && folder_.Has("cancel")) {
+    is_cancelled_ = true;
+    site_.Cancel();
+  }
+  for (const Instant end = Now() + kTurnMax;
+       why_stopped_.ok() && graph_.has_ready() && Now() < end;)
+    Decide(*graph_.TakeReady());
+  OnError(project_.record.log().Flush());
+  batches_.Flush();
+  if (!why_stopped_.ok()) return !batches_.empty();
+  if (graph_.has_ready() || in_flight_ > 0 || (!awaiting_.empty() && !is_cancelled_)) return true;
+  for (const auto& [id, flight] : std::exchange(adopted_, {}))
+    flight->fate = Flight::Fate::kUnwanted;
+  return !batches_.empty();
+}
+
+void Driver::Decide(NodeId id) {
+  Digest key;
+  const absl::StatusOr<std::optional<Reason>> reason = project_.reuse.Decide(id, key);
+  const std::string error(reason.status().message());
+  if (absl::IsUnavailable(reason.status())) return awaiting_[error].push_back(id);
+  auto entry = adopted_.extract(graph_.task(id).id);
+  if (reason.ok() && reason->has_value())
+    return Send(id, key, entry && !entry.mapped()->has_landed ? entry.mapped() : nullptr);
+  if (entry) entry.mapped()->fate = Flight::Fate::kUnwanted;
+  if (!reason.ok()) graph_.Fail(id, error);
+}
+
+// An outdated flight has to end first, because its task may write to the folder.
+void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted) {
+  if (is_cancelled_ && adopted == nullptr) return;
+  const bool is_new = adopted == nullptr;
+  const std::shared_ptr<Flight> flight = is_new ? std::make_shared<Flight>() : std::move(adopted);
+  Fill(id, *flight);
+  absl::Status status = site_.Refusal(flight->task->settings);
+  if (status.ok() && !flight->products.empty()) status = Admit(*flight);
+  if (status.ok() && is_new) status = DeleteOldProducts(project_.pipeline.folder, *flight);
+  if (!status.ok() && is_new)
+    return absl::IsInvalidArgument(status) ? graph_.Fail(id, std::string(status.message()))
+                                           : OnError(status);
+  ++in_flight_;
+  has_sent_ = true;
+  graph_.MarkSent(id);
+  if (!is_new) {
+    flight->fate =
+        flight->ticket == TicketOf(id, key) ? Flight::Fate::kWanted : Flight::Fate::kUnwanted;
+    return;
+  }
+  flight->ticket = TicketOf(id, key);
+  flight->ready = DriverTime();
+  flight->rank = std::min(graph_.dag()[id].rank, Micros(kDurationMax));
+  flight->sent = FilesOf(id, Input::Use::kSend, false);
+  batches_.Add(flight, [&] { return FilesOf(id, Input::Use::kSend, true); });
+}
+
+void Driver::Fill(NodeId id, Flight& flight) {
+  flight.node = id;
+  flight.task = &graph_.task(id);
+  flight.watched = FilesOf(id, Input::Use::kWatch, false);
+  const pb::Spec& spec = graph_.SettingsOf(id).spec;
+  if (spec.files().scratch()) return;
+  std::set<std::string> paths;
+  for (const std::string& pattern :
+       ExpandPaths(spec.files().returned(), RecipeOf(spec), flight.task->payload, 1,
+                   ValuesAre::kLiteralInPatterns)) {
+    paths.insert(CleanPath(WithoutEscapes(pattern)).value_or(""));
+  }
+  for (const std::string& path : paths) flight.products.push_back({path});
+}
+
+// Sent files are common if all tasks of the batch have them.
+FileSets Driver::FilesOf(NodeId id, Input::Use use, bool wants_common) {
+  FileSets sets;
+  const size_t tasks = std::max(graph_.TasksWith(graph_.task(id).settings), 2U);
+  for (const NodeId parent : graph_.dag()[id].parents) {
+    const Vertex& node = graph_.dag()[parent];
+    if (node.type != Vertex::Type::kFiles || graph_.inputs()[parent].use != use) continue;
+    const bool is_common = use == Input::Use::kSend && node.children.size() >= tasks;
+    if (is_common == wants_common) sets.push_back(project_.reuse.FilesOf(parent));
+  }
+  return sets;
+}
+
+// The ticket also covers the times of watched files, which may change while no driver lives.
+Digest Driver::TicketOf(NodeId id, const Digest& key) {
+  uint64_t sum = project_.reuse.RunsAnyway(id) ? context_.run : 0;
+  for (const auto& files : FilesOf(id, Input::Use::kWatch, false)) {
+    for (const FileAt& file : *files) sum += file.version.stamp.modified_ns;
+  }
+  return Digest::Of({key.view(), graph_.SettingsOf(id).digest.view(), absl::StrCat(sum)});
+}
+
+absl::Status Driver::Admit(const Flight& flight) {
+  const absl::Status admitted = graph_.Admit(flight.node, flight.products);
+  return admitted.ok() ? project_.record.log().Flush() : admitted;
+}
+
+void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
+  flight.has_landed = true;
+  if (flight.node == kNoNode) return;
+  --in_flight_;
+  TaskNode& task = graph_.task(flight.node);
+  task.start = {};
+  if (flight.outcome == Flight::Outcome::kLost) {
+    const bool is_free = flight.rank == Duration{0} || is_cancelled_ ||
+                         !why_stopped_.ok();  // Only its own flights count.
+    if (is_free || repeated_.insert(flight.node).second) {
+      batches_.Retire(batch);
+      return graph_.PutBack(flight.node);
+    }
+  }
+  task.ready = flight.ready;
+  task.end = DriverTime();
+  task.start = flight.start == Duration{0} ? task.end : flight.start;
+  task.run = flight.run;
+  if (flight.outcome != Flight::Outcome::kOk) return graph_.Fail(flight.node, flight.cause);
+  project_.reuse.Succeed(flight.node, flight.products,
+                         site_.log() != nullptr && graph_.SettingsOf(flight.node).has_scratch());
+}
+
+void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
+  if (is_over && site_.log() != nullptr) {
+    absl::Status status = project_.record.log().Flush();
+    if (status.ok()) status = project_.record.log().Sync();
+    rows::BatchRow row;
+    row.set_is_over(true);
+    OnError(status.ok() ? site_.log()->Add(batch->token(), row) : status);
+  }
+  batches_.OnEnd(batch);
+}
+
+void Driver::ReadLargeFiles() {
+  while (true) {
+    for (const std::string& path : AwaitItems(large_files_, Seconds(3600))) {
+      steps_.Put([this, path, version = ReadVersion(PathIn(project_.pipeline.folder, path))] {
+        project_.versions.OnRead(path, version);
+        for (const NodeId id : awaiting_[path]) graph_.PutBack(id);
+        awaiting_.erase(path);
+      });
+    }
+  }
+}
+
+void Driver::OnError(const absl::Status& why) {
+  if (why.ok() || !why_stopped_.ok()) return;
+  why_stopped_ = why;
+  site_.Stop();
+}
+
+rows::Summary Driver::Summarise() {
+  rows::Summary summary = head_;
+  summary.set_slots(site_.slots);
+  GuessStarts(graph_, site_.slots, DriverTime());
+  pipeline::Summarise(graph_, DriverTime(), summary);
+  if (site_.log() != nullptr) batches_.Describe(summary);
+  return summary;
+}
+
+rows::Summary Driver::Finish() {
+  const bool is_whole = why_stopped_.ok() && !is_cancelled_;
+  Words changed = is_whole && has_sent_ ? project_.versions.FindChanged() : Words();
+  Words leftovers = graph_.Leftovers();
+  rows::Summary summary = Summarise();
+  if (is_whole) OnError(project_.record.Tidy());
+  summary.set_leftover_count(leftovers.size());
+  for (Words* paths : {&changed, &leftovers})
+    paths->resize(std::min(paths->size(), kPathsInSummaryMax));
+  summary.mutable_changed()->Assign(changed.begin(), changed.end());
+  summary.mutable_leftovers()->Assign(leftovers.begin(), leftovers.end());
+  summary.set_why_stopped(std::string(why_stopped_.message()));
+  summary.set_state(graph_.failures().empty() && changed.empty() ? rows::Summary::DONE
+                                                                 : rows::Summary::FAILED);
+  if (is_cancelled_) summary.set_state(rows::Summary::CANCELLED);
+  if (!why_stopped_.ok()) summary.set_state(rows::Summary::STOPPED);
+  summary.clear_pid();
+  return summary;
+}
+
+}  // namespace fanmill::pipeline

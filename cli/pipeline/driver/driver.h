@@ -1,0 +1,81 @@
+// Driver: runs a pipeline. It reuses or sends each task when its inputs exist, and records its
+// success. One thread decides, and the others post steps to it. Like its threads, it lasts until
+// the process ends.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_DRIVER_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_DRIVER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/driver/batches.h"
+#include "cli/pipeline/driver/run_folder.h"
+#include "cli/pipeline/graph/project.h"
+#include "lib/os/mailbox.h"
+
+namespace fanmill::pipeline {
+
+class Driver {
+ public:
+  // `head` has the fields of the summary that never change. The references outlive it.
+  // REQUIRES: the record's log is open.
+  Driver(Project& project, Site& site, const RunFolder& folder, uint64_t run, rows::Summary head);
+  ~Driver() = delete;
+
+  // Call it before Run.
+  void Adopt(rows::BatchRow row) { batches_.Adopt(std::move(row), adopted_); }
+  // Returns the last summary, which the caller writes.
+  rows::Summary Run();
+  const absl::Status& why_stopped() const { return why_stopped_; }
+
+  // Sends no more tasks, and lets Run return. The first reason counts. Thread-safe.
+  void Stop(const absl::Status& why);
+
+ private:
+  using Step = std::function<void()>;
+
+  bool Turn();
+  void Decide(NodeId id);
+  void Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted);
+  void Fill(NodeId id, Flight& flight);
+  FileSets FilesOf(NodeId id, Input::Use use, bool wants_common);
+  Digest TicketOf(NodeId id, const Digest& key);
+  absl::Status Admit(const Flight& flight);
+  void OnOutcome(const StageBatch* batch, Flight& flight);
+  void OnBatchEnd(const StageBatch* batch, bool is_over);
+  void ReadLargeFiles();
+  void OnError(const absl::Status& why);
+  rows::Summary Summarise();
+  rows::Summary Finish();
+
+  Project& project_;
+  Graph& graph_ = project_.graph;
+  Site& site_;
+  const RunFolder& folder_;
+  const rows::Summary head_;
+  BatchContext context_{site_};
+  Mailbox<Step> steps_;
+  Mailbox<std::string> large_files_;
+
+  std::mutex mutex_;  // guards the project and the rest
+  Batches batches_{context_, graph_};
+  std::unordered_map<std::string, std::shared_ptr<Flight>> adopted_;  // until their tasks are ready
+  std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
+  std::unordered_set<NodeId> repeated_;                               // after a lost flight
+  uint64_t in_flight_ = 0;
+  bool has_sent_ = false;
+  bool is_cancelled_ = false;
+  absl::Status why_stopped_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_DRIVER_H_

@@ -1,0 +1,156 @@
+#include "cli/pipeline/driver/run_folder.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <filesystem>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/fleet/supervisor/drivers.h"
+#include "cli/output/text_file.h"
+#include "cli/pipeline/graph/project.h"
+#include "cli/pipeline/views/status.h"
+#include "lib/core/printable.h"
+#include "lib/os/clock.h"
+#include "lib/os/file_lock.h"
+#include "lib/os/own_directory.h"
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+// The guardians of a killed run keep the lock until its tasks are gone.
+constexpr Duration kLockPatience = Millis(300);
+constexpr int64_t kRunKeptSeconds = 90L * 24 * 3600;
+
+bool AwaitLock(int fd) {
+  for (const Instant deadline = Now() + kLockPatience; !TryLock(fd); WaitFor(Millis(5))) {
+    if (Now() > deadline) return false;
+  }
+  return true;
+}
+
+absl::Status IsRunningAt(const std::string& place) {
+  return absl::InvalidArgumentError(
+      absl::StrCat("the pipeline is already running (", Printable(place, kNameBytesMax),
+                   "); use fanmill pipeline wait or fanmill pipeline cancel there"));
+}
+
+void DeleteOldRuns(const std::string& runs) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator next(runs, error), end; !error && next != end;
+       next.increment(error)) {
+    const RunFolder run(next->path());
+    if (Stamp::Of(run.path()).changed_s > time(nullptr) - kRunKeptSeconds || run.Has("batches") ||
+        run.HasDriver())
+      continue;
+    std::filesystem::remove_all(run.path(), error);
+  }
+}
+
+// Returns true if the path can be written, or created.
+bool MayWrite(std::filesystem::path path) {
+  while (access(path.c_str(), F_OK) != 0 && errno == ENOENT && path.has_relative_path())
+    path = path.parent_path();
+  return access(path.c_str(), W_OK) == 0;
+}
+
+template <typename Message>
+absl::StatusOr<Message> ReadMessage(const std::string& path) {
+  const absl::StatusOr<std::string> bytes = ReadWholeFile(path);
+  if (!bytes.ok()) return bytes.status();
+  Message message;
+  if (message.ParseFromString(*bytes)) return message;
+  return absl::DataLossError(PathText(path) + " is damaged; run or submit the pipeline again");
+}
+
+}  // namespace
+
+RunFolder RunFolder::Of(const std::string& state, const std::string& file) {
+  const std::string name = absl::BytesToHexString(Sha256(file).substr(0, 10));
+  return RunFolder(fleet::PipelinesIn(MayWrite(state) ? state : "") + "/" + name);
+}
+
+absl::StatusOr<FileDescriptor> RunFolder::Lock() const {
+  const std::string runs(FolderOf(path_));
+  const bool is_new = !Has("");
+  for (const std::string& folder : {std::string(FolderOf(runs)), runs, path_}) {
+    if (absl::Status made = MakeOwnDirectory(folder); !made.ok()) return made;
+  }
+  if (is_new) DeleteOldRuns(runs);
+  FileDescriptor lock(open(File("lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (lock.get() < 0) return UnusableState(path_, errno);
+  if (AwaitLock(lock.get())) return lock;
+  return IsRunningAt(
+      absl::StrCat("host ", HostName(), ", pid ", ReadSummary().value_or(rows::Summary()).pid()));
+}
+
+bool RunFolder::HasDriver() const { return IsLocked(File("lock")); }
+
+absl::StatusOr<rows::Summary> RunFolder::ReadSummary() const {
+  return ReadMessage<rows::Summary>(File("summary"));
+}
+
+absl::Status RunFolder::WriteSummary(const rows::Summary& summary) const {
+  return ReplaceFile(File("summary"), summary.SerializeAsString(),
+                     HasEnded(summary) && !summary.is_local());
+}
+
+absl::StatusOr<rows::Order> RunFolder::ReadOrder() const {
+  return ReadMessage<rows::Order>(File("order"));
+}
+
+absl::Status RunFolder::Create(const char* name) const {
+  const FileDescriptor file(
+      open(File(name).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  return file.get() >= 0 ? absl::OkStatus() : cli::CouldNotWrite(File(name), errno);
+}
+
+absl::StatusOr<FileDescriptor> LockProject(const std::string& file) {
+  const std::string path = PathOfOwnFile(file, ".lock");
+  const std::string folder(FolderOf(path));
+  if (mkdir(folder.c_str(), ACCESSPERMS) != 0 && errno != EEXIST) return DiskError(folder, errno);
+  FileDescriptor lock(open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, DEFFILEMODE));
+  if (lock.get() < 0) return DiskError(path, errno);
+  if (!AwaitLock(lock.get())) {
+    const std::string holder = ReadWholeFile(path).value_or("");
+    return IsRunningAt(holder.substr(0, holder.find('\n')));
+  }
+  WriteAll(lock.get(), absl::StrCat("host ", HostName(), ", pid ", getpid(), "\n"));
+  return lock;
+}
+
+rows::Summary HeadOf(const rows::Order& order) {
+  rows::Summary head;
+  head.set_file(order.file());
+  head.set_began_unix_us(order.began_unix_us());
+  head.set_host(HostName());
+  head.set_pid(getpid());
+  return head;
+}
+
+std::unique_ptr<cli::Progress> ShowProgress(const RunFolder& folder) {
+  if (!cli::ProgressFits()) return nullptr;
+  return std::make_unique<cli::Progress>([&folder](int columns, int rows) {
+    return ProgressRows(folder.ReadSummary().value_or(rows::Summary()), columns, rows);
+  });
+}
+
+int Conclude(const rows::Summary& summary) {
+  for (const std::string& line : ClosingLines(summary)) cli::Say(line);
+  switch (summary.state()) {
+    case rows::Summary::DONE:
+      return cli::kExitOk;
+    case rows::Summary::FAILED:
+      return cli::kExitTaskFailed;
+    case rows::Summary::CANCELLED:
+      return cli::kExitCancelled;
+    default:
+      return cli::kExitUnable;
+  }
+}
+
+}  // namespace fanmill::pipeline

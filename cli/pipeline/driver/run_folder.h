@@ -1,0 +1,70 @@
+// RunFolder: the last run of one pipeline, in the state directory. The commands and the driver
+// communicate only through its files:
+//   lock     held while a driver lives
+//   summary  a Summary, which the driver replaces several times a second
+//   cancel   asks the driver to cancel the run
+// A submitted run has these too:
+//   order, text     an Order, and a copy of the pipeline's file
+//   batches         the BatchLog, until the run has ended
+//   log             the messages of the driver
+//   stdout, stderr  the output of tasks, while `submit --wait` prints it
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_RUN_FOLDER_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_RUN_FOLDER_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/base/progress.h"
+#include "cli/pipeline/graph/record.h"
+
+namespace fanmill::pipeline {
+
+class RunFolder {
+ public:
+  explicit RunFolder(std::string path) : path_(std::move(path)) {}
+  // `file` is absolute. The folder may be missing.
+  static RunFolder Of(const std::string& state, const std::string& file);
+
+  // Creates the folder. kInvalidArgument names the driver that has the lock.
+  absl::StatusOr<FileDescriptor> Lock() const;
+  bool HasDriver() const;
+
+  // Returns the summary as it was written. kNotFound: the pipeline has no run.
+  absl::StatusOr<rows::Summary> ReadSummary() const;
+  absl::Status WriteSummary(const rows::Summary& summary) const;
+  absl::StatusOr<rows::Order> ReadOrder() const;
+
+  const std::string& path() const { return path_; }
+  std::string File(const char* name) const { return path_ + "/" + name; }
+  bool Has(const char* name) const { return access(File(name).c_str(), F_OK) == 0; }
+  void Remove(const char* name) const { unlink(File(name).c_str()); }
+  // It keeps the content of an existing file.
+  absl::Status Create(const char* name) const;
+
+ private:
+  std::string path_;
+};
+
+// Locks the pipeline in its own folder, against drivers with another state directory or machine.
+// kInvalidArgument names the one that has the lock.
+absl::StatusOr<FileDescriptor> LockProject(const std::string& file);
+
+inline bool HasEnded(const rows::Summary& summary) {
+  return summary.state() >= rows::Summary::DONE;
+}
+
+// Returns the fields of a summary that stay the same while this process drives the run.
+rows::Summary HeadOf(const rows::Order& order);
+
+// Draws a row for each stage, or returns null if stderr is no terminal. The folder outlives it.
+std::unique_ptr<cli::Progress> ShowProgress(const RunFolder& folder);
+
+// Prints the closing lines, and returns the exit code.
+int Conclude(const rows::Summary& summary);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_RUN_FOLDER_H_

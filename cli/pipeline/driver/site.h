@@ -1,0 +1,63 @@
+// Site: the place where the tasks run: a cluster, or this machine.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_SITE_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_SITE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/driver/batch_log.h"
+#include "cli/pipeline/driver/products.h"
+#include "lib/client/result_reader.h"
+
+namespace fanmill::pipeline {
+
+// Moves the files of one batch. The batch's writer calls the first three methods, and its reader
+// the others. An input that cannot be sent fails its tasks, and is no error here.
+class Carrier {
+ public:
+  virtual ~Carrier() = default;
+
+  // The spec outlives the carrier, and gets its last changes here.
+  virtual void SetCommon(FileSets common, pb::Spec& spec) = 0;
+  virtual absl::Status Begin(client::BatchWriter& writer) = 0;
+  virtual absl::Status Send(client::BatchWriter& writer, const Flights& flights) = 0;
+
+  // Gives a successful flight its products. kDataLoss: the cluster no longer has them.
+  virtual absl::Status Fetch(client::Cluster& cluster, uint32_t batch, const client::Result& result,
+                             Flight& flight) = 0;
+  // Lets the cluster delete the products so far. `is_whole`: the batch has no further ones.
+  virtual absl::Status Release(bool is_whole) { return absl::OkStatus(); }
+};
+
+class Site {
+ public:
+  enum class Phase {
+    kRunning,
+    kCancelling,  // The readers cancel their batches, and read them to the end.
+    kLastRead,    // No task runs any more. The readers take the results that exist.
+    kAborted,     // All calls to the cluster return at once.
+  };
+
+  virtual ~Site() = default;
+
+  virtual client::Options ClientOptions() = 0;
+  virtual BatchLog* log() { return nullptr; }  // Only a cluster outlives the driver.
+  // Returns an error if the tasks with these settings could never start.
+  virtual absl::Status Refusal(uint32_t settings) const { return absl::OkStatus(); }
+  // The delivery outlives the carrier.
+  virtual std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) = 0;
+  virtual absl::Status Print(bool is_stderr, const std::string& text) = 0;
+  // Both lead to a later phase.
+  virtual void Stop() = 0;
+  virtual void Cancel() = 0;
+
+  std::atomic<Phase> phase = Phase::kRunning;
+  std::atomic<uint32_t> slots = 0;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_SITE_H_

@@ -1,0 +1,389 @@
+#include "cli/pipeline/driver/stage_batch.h"
+
+#include <algorithm>
+#include <future>
+#include <list>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "cli/batch/steering.h"
+#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/output/failures.h"
+#include "lib/client/await.h"
+#include "lib/client/connection.h"
+#include "lib/core/size_text.h"
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+using Phase = Site::Phase;
+using Fate = Flight::Fate;
+using Outcome = Flight::Outcome;
+
+constexpr Duration kBatchWait = Millis(100);
+constexpr Duration kAdoptionWait = Millis(10);
+constexpr Duration kAskStatusEvery = Seconds(1);
+constexpr int kLostAfterAnswers = 6;
+constexpr size_t kTasksAtOnceMax = 1000;
+constexpr size_t kIdleConnectionsMax = 16;
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
+  const std::lock_guard lock(mutex_);
+  if (idle_.empty()) {
+    client::Options options = site.ClientOptions();
+    options.interrupted = [this] { return site.phase == Phase::kAborted; };
+    auto cluster = client::Cluster::Connect(options);
+    if (!cluster.ok()) return cluster.status();
+    idle_.push_back(*std::move(cluster));
+  }
+  const std::shared_ptr<client::Cluster> taken(idle_.back().release(),
+                                               [this](client::Cluster* used) {
+                                                 std::unique_ptr<client::Cluster> owned(used);
+                                                 const std::lock_guard again(mutex_);
+                                                 if (idle_.size() < kIdleConnectionsMax)
+                                                   idle_.push_back(std::move(owned));
+                                               });
+  idle_.pop_back();
+  return taken;
+}
+
+// Turns the results of the batch into outcomes.
+class StageBatch::Reader {
+ public:
+  Reader(StageBatch& batch, client::Cluster& cluster) : batch_(batch), cluster_(cluster) {
+    for (const uint64_t position : batch.row_.printed()) printed_.Add(position, position + 1);
+  }
+
+  absl::Status Run() {
+    if (batch_.is_adopted_) {
+      const absl::StatusOr<uint64_t> tasks = SealAsItIs(cluster_, number_);
+      if (!tasks.ok()) return tasks.status();
+      DropFrom(*tasks, Outcome::kLost, "");  // They have never run. R208
+    }
+    if (absl::Status read = ReadAll(); !read.ok()) return read;
+    if (printing_.owns_lock()) printing_.unlock();
+    const bool is_cancelled = results_.end() && results_.end()->cancelled;
+    const bool is_by_user = is_cancelled && !has_cancelled_ && !batch_.is_adopted_;
+    DropFrom(0, is_by_user ? Outcome::kFailed : Outcome::kLost,
+             absl::StrCat("batch ", number_, is_cancelled ? " was cancelled" : " was lost"));
+    while (!undecided_.empty() && site_.phase != Phase::kAborted) {
+      WaitFor(kAdoptionWait);
+      if (absl::Status landed = LandDecided(); !landed.ok()) return landed;
+    }
+    return undecided_.empty() ? batch_.carrier_->Release(true) : absl::CancelledError("");
+  }
+
+  bool has_failures() const { return has_failures_; }
+
+ private:
+  absl::Status ReadAll() {
+    while (!results_.end() && lost_answers_ < kLostAfterAnswers) {
+      const Phase phase = site_.phase;
+      if (absl::Status done = results_.buffered() ? absl::OkStatus() : BeforeRead(phase);
+          !done.ok())
+        return done;
+      auto next = results_.Next(phase == Phase::kLastRead ? Duration{0}
+                                : undecided_.empty()      ? kBatchWait
+                                                          : kAdoptionWait);
+      if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
+      if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
+      const bool has_result = next.ok() && next->has_value();
+      if (!has_result && (phase == Phase::kLastRead || results_.end())) break;
+      if (!next.ok()) WaitFor(kAdoptionWait);
+      absl::Status done = has_result ? OnResult(**std::move(next)) : OnIdle();
+      if (!done.ok()) return done;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status BeforeRead(Phase phase) {
+    if (phase == Phase::kCancelling) CancelBatch();
+    const absl::Status landed = LandDecided();
+    results_.SetUsed(undecided_.empty());
+    return landed.ok() ? batch_.carrier_->Release(false) : landed;
+  }
+
+  absl::Status OnResult(client::Result result) {
+    lost_answers_ = 0;
+    std::unique_lock lock(batch_.mutex_);
+    batch_.obstacle_.clear();
+    const auto entry = batch_.open_.find(result.task);
+    if (entry == batch_.open_.end()) return absl::OkStatus();
+    std::shared_ptr<Flight> flight = entry->second;
+    if (!result.part) batch_.open_.erase(entry);
+    lock.unlock();
+    if (absl::Status printed = Print(result); !printed.ok() || result.part) return printed;
+    if (flight->fate != Fate::kUndecided) return Land(result, std::move(flight));
+    result.out = {};
+    undecided_.emplace_back(std::move(result), std::move(flight));
+    return absl::OkStatus();
+  }
+
+  absl::Status Print(const client::Result& result) {
+    const bool has_run = result.status != pb::NOT_STARTED && result.status != pb::LOST &&
+                         result.status != pb::CANCELLED;
+    const bool has_text =
+        has_run && !(result.text.empty() && result.out.empty() && result.err.empty());
+    if (printed_.Contains(result.task) || !(has_text || printing_.owns_lock()))
+      return absl::OkStatus();
+    if (!printing_.owns_lock()) printing_.lock();
+    if (result.part) return site_.Print(result.is_stderr, result.text);
+    absl::Status printed = site_.Print(false, result.out);
+    if (printed.ok()) printed = site_.Print(true, result.err);
+    if (result.dropped > 0)
+      cli::Say(absl::StrCat(batch_.name(), ": the last ", SizeText(result.dropped),
+                            " of an output are missing; write it to a file, and return that"));
+    printing_.unlock();
+    rows::BatchRow row;
+    row.add_printed(result.task);
+    return printed.ok() ? batch_.Log(row) : printed;
+  }
+
+  absl::Status LandDecided() {
+    absl::Status status;
+    std::erase_if(undecided_, [&](const auto& entry) {
+      if (entry.second->fate == Fate::kUndecided || !status.ok()) return false;
+      status = Land(entry.first, entry.second);
+      return true;
+    });
+    return status;
+  }
+
+  absl::Status Land(const client::Result& result, std::shared_ptr<Flight> flight) {
+    if (flight->fate == Fate::kWanted) {
+      flight->run = result.run;
+      flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
+      absl::Status status = result.ok() ? TakeProducts(result, *flight) : FailureOf(result);
+      if (!status.ok() && !absl::IsInvalidArgument(status) && !absl::IsDataLoss(status))
+        return status;
+      flight->outcome = status.ok()                ? Outcome::kOk
+                        : absl::IsDataLoss(status) ? Outcome::kLost
+                                                   : Outcome::kFailed;
+      flight->cause = std::string(status.message());
+      has_failures_ = has_failures_ || flight->outcome == Outcome::kFailed;
+    }
+    batch_.context_.on_outcome(&batch_, std::move(flight));
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeProducts(const client::Result& result, Flight& flight) {
+    const TransferWatch watch = [this](const TransferNews&) {
+      return cluster_.connection().Interrupted();
+    };
+    absl::Status status = CheckWatched(spec_.cwd(), flight);
+    if (!status.ok()) return status;
+    return spec_.has_files() ? batch_.carrier_->Fetch(cluster_, number_, result, flight)
+                             : ReadProductsInPlace(spec_.cwd(), watch, flight);
+  }
+
+  // A task may not have started because the sink has lost its inputs. A new run repeats failures.
+  absl::Status FailureOf(const client::Result& result) const {
+    const bool repeats =
+        (result.status == pb::NOT_STARTED && site_.log() != nullptr && spec_.has_files()) ||
+        (result.status == pb::CANCELLED && (batch_.is_adopted_ || has_cancelled_)) ||
+        spec_.group() != batch_.context_.run;
+    return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
+            cli::FailureText(result)};
+  }
+
+  // A worker's clock may differ from the driver's, so the batch's start is the better origin.
+  Duration StartOf(const client::Result& result) {
+    if (!origin_ && site_.log() != nullptr) {
+      const absl::StatusOr<pb::CommandReply> reply = cluster_.Status(number_);
+      const uint64_t age =
+          reply.ok() && !reply->states().empty() ? reply->states(0).start_age_us() : 0;
+      origin_ = age == 0 ? Duration{0} : DriverTime() - Micros(age);
+    }
+    return origin_ > Duration{0} ? *origin_ + result.began : result.start;
+  }
+
+  absl::Status OnIdle() {
+    if (site_.log() == nullptr || Now() < ask_at_) return absl::OkStatus();
+    ask_at_ = Now() + kAskStatusEvery;
+    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(number_);
+    const bool is_gone = status.ok()
+                             ? status->ended() || (batch_.is_refused_ && !status->is_cancelled())
+                             : absl::IsNotFound(status.status());
+    lost_answers_ = is_gone ? lost_answers_ + 1 : 0;
+    if (!status.ok()) return absl::OkStatus();
+    const pb::BatchProgress& progress = status->progress;
+    if (progress.results_dropped()) lost_answers_ = kLostAfterAnswers;
+    const pb::WaitKind kind = client::WaitKindOf(progress);
+    const bool is_usual = progress.passing() || kind == pb::WAIT_TURN ||
+                          kind == pb::WAIT_SUBMITTER || kind == pb::WAIT_SUBMITTER_GONE;
+    const std::string why =
+        is_usual ? "" : cli::WaitingInFleet(cluster_.connection().options().controller, progress);
+    if (reasons_.IsNew(why)) cli::SayWaiting(number_, why);
+    if (batch_.is_adopted_) CancelUnwanted(progress.started());
+    const std::lock_guard lock(batch_.mutex_);
+    batch_.obstacle_ = why;
+    return absl::OkStatus();
+  }
+
+  // The cancelled tasks of a batch that has not started would get no results. R154
+  void CancelUnwanted(bool has_started) {
+    RangeSet unwanted;
+    std::unique_lock lock(batch_.mutex_);
+    for (const auto& [position, flight] : batch_.open_) {
+      if (flight->fate == Fate::kUnwanted && unwanted.ranges().size() < kTasksAtOnceMax)
+        unwanted.Add(position, position + 1);
+    }
+    const bool are_all = unwanted.size() == batch_.open_.size();
+    lock.unlock();
+    if (unwanted.empty()) return;
+    if (are_all || !has_started) return CancelBatch();
+    cli::Steering(cluster_, number_, pb::SteerBatch::CANCEL_TASKS, unwanted)
+        .Request()
+        .IgnoreError();
+  }
+
+  // The request is repeated until the batch ends, which it may have done by itself.
+  void CancelBatch() {
+    has_cancelled_ = true;
+    cluster_.Cancel(number_).IgnoreError();
+  }
+
+  void DropFrom(uint64_t first, Outcome outcome, const std::string& cause) {
+    const std::lock_guard lock(batch_.mutex_);
+    batch_.has_ended_ = true;
+    batch_.changed_.notify_all();
+    for (auto next = batch_.open_.lower_bound(first); next != batch_.open_.end();
+         next = batch_.open_.erase(next)) {
+      next->second->outcome = outcome;
+      next->second->cause = cause;
+      batch_.context_.on_outcome(&batch_, next->second);
+    }
+  }
+
+  StageBatch& batch_;
+  client::Cluster& cluster_;
+  Site& site_ = batch_.context_.site;
+  const pb::Spec& spec_ = batch_.row_.spec();
+  const uint32_t number_ = batch_.number_;
+  client::ResultReader results_{cluster_, number_};
+  std::unique_lock<std::mutex> printing_{batch_.context_.printing, std::defer_lock};
+  RangeSet printed_;  // by an earlier driver
+  std::list<std::pair<client::Result, std::shared_ptr<Flight>>> undecided_;
+  std::optional<Duration> origin_;  // 0: the controller no longer knows it
+  Instant ask_at_ = Now() + (batch_.is_adopted_ ? Duration{0} : kAskStatusEvery);
+  client::WaitingReasons reasons_;
+  int lost_answers_ = 0;  // So often in a row, the batch seemed to be gone.
+  bool has_cancelled_ = false;
+  bool has_failures_ = false;
+};
+
+StageBatch::StageBatch(BatchContext& context, rows::BatchRow row, FileSets common)
+    : context_(context),
+      row_(std::move(row)),
+      common_(std::move(common)),
+      delivery_(row_.spec(), context.site.log() != nullptr, context.admit),
+      carrier_(context.site.NewCarrier(delivery_)) {}
+
+StageBatch::~StageBatch() { thread_.join(); }
+
+bool StageBatch::Add(std::shared_ptr<Flight> flight) {
+  const std::lock_guard lock(mutex_);
+  if (!has_ended_) open_.emplace_hint(open_.end(), added_++, std::move(flight));
+  return !has_ended_;
+}
+
+void StageBatch::Start(bool is_last) {
+  if (!thread_.joinable())
+    thread_ = std::thread(&StageBatch::Serve, this, std::exchange(common_, {}));
+  const std::lock_guard lock(mutex_);
+  is_complete_ = is_last;
+  changed_.notify_all();
+}
+
+std::string StageBatch::obstacle() const {
+  const std::lock_guard lock(mutex_);
+  return obstacle_;
+}
+
+void StageBatch::Serve(FileSets common) {
+  std::future<bool> is_over;
+  if (is_adopted_) {
+    is_over = std::async(std::launch::deferred, &StageBatch::Read, this);
+  } else {
+    carrier_->SetCommon(std::move(common), *row_.mutable_spec());
+    const auto cluster = context_.Connect();
+    const auto writer = cluster.ok() ? Open(**cluster) : cluster.status();
+    if (writer.ok()) is_over = std::async(std::launch::async, &StageBatch::Read, this);
+    const absl::Status sent = writer.ok() ? SendAll(**writer) : writer.status();
+    // The reader finds out why the batch takes no more tasks.
+    is_refused_ = writer.ok() && (absl::IsFailedPrecondition(sent) || absl::IsDataLoss(sent));
+    if (!sent.ok() && !is_refused_) context_.on_error(sent);
+  }
+  const bool is_spent = is_over.valid() && is_over.get();
+  delivery_.target().Close();
+  context_.on_end(this, is_spent);
+}
+
+absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cluster& cluster) {
+  std::unique_lock lock(context_.opening, std::defer_lock);
+  if (row_.spec().max_running() != 0) {
+    lock.lock();
+    row_.mutable_spec()->set_limit_of(context_.limits[row_.settings()]);
+  }
+  absl::Status status = cluster.Require(kRevisionRepeats, "pipelines");
+  row_.set_cluster(cluster.connection().self().cluster);
+  if (status.ok()) status = Log(row_, true);
+  if (!status.ok()) return status;
+  auto writer = client::BatchWriter::Open(cluster, row_.spec(), token(), 0);
+  if (!writer.ok()) return writer;
+  number_ = (*writer)->batch();
+  if (lock.owns_lock() && row_.spec().limit_of() == 0) context_.limits[row_.settings()] = number_;
+  return writer;
+}
+
+absl::Status StageBatch::SendAll(client::BatchWriter& writer) {
+  absl::Status status = carrier_->Begin(writer);
+  while (status.ok()) {
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, kBatchWait,
+                      [&] { return added_ > writer.added() || is_complete_ || has_ended_; });
+    if (has_ended_) break;
+    Flights flights;
+    for (auto next = open_.lower_bound(writer.added());
+         next != open_.end() && flights.size() < kTasksAtOnceMax; ++next)
+      flights.push_back(next->second);
+    const bool is_complete = is_complete_;
+    lock.unlock();
+    if (flights.empty() && is_complete) return writer.Seal();
+    rows::BatchRow row;
+    row.set_batch(number_);
+    for (const auto& flight : flights) {
+      rows::Sent& sent = *row.add_sent();
+      sent.set_id(flight->task->id);
+      sent.set_ticket(flight->ticket.text());
+      sent.set_ready_unix_us(flight->ready.count());
+    }
+    if (!flights.empty()) status = Log(std::move(row), true);
+    if (status.ok()) status = carrier_->Send(writer, flights);
+  }
+  return status;
+}
+
+absl::Status StageBatch::Log(rows::BatchRow row, bool is_synced) const {
+  BatchLog* const log = context_.site.log();
+  return log == nullptr ? absl::OkStatus() : log->Add(token(), std::move(row), is_synced);
+}
+
+// Only the sink remembers a failure, so a later driver has to read such a batch again.
+bool StageBatch::Read() {
+  const auto cluster = context_.Connect();
+  std::optional<Reader> reader;
+  const absl::Status read =
+      cluster.ok() ? reader.emplace(*this, **cluster).Run() : cluster.status();
+  if (!read.ok()) context_.on_error(read);
+  const std::lock_guard lock(mutex_);
+  has_ended_ = true;
+  return read.ok() && !reader->has_failures();
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,99 @@
+// StageBatch: one batch of a pipeline. One thread sends its tasks with their inputs, and another
+// one reads its results, so a large transfer delays no other batch.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_STAGE_BATCH_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_STAGE_BATCH_H_
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/driver/site.h"
+#include "lib/client/status.h"
+
+namespace fanmill::pipeline {
+
+class StageBatch;
+
+// The part that all batches of a driver share. The threads of the batches call its functions.
+class BatchContext {
+ public:
+  explicit BatchContext(Site& at) : site(at) {}
+
+  // A connection returns to a pool after its use, because a new one takes several round trips.
+  absl::StatusOr<std::shared_ptr<client::Cluster>> Connect();
+
+  Site& site;
+  uint64_t run = 0;
+  Delivery::Admit admit;
+  std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
+  // Both threads have ended. `is_over`: a later driver will not need the batch's results.
+  std::function<void(const StageBatch*, bool is_over)> on_end;
+  std::function<void(const absl::Status&)> on_error;
+
+  std::mutex printing;                     // The parts of one output stay together.
+  std::mutex opening;                      // It guards the next member.
+  std::map<std::string, uint32_t> limits;  // the first batch with each digest of settings. R163
+
+ private:
+  std::mutex mutex_;
+  std::vector<std::unique_ptr<client::Cluster>> idle_;
+};
+
+class StageBatch {
+ public:
+  // The row has the token, the spec and the settings. With a number, the batch is that of an
+  // earlier driver, and Add has to give it all its flights before Start.
+  StageBatch(BatchContext& context, rows::BatchRow row, FileSets common);
+  ~StageBatch();  // REQUIRES: on_end has been called.
+
+  // Returns false if the batch has ended.
+  bool Add(std::shared_ptr<Flight> flight);
+  // Starts the work on the added flights. `is_last`: no further ones follow.
+  void Start(bool is_last);
+
+  client::BatchToken token() const { return {row_.token_high(), row_.token_low()}; }
+  const std::string& name() const { return name_; }
+  uint32_t number() const { return number_; }  // 0: it is not open yet
+  std::string obstacle() const;
+
+ private:
+  class Reader;
+
+  void Serve(FileSets common);
+  absl::StatusOr<std::unique_ptr<client::BatchWriter>> Open(client::Cluster& cluster);
+  absl::Status SendAll(client::BatchWriter& writer);
+  absl::Status Log(rows::BatchRow row, bool is_synced = false) const;
+  bool Read();
+
+  BatchContext& context_;
+  rows::BatchRow row_;
+  const std::string name_ = row_.spec().name();
+  const bool is_adopted_ = row_.batch() != 0;
+  std::atomic<uint32_t> number_ = row_.batch();
+  std::atomic<bool> is_refused_ = false;  // The ventilator takes no more tasks.
+  FileSets common_;
+  Delivery delivery_;
+  const std::unique_ptr<Carrier> carrier_;
+  std::thread thread_;
+
+  mutable std::mutex mutex_;  // guards the rest
+  std::condition_variable changed_;
+  std::map<uint64_t, std::shared_ptr<Flight>> open_;  // by their positions, until their results
+  uint64_t added_ = 0;
+  bool is_complete_ = false;
+  bool has_ended_ = false;
+  std::string obstacle_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_STAGE_BATCH_H_

@@ -1,0 +1,113 @@
+// The content of a pipeline's file, and its two readers. A path in a task is a pattern, so a
+// literal one has escapes.
+#ifndef FANMILL_CLI_PIPELINE_FILE_DEFINITION_H_
+#define FANMILL_CLI_PIPELINE_FILE_DEFINITION_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/batch_options.h"
+#include "cli/pipeline/file/digest.h"
+#include "lib/files/paths.h"
+
+namespace fanmill::pipeline {
+
+inline constexpr size_t kTasksMax = 1'000'000;
+inline constexpr size_t kEdgesMax = 10'000'000;
+inline constexpr size_t kStagesMax = 256;  // and so many distinct settings
+inline constexpr size_t kTomlBytesMax = 1 << 20;
+inline constexpr char kTooManyTasks[] =
+    "a pipeline has at most 1,000,000 tasks; give each task more work";
+inline constexpr char kTooManyEdges[] =
+    "a pipeline has at most 10,000,000 edges; send a folder instead of its files";
+
+using Words = std::vector<std::string>;
+
+// The part that the tasks of one batch share.
+struct Settings {
+  bool has_scratch() const { return spec.files().scratch(); }
+
+  uint32_t stage = 0;
+  uint32_t line = 0;
+  Digest digest;  // of the stage's name and its options
+  pb::Spec spec;
+  std::vector<PathPattern> excluded;  // by `exclude`, and then by .fanmillignore
+  size_t own_excluded = 0;            // the number of the former
+};
+
+struct Task {
+  std::string id;
+  std::string payload;
+  Digest command;  // It covers the script, the returned patterns and `scratch`.
+  uint32_t line = 0;
+  uint32_t settings = 0;
+  std::optional<Duration> cost;
+};
+
+// The keys that connect tasks.
+struct Ties {
+  Words sent;
+  Words watched;
+  Words returned;
+  Words after;
+};
+
+struct NewTask {
+  Task task;
+  Ties ties;
+};
+
+// A stage of the plain form has only a name and a line. In TOML, stage N has the settings N.
+struct Stage {
+  uint32_t LineOf(const std::string& key) const { return lines.contains(key) ? lines.at(key) : line; }
+
+  std::string name;
+  uint32_t line = 0;
+  std::string run;
+  std::string each;
+  bool has_values = false;
+  Ties ties;                              // with their placeholders
+  cli::BatchOptions options;              // It has the other sources of values.
+  std::map<std::string, uint32_t> lines;  // of its keys
+};
+
+struct Definition {
+  // Returns kInvalidArgument with "FILE:LINE: TEXT".
+  absl::Status Fault(uint32_t line, const std::string& text) const {
+    return absl::InvalidArgumentError(absl::StrCat(shown, ":", line, ": ", text));
+  }
+  bool is_plain() const { return shown.ends_with(".jsonl"); }
+  // Returns kNotFound, with the similar name, if there is no such stage.
+  absl::StatusOr<uint32_t> FindStage(const std::string& name) const;
+
+  // The caller sets the first three.
+  std::string shown;   // the file, as messages name it
+  std::string folder;  // absolute
+  Words environment;   // NAME=VALUE
+
+  std::set<std::string> used_variables;
+  std::deque<Stage> stages;
+  std::deque<Settings> settings;
+  std::deque<NewTask> tasks;  // of the plain form
+};
+
+// REQUIRES: the descriptor is that of a regular file.
+absl::Status ReadToml(int fd, Definition& pipeline);
+absl::Status ReadPlain(int fd, Definition& pipeline);
+
+// Returns at most `room` tasks of a TOML stage, and completes its spec. `matches` has the values of
+// `each`. REQUIRES: its arg-file exists.
+absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t index,
+                                                 const Words& matches, size_t room);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_FILE_DEFINITION_H_

@@ -1,0 +1,361 @@
+#include "cli/pipeline/file/keys.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "cli/base/shell_script.h"
+#include "cli/batch/caller_variables.h"
+#include "cli/input/similar_names.h"
+#include "lib/client/batch_writer.h"
+#include "lib/core/printable.h"
+#include "lib/flags/command_spec.h"
+#include "lib/flags/parse.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr size_t kStageNameBytesMax = 180;
+constexpr size_t kTitleBytesMax = 60;
+constexpr std::string_view kNameCharacters =
+    "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_";
+constexpr char kScriptVariable[] = "$";  // In Options, it stands before a variable of the script.
+
+enum class Takes { kText, kScalar, kFlag, kTexts, kValues };
+enum class Form { kBoth, kToml, kPlain };
+
+struct KeyRule {
+  std::string_view name;
+  Takes takes;
+  bool is_option = true;  // of `submit`
+  Form form = Form::kBoth;
+};
+
+constexpr KeyRule kKeyRules[] = {
+    {"id", Takes::kText, false, Form::kPlain},
+    {"stage", Takes::kText, false, Form::kPlain},
+    {"name", Takes::kText, false, Form::kToml},
+    {"run", Takes::kText, false},
+    {"send", Takes::kTexts, false},
+    {"return", Takes::kTexts, false},
+    {"after", Takes::kTexts, false},
+    {"watch", Takes::kTexts, false},
+    {"scratch", Takes::kFlag, false},
+    {"expect", Takes::kScalar, false, Form::kPlain},
+    {"expect", Takes::kScalar, true, Form::kToml},
+    {"each", Takes::kText, false, Form::kToml},
+    {"values", Takes::kValues, false, Form::kToml},
+    {"arg-file", Takes::kText, true, Form::kToml},
+    {"array", Takes::kScalar, true, Form::kToml},
+    {"csv", Takes::kFlag, true, Form::kToml},
+    {"header", Takes::kFlag, true, Form::kToml},
+    {"colsep", Takes::kText, true, Form::kToml},
+    {"jsonl", Takes::kFlag, true, Form::kToml},
+    {"exclude", Takes::kTexts},
+    {"env", Takes::kTexts},
+    {"timeout", Takes::kScalar},
+    {"grace", Takes::kScalar},
+    {"retries", Takes::kScalar},
+    {"retry-on", Takes::kScalar},
+    {"retry-delay", Takes::kScalar},
+    {"no-rerun", Takes::kFlag},
+    {"cpus", Takes::kScalar},
+    {"memory", Takes::kScalar},
+    {"need", Takes::kTexts},
+    {"on", Takes::kTexts},
+    {"not-on", Takes::kTexts},
+    {"max-running", Takes::kScalar},
+    {"priority", Takes::kScalar},
+};
+
+bool Applies(const KeyRule& rule, bool is_plain) {
+  return rule.form != (is_plain ? Form::kToml : Form::kPlain);
+}
+
+const KeyRule* RuleOf(std::string_view name, bool is_plain) {
+  const KeyRule* const rule = std::ranges::find_if(
+      kKeyRules, [&](const KeyRule& each) { return each.name == name && Applies(each, is_plain); });
+  return rule == std::end(kKeyRules) ? nullptr : rule;
+}
+
+// Returns the expected type, or nullptr if the type fits.
+const char* ExpectedType(Takes takes, Key::Type type) {
+  using enum Key::Type;
+  switch (takes) {
+    case Takes::kText:
+      return type == kText ? nullptr : "a string";
+    case Takes::kScalar:
+      return type == kText || type == kNumber ? nullptr : "a string or a number";
+    case Takes::kFlag:
+      return type == kFlag ? nullptr : "true or false";
+    case Takes::kTexts:
+      return type == kText || type == kTexts ? nullptr : "a string or a list of strings";
+    case Takes::kValues:
+      break;
+  }
+  return type == kTexts || type == kMixedList || type == kLists
+             ? nullptr
+             : "a list of strings and numbers, or a list of such lists";
+}
+
+std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun) {
+  const std::optional<std::string> meant = cli::MeantName(name, names);
+  return absl::StrCat("unknown ", noun, " ", PathText(name), "; ",
+                      meant ? absl::StrCat("did you mean '", *meant, "'?")
+                            : absl::StrCat("the ", noun, "s are: ", absl::StrJoin(names, ", ")));
+}
+
+bool HasOnly(std::string_view text, std::string_view besides_name) {
+  return std::ranges::all_of(text, [besides_name](char c) {
+    return absl::ascii_isalnum(c) || c == '_' || besides_name.find(c) != std::string_view::npos;
+  });
+}
+
+std::set<std::string> VariablesIn(const std::string& script) {
+  std::set<std::string> names;
+  for (size_t at = 0; (at = script.find('$', at)) != std::string::npos;) {
+    at += script.compare(at, 3, "${#") == 0 ? 3 : script[at + 1] == '{' ? 2 : 1;
+    names.insert(script.substr(at, script.find_first_not_of(kNameCharacters, at) - at));
+  }
+  names.erase("_");  // A shell sets it for each command.
+  return names;
+}
+
+// Returns the name of the file, or that of its folder if the file has the usual name.
+std::string TitleOf(const Definition& pipeline) {
+  const std::string stem = std::filesystem::path(pipeline.shown).stem();
+  return Printable(stem == "pipeline" ? PartOf(pipeline.folder, Placeholder::Part::kLast) : stem,
+                   kTitleBytesMax);
+}
+
+}  // namespace
+
+absl::StatusOr<uint32_t> Definition::FindStage(const std::string& name) const {
+  const auto found = std::ranges::find(stages, name, &Stage::name);
+  if (found != stages.end()) return found - stages.begin();
+  Words names;
+  for (const Stage& stage : stages) names.push_back(stage.name);
+  return absl::NotFoundError(SimilarOrAll(name, names, "stage"));
+}
+
+absl::Status Keys::Add(Key key) {
+  const KeyRule* const rule = RuleOf(key.name, pipeline_.is_plain());
+  if (rule == nullptr) {
+    Words names;
+    for (const KeyRule& each : kKeyRules) {
+      if (Applies(each, pipeline_.is_plain())) names.emplace_back(each.name);
+    }
+    return pipeline_.Fault(key.line, SimilarOrAll(key.name, names, "key"));
+  }
+  const auto wrong = [&](const std::string& why) {
+    return pipeline_.Fault(key.line, absl::StrCat("'", key.name, "' ", why));
+  };
+  if (Find(key.name) != nullptr) return wrong("is given twice");
+  if (const char* type = ExpectedType(rule->takes, key.type))
+    return wrong(absl::StrCat("must be ", type));
+  if (key.name == "values" && key.words.empty()) return wrong("must not be empty");
+  for (const std::string& word : key.words) {
+    if (word.empty() && key.name != "values") return wrong("must not be empty");
+    if (word.find('\0') != std::string::npos) return wrong("must not contain a NUL byte");
+  }
+  keys_.push_back(std::move(key));
+  return absl::OkStatus();
+}
+
+absl::Status Keys::Check() const {
+  const bool is_plain = pipeline_.is_plain();
+  const char* const naming = is_plain ? "id" : "name";
+  for (const char* needed : {naming, "run"}) {
+    if (Find(needed) != nullptr) continue;
+    return Fault("", absl::StrCat(is_plain ? "the task " : "the stage ",
+                                  needed == naming ? "" : PathText(Text(naming)) + " ",
+                                  "lacks the key '", needed, "'"));
+  }
+  const std::string stage = Text(is_plain ? "stage" : "name");
+  if (stage.size() > kStageNameBytesMax || !HasOnly(stage, is_plain ? "-.:" : "-")) {
+    return Fault("name",
+                 absl::StrCat("invalid name of a stage ", PathText(stage), " (expected at most ",
+                              kStageNameBytesMax, " letters, digits, _ and -)"));
+  }
+  const absl::Status script = cli::CheckScript("'run'", List("run")[0]);
+  return script.ok() ? script : Fault("run", std::string(script.message()));
+}
+
+const Key* Keys::Find(std::string_view name) const {
+  const auto key = std::ranges::find(keys_, name, &Key::name);
+  return key == keys_.end() ? nullptr : &*key;
+}
+
+const Words& Keys::List(std::string_view name) const {
+  static const Words none;
+  const Key* const key = Find(name);
+  return key == nullptr ? none : key->words;
+}
+
+std::string Keys::Text(std::string_view name) const {
+  const Words& words = List(name);
+  return words.empty() ? "" : words[0];
+}
+
+absl::Status Keys::Fault(std::string_view name, const std::string& text) const {
+  const Key* const key = Find(name);
+  return pipeline_.Fault(key == nullptr ? line_ : key->line, text);
+}
+
+Ties Keys::ties() const {
+  Ties ties{List("send"), List("watch"), List("return"), List("after")};
+  const std::string& run = List("run")[0];
+  const size_t begin = std::min(run.find_first_not_of(" \t\n("), run.size());
+  const std::string program =
+      cli::ProgramToSend(run.substr(begin, run.find_first_of(" \t\n;&|<>)", begin) - begin));
+  if (program.empty() || program.find_first_of("$=~{*?[\\'\"`#") != std::string::npos) return ties;
+  (has_scratch() ? ties.sent : ties.watched).push_back(program);
+  return ties;
+}
+
+const std::string* Keys::UseVariable(const std::string& name) const {
+  const std::string start = name + "=";
+  for (const std::string& entry : pipeline_.environment) {
+    if (entry.starts_with(start)) return &*pipeline_.used_variables.insert(entry).first;
+  }
+  return nullptr;
+}
+
+absl::StatusOr<Words> Keys::Options() const {
+  Words options;
+  std::set<std::string> in_script = VariablesIn(List("run")[0]);
+  for (const Key& key : keys_) {
+    if (!RuleOf(key.name, pipeline_.is_plain())->is_option) continue;
+    for (const std::string& word : key.words) {
+      const bool is_bare = key.name == "env" && word.find('=') == std::string::npos;
+      const std::string* const value = is_bare ? UseVariable(word) : &word;
+      if (value == nullptr) {
+        return Fault("env", absl::StrCat("env: the variable ", PathText(word),
+                                         " is not set; set it, or write NAME=VALUE"));
+      }
+      if (key.name == "env") in_script.erase(word.substr(0, word.find('=')));
+      if (key.type != Key::Type::kFlag)
+        options.push_back(absl::StrCat("--", key.name, "=", *value));
+      if (key.type == Key::Type::kFlag && word == "true") options.push_back("--" + key.name);
+    }
+  }
+  std::ranges::stable_sort(options, {},
+                           [](std::string_view each) { return each.substr(0, each.find('=')); });
+  for (const std::string& name : in_script) {
+    const std::string* const entry = cli::VariableForTask(name + "=") ? UseVariable(name) : nullptr;
+    if (entry != nullptr) options.push_back(kScriptVariable + *entry);
+  }
+  return options;
+}
+
+absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options,
+                                            cli::BatchOptions& batch) const {
+  const auto variables = std::ranges::find_if(
+      options, [](const std::string& each) { return each.starts_with(kScriptVariable); });
+  if (variables != options.begin()) {
+    CommandSpec submit("", "");
+    batch.AddTo(submit);
+    batch.AddClusterOptionsTo(submit);
+    const Parsed parsed = Parse(submit, {options.begin(), variables});
+    if (!parsed.error.empty()) return OptionFault(parsed.error);
+  }
+  const std::string& name = pipeline_.stages[stage].name;
+  Settings settings{stage,
+                    line_,
+                    Digest::Of({name, absl::StrJoin(options, "\n")}),
+                    client::NewSpec("exec"),
+                    {},
+                    batch.files.excluded.size()};
+  pb::Spec& spec = settings.spec;
+  batch.terms["--cwd"] = {pipeline_.folder};
+  batch.files.sent = {"."};  // WriteTo then reads .fanmillignore.
+  absl::Status written = batch.WriteSettings(spec, batch.ExpectColumn().has_value());
+  if (written.ok()) written = batch.files.WriteTo(spec);
+  if (!written.ok()) return OptionFault(std::string(written.message()));
+  for (const std::string& glob : spec.files().excluded())
+    settings.excluded.push_back(PathPattern::OfExclude(glob));
+  spec.clear_files();
+  spec.mutable_files()->set_scratch(has_scratch());
+  for (const std::string& marked : std::ranges::subrange(variables, options.end())) {
+    const std::string entry = marked.substr(1);
+    if (cli::IsSetByWorker(entry, spec.needs())) continue;
+    spec.add_env(entry);
+    if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
+  }
+  spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));
+  spec.set_packed(true);
+  for (const char* word : {"/bin/sh", "-c", "{2}"}) spec.add_argv(word);
+  return settings;
+}
+
+// The message names its option first.
+absl::Status Keys::OptionFault(const std::string& message) const {
+  const size_t begin = std::min(message.find("--"), message.size() - 2) + 2;
+  return Fault(message.substr(begin, message.find_first_of(" :,;", begin) - begin),
+               InTermsOfKeys(message));
+}
+
+std::string InTermsOfKeys(std::string_view message) {
+  return absl::StrReplaceAll(" " + std::string(message), {{"COMMAND", "'run'"},
+                                                          {" --", " "},
+                                                          {" --offer", " --offer"},
+                                                          {"-a FILE", "arg-file"},
+                                                          {":::", "list of values"}})
+      .substr(1);
+}
+
+absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string& pattern) {
+  const bool is_folder = pattern.ends_with('/');
+  const std::string escaped = may_leave ? WithEscapes(folder) : "";
+  if (may_leave && IsWithin(pattern, escaped)) pattern.replace(0, escaped.size(), "./");
+  const Words parts = PartsOfPath(pattern);
+  const bool leaves =
+      pattern.starts_with('/') || std::ranges::count(parts, "..", WithoutEscapes) > 0;
+  if (leaves && may_leave) return absl::OkStatus();
+  if (leaves) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the path ", PathText(pattern),
+                     " leaves the pipeline's folder; move or link the file into the folder, or "
+                     "name an input in 'watch'"));
+  }
+  absl::StatusOr<std::string> clean = CleanPath(pattern);
+  if (!clean.ok()) return clean.status();
+  pattern = clean->empty() ? "./" : is_folder ? *clean + "/" : *std::move(clean);
+  return absl::OkStatus();
+}
+
+absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, std::string& key) {
+  for (const auto& [name, words] :
+       {std::pair("send", &ties.sent), {"watch", &ties.watched}, {"return", &ties.returned}}) {
+    key = name;
+    for (std::string& word : *words) {
+      if (absl::Status clean = CleanPattern(folder, key == "watch", word); !clean.ok())
+        return clean;
+    }
+    std::ranges::sort(*words);
+    words->erase(std::unique(words->begin(), words->end()), words->end());
+  }
+  for (const std::string& word : ties.returned) {
+    if (IsWithin(word, ".fanmill"))
+      return absl::InvalidArgumentError(
+          "the folder .fanmill has the pipeline's record; choose another path");
+    if (has_scratch || !(HasWildcard(word) || word.ends_with('/'))) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(PathText(word), " is not literal; with scratch = false, name each file"));
+  }
+  return absl::OkStatus();
+}
+
+Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned) {
+  std::vector<std::string_view> parts = {script, has_scratch ? "scratch" : ""};
+  parts.insert(parts.end(), returned.begin(), returned.end());
+  return Digest::Of(parts);
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,165 @@
+// Reads the plain form: a JSON object for each task. A task's values are its id, its script and its
+// returned paths, so that different tasks can share a batch.
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/input/json_text.h"
+#include "cli/input/line_reader.h"
+#include "cli/pipeline/file/keys.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/limits.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr char kDefaultStage[] = "tasks";
+constexpr size_t kReturnsMax = 32768;
+
+Key::Type ReadJsonValue(std::string_view value, Words& words) {
+  std::string decoded;
+  if (value[0] == '{' || value == "null") return Key::Type::kOther;
+  if (value[0] != '[') {
+    words.emplace_back(cli::JsonValue(value, decoded));
+    if (value[0] == '"') return Key::Type::kText;
+    return value == "true" || value == "false" ? Key::Type::kFlag : Key::Type::kNumber;
+  }
+  const std::optional<cli::JsonText> list = cli::CutJson(value, false);
+  for (const cli::JsonPart& part : list->parts) {
+    if (part.value[0] != '"') return Key::Type::kOther;
+    words.emplace_back(cli::JsonValue(part.value, decoded));
+  }
+  return Key::Type::kTexts;
+}
+
+class PlainReader {
+ public:
+  explicit PlainReader(Definition& pipeline) : pipeline_(pipeline) {}
+
+  absl::Status AddLine(std::string_view text, uint32_t line) {
+    const std::optional<cli::JsonText> object = cli::CutJson(text, false);
+    if (!object || object->kind != cli::JsonText::Kind::kObject) {
+      return pipeline_.Fault(
+          line, R"(the line is not a JSON object in UTF-8, such as {"id": "a", "run": "true"})");
+    }
+    Keys keys(pipeline_, line);
+    for (const cli::JsonPart& part : object->parts) {
+      std::string decoded;
+      Key key{std::string(cli::JsonValue(part.key, decoded)), line};
+      key.type = ReadJsonValue(part.value, key.words);
+      if (absl::Status added = keys.Add(std::move(key)); !added.ok()) return added;
+    }
+    const absl::Status checked = keys.Check();
+    return checked.ok() ? AddTask(keys, line) : checked;
+  }
+
+ private:
+  absl::Status AddTask(const Keys& keys, uint32_t line) {
+    NewTask made{{}, keys.ties()};
+    Task& task = made.task;
+    task.id = keys.Text("id");
+    task.line = line;
+    const auto wrong = [&](const auto&... why) {
+      return pipeline_.Fault(line, absl::StrCat("task ", PathText(task.id), ": ", why...));
+    };
+    if (const std::string expect = keys.Text("expect"); !expect.empty()) {
+      task.cost = ParseDuration(expect);
+      if (!task.cost)
+        return wrong("expect: invalid duration ", PathText(expect),
+                     " (expected 50ms, 2m or a number of seconds)");
+    }
+    Words& returned = made.ties.returned;
+    for (Words* words : {&made.ties.sent, &made.ties.watched, &returned}) {
+      for (std::string& word : *words) word = WithEscapes(word);
+    }
+    std::string key;
+    const absl::Status clean = CleanTies(pipeline_.folder, keys.has_scratch(), made.ties, key);
+    if (!clean.ok()) return wrong(key, ": ", clean.message());
+    // The last path fills the list to a power of two, so that a stage needs few batches.
+    const size_t returns = returned.empty() ? 0 : std::bit_ceil(returned.size());
+    PackValue(task.id, task.payload);
+    PackValue(keys.List("run")[0], task.payload);
+    for (size_t i = 0; i < returns && task.payload.size() <= kTaskPayloadBytesMax; ++i) {
+      PackValue(WithoutEscapes(returned[std::min(i, returned.size() - 1)]), task.payload);
+    }
+    if (returns > kReturnsMax || task.payload.size() > kTaskPayloadBytesMax)
+      return wrong("it names too many files in 'return'; return their folder");
+    const absl::StatusOr<uint32_t> settings = SettingsOf(keys, line, returns);
+    if (!settings.ok()) return settings.status();
+    task.settings = *settings;
+    task.command = CommandDigest(keys.List("run")[0], keys.has_scratch(), returned);
+    pipeline_.tasks.push_back(std::move(made));
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<uint32_t> SettingsOf(const Keys& keys, uint32_t line, size_t returns) {
+    const absl::StatusOr<Words> options = keys.Options();
+    if (!options.ok()) return options.status();
+    const std::string name = keys.List("stage").empty() ? kDefaultStage : keys.Text("stage");
+    auto& by_returns = known_[{name, keys.has_scratch(), *options}];
+    const auto [entry, is_new] = by_returns.try_emplace(returns, pipeline_.settings.size());
+    if (!is_new) return entry->second;
+    if (known_.size() > kStagesMax) {
+      return pipeline_.Fault(
+          line, absl::StrCat("a pipeline has at most ", kStagesMax,
+                             " stages or distinct settings; let more tasks share theirs"));
+    }
+    const size_t stage =
+        std::ranges::find(pipeline_.stages, name, &Stage::name) - pipeline_.stages.begin();
+    if (stage == pipeline_.stages.size()) {
+      pipeline_.stages.emplace_back().name = name;
+      pipeline_.stages.back().line = line;
+    }
+    cli::BatchOptions batch;
+    absl::StatusOr<Settings> settings = keys.MakeSettings(stage, *options, batch);
+    if (!settings.ok()) return settings.status();
+    for (size_t i = 0; i < returns; ++i)
+      settings->spec.mutable_files()->add_returned(absl::StrCat("{", i + 3, "}"));
+    pipeline_.settings.push_back(*std::move(settings));
+    return entry->second;
+  }
+
+  Definition& pipeline_;
+  std::map<std::tuple<std::string, bool, Words>, std::map<size_t, uint32_t>> known_;
+};
+
+// Passes each line that is not blank, with its number.
+absl::Status ReadLines(int fd, const std::string& name,
+                       absl::FunctionRef<absl::Status(std::string_view, uint32_t)> take) {
+  lseek(fd, 0, SEEK_SET);
+  cli::LineReader lines(fd, name);
+  for (std::string_view text;;) {
+    const absl::StatusOr<cli::Got> got = lines.Next(Seconds(1), text);
+    if (!got.ok() || *got == cli::Got::kEnd) return got.status();
+    if (*got != cli::Got::kOne || text.find_first_not_of(" \t") == std::string_view::npos) continue;
+    if (absl::Status taken = take(text, lines.lines()); !taken.ok()) return taken;
+  }
+}
+
+}  // namespace
+
+// The first pass only counts, so that too many tasks get a quick refusal.
+absl::Status ReadPlain(int fd, Definition& pipeline) {
+  size_t tasks = 0;
+  absl::Status counted = ReadLines(fd, pipeline.shown, [&](std::string_view, uint32_t line) {
+    return ++tasks <= kTasksMax ? absl::OkStatus() : pipeline.Fault(line, kTooManyTasks);
+  });
+  if (!counted.ok()) return counted;
+  if (tasks == 0) return pipeline.Fault(1, "the file has no task");
+  PlainReader reader(pipeline);
+  return ReadLines(fd, pipeline.shown, std::bind_front(&PlainReader::AddLine, &reader));
+}
+
+}  // namespace fanmill::pipeline

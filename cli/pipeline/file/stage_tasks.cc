@@ -1,0 +1,166 @@
+// Makes the tasks of a TOML stage from its values.
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/input/task_source.h"
+#include "cli/pipeline/file/keys.h"
+#include "lib/command/template.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+struct ValueRow {
+  std::string payload;
+  std::optional<Duration> cost;
+};
+
+// Completes the spec, and returns at most `room` + 1 rows.
+absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage, const Words& matches, size_t room,
+                                              pb::Spec& spec) {
+  std::deque<ValueRow> rows;
+  pb::Files& files = *spec.mutable_files();
+  files.mutable_returned()->Assign(stage.ties.returned.begin(), stage.ties.returned.end());
+  if (!stage.has_values) {
+    PackValue(stage.name, rows.emplace_back().payload);
+    PackValue(stage.run, rows.back().payload);
+    return rows;
+  }
+  spec.clear_argv();
+  spec.add_argv(stage.run);
+  spec.set_shell(true);
+  spec.set_replace("{}");
+  cli::BatchOptions options = stage.options;
+  if (!stage.each.empty()) options.command = {"0"};  // The source then only checks the script.
+  if (!options.command.empty()) options.command.insert(options.command.begin(), ":::");
+  options.command.insert(options.command.begin(), "sh");
+  if (!options.file.empty()) options.file = std::filesystem::path(spec.cwd()) / options.file;
+  options.skip_blank = !options.file.empty();
+  // The source looks for the names of values in these paths.
+  Words& inputs = options.files.sent = stage.ties.sent;
+  inputs.insert(inputs.end(), stage.ties.watched.begin(), stage.ties.watched.end());
+  options.files.returned = stage.ties.returned;
+  files.mutable_sent()->Assign(inputs.begin(), inputs.end());
+  absl::StatusOr<cli::TaskSource> source = cli::TaskSource::Open(options, spec);
+  files.clear_sent();
+  if (!source.ok()) return source.status();
+  for (const std::string& match : matches) rows.push_back({match, std::nullopt});
+  for (cli::TaskSource::Task next; stage.each.empty() && rows.size() <= room;) {
+    const absl::StatusOr<cli::Got> got = source->Next(Seconds(1), next);
+    if (!got.ok()) return got.status();
+    if (*got == cli::Got::kEnd) break;
+    if (*got == cli::Got::kOne) rows.push_back({std::string(next.payload), next.cost});
+  }
+  return rows;
+}
+
+class TaskMaker {
+ public:
+  TaskMaker(const Stage& stage, const pb::Spec& spec) : stage_(stage), spec_(spec) {
+    const Ties& ties = stage.ties;
+    for (const Words& words : {{stage.run}, ties.sent, ties.watched, ties.returned}) {
+      for (const std::string& word : words) {
+        for (const Piece& piece : ParseWord(word, recipe_)) {
+          const auto* used = std::get_if<Placeholder>(&piece);
+          if (used == nullptr || !stage.has_values) continue;
+          used_.insert(used->of == Placeholder::Of::kOneValue ? used->index : SIZE_MAX);
+        }
+      }
+    }
+  }
+
+  // After an error, `key` names its key.
+  absl::Status Make(ValueRow row, NewTask& made, std::string& key) const {
+    Task& task = made.task;
+    task.payload = std::move(row.payload);
+    task.id = IdOf(task.payload);
+    task.line = stage_.line;
+    task.cost = stage_.lines.contains("expect") && !stage_.options.ExpectColumn()
+                    ? Micros(spec_.expected_us())
+                    : row.cost;
+    key = "run";
+    const Expanded command = command_.Expand(task.payload, 1, 1);
+    if (!command.error.empty()) return absl::InvalidArgumentError(InTermsOfKeys(command.error));
+    const auto expand = [&](const Words& words) {
+      return ExpandPaths({words.begin(), words.end()}, recipe_, task.payload, 1,
+                         ValuesAre::kLiteralInPatterns);
+    };
+    made.ties = {
+        expand(stage_.ties.sent), expand(stage_.ties.watched), expand(stage_.ties.returned), {}};
+    absl::Status clean = CleanTies(spec_.cwd(), spec_.files().scratch(), made.ties, key);
+    task.command = CommandDigest(command.argv[2], spec_.files().scratch(), made.ties.returned);
+    return clean;
+  }
+
+ private:
+  // The id has only the values that the task uses.
+  std::string IdOf(std::string_view payload) const {
+    std::vector<std::string_view> values = {payload};
+    if (recipe_.packed) values = UnpackValues(payload).value_or(values);
+    std::string id = stage_.name;
+    for (size_t i = 0; i < values.size(); ++i) {
+      if (!used_.contains(i) && !used_.contains(SIZE_MAX)) continue;
+      id.append(id.size() == stage_.name.size() ? ":" : " ").append(values[i]);
+    }
+    return id;
+  }
+
+  const Stage& stage_;
+  const pb::Spec& spec_;
+  const Recipe recipe_ = RecipeOf(spec_);
+  const Template command_{recipe_};
+  std::set<size_t> used_;  // the indexes of values; SIZE_MAX stands for all
+};
+
+Digest DigestOfWork(const NewTask& made) {
+  std::vector<std::string_view> parts(made.ties.sent.begin(), made.ties.sent.end());
+  parts.push_back(made.task.command.view());
+  parts.insert(parts.end(), made.ties.watched.begin(), made.ties.watched.end());
+  return Digest::Of(parts);
+}
+
+}  // namespace
+
+absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t index,
+                                                 const Words& matches, size_t room) {
+  const Stage& stage = pipeline.stages[index];
+  pb::Spec& spec = pipeline.settings[index].spec;
+  absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(stage, matches, room, spec);
+  if (!rows.ok() || rows->size() > room) {
+    const std::string why =
+        rows.ok() ? kTooManyTasks : InTermsOfKeys(std::string(rows.status().message()));
+    return pipeline.Fault(stage.LineOf(why.starts_with("'run'") ? "run" : ""),
+                          absl::StrCat("stage '", stage.name, "': ", why));
+  }
+  const TaskMaker maker(stage, spec);
+  std::deque<NewTask> tasks;
+  std::set<Digest> works;
+  std::unordered_set<std::string> ids;
+  for (size_t paths = 0; !rows->empty(); rows->pop_front()) {
+    NewTask made;
+    std::string key;
+    if (const absl::Status status = maker.Make(std::move(rows->front()), made, key); !status.ok()) {
+      return pipeline.Fault(stage.LineOf(key), absl::StrCat("task ", PathText(made.task.id), ": ",
+                                                            key, ": ", status.message()));
+    }
+    paths += made.ties.sent.size() + made.ties.watched.size();
+    if (paths > kEdgesMax) return pipeline.Fault(stage.line, kTooManyEdges);
+    if (!works.insert(DigestOfWork(made)).second) continue;
+    while (!ids.insert(made.task.id).second) made.task.id += '\'';  // Values may contain blanks.
+    made.task.settings = index;
+    tasks.push_back(std::move(made));
+  }
+  return tasks;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,302 @@
+#include "cli/pipeline/graph/file_tree.h"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+
+// One query. It follows the pattern part by part, and then lists the contents of each match.
+class FileTree::Walk {
+ public:
+  Walk(FileTree& tree, const Query& query) : tree_(tree), query_(query) {}
+
+  Found Run() {
+    const bool is_absolute = query_.pattern.starts_with('/');
+    const bool is_outside = is_absolute || std::ranges::count(parts_, "..") > 0;
+    const std::string top = is_absolute ? "/" : "";
+    places_.push_back({is_outside ? &tree_.outside_[is_absolute ? 1 : 0] : &tree_.root_, top, top});
+    while (!places_.empty() && found_.error.empty()) {
+      Place place = std::move(places_.back());
+      places_.pop_back();
+      Visit(place);
+    }
+    for (const Place& place : unclaimed_) {
+      if (!IsLeftover(place)) {
+        Emit(place);
+        if (place.entry->type == Type::kFile) found_.sources.push_back(place.entry);
+      } else if (place.entry->type != Type::kFolder) {
+        // A stage that is not above may still return the file.
+        if (place.is_named || tree_.record_.StageOfFile(place.real) < int64_t{query_.stage})
+          found_.leftovers.push_back(place.real);
+      }
+    }
+    std::ranges::sort(found_.paths);
+    found_.paths.erase(std::unique(found_.paths.begin(), found_.paths.end()), found_.paths.end());
+    return std::move(found_);
+  }
+
+ private:
+  using Wants = Query::Wants;
+
+  struct Place {
+    Entry* entry;
+    std::string path;
+    std::string real;       // the path behind the products that are links
+    size_t part = 0;        // the next part of the pattern
+    size_t match = 0;       // the length of the path that has matched all parts
+    bool is_named = true;   // No wildcard and no folder has led here.
+    int folder_stage = -1;  // the stage that has returned a folder above it
+    int links = 0;
+  };
+
+  void Visit(Place& place) {
+    Entry& entry = *place.entry;
+    const bool has_matched = place.part == parts_.size();
+    if (has_matched && place.match == 0) place.match = place.path.size();
+    const bool takes_file =
+        has_matched && (place.path.size() > place.match || !query_.pattern.ends_with('/'));
+    const bool is_product = entry.task != kNoNode && entry.stage < query_.stage;
+    if (is_product && VisitProduct(place, takes_file)) return;
+    const Type type = TypeOf(place);
+    if (!is_product && entry.task != kNoNode && has_matched &&
+        (entry.is_promised || type != Type::kFolder)) {
+      const bool is_users = type == Type::kFile && takes_file &&
+                            tree_.record_.StageOfFile(place.real) == Record::kSource;
+      const bool is_exposed = query_.is_in_place && takes_file && entry.stage > query_.stage &&
+                              place.match == place.path.size();
+      if (place.is_named || is_users || is_exposed) {
+        found_.later_producer = entry.task;
+        found_.error = PathText(place.path);
+      }
+      if (type != Type::kFolder) return;
+    }
+    if (type != Type::kFolder && entry.children.empty()) {
+      if (!takes_file || type == Type::kMissing) return;
+      if (type == Type::kFile || tree_.record_.StageOfFile(place.real) >= 0)
+        return unclaimed_.push_back(place);
+      return Fail(place, "it is a broken link, a device, a FIFO or a socket");
+    }
+    if (!has_matched) return FollowPattern(place);
+    if (query_.wants == Wants::kFiles) return;
+    PushChildren(place, nullptr, place.part);
+    if (is_product) {
+      stages_.insert(entry.stage);
+      found_.producers.push_back(entry.task);
+      Emit(place);
+    } else if (!place.path.empty() && type == Type::kFolder && entry.is_empty &&
+               entry.children.empty()) {
+      unclaimed_.push_back(place);
+    }
+  }
+
+  // Returns false for a folder.
+  bool VisitProduct(Place& place, bool takes_file) {
+    const Entry& entry = *place.entry;
+    if (entry.type == Type::kFolder && !entry.is_promised) {
+      place.folder_stage = entry.stage;
+      return false;
+    }
+    const bool is_value = takes_file && query_.wants != Wants::kContents;
+    if (takes_file) stages_.insert(entry.stage);
+    if (takes_file) found_.producers.push_back(entry.task);
+    if (entry.is_promised && !is_value) found_.deciding.push_back(entry.task);
+    if (entry.is_promised || entry.type != Type::kLink || is_value) {
+      if (takes_file) Emit(place);
+    } else if (++place.links > kLinksMax) {
+      Fail(place, "its links form a loop");
+    } else {
+      place.real = tree_.links_[&entry];
+      place.entry = &tree_.At(place.real);
+      places_.push_back(place);
+    }
+    return true;
+  }
+
+  void FollowPattern(Place& place) {
+    const std::string& part = parts_[place.part];
+    if (part == "**") {
+      if (!spanned_.emplace(place.path, place.part).second) return;
+      PushChildren(place, "*", place.part + (place.part + 1 == parts_.size() ? 1 : 0));
+      if (place.part + 1 == parts_.size()) return PushChildren(place, "*", place.part);
+      ++place.part;
+      place.is_named = false;
+      return places_.push_back(place);
+    }
+    if (HasWildcard(part)) return PushChildren(place, part.c_str(), place.part + 1);
+    const auto [child, is_new] = place.entry->children.try_emplace(WithoutEscapes(part));
+    Place below = Below(place, *child, place.part + 1);
+    if (is_new && TypeOf(below) == Type::kMissing) {
+      place.entry->children.erase(child);
+    } else if (below.is_named || !IsExcluded(below)) {
+      places_.push_back(std::move(below));
+    }
+  }
+
+  // Without a glob, it takes all children.
+  void PushChildren(const Place& place, const char* glob, size_t part) {
+    List(place);
+    auto& children = place.entry->children;
+    const std::string start = glob == nullptr ? "" : LiteralStart(glob);
+    for (auto child = children.lower_bound(start); child != children.end(); ++child) {
+      const std::string& name = child->first;
+      if (!name.starts_with(start)) break;
+      if (name == ".." || name == ".git" || name == ".fanmill" || name.starts_with(".fanmill-") ||
+          (glob != nullptr && fnmatch(glob, name.c_str(), FNM_PERIOD) != 0))
+        continue;
+      Place below = Below(place, *child, part);
+      below.is_named = false;
+      if (!IsExcluded(below)) places_.push_back(std::move(below));
+    }
+  }
+
+  static Place Below(const Place& place, std::pair<const std::string, Entry>& child, size_t part) {
+    return {&child.second,
+            JoinPath(place.path, child.first),
+            JoinPath(place.real, child.first),
+            part,
+            place.match,
+            place.is_named,
+            place.folder_stage,
+            place.links};
+  }
+
+  bool IsExcluded(const Place& place) {
+    return std::ranges::any_of(query_.excluded, [&](const PathPattern& glob) {
+      if (!glob.Excludes(place.path, true)) return false;
+      return glob.Excludes(place.path, false) || !place.entry->children.empty() ||
+             TypeOf(place) == Type::kFolder;
+    });
+  }
+
+  bool IsLeftover(const Place& place) const {
+    const bool is_folder = place.entry->type == Type::kFolder;
+    if (is_folder && place.is_named) return false;
+    if (tree_.record_.StageOfFile(is_folder ? place.real + "/" : place.real) >= 0) return true;
+    if (place.is_named || place.entry->is_source) return false;
+    const auto fits = [&](const StageGlob& glob) {
+      return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
+                       : glob.Fits(place.real);
+    };
+    return std::ranges::any_of(stages_, [&](int stage) {
+      return stage == place.folder_stage || std::ranges::any_of(tree_.returns_[stage], fits);
+    });
+  }
+
+  void Emit(const Place& place) {
+    if (query_.wants != Wants::kContents)
+      return found_.paths.push_back(place.path.substr(0, place.match));
+    found_.paths.push_back(place.entry->type == Type::kFolder ? place.path + "/" : place.path);
+  }
+
+  Type TypeOf(const Place& place) {
+    Type& type = place.entry->type;
+    if (type != Type::kUnknown) return type;
+    const std::string path = PathIn(tree_.pipeline_.folder, place.real);
+    struct stat status = {};
+    if (stat(path.c_str(), &status) == 0) {
+      return type = S_ISDIR(status.st_mode)   ? Type::kFolder
+                    : S_ISREG(status.st_mode) ? Type::kFile
+                                              : Type::kOther;
+    }
+    if (errno == ENOENT || errno == ENOTDIR)
+      return type = lstat(path.c_str(), &status) == 0 ? Type::kOther : Type::kMissing;
+    Fail(place, ErrorText(errno));
+    return Type::kMissing;
+  }
+
+  void List(const Place& place) {
+    Entry& folder = *place.entry;
+    if (folder.is_listed || folder.type != Type::kFolder) return;
+    folder.is_empty = true;
+    std::error_code error;
+    for (std::filesystem::directory_iterator
+             next(PathIn(tree_.pipeline_.folder, place.real), error),
+         end;
+         !error && next != end; next.increment(error)) {
+      Entry& child = folder.children[next->path().filename()];
+      std::error_code unknown;
+      if (child.type == Type::kUnknown && next->is_regular_file(unknown)) child.type = Type::kFile;
+      folder.is_empty = false;
+    }
+    // A product's folder may be on its way.
+    folder.is_listed = !error || error.value() == ENOENT;
+    if (!folder.is_listed) Fail(place, ErrorText(error.value()));
+  }
+
+  void Fail(const Place& place, const std::string& why) {
+    if (!found_.error.empty()) return;
+    found_.error = absl::StrCat("cannot read ", PathText(place.path), ": ", why,
+                                place.is_named ? "" : "; leave it out with 'exclude'");
+  }
+
+  static constexpr int kLinksMax = 40;
+
+  FileTree& tree_;
+  const Query& query_;
+  const Words parts_ = PartsOfPath(query_.pattern);
+  std::vector<Place> places_;
+  std::vector<Place> unclaimed_;                      // files and empty folders
+  std::set<int> stages_;                              // whose products it takes
+  std::set<std::pair<std::string, size_t>> spanned_;  // by a part **
+  Found found_;
+};
+
+FileTree::FileTree(const Definition& pipeline, const Record& record)
+    : pipeline_(pipeline), record_(record) {
+  for (const Stage& stage : pipeline.stages) {
+    std::vector<StageGlob>& globs = returns_.emplace_back();
+    for (const std::string& word : stage.ties.returned) globs.emplace_back(stage, word);
+  }
+}
+
+FileTree::Found FileTree::Find(const Query& query) { return Walk(*this, query).Run(); }
+
+void FileTree::Accept(const Found& found) {
+  for (Entry* source : found.sources) source->is_source = true;
+  leftovers_.insert(found.leftovers.begin(), found.leftovers.end());
+}
+
+Words FileTree::Leftovers() {
+  std::erase_if(leftovers_, [this](const std::string& path) { return At(path).task != kNoNode; });
+  return {leftovers_.begin(), leftovers_.end()};
+}
+
+std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {
+  Entry& entry = At(path);
+  if (entry.is_source || (entry.task != kNoNode && entry.task != task)) return entry.task;
+  entry.task = task;
+  entry.stage = stage;
+  entry.is_promised = true;
+  return std::nullopt;
+}
+
+std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& product) {
+  Entry& entry = At(product.path);
+  if (product.is_folder() && entry.task != kNoNode && entry.task != task) {  // Tasks share folders.
+    if (entry.is_promised || entry.stage <= stage) return std::nullopt;
+    entry.task = task;
+  }
+  if (const std::optional<NodeId> rival = Promise(task, stage, product.path)) return rival;
+  entry.is_promised = false;
+  entry.type = product.is_folder()    ? Type::kFolder
+               : product.link.empty() ? Type::kFile
+                                      : Type::kLink;
+  if (entry.type == Type::kLink)
+    links_[&entry] = PathBehindLink(product.path, product.link).value_or(product.path);
+  return std::nullopt;
+}
+
+FileTree::Entry& FileTree::At(std::string_view path) {
+  Entry* entry = &root_;
+  for (std::string& part : PartsOfPath(path)) entry = &entry->children[std::move(part)];
+  return *entry;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,93 @@
+// FileTree: the pipeline's folder as a stage sees it: the sources, and the products of the stages
+// above, also those that do not exist yet. It hides leftovers, and reads each folder at most once.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/pipeline/graph/globs.h"
+#include "cli/pipeline/graph/record.h"
+
+namespace fanmill::pipeline {
+
+using NodeId = uint32_t;
+inline constexpr NodeId kNoNode = UINT32_MAX;
+
+class FileTree {
+  struct Entry;
+
+ public:
+  struct Query {
+    enum class Wants : uint8_t { kContents, kFiles, kFolders };  // The last two are for `each`.
+
+    std::string pattern;
+    std::span<const PathPattern> excluded;
+    uint32_t stage;  // It sees the products of the stages below this number.
+    Wants wants = Wants::kContents;
+    bool is_in_place = false;  // The task runs in the folder, where it sees all files.
+  };
+
+  struct Found {
+    Words paths;  // sorted; among contents, the path of a folder ends in a slash
+    std::vector<NodeId> producers;
+    std::vector<NodeId> deciding;  // These tasks may add paths, because they may return a folder.
+    std::vector<Entry*> sources;
+    Words leftovers;
+    std::string error;
+    NodeId later_producer = kNoNode;  // It returns the path in `error`.
+  };
+
+  // The arguments outlive it.
+  FileTree(const Definition& pipeline, const Record& record);
+
+  Found Find(const Query& query);
+  // Call it when no task can change the answer any more.
+  void Accept(const Found& found);
+  // Returns the leftovers that have matched a query, and that no task has returned since.
+  Words Leftovers();
+
+  // Both return the task that has the path already, kNoNode if it is an input, and otherwise
+  // nothing.
+  std::optional<NodeId> Promise(NodeId task, uint32_t stage, const std::string& path);
+  std::optional<NodeId> Add(NodeId task, uint32_t stage, const FileAt& product);
+
+  const std::vector<StageGlob>& ReturnsOf(uint32_t stage) const { return returns_[stage]; }
+
+ private:
+  enum class Type : uint8_t { kUnknown, kMissing, kFile, kFolder, kLink, kOther };
+
+  struct Entry {
+    std::map<std::string, Entry, std::less<>> children;
+    NodeId task = kNoNode;  // that returns it
+    uint16_t stage = 0;     // of that task
+    Type type = Type::kUnknown;
+    bool is_promised : 1 = false;  // The task has not ended, so `type` is that of the old file.
+    bool is_listed : 1 = false;
+    bool is_empty : 1 = false;  // on the disk
+    bool is_source : 1 = false;
+  };
+
+  class Walk;
+
+  Entry& At(std::string_view path);
+
+  const Definition& pipeline_;
+  const Record& record_;
+  std::vector<std::vector<StageGlob>> returns_;
+  Entry root_;
+  Entry outside_[2];                           // for paths with "..", and for absolute ones
+  std::map<const Entry*, std::string> links_;  // the paths behind the products that are links
+  std::set<std::string> leftovers_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_

@@ -1,0 +1,55 @@
+// FileVersion: the bytes and the executable bit of a file at one time. These functions have no
+// state, so any thread may call them.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_FILE_VERSION_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_FILE_VERSION_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/file/digest.h"
+#include "lib/os/stamp.h"
+#include "lib/transfer/parcel.h"
+
+namespace fanmill::pipeline {
+
+inline constexpr uint64_t kLargeFileBytes = 4 << 20;  // It takes milliseconds to hash.
+
+struct FileVersion {
+  Stamp stamp;  // If it is young, it does not prove the digest.
+  Digest digest;
+};
+
+// The path of a folder ends in a slash, and a folder has no version.
+struct FileAt {
+  bool is_folder() const { return path.ends_with('/'); }
+
+  std::string path;
+  FileVersion version = {};
+  std::string link = {};  // the target of a product that is a link, which has no version either
+};
+
+using FileSet = std::vector<FileAt>;
+
+inline std::string PathIn(const std::string& folder, const std::string& path) {
+  return path.starts_with('/') ? path : folder + "/" + path;
+}
+
+Digest FileDigest(const pb::Content& content, bool is_executable);
+
+absl::StatusOr<FileVersion> ReadVersion(const std::string& path);
+
+// Reads an input into the parcel, and describes it. Fails if it no longer has its version.
+absl::Status ReadInput(const std::string& folder, const FileAt& file, const TransferWatch& watch,
+                       Parcel& parcel, pb::FileEntry& entry);
+
+// Returns true if the file still has this digest. It reads the file only if the stamp leaves a
+// doubt.
+bool HasVersion(const std::string& path, const FileVersion& version);
+
+absl::Status InputHasChanged(const std::string& path);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_FILE_VERSION_H_

@@ -1,0 +1,340 @@
+#include "cli/pipeline/graph/graph.h"
+
+#include <algorithm>
+#include <functional>
+#include <ranges>
+#include <string_view>
+#include <unordered_map>
+
+#include "absl/strings/str_cat.h"
+#include "cli/pipeline/file/keys.h"
+#include "lib/command/template.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+using State = Vertex::State;
+using Type = Vertex::Type;
+using Use = Input::Use;
+
+constexpr Duration kUnknownCost = Seconds(1);
+constexpr Duration kCostMax = Seconds(30L * 24 * 3600);  // A million of them fit into a sum.
+constexpr size_t kFailuresKeptMax = 1000;
+constexpr size_t kCycleShownMax = 10;
+
+}  // namespace
+
+Graph::Graph(Definition& pipeline, Record& record)
+    : pipeline_(pipeline),
+      record_(record),
+      tree_(pipeline, record),
+      inputs_(pipeline, tree_, dag_, std::bind_front(&Graph::NameOf, this)),
+      counts_(pipeline.settings.size()) {}
+
+absl::Status Graph::Begin(const std::set<uint32_t>& until) {
+  const uint32_t stages = pipeline_.stages.size();
+  for (uint32_t stage = 0; stage < stages; ++stage) {
+    dag_.Add({.type = Type::kValues, .stage = stage});
+    dag_.Connect(ValuesOf(stage), dag_.Add({.type = Type::kEnd, .stage = stage}));
+  }
+  if (pipeline_.is_plain()) {
+    if (absl::Status added = BeginPlain(); !added.ok()) return added;
+  }
+  for (uint32_t stage = 0; stage < stages; ++stage) BeginStage(stage);
+  Settle();
+  if (!until.empty()) KeepOnly(until);
+  return CheckCycle();
+}
+
+// The paths without placeholders get their nodes at once, so that a missing source shows early.
+void Graph::BeginStage(uint32_t index) {
+  const Stage& stage = pipeline_.stages[index];
+  if (pipeline_.is_plain()) return dag_.End(ValuesOf(index), State::kDone);
+  std::string source = stage.each.empty() ? WithEscapes(stage.options.file) : stage.each;
+  if (CleanPattern(pipeline_.folder, true, source).ok()) {
+    const NodeId files =
+        InputOf(source, index, stage.line, stage.each.empty() ? Use::kArgFile : Use::kEach);
+    dag_.Connect(files, ValuesOf(index));
+    Advance(files);
+  }
+  Advance(ValuesOf(index));
+  if (!dag_[ValuesOf(index)].is_open()) return;
+  const auto refuse = [&](const char* key, const std::string& why) {
+    stage_faults_.emplace(
+        index, pipeline_.Fault(stage.LineOf(key), absl::StrCat("stage '", stage.name, "': ", why)));
+  };
+  const Template script({{stage.run}, true, "{}", false, {}});
+  if (!script.error().empty()) refuse("run", InTermsOfKeys(script.error()));
+  for (const Use use : {Use::kSend, Use::kWatch}) {
+    for (std::string word : use == Use::kSend ? stage.ties.sent : stage.ties.watched) {
+      if (!IsOpen(word) && word != "." && std::ranges::count(stage.ties.returned, word) > 0) {
+        refuse("return",
+               PathText(word) + " is both an input and a product; give the product another name");
+      }
+      if (InBraces(word).empty() && CleanPattern(pipeline_.folder, true, word).ok())
+        dag_.Connect(InputOf(word, index, stage.line, use), EndOf(index));
+    }
+  }
+}
+
+absl::Status Graph::BeginPlain() {
+  std::unordered_map<std::string_view, NodeId> ids;
+  std::deque<std::pair<NodeId, Words>> after;
+  size_t edges = 0;
+  for (auto& tasks = pipeline_.tasks; !tasks.empty(); tasks.pop_front()) {
+    Ties& ties = tasks.front().ties;
+    edges += ties.sent.size() + ties.watched.size() + ties.after.size();
+    if (edges > kEdgesMax) return pipeline_.Fault(tasks.front().task.line, kTooManyEdges);
+    NodeId id = 0;
+    absl::Status added = AddTask(tasks.front(), id);
+    if (const auto [twin, is_new] = ids.emplace(task(id).id, id); !is_new) {
+      return pipeline_.Fault(task(id).line, absl::StrCat("duplicate id: ", NameOf(twin->second),
+                                                         " exists already; rename one of them"));
+    }
+    if (!added.ok()) return added;
+    if (!ties.after.empty()) after.emplace_back(id, std::move(ties.after));
+  }
+  for (const auto& [id, names] : after) {
+    for (const std::string& name : names) {
+      const auto parent = ids.find(name);
+      if (parent == ids.end())
+        return pipeline_.Fault(task(id).line, absl::StrCat("task ", PathText(task(id).id),
+                                                           ": after: unknown id ", PathText(name)));
+      dag_.Connect(parent->second, id);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Graph::Expand(uint32_t stage) {
+  Words matches;
+  for (const NodeId source : dag_[ValuesOf(stage)].parents) {
+    if (!inputs_[source].fault.ok()) return inputs_[source].fault;
+    if (inputs_[source].use == Use::kEach) matches = inputs_[source].paths;
+  }
+  auto tasks = TasksOfStage(pipeline_, stage, matches, kTasksMax - tasks_.size());
+  if (!tasks.ok()) return tasks.status();
+  std::set<NodeId> after;
+  for (const std::string& name : pipeline_.stages[stage].ties.after)
+    after.insert(EndOf(*pipeline_.FindStage(name)));
+  for (NodeId id = 0; !tasks->empty(); tasks->pop_front()) {
+    if (absl::Status added = AddTask(tasks->front(), id); !added.ok()) return added;
+    for (const NodeId end : after) dag_.Connect(end, id);
+  }
+  for (const NodeId end : after) dag_.Connect(end, EndOf(stage));  // The stage may have no task.
+  return absl::OkStatus();
+}
+
+absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
+  const uint32_t stage = pipeline_.settings[made.task.settings].stage;
+  id = dag_.Add({.type = Type::kTask,
+                 .is_wanted = dag_[ValuesOf(stage)].is_wanted,
+                 .stage = stage,
+                 .index = static_cast<uint32_t>(tasks_.size())});
+  TaskNode& added = tasks_.emplace_back(TaskNode{std::move(made.task)});
+  added.has_returns = !made.ties.returned.empty();
+  const std::optional<Duration> last = record_.NotePresent(added.id);
+  added.cost = added.cost ? std::min(*added.cost, kCostMax) : last ? last : MeanCost(stage);
+  ++counts_[added.settings].all;
+  has_ranks_ = false;
+  dag_.Connect(ValuesOf(stage), id);
+  dag_.Connect(id, EndOf(stage));
+  for (const Use use : {Use::kSend, Use::kWatch}) {
+    for (std::string& pattern : use == Use::kSend ? made.ties.sent : made.ties.watched) {
+      dag_.Connect(InputOf(std::move(pattern), added.settings, added.line, use), id);
+    }
+  }
+  for (const std::string& pattern : made.ties.returned) {
+    if (IsOpen(pattern)) {
+      inputs_.AddOpen(id, pattern);
+    } else if (const auto rival = tree_.Promise(id, stage, WithoutEscapes(pattern))) {
+      return pipeline_.Fault(
+          pipeline_.is_plain() ? added.line : pipeline_.stages[stage].LineOf("return"),
+          Conflict(id, *rival, WithoutEscapes(pattern)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Without a scratch folder, no file travels.
+NodeId Graph::InputOf(std::string pattern, uint32_t settings, uint32_t line, Use use) {
+  if (use == Use::kSend && !pipeline_.settings[settings].has_scratch()) use = Use::kWatch;
+  return inputs_.NodeOf({std::move(pattern), settings, line, use});
+}
+
+absl::Status Graph::FirstFault() const {
+  for (const auto& [stage, fault] : stage_faults_) {
+    if (dag_[ValuesOf(stage)].is_wanted) return fault;
+  }
+  for (NodeId id = 0; id < dag_.size(); ++id) {
+    if (dag_[id].type == Type::kFiles && dag_[id].is_wanted &&
+        absl::IsInvalidArgument(inputs_[id].fault))
+      return inputs_[id].fault;
+  }
+  return absl::OkStatus();
+}
+
+std::optional<NodeId> Graph::TakeReady() {
+  if (ready_.empty()) return std::nullopt;
+  std::ranges::pop_heap(ready_, std::greater());
+  const NodeId id = ready_.back().second;
+  ready_.pop_back();
+  return id;
+}
+
+void Graph::MarkSent(NodeId id) {
+  if (std::exchange(dag_[id].state, State::kSent) == State::kWaiting)
+    --counts_[task(id).settings].unsent;
+}
+
+void Graph::PutBack(NodeId id) {
+  if (std::exchange(dag_[id].state, State::kWaiting) == State::kSent)
+    ++counts_[task(id).settings].unsent;
+  ready_.emplace_back(-dag_[id].rank, id);
+  std::ranges::push_heap(ready_, std::greater());
+}
+
+absl::Status Graph::Admit(NodeId id, const FileSet& products) {
+  for (const FileAt& product : products) {
+    const std::optional<NodeId> rival =
+        IsWithin(product.path, ".fanmill") ? kNoNode : tree_.Add(id, dag_[id].stage, product);
+    if (rival) return absl::InvalidArgumentError(Conflict(id, *rival, product.path));
+  }
+  for (const FileAt& product : products) record_.MarkProduct(product.path, dag_[id].stage);
+  return absl::OkStatus();
+}
+
+void Graph::End(NodeId id, State state) {
+  MarkSent(id);
+  dag_.End(id, state);
+  Settle();
+}
+
+void Graph::Fail(NodeId id, const std::string& cause) {
+  if (failures_.size() < kFailuresKeptMax && dag_[id].is_wanted) {
+    failures_.emplace_back().set_cause(cause);
+    failures_.back().set_id(dag_[id].is_task() ? task(id).id
+                                               : pipeline_.stages[dag_[id].stage].name);
+  }
+  dag_[id].is_task() ? End(id, State::kFailed) : dag_.End(id, State::kFailed);
+}
+
+// A new task is released when its stage's values are done, and new files need a first look.
+void Graph::Settle() {
+  for (bool moves = true; moves;) {
+    for (; advanced_ < dag_.size(); ++advanced_) {
+      if (dag_[advanced_].type == Type::kFiles) Advance(advanced_);
+    }
+    const std::vector<NodeId> released = dag_.TakeReleased();
+    for (const NodeId id : released) Advance(id);
+    moves = !released.empty();
+  }
+  const std::vector<NodeId> skipped = dag_.TakeSkipped();
+  if (!has_ranks_) return Rank();
+  for (const NodeId id : skipped) {
+    if (dag_[id].is_task() && dag_[id].is_wanted) --counts_[task(id).settings].unsent;
+  }
+}
+
+void Graph::Advance(NodeId id) {
+  const Vertex& node = dag_[id];
+  if (node.state != State::kWaiting || node.missing > 0) return;
+  if (node.type == Type::kFiles) return inputs_.Advance(id);
+  if (node.is_task()) return node.is_wanted ? PutBack(id) : void();
+  const absl::Status expanded = node.type == Type::kValues ? Expand(node.stage) : absl::OkStatus();
+  if (expanded.ok()) return dag_.End(id, State::kDone);
+  stage_faults_.emplace(node.stage, expanded);
+  Fail(id, std::string(expanded.message()));
+}
+
+// A stage with unknown values is wanted whole, with all stages that it may need.
+void Graph::KeepOnly(const std::set<uint32_t>& stages) {
+  for (NodeId id = 0; id < dag_.size(); ++id) dag_[id].is_wanted = false;
+  std::vector<NodeId> wanted;
+  std::ranges::transform(stages, std::back_inserter(wanted), EndOf);
+  while (!wanted.empty()) {
+    Vertex& node = dag_[wanted.back()];
+    wanted.pop_back();
+    if (std::exchange(node.is_wanted, true)) continue;
+    wanted.insert(wanted.end(), node.parents.begin(), node.parents.end());
+    if (node.type != Type::kValues || !node.is_open()) continue;
+    wanted.push_back(EndOf(node.stage));
+    for (const uint32_t above : inputs_.GuessParents(node.stage)) wanted.push_back(EndOf(above));
+  }
+  std::erase_if(ready_, [this](const auto& entry) { return !dag_[entry.second].is_wanted; });
+  std::erase_if(failures_, [this](const rows::Failure& failure) {
+    return !dag_[ValuesOf(*pipeline_.FindStage(failure.id()))].is_wanted;
+  });
+  Rank();
+}
+
+void Graph::Rank() {
+  has_ranks_ = true;
+  for (Counts& counts : counts_) counts.unsent = 0;
+  const std::vector<NodeId> order = dag_.InOrder();
+  for (const NodeId id : order | std::views::reverse) {
+    Vertex& node = dag_[id];
+    if (!node.is_open()) continue;
+    node.rank = {};
+    if (!node.is_wanted) continue;
+    for (const NodeId child : node.children) node.rank = std::max(node.rank, dag_[child].rank);
+    if (node.type == Type::kValues) node.rank += MeanCost(node.stage).value_or(kUnknownCost);
+    if (!node.is_task()) continue;
+    node.rank += std::max(task(id).cost.value_or(kUnknownCost), Micros(1));
+    if (node.state == State::kWaiting) ++counts_[task(id).settings].unsent;
+  }
+  for (auto& [rank, id] : ready_) rank = -dag_[id].rank;
+  std::ranges::make_heap(ready_, std::greater());
+}
+
+std::optional<Duration> Graph::MeanCost(uint32_t stage) const {
+  const uint64_t declared = pipeline_.is_plain() ? 0 : pipeline_.settings[stage].spec.expected_us();
+  if (declared > 0) return std::min(Micros(declared), kCostMax);
+  const Record::StageCosts& costs = record_.CostsOf(stage);
+  return costs.tasks == 0 ? std::nullopt
+                          : std::optional(costs.total / static_cast<int64_t>(costs.tasks));
+}
+
+// A stage that has not ended may still return its old products.
+Words Graph::Leftovers() {
+  Words paths = tree_.Leftovers();
+  std::erase_if(paths, [this](const std::string& path) {
+    const int stage = record_.StageOfFile(path);
+    if (stage < 0 || dag_[EndOf(stage)].has_succeeded()) return false;
+    return !IsExpanded(stage) || std::ranges::any_of(pipeline_.stages[stage].ties.returned, IsOpen);
+  });
+  return paths;
+}
+
+absl::Status Graph::CheckCycle() const {
+  std::vector<NodeId> cycle = dag_.FindCycle();
+  if (cycle.empty()) return absl::OkStatus();
+  std::ranges::rotate(
+      cycle, std::ranges::find_if(cycle, [this](NodeId id) { return dag_[id].is_task(); }));
+  cycle.push_back(cycle[0]);
+  std::string text = "a cycle: task " + PathText(task(cycle[0]).id);
+  for (size_t i = 1; i < std::min(cycle.size(), 2 * kCycleShownMax); ++i) {
+    if (dag_[cycle[i - 1]].is_task()) text += i == 1 ? " waits for " : ", which waits for ";
+    text += dag_[cycle[i]].is_task() ? NameOf(cycle[i])
+                                     : PathText(WithoutEscapes(inputs_[cycle[i]].pattern)) + " of ";
+  }
+  return pipeline_.Fault(
+      task(cycle[0]).line,
+      text + (cycle.size() > 2 * kCycleShownMax ? "..." : "") + "; remove one of these edges");
+}
+
+std::string Graph::NameOf(NodeId id) const {
+  return absl::StrCat("task ", PathText(task(id).id), " (line ", task(id).line, ")");
+}
+
+std::string Graph::Conflict(NodeId id, NodeId rival, const std::string& path) const {
+  if (rival != kNoNode) {
+    return absl::StrCat(NameOf(rival), " and ", NameOf(id), " both return ", PathText(path),
+                        "; give each product a name of its own");
+  }
+  return absl::StrCat(NameOf(id), " returns ", PathText(path),
+                      ", which is an input of its own stage or of a stage above; give the product "
+                      "another name. If it is an old product, delete it");
+}
+
+}  // namespace fanmill::pipeline

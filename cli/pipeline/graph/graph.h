@@ -1,0 +1,100 @@
+// Graph: the tasks of a pipeline. It expands each stage when its values are known, and hands out
+// the tasks whose inputs exist, the highest rank first. It neither runs a task nor writes a file.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_GRAPH_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_GRAPH_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/graph/inputs.h"
+
+namespace fanmill::pipeline {
+
+struct TaskNode : Task {
+  Duration ready{0};  // This time and the next two count from 1970.
+  Duration start{0};
+  Duration end{0};  // 0: it has not run
+  Duration run{0};
+  uint64_t identity = 0;  // of its execution, for `after`
+  bool has_returns = false;
+};
+
+class Graph {
+ public:
+  // The arguments outlive it. It takes the tasks out of the definition.
+  Graph(Definition& pipeline, Record& record);
+
+  // With `until`, only those stages and their ancestors are wanted. An error ends the graph's use.
+  absl::Status Begin(const std::set<uint32_t>& until);
+  // Returns the first fault of a wanted input or stage. Such a fault only fails its tasks.
+  absl::Status FirstFault() const;
+
+  std::optional<NodeId> TakeReady();
+  bool has_ready() const { return !ready_.empty(); }
+  void MarkSent(NodeId task);
+  // Makes a taken task ready again, whether it was sent or not.
+  void PutBack(NodeId task);
+  // Gives the paths to the task, unless they are inputs or products of another one.
+  absl::Status Admit(NodeId task, const FileSet& products);
+  void End(NodeId task, Vertex::State state);
+  void Fail(NodeId id, const std::string& cause);
+
+  const Definition& pipeline() const { return pipeline_; }
+  const Dag& dag() const { return dag_; }
+  const Inputs& inputs() const { return inputs_; }
+  TaskNode& task(NodeId id) { return tasks_[dag_[id].index]; }
+  const TaskNode& task(NodeId id) const { return tasks_[dag_[id].index]; }
+  const Settings& SettingsOf(NodeId id) const { return pipeline_.settings[task(id).settings]; }
+  bool IsExpanded(uint32_t stage) const { return dag_[ValuesOf(stage)].has_succeeded(); }
+  // Returns the declared or recorded run time of one task of the stage.
+  std::optional<Duration> MeanCost(uint32_t stage) const;
+  uint64_t RecordedTasks(uint32_t stage) const { return record_.CostsOf(stage).tasks; }
+  // These count the tasks with the settings: all, and those that may still be sent.
+  uint32_t TasksWith(uint32_t settings) const { return counts_[settings].all; }
+  uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
+  const std::vector<rows::Failure>& failures() const { return failures_; }
+  Words Leftovers();
+
+ private:
+  struct Counts {
+    uint32_t all = 0;
+    uint32_t unsent = 0;
+  };
+
+  void BeginStage(uint32_t index);
+  absl::Status BeginPlain();
+  absl::Status Expand(uint32_t stage);
+  absl::Status AddTask(NewTask& made, NodeId& id);
+  NodeId InputOf(std::string pattern, uint32_t settings, uint32_t line, Input::Use use);
+  void Settle();
+  void Advance(NodeId id);
+  void KeepOnly(const std::set<uint32_t>& stages);
+  void Rank();
+  absl::Status CheckCycle() const;
+  std::string NameOf(NodeId id) const;
+  std::string Conflict(NodeId task, NodeId rival, const std::string& path) const;
+
+  Definition& pipeline_;
+  Record& record_;
+  FileTree tree_;
+  Dag dag_;
+  Inputs inputs_;
+  std::deque<TaskNode> tasks_;
+  std::vector<Counts> counts_;
+  NodeId advanced_ = 0;  // The nodes from here on are new.
+  bool has_ranks_ = false;
+  std::vector<std::pair<Duration, NodeId>> ready_;  // a heap of negative ranks
+  std::map<uint32_t, absl::Status> stage_faults_;
+  std::vector<rows::Failure> failures_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_GRAPH_H_

@@ -1,0 +1,170 @@
+#include "cli/pipeline/graph/inputs.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/count_text.h"
+#include "lib/core/limits.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr const char* kKeysOfUses[] = {"send", "watch", "each", "arg-file"};
+
+}  // namespace
+
+NodeId Inputs::NodeOf(Input input) {
+  for (auto [next, end] = by_pattern_.equal_range(input.pattern); next != end; ++next) {
+    const Input& known = (*this)[next->second];
+    if (known.settings == input.settings && known.use == input.use) return next->second;
+  }
+  const NodeId id = dag_.Add({.type = Vertex::Type::kFiles,
+                              .stage = pipeline_.settings[input.settings].stage,
+                              .index = static_cast<uint32_t>(inputs_.size())});
+  by_pattern_.emplace(inputs_.emplace_back(std::move(input)).pattern, id);
+  return id;
+}
+
+// If all tasks of a stage share a pattern, a reader waits for the stage instead of for each task.
+void Inputs::AddOpen(NodeId task, const std::string& pattern) {
+  std::string start = LiteralStart(pattern);
+  const auto is_shared = [&](const StageGlob& glob) { return glob.shared_start() == start; };
+  if (std::ranges::any_of(tree_.ReturnsOf(dag_[task].stage), is_shared)) return;
+  open_.emplace(std::move(start), OpenReturn{task, pattern});
+}
+
+void Inputs::Advance(NodeId id) {
+  Input& input = inputs_[dag_[id].index];
+  const FileTree::Query query = QueryOf(input);
+  FileTree::Found found = tree_.Find(query);
+  std::vector<NodeId> parents = std::move(found.deciding);
+  FindOpen(query, parents);
+  for (const NodeId producer : found.producers) {
+    // The names of promised files are enough for `each`.
+    if (input.use != Input::Use::kEach || dag_[producer].has_succeeded())
+      parents.push_back(producer);
+  }
+  std::ranges::sort(parents);
+  parents.erase(std::unique(parents.begin(), parents.end()), parents.end());
+  auto known = dag_[id].parents;
+  std::ranges::sort(known);
+  const bool has_room = dag_.edges() + parents.size() <= kEdgesMax + 4 * kTasksMax;
+  if (!has_room) input.fault = pipeline_.Fault(input.line, kTooManyEdges);
+  if (has_room && found.later_producer == kNoNode) {
+    for (const NodeId parent : parents) {
+      if (!std::ranges::binary_search(known, parent)) dag_.Connect(parent, id);
+    }
+    if (dag_[id].missing > 0) return;
+  }
+  input.fault.Update(FaultOf(input, found));
+  if (query.is_in_place && !found.leftovers.empty()) {
+    input.fault.Update(absl::FailedPreconditionError(absl::StrCat(
+        "with scratch = false, the task would read ", CountText(found.leftovers.size(), "leftover"),
+        " of an earlier run; delete ", PathText(std::ranges::min(found.leftovers)),
+        found.leftovers.size() > 1 ? " and the others" : "")));
+  }
+  tree_.Accept(found);
+  input.paths = std::move(found.paths);
+  dag_.End(id, Vertex::State::kDone);
+}
+
+// .fanmillignore keeps files from travelling. It must not hide the change of a watched file.
+FileTree::Query Inputs::QueryOf(const Input& input) const {
+  using Wants = FileTree::Query::Wants;
+  const Settings& settings = pipeline_.settings[input.settings];
+  const Wants values = input.pattern.ends_with('/') ? Wants::kFolders : Wants::kFiles;
+  return {input.pattern,
+          {settings.excluded.data(),
+           input.use == Input::Use::kSend ? settings.excluded.size() : settings.own_excluded},
+          pipeline_.is_plain() ? UINT32_MAX : settings.stage,
+          input.use == Input::Use::kEach ? values : Wants::kContents,
+          input.use == Input::Use::kWatch && !settings.has_scratch()};
+}
+
+void Inputs::FindOpen(const FileTree::Query& query, std::vector<NodeId>& nodes) {
+  if (query.pattern.starts_with('/') || query.pattern.starts_with("../") ||
+      (pipeline_.is_plain() && open_.empty()))
+    return;
+  const Words parts = PartsOfPath(query.pattern);
+  for (uint32_t stage = 0; !pipeline_.is_plain() && stage < query.stage; ++stage) {
+    for (const StageGlob& glob : tree_.ReturnsOf(stage)) {
+      const NodeId awaited = glob.shared_start() ? EndOf(stage) : ValuesOf(stage);
+      if (!dag_[awaited].has_succeeded() && MayOverlap(parts, glob.parts()))
+        nodes.push_back(awaited);
+    }
+  }
+  // The tree has the files of a task that has succeeded, so its patterns go.
+  const auto look = [&](auto next) {
+    const Vertex& task = dag_[next->second.task];
+    if (task.has_succeeded()) return open_.erase(next);
+    if (task.stage < query.stage && MayOverlap(parts, PartsOfPath(next->second.pattern)))
+      nodes.push_back(next->second.task);
+    return ++next;
+  };
+  std::string start = LiteralStart(query.pattern);
+  if (!HasWildcard(query.pattern) && !start.empty()) start += '/';
+  for (size_t size = 0; size < start.size(); ++size) {
+    for (auto [next, end] = open_.equal_range(std::string_view(start).substr(0, size));
+         next != end;)
+      next = look(next);
+  }
+  for (auto next = open_.lower_bound(start); next != open_.end() && next->first.starts_with(start);)
+    next = look(next);
+}
+
+absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) const {
+  const bool is_too_large = input.use == Input::Use::kSend && found.paths.size() > kFilesPerListMax;
+  if (found.error.empty() && !found.paths.empty() && !is_too_large) return absl::OkStatus();
+  const bool is_glob = HasWildcard(input.pattern);
+  const std::string path = WithoutEscapes(input.pattern);
+  const std::string shown = PathText(is_glob ? input.pattern : path);
+  const char* const producers = pipeline_.is_plain() ? "no task" : "no stage above";
+  std::string why = found.error;
+  if (found.later_producer != kNoNode) {
+    why =
+        absl::StrCat(why, " is an input here, but ", name_of_(found.later_producer),
+                     " returns it. A stage sees only sources and the products of stages above it; "
+                     "rename the product or move its stage up. If it is an old product, delete it");
+  } else if (is_too_large) {
+    why = absl::StrCat(shown, " has more than ", kFilesPerListMax,
+                       " files; merge them in two stages, or use scratch = false");
+  } else if (why.empty() && !found.leftovers.empty()) {
+    why = absl::StrCat(shown, " has only leftovers of an earlier run, such as ",
+                       PathText(found.leftovers[0]), ", which ", producers,
+                       " returns. To use one as a source, copy it to another name");
+  } else if (why.empty() && (is_glob || input.use == Input::Use::kEach)) {
+    why = absl::StrCat(shown, " matches no ", input.pattern.ends_with('/') ? "folder" : "file",
+                       ", and ", producers, " returns one");
+  } else if (why.empty()) {
+    // All files of the folder may be excluded.
+    if (S_ISDIR(Stamp::Of(PathIn(pipeline_.folder, path)).mode)) return absl::OkStatus();
+    why = absl::StrCat(shown, " does not exist, and ", producers, " returns it");
+  }
+  const Settings& settings = pipeline_.settings[input.settings];
+  const Stage& stage = pipeline_.stages[settings.stage];
+  const bool was_sent =
+      input.use == Input::Use::kWatch && !settings.has_scratch() && !stage.lines.contains("watch");
+  const char* const key = kKeysOfUses[was_sent ? 0 : static_cast<int>(input.use)];
+  return pipeline_.Fault(pipeline_.is_plain() ? input.line : stage.LineOf(key),
+                         absl::StrCat("stage '", stage.name, "': ", why));
+}
+
+std::set<uint32_t> Inputs::GuessParents(uint32_t index) const {
+  const Stage& stage = pipeline_.stages[index];
+  std::set<uint32_t> parents;
+  for (const std::string& name : stage.ties.after) parents.insert(*pipeline_.FindStage(name));
+  for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
+    for (const std::string& word : *words) {
+      const StageGlob read(stage, word);
+      const auto overlaps = [&](const StageGlob& glob) {
+        return MayOverlap(read.parts(), glob.parts());
+      };
+      for (uint32_t above = 0; above < index; ++above) {
+        if (std::ranges::any_of(tree_.ReturnsOf(above), overlaps)) parents.insert(above);
+      }
+    }
+  }
+  return parents;
+}
+
+}  // namespace fanmill::pipeline

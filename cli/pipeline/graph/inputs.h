@@ -1,0 +1,79 @@
+// Inputs: the edges that follow from paths. Each path or glob is one node between the tasks that
+// return its files and the tasks that read them.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_INPUTS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_INPUTS_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/graph/dag.h"
+
+namespace fanmill::pipeline {
+
+// Each stage has two nodes, which come before all others.
+inline NodeId ValuesOf(uint32_t stage) { return 2 * stage; }
+inline NodeId EndOf(uint32_t stage) { return 2 * stage + 1; }
+
+struct Input {
+  enum class Use : uint8_t { kSend, kWatch, kEach, kArgFile };
+
+  std::string pattern;
+  uint32_t settings;
+  uint32_t line;
+  Use use;
+  Words paths = {};         // once its node is done
+  absl::Status fault = {};  // It fails the readers.
+};
+
+class Inputs {
+ public:
+  using NameOf = std::function<std::string(NodeId task)>;
+
+  // The references outlive it.
+  Inputs(const Definition& pipeline, FileTree& tree, Dag& dag, NameOf name_of)
+      : pipeline_(pipeline), tree_(tree), dag_(dag), name_of_(std::move(name_of)) {}
+
+  // Returns the node, which is new only at the first use.
+  NodeId NodeOf(Input input);
+  const Input& operator[](NodeId id) const { return inputs_[dag_[id].index]; }
+
+  // Records that the task may return any match of the pattern.
+  void AddOpen(NodeId task, const std::string& pattern);
+
+  // Connects the node to all that may still change its files. If there is nothing, it is done.
+  void Advance(NodeId id);
+
+  // Returns the stages above whose `return` may overlap a path of this stage.
+  std::set<uint32_t> GuessParents(uint32_t index) const;
+
+ private:
+  struct OpenReturn {
+    NodeId task;
+    std::string pattern;
+  };
+
+  FileTree::Query QueryOf(const Input& input) const;
+  void FindOpen(const FileTree::Query& query, std::vector<NodeId>& nodes);
+  absl::Status FaultOf(const Input& input, const FileTree::Found& found) const;
+
+  const Definition& pipeline_;
+  FileTree& tree_;
+  Dag& dag_;
+  const NameOf name_of_;
+  std::deque<Input> inputs_;
+  std::unordered_multimap<std::string_view, NodeId> by_pattern_;
+  std::multimap<std::string, OpenReturn, std::less<>> open_;  // by their LiteralStart
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_INPUTS_H_

@@ -1,0 +1,181 @@
+#include "cli/pipeline/graph/record.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr int kStampNumbers = 7;
+constexpr int64_t kRunUsMax = 1'000'000'000'000;  // A million of them fit into a sum.
+constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
+
+std::string SuccessRow(const std::string& success) {
+  rows::RecordRow row;
+  row.set_success(success);
+  return row.SerializeAsString();
+}
+
+bool IsPlausible(const rows::Success& success) {
+  const auto is_time = [](int64_t us) { return us >= 0 && us <= kUnixUsMax; };
+  return is_time(success.ready_unix_us()) && is_time(success.start_unix_us()) &&
+         is_time(success.end_unix_us()) && is_time(success.run_us());
+}
+
+}  // namespace
+
+Record::Record(std::string path, const Definition& pipeline)
+    : pipeline_(pipeline),
+      boot_(BootId() | 1),
+      log_(std::move(path)),
+      costs_(pipeline.stages.size()) {
+  for (const Stage& stage : pipeline.stages) stages_.emplace(stage.name, stages_.size());
+}
+
+absl::Status Record::Read() {
+  rows::RecordRow row;
+  rows::Success success;
+  absl::Status read = log_.Read([&](std::string_view bytes) {
+    if (!row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
+    for (const rows::File& file : row.files()) Take(file);
+    if (row.has_listing()) listings_[row.listing().digest()] = bytes;
+    if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success))
+      Take(success, row.success());
+  });
+  for (const auto& [id, entry] : by_id_) {
+    if (entry.stage < 0 || costs_[entry.stage].tasks == kTasksMax) continue;
+    ++costs_[entry.stage].tasks;
+    costs_[entry.stage].total += entry.run;
+  }
+  read_bytes_ = log_.size();
+  return read;
+}
+
+absl::Status Record::Tidy() {
+  const auto is_gone = [this](const auto& file) {
+    return !file.second.is_current &&
+           Stamp::OfName(AT_FDCWD, PathIn(pipeline_.folder, file.first).c_str()).mode == 0;
+  };
+  const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
+  absl::Status flushed = log_.Flush();
+  if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
+    return flushed;
+  std::string live(RowLog::kHead);
+  live.reserve(log_.size());
+  for (const auto& [path, file] : files_) RowLog::Frame(RowOf(path, file), live);
+  rows::Success success;
+  for (const auto& [id, entry] : by_id_) {
+    success.ParseFromString(entry.success);
+    if (!entry.is_present &&
+        (success.products().empty() || !files_.contains(success.products().rbegin()->name())))
+      continue;
+    RowLog::Frame(SuccessRow(entry.success), live);
+    for (const rows::Hashed& input : success.inputs()) {
+      if (const auto listing = listings_.extract(input.digest()))
+        RowLog::Frame(listing.mapped(), live);
+    }
+  }
+  if (!has_forgotten && live.size() > log_.size() / 2) return absl::OkStatus();
+  const mode_t mode = Stamp::Of(log_.path()).mode;
+  // The old file stays valid if the disk has no room for the new one.
+  if (ReplaceFile(log_.path(), live).ok() && mode != 0) chmod(log_.path().c_str(), mode);
+  return absl::OkStatus();
+}
+
+int Record::StageOfFile(const std::string& path) const {
+  const auto file = files_.find(path);
+  return file == files_.end() ? kSource : file->second.stage;
+}
+
+void Record::SaveFile(const std::string& path) { log_.Add(RowOf(path, files_[path])); }
+
+void Record::MarkProduct(const std::string& path, uint32_t stage) {
+  const auto index = static_cast<int16_t>(stage);
+  if (std::exchange(files_[path].stage, index) != index) SaveFile(path);
+}
+
+bool Record::FindById(const std::string& id, rows::Success& success) const {
+  const auto entry = by_id_.find(id);
+  return entry != by_id_.end() && success.ParseFromString(entry->second.success);
+}
+
+bool Record::FindByKey(const std::string& key, rows::Success& success) const {
+  const auto entry = by_key_.find(std::hash<std::string>()(key));
+  return entry != by_key_.end() && success.ParseFromString(entry->second->success) &&
+         success.key() == key;
+}
+
+void Record::Add(const rows::Success& success) {
+  Entry& entry = Take(success, success.SerializeAsString());
+  entry.is_present = true;
+  log_.Add(SuccessRow(entry.success));
+}
+
+std::optional<Duration> Record::NotePresent(const std::string& id) {
+  const auto entry = by_id_.find(id);
+  if (entry == by_id_.end()) return std::nullopt;
+  entry->second.is_present = true;
+  return entry->second.run;
+}
+
+rows::Listing Record::FindListing(const std::string& digest) const {
+  rows::RecordRow row;
+  if (listings_.contains(digest)) row.ParseFromString(listings_.at(digest));
+  return row.listing();
+}
+
+void Record::Add(const rows::Listing& listing) {
+  if (listings_.contains(listing.digest())) return;
+  rows::RecordRow row;
+  *row.mutable_listing() = listing;
+  log_.Add(listings_[listing.digest()] = row.SerializeAsString());
+}
+
+void Record::Take(const rows::File& row) {
+  File& file = files_[row.path()] = {{}, IndexOf(row.stage()), row.boot() != 0};
+  if (row.stamp_size() != kStampNumbers || (file.is_unsynced && row.boot() != boot_)) return;
+  file.version.digest = Digest::From(row.digest());
+  Stamp& stamp = file.version.stamp;
+  stamp.inode = row.stamp(0);
+  stamp.size = row.stamp(1);
+  stamp.modified_ns = row.stamp(2);
+  stamp.changed_s = row.stamp(3);
+  stamp.changed_ns = row.stamp(4);
+  stamp.links = row.stamp(5);
+  stamp.mode = row.stamp(6);
+}
+
+Record::Entry& Record::Take(const rows::Success& success, std::string bytes) {
+  Entry& entry = by_id_[success.id()];
+  entry = {std::move(bytes), Micros(std::min(success.run_us(), kRunUsMax)),
+           IndexOf(success.stage())};
+  by_key_[std::hash<std::string>()(success.key())] = &entry;
+  return entry;
+}
+
+std::string Record::RowOf(const std::string& path, const File& file) const {
+  rows::RecordRow whole;
+  rows::File& row = *whole.add_files();
+  row.set_path(path);
+  if (file.stage != kSource)
+    row.set_stage(file.stage >= 0 ? pipeline_.stages[file.stage].name : "?");
+  const Stamp& stamp = file.version.stamp;
+  if (stamp.is_young || stamp.mode == 0) return whole.SerializeAsString();
+  row.set_digest(file.version.digest.text());
+  row.set_boot(file.is_unsynced ? boot_ : 0);
+  const auto add = [&row](auto... numbers) { (row.add_stamp(static_cast<int64_t>(numbers)), ...); };
+  add(stamp.inode, stamp.size, stamp.modified_ns, stamp.changed_s, stamp.changed_ns, stamp.links,
+      stamp.mode);
+  return whole.SerializeAsString();
+}
+
+int16_t Record::IndexOf(const std::string& stage) const {
+  if (stage.empty()) return kSource;
+  const auto index = stages_.find(stage);
+  return index == stages_.end() ? kOfRemovedStage : index->second;
+}
+
+}  // namespace fanmill::pipeline

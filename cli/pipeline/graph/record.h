@@ -1,0 +1,92 @@
+// Record: the last success of each task, and the facts about the files that runs have read or
+// written. Reuse checks the files themselves, so a lost or outdated row only repeats work.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_RECORD_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_RECORD_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/file/definition.h"
+#include "cli/pipeline/graph/file_version.h"
+#include "cli/pipeline/graph/row_log.h"
+#include "proto/pipeline.pb.h"
+
+namespace fanmill::pipeline {
+
+namespace rows = ::fanmill::v1::pipeline;
+
+class Record {
+ public:
+  static constexpr int16_t kSource = -1;
+  static constexpr int16_t kOfRemovedStage = -2;  // Such a product has become a source.
+
+  struct File {
+    FileVersion version;
+    int16_t stage = kSource;
+    bool is_unsynced = false;
+    bool is_current = false;  // This process has checked the version.
+  };
+
+  struct StageCosts {
+    uint64_t tasks = 0;
+    Duration total{0};
+  };
+
+  // The definition outlives it.
+  Record(std::string path, const Definition& pipeline);
+
+  absl::Status Read();
+  // The changes reach the disk through it. Without Open, they stay in memory.
+  RowLog& log() { return log_; }
+  // Forgets deleted files and their tasks, and rewrites the file if half of it is dead. Call it
+  // last.
+  absl::Status Tidy();
+
+  std::unordered_map<std::string, File>& files() { return files_; }
+  int StageOfFile(const std::string& path) const;
+  void SaveFile(const std::string& path);
+  // Call it before the product appears, so that no later run takes it for a source.
+  void MarkProduct(const std::string& path, uint32_t stage);
+
+  bool FindById(const std::string& id, rows::Success& success) const;
+  bool FindByKey(const std::string& key, rows::Success& success) const;
+  void Add(const rows::Success& success);
+  // Returns the task's last run time. Tidy keeps the task.
+  std::optional<Duration> NotePresent(const std::string& id);
+  const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }
+
+  rows::Listing FindListing(const std::string& digest) const;
+  void Add(const rows::Listing& listing);
+
+ private:
+  struct Entry {
+    std::string success;  // serialised
+    Duration run{0};
+    int16_t stage = 0;
+    bool is_present = false;
+  };
+
+  void Take(const rows::File& row);
+  Entry& Take(const rows::Success& success, std::string bytes);
+  std::string RowOf(const std::string& path, const File& file) const;
+  int16_t IndexOf(const std::string& stage) const;
+
+  const Definition& pipeline_;
+  const uint64_t boot_;
+  RowLog log_;
+  uint64_t read_bytes_ = 0;
+  std::unordered_map<std::string, int16_t> stages_;
+  std::unordered_map<std::string, File> files_;
+  std::unordered_map<std::string, Entry> by_id_;
+  std::unordered_map<size_t, const Entry*> by_key_;        // by a hash of the key
+  std::unordered_map<std::string, std::string> listings_;  // their whole rows
+  std::vector<StageCosts> costs_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_RECORD_H_

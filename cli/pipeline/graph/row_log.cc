@@ -1,0 +1,93 @@
+#include "cli/pipeline/graph/row_log.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+
+#include "absl/strings/str_cat.h"
+#include "cli/output/text_file.h"
+#include "lib/files/paths.h"
+#include "lib/journal/crc32c.h"
+#include "lib/os/process.h"
+#include "lib/os/stamp.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr size_t kFrameBytes = 8;
+
+uint32_t NumberAt(std::string_view bytes) {
+  uint32_t number = 0;
+  for (int i = 3; i >= 0; --i) number = number << 8 | static_cast<uint8_t>(bytes[i]);
+  return number;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  if (file.get() >= 0) {
+    std::string bytes(Stamp::Of(file.get()).size, '\0');
+    if (ReadAllAt(file.get(), bytes, 0)) return bytes;
+  }
+  const int error = errno;
+  return absl::Status(
+      error == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kPermissionDenied,
+      absl::StrCat("cannot read ", PathText(path), ": ", ErrorText(error)));
+}
+
+absl::Status DiskError(const std::string& path, int error) {
+  return absl::PermissionDeniedError(cli::CouldNotWrite(path, error).message());
+}
+
+absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
+  const absl::StatusOr<std::string> bytes = ReadWholeFile(path_);
+  if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? absl::OkStatus() : bytes.status();
+  std::string_view rest = *bytes;
+  if (!rest.starts_with(kHead)) {
+    const size_t number = kHead.size() - 2;
+    const size_t end = rest.find_first_not_of("0123456789", number);
+    if (!rest.starts_with(kHead.substr(0, number)) || end == rest.npos || rest[end] != '\n')
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(PathText(path_) +
+                                         " is from a newer version of Fanmill; use that version, "
+                                         "or delete the file to run all tasks again");
+  }
+  for (rest.remove_prefix(kHead.size()); rest.size() > kFrameBytes;) {
+    const std::string_view row = rest.substr(kFrameBytes, NumberAt(rest));
+    if (row.empty() || row.size() != NumberAt(rest) || Crc32c(row) != NumberAt(rest.substr(4)))
+      break;
+    take(row);
+    rest.remove_prefix(kFrameBytes + row.size());
+  }
+  size_ = bytes->size() - rest.size();
+  return absl::OkStatus();
+}
+
+absl::Status RowLog::Open(mode_t mode) {
+  file_ = FileDescriptor(open(path_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode));
+  if (file_.get() < 0 ||
+      (Stamp::Of(file_.get()).size != size_ && ftruncate(file_.get(), size_) != 0))
+    return DiskError(path_, errno);
+  if (size_ == 0) waiting_.insert(0, kHead);
+  return Flush();
+}
+
+absl::Status RowLog::Flush() {
+  if (!WriteAllAt(file_.get(), waiting_, size_)) return DiskError(path_, errno);
+  size_ += std::exchange(waiting_, {}).size();
+  return absl::OkStatus();
+}
+
+absl::Status RowLog::Sync() const {
+  return fdatasync(file_.get()) == 0 ? absl::OkStatus() : DiskError(path_, errno);
+}
+
+void RowLog::Frame(std::string_view row, std::string& to) {
+  for (const uint32_t number : {static_cast<uint32_t>(row.size()), Crc32c(row)}) {
+    for (int shift = 0; shift < 32; shift += 8) to += static_cast<char>(number >> shift);
+  }
+  to += row;
+}
+
+}  // namespace fanmill::pipeline

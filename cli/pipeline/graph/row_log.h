@@ -1,0 +1,52 @@
+// RowLog: a file of appended rows. It starts with a line that has the format's number. Each row has
+// its size and its CRC32C, both of 4 bytes and little-endian. A damaged row ends the file.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_ROW_LOG_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_ROW_LOG_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/os/file.h"
+
+namespace fanmill::pipeline {
+
+// Returns kNotFound if the file is missing.
+absl::StatusOr<std::string> ReadWholeFile(const std::string& path);
+
+// Returns kPermissionDenied, because kUnavailable stands for a silent cluster.
+absl::Status DiskError(const std::string& path, int error);
+
+class RowLog {
+ public:
+  static constexpr std::string_view kHead = "fanmill rows 1\n";
+
+  explicit RowLog(std::string path) : path_(std::move(path)) {}
+
+  // Call it first. A missing file has no rows, and a newer format is an error.
+  absl::Status Read(absl::FunctionRef<void(std::string_view)> take);
+  // It creates the file, and cuts off a damaged end.
+  absl::Status Open(mode_t mode);
+  // The row waits in memory until Flush.
+  void Add(std::string_view row) { Frame(row, waiting_); }
+  absl::Status Flush();
+  absl::Status Sync() const;  // It may run beside the other methods.
+
+  static void Frame(std::string_view row, std::string& to);
+  const std::string& path() const { return path_; }
+  uint64_t size() const { return size_; }
+
+ private:
+  const std::string path_;
+  FileDescriptor file_;
+  uint64_t size_ = 0;
+  std::string waiting_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_ROW_LOG_H_

@@ -1,0 +1,60 @@
+#include "cli/pipeline/graph/versions.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace fanmill::pipeline {
+
+absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
+  Record::File& file = record_.files()[path];
+  if (file.is_current) return file.version;
+  if (requested_.contains(path)) return requested_[path];
+  const std::string whole = PathIn(folder_, path);
+  const Stamp now = Stamp::Of(whole);
+  file.is_current = now == file.version.stamp && !file.version.stamp.is_young;
+  if (file.is_current) return file.version;
+  if (request_ && now.size >= kLargeFileBytes) {
+    request_(path);
+    return requested_[path] = absl::UnavailableError(path);
+  }
+  absl::StatusOr<FileVersion> version = ReadVersion(whole);
+  if (version.ok()) Set(path, *version, false);
+  return version;
+}
+
+void Versions::OnRead(const std::string& path, const absl::StatusOr<FileVersion>& version) {
+  if (!requested_.contains(path)) return;  // A task has replaced the file meanwhile.
+  requested_[path] = version.status();
+  if (version.ok()) Set(path, *version, false);
+}
+
+bool Versions::IsBeingRead(const std::string& path) const {
+  return requested_.contains(path) && absl::IsUnavailable(requested_.at(path));
+}
+
+void Versions::Set(const std::string& path, const FileVersion& version, bool is_unsynced) {
+  requested_.erase(path);
+  Record::File& file = record_.files()[path];
+  const bool had_row = file.version.stamp.mode != 0;
+  file = {version, file.stage, is_unsynced, version.stamp.mode != 0};
+  if (had_row || !version.stamp.is_young) record_.SaveFile(path);
+}
+
+Words Versions::FindChanged() {
+  Words changed;
+  for (auto& [path, file] : record_.files()) {
+    const bool is_source = file.stage < 0;
+    const std::string whole = PathIn(folder_, path);
+    if (!file.is_current ||
+        (!file.version.stamp.is_young && (!is_source || Stamp::Of(whole) == file.version.stamp)))
+      continue;
+    if (!is_source && file.version.stamp.size >= kLargeFileBytes) continue;
+    const FileVersion now = ReadVersion(whole).value_or(FileVersion());
+    if (is_source && now.digest != file.version.digest) changed.push_back(path);
+    Set(path, now, file.is_unsynced);
+  }
+  std::ranges::sort(changed);
+  return changed;
+}
+
+}  // namespace fanmill::pipeline

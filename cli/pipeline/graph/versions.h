@@ -1,0 +1,45 @@
+// Versions: the version of each file in this run. It reads a file only if the record's stamp does
+// not prove its digest, and then keeps that version until a task replaces the file.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_VERSIONS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_VERSIONS_H_
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/graph/record.h"
+
+namespace fanmill::pipeline {
+
+class Versions {
+ public:
+  Versions(std::string folder, Record& record) : folder_(std::move(folder)), record_(record) {}
+
+  // From now on, Of does not read a large file itself. It passes the path to `request` once, and
+  // returns kUnavailable with the path as its message until OnRead.
+  void ReadLargeFilesWith(std::function<void(const std::string&)> request) {
+    request_ = std::move(request);
+  }
+  void OnRead(const std::string& path, const absl::StatusOr<FileVersion>& version);
+  bool IsBeingRead(const std::string& path) const;
+
+  absl::StatusOr<FileVersion> Of(const std::string& path);
+  void Set(const std::string& path, const FileVersion& version, bool is_unsynced);
+
+  // Returns the sources that no longer have their versions. It also reads the young files again,
+  // which spares the next run that work.
+  Words FindChanged();
+
+ private:
+  const std::string folder_;
+  Record& record_;
+  std::function<void(const std::string&)> request_;
+  std::map<std::string, absl::Status> requested_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_VERSIONS_H_

@@ -1,0 +1,198 @@
+// fanmill pipeline: its options, and the verb `run`.
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/supervisor/drivers.h"
+#include "cli/local/pipeline_site.h"
+#include "cli/local/run_options.h"
+#include "cli/local/run_state.h"
+#include "cli/pipeline/driver/flight.h"
+#include "cli/pipeline/graph/project.h"
+#include "cli/pipeline/verbs.h"
+#include "lib/client/outage.h"
+#include "lib/flags/checks.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/process.h"
+#include "lib/os/subprocess.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr char kAboutPipeline[] =
+    "Run stages that pass files to each other.\n\n"
+    "FILE lists the stages in TOML, or single tasks if its name ends in .jsonl. A task starts when "
+    "its inputs exist, and a second run repeats only what has changed. To resume a run, type the "
+    "same command again.";
+
+constexpr char kPipelineFooter[] =
+    "  fanmill pipeline plan             # which tasks would run, and why\n"
+    "  fanmill pipeline run              # on this machine\n"
+    "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
+    "  fanmill pipeline status           # likewise: wait, cancel\n"
+    "  fanmill pipeline report --html report.html\n\n"
+    "A stage in FILE:\n"
+    "  [[stage]]\n"
+    "  name = \"count\"\n"
+    "  each = \"texts/*.txt\"\n"
+    "  run = \"wc -w < {} > counts/{/.}\"\n"
+    "  send = \"{}\"\n"
+    "  return = \"counts/{/.}\"\n\n"
+    "Exit codes: 0 success, 1 a task failed or a source changed, 2 wrong usage or a fault in FILE, "
+    "3 cancelled, 4 the timeout expired, 5 the run has stopped or Fanmill itself failed, 6 a "
+    "worker did not confirm, 128+N ended by signal N.";
+
+struct Verb {
+  const char* name;
+  int (*run)(const Request&);
+  std::string_view options;
+};
+
+constexpr Verb kVerbs[] = {
+    {"plan", Plan, "--force --until --slots --json --dot"},
+    {"run", Run, "--force --until --slots --offer"},
+    {"submit", Submit, "--force --until --wait"},
+    {"status", Status, "--json"},
+    {"wait", Wait, "--timeout"},
+    {"cancel", Cancel, ""},
+    {"report", Report, "--json --html"},
+};
+
+struct Typed {
+  std::string verb;
+  Words forced;
+  Words until;
+  Request request;
+};
+
+absl::Status CheckOptions(const CommandSpec& command, const Verb& verb) {
+  for (const auto& option : command.options) {
+    const auto takes = [&](const Verb& each) {
+      return each.options.find(option->Name()) != std::string_view::npos;
+    };
+    if (!option->is_given || takes(verb)) continue;
+    const Verb* const other = std::ranges::find_if(kVerbs, takes);
+    if (other == std::end(kVerbs)) continue;
+    return absl::InvalidArgumentError(absl::StrCat("pipeline ", verb.name, " has no option ",
+                                                   option->Name(), "; drop it, or use pipeline ",
+                                                   other->name));
+  }
+  return absl::OkStatus();
+}
+
+int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typed) {
+  const Verb& verb = *std::ranges::find(kVerbs, typed.verb, &Verb::name);
+  if (const absl::Status fits = CheckOptions(command, verb); !fits.ok()) return cli::Complain(fits);
+  if (verb.run == Run && line.Names("--controller")) {
+    return cli::Complain(absl::InvalidArgumentError(
+        "pipeline run uses only this machine; for --controller, use pipeline submit --wait"));
+  }
+  Request& request = typed.request;
+  rows::Order& order = request.order;
+  order.set_run(RandomId());
+  order.set_began_unix_us(DriverTime().count());
+  std::error_code error;
+  const std::filesystem::path file = std::filesystem::absolute(request.shown, error);
+  order.set_file(std::filesystem::weakly_canonical(file.parent_path(), error) / file.filename());
+  for (std::string& entry : ProcessVariables()) order.add_variables(std::move(entry));
+  order.mutable_forced()->Assign(typed.forced.begin(), typed.forced.end());
+  order.mutable_until()->Assign(typed.until.begin(), typed.until.end());
+  order.set_umask(umask(0));
+  umask(order.umask());
+  request.state = cli::AbsolutePath(request.state.empty() ? OwnState() : request.state);
+  request.folder = RunFolder::Of(request.state, order.file());
+  // The address and the key of the user's own cluster may change with the next `fanmill up`.
+  if (!fleet::IsRecordedController(request.state, line.cluster.controller)) {
+    order.set_controller(line.cluster.controller);
+    order.set_key_file(cli::AbsolutePath(line.cluster.key));
+  }
+  order.set_insecure_network(line.cluster.insecure_network);
+  return verb.run(request);
+}
+
+void AddDriver(CommandSpec& app) {
+  const auto words = std::make_shared<std::pair<std::string, std::string>>();
+  CommandSpec& drive = *app.AddSubcommand(fleet::kDriverCommand,
+                                          "Send the tasks of a pipeline to the cluster.\n\nfanmill "
+                                          "pipeline submit starts this command.");
+  drive.heading = kUnlisted;
+  drive.option_group = kGeneralOptions;
+  drive.AddOption("RUN", words->second, "the folder of the run")->Required();
+  drive.AddOption("--state", words->first, "directory of the cluster")->ValueName("DIR");
+  drive.run = [words] { return Drive(words->first, RunFolder(words->second)); };
+}
+
+}  // namespace
+
+int Run(const Request& request) {
+  const RunFolder& folder = request.folder;
+  const rows::Order& order = request.order;
+  if (const auto file = OpenPipeline(order.file(), request.shown); !file.ok())
+    return cli::Complain(file.status());
+  const absl::StatusOr<FileDescriptor> lock = folder.Lock();
+  const auto project_lock = lock.ok() ? LockProject(order.file()) : lock.status();
+  if (!project_lock.ok()) return cli::Complain(project_lock.status());
+  // If the cluster is down, its supervisor does this later.
+  const auto replace_submitted = [&] {
+    folder.Remove("cancel");
+    const absl::StatusOr<rows::Order> submitted = folder.ReadOrder();
+    if (!folder.Has("batches") || !submitted.ok()) return absl::OkStatus();
+    folder.Remove("text");
+    cli::Say("this run replaces a submitted one, whose remaining tasks are cancelled");
+    const auto cluster = Reach(request.state, *submitted, client::kRetryPatience);
+    return cluster.ok() ? CancelLogged(**cluster, folder) : absl::OkStatus();
+  };
+  return RunHere({order, folder, request.shown, request.slots, request.offers, replace_submitted});
+}
+
+void AddCommands(CommandSpec& app, cli::CommandLine& line) {
+  const auto typed = std::make_shared<Typed>();
+  Request& request = typed->request;
+  CommandSpec& command = *app.AddSubcommand("pipeline", kAboutPipeline);
+  command.footer = kPipelineFooter;
+  command.lists_cluster_options = true;
+  Words verbs;
+  for (const Verb& verb : kVerbs) verbs.emplace_back(verb.name);
+  OneOf(command.AddOption("VERB", typed->verb, "what to do with the pipeline")->Required(), verbs);
+  command.AddOption("FILE", request.shown, "the pipeline; its paths are relative to its folder")
+      ->Check(NamesFile)
+      ->ValueName("FILE")
+      ->ShowDefault();
+  command.option_group = kExecutionOptions;
+  command
+      .AddOption("--force", typed->forced, "run the tasks of this stage even if they are reusable")
+      ->ValueName("STAGE");
+  command.AddOption("--until", typed->until, "run only this stage, and the tasks that it needs")
+      ->ValueName("STAGE");
+  cli::AddSlots(command, request.slots, "one per CPU")->text =
+      "with run and plan, use N slots; +N, -N and 50% are relative to the number of CPUs";
+  cli::AddOffers(command, request.offers,
+                 "the GPUs in $CUDA_VISIBLE_DEVICES or $ROCR_VISIBLE_DEVICES");
+  command.option_group = kOutputOptions;
+  command.AddFlag(
+      "--wait", request.wait,
+      "with submit, wait for the end and print the outputs. Ctrl-C stops only the waiting");
+  Option* const json =
+      command.AddFlag("--json", request.json, "with plan, status and report, print JSON");
+  command.AddFlag("--dot", request.dot, "with plan, print the stages and their edges for Graphviz")
+      ->Excludes(json);
+  command.AddOption("--html", request.html, "with report, write a page to FILE")
+      ->Check(NamesFile)
+      ->ValueName("FILE");
+  cli::AddTimeout(command, request.timeout, "with wait, stop waiting after this long");
+  command.option_group = kGeneralOptions;
+  cli::AddStateDirectory(command, request.state, "directory of the cluster, and of the last run")
+      ->Default("that of fanmill up");
+  command.run = [&command, &line, typed] { return RunVerb(command, line, *typed); };
+  AddDriver(app);
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,187 @@
+// fanmill pipeline plan: takes the decisions of a run, but ends only the reusable tasks.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/base/stdout.h"
+#include "cli/local/pipeline_site.h"
+#include "cli/pipeline/graph/project.h"
+#include "cli/pipeline/graph/timing.h"
+#include "cli/pipeline/verbs.h"
+#include "cli/pipeline/views/phrases.h"
+#include "lib/core/count_text.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/printable.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr size_t kDetailBytesMax = 100;
+
+struct Step {
+  NodeId task;
+  std::string_view action;
+  Reason reason;
+};
+
+absl::StatusOr<std::vector<Step>> MakePlan(Project& project) {
+  Graph& graph = project.graph;
+  std::vector<Step> steps;
+  std::unordered_map<NodeId, Reason> running;
+  while (const std::optional<NodeId> id = graph.TakeReady()) {
+    Digest key;
+    const absl::StatusOr<std::optional<Reason>> reason = project.reuse.Decide(*id, key);
+    if (!reason.ok()) return absl::InvalidArgumentError(reason.status().message());
+    if (reason->has_value()) running.emplace(*id, **reason);
+  }
+  if (absl::Status fault = graph.FirstFault(); !fault.ok()) return fault;
+  for (NodeId id = 0; id < graph.dag().size(); ++id) {
+    const Vertex& node = graph.dag()[id];
+    if (!node.is_task() || !node.is_wanted) continue;
+    if (node.has_succeeded()) {
+      steps.push_back({id, "reuse", {}});
+    } else {
+      steps.push_back(running.contains(id) ? Step{id, "run", running[id]}
+                                           : Step{id, "maybe", project.reuse.Foresee(id)});
+    }
+  }
+  if (!project.pipeline.is_plain())
+    std::ranges::stable_sort(steps, {},
+                             [&](const Step& step) { return graph.dag()[step.task].stage; });
+  return steps;
+}
+
+std::string PlanJson(const Graph& graph, const std::vector<Step>& steps) {
+  using Json = nlohmann::ordered_json;
+  const auto or_null = [](std::string_view text) { return text.empty() ? Json() : Json(text); };
+  std::string text;
+  for (const Step& step : steps) {
+    const Json line = {{"id", graph.task(step.task).id},
+                       {"stage", graph.pipeline().stages[graph.dag()[step.task].stage].name},
+                       {"action", step.action},
+                       {"reason", or_null(step.reason.word)},
+                       {"detail", or_null(step.reason.detail)}};
+    absl::StrAppend(&text, line.dump(-1, ' ', false, Json::error_handler_t::replace), "\n");
+  }
+  return text;
+}
+
+std::string ReasonText(const Step& step, bool has_others) {
+  const std::string word(step.reason.word);
+  const std::string detail =
+      Printable(step.reason.detail, kDetailBytesMax) + (has_others ? " and others" : "");
+  if (word == "always") return "always, because it returns no file";
+  if (word == "command") return "command changed";
+  if (step.reason.detail.empty()) return word;
+  if (word == "after") return "after " + detail;
+  if (word == "output") return "output changed or missing: " + detail;
+  return absl::StrCat(word, step.action == "maybe" ? " may change: " : " changed: ", detail);
+}
+
+std::string AwaitedStages(const Graph& graph, uint32_t stage) {
+  std::set<std::string> names;
+  for (const NodeId parent : graph.dag()[graph.dag()[ValuesOf(stage)].parents[0]].parents) {
+    if (graph.dag()[parent].is_open())
+      names.insert(graph.pipeline().stages[graph.dag()[parent].stage].name);
+  }
+  return absl::StrJoin(names, ", ");
+}
+
+// A stage has a row for each action and reason.
+std::string PlanText(const Graph& graph, const std::vector<Step>& steps, uint32_t slots) {
+  struct Group {
+    const Step* first;
+    uint64_t tasks = 0;
+    bool has_other_details = false;
+  };
+  const auto& stages = graph.pipeline().stages;
+  std::vector<std::map<std::pair<std::string_view, std::string_view>, Group, std::greater<>>>
+      groups(stages.size());
+  for (const Step& step : steps) {
+    Group& group = groups[graph.dag()[step.task].stage]
+                       .try_emplace({step.action, step.reason.word}, Group{&step})
+                       .first->second;
+    ++group.tasks;
+    group.has_other_details |= step.reason.detail != group.first->reason.detail;
+  }
+  std::vector<Words> table;
+  for (uint32_t stage = 0; stage < stages.size(); ++stage) {
+    const std::string& name = stages[stage].name;
+    if (!graph.dag()[ValuesOf(stage)].is_wanted) continue;
+    if (!graph.IsExpanded(stage)) {
+      table.push_back({name, "? maybe", "its values depend on " + AwaitedStages(graph, stage)});
+    } else if (groups[stage].empty()) {
+      table.push_back({name, "0 run", "it has no values"});
+    }
+    for (const auto& [kind, group] : groups[stage]) {
+      table.push_back({name,
+                       absl::StrCat(group.tasks, " ",
+                                    kind.first == "reuse" ? "reused" : std::string(kind.first)),
+                       ReasonText(*group.first, group.has_other_details)});
+    }
+  }
+  std::string text = views::JoinLines(views::AlignColumns(table));
+  const Forecast forecast = Simulate(graph, slots, Ahead::kWhole);
+  if (forecast.work == Duration{0}) return text;
+  return absl::StrCat(text, "expected: ", forecast.is_partial ? "at least " : "",
+                      views::TimeText(InSeconds(forecast.work)), " of work, ",
+                      views::TimeText(InSeconds(forecast.time)), " on ", CountText(slots, "slot"),
+                      forecast.is_partial ? " (some costs are unknown)" : "", "\n");
+}
+
+// The name of a stage has neither quotes nor backslashes.
+std::string PlanDot(const Graph& graph) {
+  const Dag& dag = graph.dag();
+  const auto& stages = graph.pipeline().stages;
+  std::set<std::pair<uint32_t, uint32_t>> edges;
+  for (NodeId id = 0; id < dag.size(); ++id) {
+    for (const NodeId parent : dag[id].parents) edges.emplace(dag[parent].stage, dag[id].stage);
+  }
+  const auto is_wanted = [&](uint32_t stage) { return dag[ValuesOf(stage)].is_wanted; };
+  std::string text = "digraph pipeline {\n  rankdir=LR;\n  node [shape=box];\n";
+  for (uint32_t stage = 0; stage < stages.size(); ++stage) {
+    if (is_wanted(stage)) absl::StrAppend(&text, "  \"", stages[stage].name, "\";\n");
+    if (graph.IsExpanded(stage)) continue;
+    for (const uint32_t parent : graph.inputs().GuessParents(stage)) edges.emplace(parent, stage);
+  }
+  for (const auto& [from, to] : edges) {
+    if (from != to && is_wanted(from) && is_wanted(to))
+      absl::StrAppend(&text, "  \"", stages[from].name, "\" -> \"", stages[to].name, "\";\n");
+  }
+  return text + "}\n";
+}
+
+}  // namespace
+
+int Plan(const Request& request) {
+  auto loaded = Project::Load(request.order, request.order.file(), request.shown);
+  if (!loaded.ok()) return cli::Complain(loaded.status());
+  Project& project = *loaded->release();  // Its destructor would only take time.
+  const absl::StatusOr<std::vector<Step>> steps = MakePlan(project);
+  if (!steps.ok()) return cli::Complain(steps.status());
+  if (const Words leftovers = project.graph.Leftovers(); !leftovers.empty()) {
+    cli::Say(absl::StrCat("ignoring ", CountText(leftovers.size(), "leftover"), " of earlier runs",
+                          leftovers.size() == 1 ? ": " : ", such as ", PathText(leftovers[0])));
+  }
+  if (request.dot) return cli::PrintOut(PlanDot(project.graph));
+  if (request.json) return cli::PrintOut(PlanJson(project.graph, *steps));
+  const uint32_t slots = request.slots != 0
+                             ? request.slots
+                             : request.folder.ReadSummary().value_or(rows::Summary()).slots();
+  return cli::PrintOut(PlanText(project.graph, *steps, slots != 0 ? slots : DefaultSlots()));
+}
+
+}  // namespace fanmill::pipeline

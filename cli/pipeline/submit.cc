@@ -1,0 +1,168 @@
+// The verbs that start, await and cancel the driver of a pipeline.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/receipts.h"
+#include "cli/fleet/supervisor/drivers.h"
+#include "cli/pipeline/driver/flight.h"
+#include "cli/pipeline/graph/project.h"
+#include "cli/pipeline/graph/timing.h"
+#include "cli/pipeline/watcher.h"
+#include "lib/client/await.h"
+#include "lib/client/connection.h"
+#include "lib/command/shell_quote.h"
+#include "lib/core/printable.h"
+#include "lib/net/address.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+std::string CommandFor(const char* verb, const Request& request) {
+  const bool is_default = request.shown == Request().shown;
+  return absl::StrCat("fanmill pipeline ", verb,
+                      is_default ? "" : " " + Printable(ShellQuote(request.shown), PATH_MAX));
+}
+
+// The same command continues a stopped run, so that its forced tasks do not run twice.
+void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::Order& order) {
+  const absl::StatusOr<rows::Order> last = folder.ReadOrder();
+  if (!last.ok() || !folder.Has("batches") || folder.Has("cancel") ||
+      ReadWholeFile(folder.File("text")).value_or("") != text)
+    return;
+  if (!order.forced().empty() && !std::ranges::equal(order.forced(), last->forced())) return;
+  *order.mutable_forced() = last->forced();
+  order.set_run(last->run());
+  order.set_began_unix_us(last->began_unix_us());
+}
+
+// Checks the pipeline, and writes the files of its run. REQUIRES: the caller has the folder's lock.
+absl::Status PrepareRun(const Request& request) {
+  const RunFolder& folder = request.folder;
+  rows::Order order = request.order;
+  const Stamp before = Stamp::Of(order.file());
+  const auto project = Project::Load(order, order.file(), request.shown);
+  absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
+  if (status.ok()) status = LockProject(order.file()).status();
+  const absl::StatusOr<std::string> text = status.ok() ? ReadWholeFile(order.file()) : status;
+  if (!text.ok()) return text.status();
+  if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
+  if (status = Reach(request.state, order, client::Options().patience).status(); !status.ok())
+    return status;
+
+  const std::set<std::string>& used = (*project)->pipeline.used_variables;
+  order.mutable_variables()->Assign(used.begin(), used.end());
+  ContinueStoppedRun(folder, *text, order);
+  rows::Summary summary = HeadOf(order);
+  summary.clear_pid();
+  Summarise((*project)->graph, DriverTime(), summary);
+  for (const char* name : {"cancel", "log"}) folder.Remove(name);
+  status = ReplaceFile(folder.File("order"), order.SerializeAsString());
+  if (status.ok()) status = folder.WriteSummary(summary);
+  if (status.ok()) status = folder.Create("batches");
+  return status.ok() ? ReplaceFile(folder.File("text"), *text) : status;
+}
+
+int ConcludeWait(const Request& request, const absl::StatusOr<rows::Summary>& summary) {
+  if (summary.ok()) return Conclude(*summary);
+  if (absl::IsCancelled(summary.status()) || absl::IsAborted(summary.status())) {
+    cli::Say(absl::StrCat(
+        "stopped waiting; the pipeline continues. To wait again: ", CommandFor("wait", request),
+        "; to stop it: ", CommandFor("cancel", request)));
+  }
+  return cli::Complain(summary.status());
+}
+
+// The driver has cancelled the batches. Returns the exit code.
+int AwaitReceipts(const Request& request, const rows::Summary& summary) {
+  const absl::StatusOr<rows::Order> order = request.folder.ReadOrder();
+  const auto cluster =
+      order.ok() ? Reach(request.state, *order, client::Options().patience) : order.status();
+  if (!cluster.ok()) return cli::Complain(cluster.status());
+  int code = cli::kExitOk;
+  for (const rows::StageSummary& stage : summary.stages()) {
+    for (const uint32_t batch : stage.batches()) {
+      const auto reply =
+          client::CancelAndAwait(**cluster, batch, std::bind_front(cli::SayWaiting, batch));
+      if (absl::IsUnavailable(reply.status())) return cli::Complain(reply.status());
+      if (!reply.ok()) continue;  // The batch had ended.
+      const bool is_missing = cli::Receipts().ShowMissing(
+                                  reply->members(), absl::StrCat("batch ", batch)) != cli::kExitOk;
+      if (is_missing || !reply->done()) code = cli::kExitNoReceipt;
+    }
+  }
+  return code;
+}
+
+}  // namespace
+
+int Submit(const Request& request) {
+  const RunFolder& folder = request.folder;
+  if (const auto file = OpenPipeline(request.order.file(), request.shown); !file.ok())
+    return cli::Complain(file.status());
+  absl::StatusOr<FileDescriptor> lock = folder.Lock();
+  absl::Status status = lock.ok() ? PrepareRun(request) : lock.status();
+  Watcher watcher(request);
+  if (status.ok() && request.wait) status = watcher.AddOutputs();
+  if (status.ok()) status = fleet::StartDriver(request.state, folder.path(), lock->get());
+  if (!status.ok()) return cli::Complain(status);
+  lock = FileDescriptor();
+  if (const auto address = ParseAddress(request.order.controller(), kControlPort);
+      address.ok() && !IsLocal(*address)) {
+    cli::Say(
+        "this machine sends the tasks and receives the products, so keep it on and connected until "
+        "the pipeline has ended");
+  }
+  if (request.wait) return ConcludeWait(request, watcher.Await(false));
+  // The next command may ask for the driver's pid.
+  for (client::EverLonger pause;
+       folder.HasDriver() && folder.ReadSummary().value_or(rows::Summary()).pid() == 0;)
+    WaitFor(pause.Next());
+  cli::Say(absl::StrCat("the pipeline is submitted; to follow it: ", CommandFor("wait", request)));
+  return cli::kExitOk;
+}
+
+int Wait(const Request& request) {
+  const absl::StatusOr<Duration> timeout = cli::DurationOption("--timeout", request.timeout);
+  const absl::StatusOr<rows::Summary> summary =
+      timeout.ok() ? PresentSummary(request) : timeout.status();
+  if (!summary.ok()) return cli::Complain(summary.status());
+  for (const rows::StageSummary& stage : summary->stages()) {
+    if (!stage.obstacle().empty()) cli::SayWaiting(0, stage.name() + ": " + stage.obstacle());
+  }
+  return ConcludeWait(request, Watcher(request).Await(true, *timeout));
+}
+
+int Cancel(const Request& request) {
+  absl::StatusOr<rows::Summary> summary = PresentSummary(request);
+  if (summary.ok() && (!HasEnded(*summary) || request.folder.Has("text"))) {
+    const absl::Status asked = request.folder.Create("cancel");
+    summary = asked.ok() ? Watcher(request).Await(true) : asked;
+  }
+  if (!summary.ok()) return cli::Complain(summary.status());
+  if (summary->state() == rows::Summary::DONE || summary->state() == rows::Summary::FAILED) {
+    cli::Say("the pipeline has ended: there is nothing to cancel");
+    return cli::kExitUnable;
+  }
+  if (!HasEnded(*summary) && !summary->is_local()) {
+    cli::SayWaiting(0, summary->why_stopped());
+    cli::Say(
+        "the pipeline sends no more tasks, but its batches are cancelled only when the cluster is "
+        "back");
+    return cli::kExitUnable;
+  }
+  const int code = summary->is_local() ? cli::kExitOk : AwaitReceipts(request, *summary);
+  cli::Say(code == cli::kExitOk
+               ? "the pipeline is cancelled: all its processes have stopped"
+               : "the pipeline is cancelled, but some workers did not confirm that it has stopped");
+  return code;
+}
+
+}  // namespace fanmill::pipeline
