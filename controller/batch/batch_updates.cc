@@ -44,7 +44,6 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
   for (const pb::BatchProgress& progress : heartbeat.batches()) {
     if (state_.reports.HasMissedCancel(progress)) missed_cancels.push_back(progress.batch());
     if (state_.reports.HasEnded(progress.batch())) listed.Add(progress.batch());
-    state_.reports.RestoreGroup(progress);
     Batch* batch = BatchFor(progress);
     if (batch == nullptr) continue;
     listed.Add(batch->id);

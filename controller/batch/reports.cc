@@ -44,6 +44,7 @@ void CopyTerms(const From& from, To& to) {
   if (from.has_needs()) *to.mutable_needs() = from.needs();
   if (from.has_order()) *to.mutable_order() = from.order();
   to.set_priority(from.priority());
+  to.set_group(from.group());
   to.set_max_running(from.max_running());
   to.set_memory_retries(from.memory_retries());
 }
@@ -184,11 +185,6 @@ void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progr
     let_go_.push_back(oldest_first_.front());
     oldest_first_.pop_front();
   }
-}
-
-void Reports::RestoreGroup(const pb::BatchProgress& progress) {
-  const auto found = kept_.find(progress.batch());
-  if (found != kept_.end()) found->second.progress.set_group(progress.group());
 }
 
 std::vector<uint32_t> Reports::TakeLetGo() {

@@ -50,8 +50,6 @@ class Reports {
   };
   void Keep(const pb::BatchReport& report, const pb::BatchProgress& progress,
             uint64_t generation = 0, std::vector<pb::Member> unconfirmed = {});
-  // The book lacks the group of a batch, so the ventilator supplies it after a restart. R208
-  void RestoreGroup(const pb::BatchProgress& progress);
   const Ended* Find(uint32_t batch) const;
   // Who is there again is to be told of the batches whose kill it has not confirmed. R92
   bool Owes(uint64_t incarnation) const;

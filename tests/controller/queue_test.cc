@@ -60,7 +60,7 @@ TEST_F(QueueTest, StartsTheBatchesOfAGroupUpToTheLimitOfTheOwner) {  // R208
   EXPECT_EQ(Phase(5), pb::FORMING);
 }
 
-TEST_F(QueueTest, LearnsTheGroupOfAnEndedBatchAgainAfterARestart) {  // R208
+TEST_F(QueueTest, KeepsTheGroupOfAnEndedBatchThroughARestart) {  // R208
   Add(1).set_group(7);
   VentilatorBeats();
   End(1, 0);
