@@ -14,7 +14,8 @@ PEERS = {  # by their Debian package
     "nats-server": "NATS", "gearman-job-server": "gearman", "beanstalkd": "beanstalkd",
     "python3-distributed": "Dask", "python3-celery": "Celery", "redis-server": "Redis",
     "python3-ipyparallel": "ipyparallel", "python3": "Python", "openssh-client": "OpenSSH",
-    "rsync": "rsync", "python3-sklearn": "scikit-learn", "python3-joblib": "joblib"}
+    "rsync": "rsync", "python3-sklearn": "scikit-learn", "python3-joblib": "joblib",
+    "make": "make", "ninja-build": "ninja"}
 
 
 def output(*command: str) -> str:

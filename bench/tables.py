@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about 20
+"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about 35
 minutes on two cores, and needs an idle machine.
 
 The results file keeps the whole output of each benchmark. --only measures some tables again and

@@ -88,6 +88,8 @@ _fanmill() {
     elif [[ -z $command ]]; then
       command=$word
       _fanmill_words "$command"
+    else
+      commands=''
     fi
   done
 
@@ -136,7 +138,9 @@ std::string Entry(const CommandSpec& command) {
   }
   if (!takes.empty()) absl::StrAppend(&entry, "      takes=(", takes.substr(1), ")\n");
   for (const Option* operand : PositionalsOf(command)) {
-    absl::StrAppend(&entry, "      operand='", ValueWords(*operand), "'\n");
+    // A verb comes once, before the other operands.
+    const char* const variable = operand->Name() == "VERB" ? "commands" : "operand";
+    absl::StrAppend(&entry, "      ", variable, "='", ValueWords(*operand), "'\n");
   }
   return absl::StrCat(entry, "      ;;\n");
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of README.md, docs/TUTORIAL.md and docs/RECIPES.md as printed, in a terminal.
+"""Runs the commands of the README, the tutorial, the recipes and PIPELINES.md, in a terminal.
     commands_test.py BUILD [TEST...]
 
 The pages may have these blocks, and no others:
@@ -156,6 +156,15 @@ class Pages(unittest.TestCase):
 
     def test_tutorial(self):
         self.assert_works((DOCS / "TUTORIAL.md").read_text())
+
+    def test_pipelines(self):
+        self.assert_works((DOCS / "PIPELINES.md").read_text())
+        example = DOCS.parent / "examples/search_index"
+        commands = "".join(re.findall(r"(?m)^#   (.*\n)", (example / "pipeline.toml").read_text()))
+        self.assert_works(
+            f'```sh\ncp "$EXAMPLE"/* .\n{commands}grep ^zebra index.txt\n```\n```text\n'
+            "fanmill: done: ... 0 reused ...\npatent ... GPL-3:23 ...\n"
+            "fanmill: done: 3 tasks run ...\nzebra BSD:1\n```\n", EXAMPLE=example)
 
     def test_recipes(self):
         proxy = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), BusyProxy))
