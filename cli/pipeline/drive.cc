@@ -1,6 +1,7 @@
 // The driver of a submitted pipeline, as a process. It has one way to recover: when the cluster has
 // been silent or has changed, it executes itself again and adopts its own batches.
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
@@ -13,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
@@ -31,6 +33,7 @@ constexpr Duration kSilencePatience = Seconds(5);
 constexpr Duration kAskSlotsEvery = Millis(500);
 constexpr Duration kListenEvery = Millis(20);
 constexpr Duration kRestartPause = Millis(200);
+constexpr Duration kRepeatedRestartPause = Seconds(1);
 
 absl::Status ClusterIsDown() {
   return absl::FailedPreconditionError("the cluster was shut down; start it with fanmill up");
@@ -40,28 +43,43 @@ bool IsDown(const std::string& state, const rows::Order& order) {
   return order.controller().empty() && fleet::HasShutDown(state);
 }
 
-absl::Status CountSlots(client::Cluster& cluster, Site& site) {
+absl::Status CheckFolder(const rows::Order& order) {
+  const std::string folder(PartOf(order.file(), Placeholder::Part::kFolder));
+  if (access(folder.c_str(), F_OK) == 0 || errno != ENOENT) return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat(
+      "the folder ", PathText(folder), " is missing; restore it, or cancel the pipeline"));
+}
+
+// Counts the slots. A lost server is an error, because the batches would wait for it in silence.
+absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
   const absl::StatusOr<pb::CommandReply> reply = cluster.BriefStatus();
   if (!reply.ok())
     return absl::IsFailedPrecondition(reply.status()) ? absl::OkStatus() : reply.status();
   uint32_t slots = 0;
-  for (const pb::Member& member : reply->members())
+  for (const pb::Member& member : reply->members()) {
     slots += client::IsReadyWorker(member) ? member.slots() : 0;
+    if (member.gone() && (member.role() == pb::SINK || member.role() == pb::VENTILATOR)) {
+      return absl::UnavailableError(absl::StrCat("no contact with the ",
+                                                 member.role() == pb::SINK ? "sink" : "ventilator",
+                                                 "; to find the cause: fanmill doctor"));
+    }
+  }
   site.slots = std::max(site.slots.load(), slots);
   return absl::OkStatus();
 }
 
 // Returns the reason why the driver has to stop.
-absl::Status WatchCluster(client::Cluster& cluster, Site& site) {
+absl::Status WatchCluster(client::Cluster& cluster, Site& site, const rows::Order& order) {
   const uint64_t id = cluster.connection().self().cluster;
   for (Instant ask_at = Now() + kAskSlotsEvery; !cluster.ShutdownHeard(); WaitFor(kListenEvery)) {
     if (Now() < ask_at) continue;
     ask_at = Now() + kAskSlotsEvery;
-    absl::Status replied = CountSlots(cluster, site);
+    absl::Status replied = CheckMembers(cluster, site);
     if (absl::IsCancelled(replied) || cluster.ShutdownHeard()) break;
     if (!replied.ok()) return replied;
     if (cluster.connection().self().cluster != id)
       return absl::UnavailableError("the cluster was replaced");
+    if (absl::Status exists = CheckFolder(order); !exists.ok()) return exists;
   }
   return ClusterIsDown();
 }
@@ -87,10 +105,12 @@ class DriverProcess {
     if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {
       if (reason != last_reason) cli::Say(reason + " (the pipeline waits)");
       Publish(rows::Summary::RUNNING, reason);
-      WaitFor(kRestartPause);
+      WaitFor(reason == last_reason ? kRepeatedRestartPause : kRestartPause);
       const Words words = fleet::DriverWords(state_, folder_.path());
       execv(words[0].c_str(), Pointers(words).data());
     }
+    if (!why.ok() && why != ClusterIsDown() && cluster_.ok() && folder_.Has("batches"))
+      CloseBatches();
     if (Publish(why.ok() ? summary_.state() : rows::Summary::STOPPED, reason) && why.ok()) {
       for (const char* name : {"batches", "text"}) folder_.Remove(name);
     }
@@ -102,24 +122,39 @@ class DriverProcess {
     cluster_ = Reach(state_, order_, kSilencePatience);
     if (!cluster_.ok()) return cluster_.status();
     client::Cluster& cluster = **cluster_;
+    ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);
+    site.slots = summary_.slots();
+    if (absl::Status checked = CheckMembers(cluster, site); !checked.ok()) return checked;
     if (absl::Status loaded = Load(); !loaded.ok()) {
       summary_.set_state(rows::Summary::CANCELLED);
       return folder_.Has("cancel") ? CancelLogged(cluster, folder_) : loaded;
     }
-    ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);
-    site.slots = summary_.slots();
-    const absl::Status counted = CountSlots(cluster, site);
-    absl::StatusOr<std::deque<rows::BatchRow>> batches =
-        counted.ok() ? site.log()->Open(cluster) : counted;
+    absl::StatusOr<std::deque<rows::BatchRow>> batches = site.log()->Open(cluster);
     if (!batches.ok()) return batches.status();
     Driver& driver = *new Driver(**project_, site, folder_, order_.run(), HeadOf(order_));
     for (; !batches->empty(); batches->pop_front()) driver.Adopt(std::move(batches->front()));
-    std::thread([&] { driver.Stop(WatchCluster(cluster, site)); }).detach();
+    std::thread([&] { driver.Stop(WatchCluster(cluster, site, order_)); }).detach();
     summary_ = driver.Run();
     return driver.why_stopped();
   }
 
+  // A stopped run may never resume, so its batches must be able to end without a driver.
+  void CloseBatches() const {
+    const auto cluster = Reach(state_, order_, kSilencePatience);
+    const auto batches =
+        cluster.ok() ? BatchLog(folder_.File("batches")).Open(**cluster) : cluster.status();
+    if (!batches.ok()) return;
+    for (const rows::BatchRow& row : *batches) {
+      if (row.is_over()) continue;
+      const absl::Status closed = folder_.Has("cancel")
+                                      ? client::CancelNew(**cluster, row.batch())
+                                      : SealAsItIs(**cluster, row.batch()).status();
+      if (absl::IsUnavailable(closed)) return;
+    }
+  }
+
   absl::Status Load() {
+    if (absl::Status exists = CheckFolder(order_); !exists.ok()) return exists;
     lock_ = LockProject(order_.file());
     if (!lock_.ok()) return lock_.status();
     project_ = Project::Load(order_, folder_.File("text"),

@@ -154,8 +154,9 @@ int Cancel(const Request& request) {
   if (!HasEnded(*summary) && !summary->is_local()) {
     cli::SayWaiting(0, summary->why_stopped());
     cli::Say(
-        "the pipeline sends no more tasks, but its batches are cancelled only when the cluster is "
-        "back");
+        "the pipeline sends no more tasks, but the cluster has not confirmed the cancel. When it "
+        "is back, repeat: " +
+        CommandFor("cancel", request));
     return cli::kExitUnable;
   }
   const int code = summary->is_local() ? cli::kExitOk : AwaitReceipts(request, *summary);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -70,6 +71,12 @@ absl::StatusOr<rows::Summary> Watcher::Await(bool resumes, Duration timeout) {
     if (has_driver || Now() < started + deaths * kPausePerDeath) continue;
     // With the lock, no other process starts a driver while this one decides.
     const FileDescriptor lock(open(folder.File("lock").c_str(), O_RDWR | O_CLOEXEC));
+    if (lock.get() < 0) {
+      return errno == ENOENT
+                 ? absl::DataLossError(
+                       "the state of the run was deleted; run or submit the pipeline again")
+                 : DiskError(folder.File("lock"), errno);
+    }
     if (!TryLock(lock.get())) continue;
     absl::StatusOr<rows::Summary> summary = folder.ReadSummary();
     if (!summary.ok() || HasEnded(*summary)) return summary;

@@ -3,7 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/os/process.h"
+
 namespace fanmill::pipeline {
+namespace {
+
+// Both leave a share for the rest of the process. libzmq aborts if it gets no descriptor.
+constexpr size_t kOpenFilesPerClusterBatch = 56;
+constexpr size_t kOpenFilesPerLocalBatch = 16;
+
+}  // namespace
+
+Batches::Batches(BatchContext& context, const Graph& graph)
+    : context_(context),
+      graph_(graph),
+      started_max_(RaiseFileLimit() / (context.site.log() != nullptr ? kOpenFilesPerClusterBatch
+                                                                     : kOpenFilesPerLocalBatch)) {}
 
 void Batches::Adopt(rows::BatchRow row,
                     std::unordered_map<std::string, std::shared_ptr<Flight>>& flights) {
@@ -22,7 +37,7 @@ void Batches::Adopt(rows::BatchRow row,
       older->fate = Flight::Fate::kUnwanted;
     batch.Add(flight);
   }
-  batch.Start(true);
+  batch.Start();
 }
 
 void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileSets()> common) {
@@ -40,23 +55,26 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileS
     spec.set_costs_only_rank(true);
     spec.set_owner(client::OwnName());
     spec.set_submitted_unix_us(DriverTime().count());
-    batch = &Keep(std::move(row), common());
+    batch = unstarted_.emplace_back(&Keep(std::move(row), common()));
   }
   if (std::ranges::find(filled_, batch) == filled_.end()) filled_.push_back(batch);
 }
 
 void Batches::Flush() {
-  for (StageBatch* batch : std::exchange(filled_, {})) batch->Start(false);
+  for (StageBatch* batch : std::exchange(filled_, {})) batch->Flush(false);
+  for (; !unstarted_.empty() && HasRoom(); unstarted_.pop_front()) unstarted_.front()->Start();
   std::erase_if(open_, [this](const auto& entry) {
-    if (graph_.UnsentWith(entry.first) > 0) return false;
-    entry.second->Start(true);
+    // Its further tasks may depend on a batch that waits for its room.
+    const bool yields = !unstarted_.empty() && entry.second->is_started();
+    if (graph_.UnsentWith(entry.first) > 0 && !yields) return false;
+    entry.second->Flush(true);
     return true;
   });
 }
 
 void Batches::Retire(const StageBatch* batch) {
   if (std::erase_if(open_, [batch](const auto& entry) { return entry.second == batch; }) > 0)
-    live_.at(batch)->Start(true);
+    live_.at(batch)->Flush(true);
 }
 
 void Batches::OnEnd(const StageBatch* batch) {
@@ -87,6 +105,14 @@ StageBatch& Batches::Keep(rows::BatchRow row, FileSets common) {
   auto batch = std::make_unique<StageBatch>(context_, std::move(row), std::move(common));
   const StageBatch* const key = batch.get();
   return *(live_[key] = std::move(batch));
+}
+
+// The adopted batches may wait for a new one, so they never take all room.
+bool Batches::HasRoom() const {
+  return live_.size() - unstarted_.size() < started_max_ ||
+         std::ranges::none_of(live_, [](const auto& entry) {
+           return entry.first->is_started() && !entry.first->is_adopted();
+         });
 }
 
 }  // namespace fanmill::pipeline

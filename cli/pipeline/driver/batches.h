@@ -1,9 +1,11 @@
 // Batches: the live batches of a driver. It opens one with the first task of each kind of settings,
-// and seals it with the last. Only the driver's thread calls it.
+// and seals it with the last. The limit of open files bounds how many are started at a time.
+// Only the driver's thread calls it.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_BATCHES_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_BATCHES_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -19,7 +21,7 @@ namespace fanmill::pipeline {
 class Batches {
  public:
   // The arguments outlive it.
-  Batches(BatchContext& context, const Graph& graph) : context_(context), graph_(graph) {}
+  Batches(BatchContext& context, const Graph& graph);
 
   // Takes a batch of an earlier driver over, and adds its flights by their ids.
   void Adopt(rows::BatchRow row, std::unordered_map<std::string, std::shared_ptr<Flight>>& flights);
@@ -30,17 +32,21 @@ class Batches {
   void Retire(const StageBatch* batch);
   void OnEnd(const StageBatch* batch);
 
+  size_t started_max() const { return started_max_; }
   bool empty() const { return live_.empty(); }
   // Adds the numbers and the obstacles to the stages.
   void Describe(rows::Summary& summary) const;
 
  private:
   StageBatch& Keep(rows::BatchRow row, FileSets common);
+  bool HasRoom() const;
 
   BatchContext& context_;
   const Graph& graph_;
+  const size_t started_max_;
   std::map<const StageBatch*, std::unique_ptr<StageBatch>> live_;
-  std::map<uint32_t, StageBatch*> open_;   // by their settings
+  std::map<uint32_t, StageBatch*> open_;  // by their settings
+  std::deque<StageBatch*> unstarted_;
   std::vector<StageBatch*> filled_;        // since the last Flush, the highest rank first
   std::map<uint32_t, std::string> ended_;  // the names, by the numbers
 };

@@ -75,7 +75,9 @@ void Driver::Stop(const absl::Status& why) {
 
 // Returns false if the run is over.
 bool Driver::Turn() {
-  if (!is_cancelled_ && folder_.Has("cancel")) {
+  // After the deletion of its state, no command could show or cancel a submitted run.
+  if (!is_cancelled_ &&
+      (folder_.Has("cancel") || (site_.log() != nullptr && !folder_.Has("batches")))) {
     is_cancelled_ = true;
     site_.Cancel();
   }
@@ -196,6 +198,8 @@ void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
 }
 
 void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
+  // The next driver reads all batches with failures at once. Beyond its room, it repeats the tasks.
+  if (!is_over && why_stopped_.ok()) is_over = ++failed_batches_ > batches_.started_max();
   if (is_over && site_.log() != nullptr) {
     absl::Status status = project_.record.log().Flush();
     if (status.ok()) status = project_.record.log().Sync();

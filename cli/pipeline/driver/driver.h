@@ -71,6 +71,7 @@ class Driver {
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
   uint64_t in_flight_ = 0;
+  size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;
   absl::Status why_stopped_;

@@ -21,6 +21,8 @@ namespace {
 constexpr uint64_t kAnyTask = 1;
 constexpr Duration kNetworkDiskPatience = Seconds(60);
 constexpr Duration kNetworkDiskPause = Millis(100);
+constexpr Duration kOwnClockError = Millis(5);
+constexpr Duration kOtherClockError = Seconds(2);
 
 }  // namespace
 
@@ -91,6 +93,16 @@ absl::Status ReadProductsInPlace(const std::string& folder, const TransferWatch&
     product.version = *version;
   }
   return absl::OkStatus();
+}
+
+bool HasLaterProduct(const std::string& folder, const Flight& flight, const std::string& host,
+                     Duration end) {
+  end += host == HostName() && DiskAt(folder).kind == DiskKind::kLocal ? kOwnClockError
+                                                                       : kOtherClockError;
+  return std::ranges::any_of(flight.products, [end](const FileAt& product) {
+    const Stamp& stamp = product.version.stamp;
+    return Seconds(stamp.changed_s) + Micros(stamp.changed_ns / 1000) > end;
+  });
 }
 
 // Equal bytes with a new time are a change too, because the task may have seen others in between.

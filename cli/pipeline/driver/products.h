@@ -39,6 +39,9 @@ class Delivery {
 absl::Status DeleteOldProducts(const std::string& folder, const Flight& flight);
 absl::Status ReadProductsInPlace(const std::string& folder, const TransferWatch& watch,
                                  Flight& flight);
+// Returns true if such a product has changed after `end`, a time since 1970 by the host's clock.
+bool HasLaterProduct(const std::string& folder, const Flight& flight, const std::string& host,
+                     Duration end);
 
 // Returns an error if a file that the task has read in place has changed meanwhile.
 absl::Status CheckWatched(const std::string& folder, const Flight& flight);

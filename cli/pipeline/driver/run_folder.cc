@@ -24,6 +24,7 @@ namespace {
 
 // The guardians of a killed run keep the lock until its tasks are gone.
 constexpr Duration kLockPatience = Millis(300);
+constexpr Duration kCleanupPatience = Seconds(30);
 constexpr int64_t kRunKeptSeconds = 90L * 24 * 3600;
 
 bool AwaitLock(int fd) {
@@ -83,7 +84,12 @@ absl::StatusOr<FileDescriptor> RunFolder::Lock() const {
   if (is_new) DeleteOldRuns(runs);
   FileDescriptor lock(open(File("lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (lock.get() < 0) return UnusableState(path_, errno);
-  if (AwaitLock(lock.get())) return lock;
+  // The driver of an ended run only cancels its last batches.
+  const Instant deadline = Now() + kCleanupPatience;
+  for (bool is_cleaning = true; is_cleaning && Now() < deadline;) {
+    is_cleaning = Has("batches") && HasEnded(ReadSummary().value_or(rows::Summary()));
+    if (AwaitLock(lock.get())) return lock;
+  }
   return IsRunningAt(
       absl::StrCat("host ", HostName(), ", pid ", ReadSummary().value_or(rows::Summary()).pid()));
 }
@@ -95,8 +101,15 @@ absl::StatusOr<rows::Summary> RunFolder::ReadSummary() const {
 }
 
 absl::Status RunFolder::WriteSummary(const rows::Summary& summary) const {
-  return ReplaceFile(File("summary"), summary.SerializeAsString(),
-                     HasEnded(summary) && !summary.is_local());
+  const std::string bytes = summary.SerializeAsString();
+  absl::Status replaced =
+      ReplaceFile(File("summary"), bytes, HasEnded(summary) && !summary.is_local());
+  if (replaced.ok() || summary.state() != rows::Summary::STOPPED) return replaced;
+  // On a full disk, the last block of the old file usually has room for the reason.
+  const FileDescriptor file(open(File("summary").c_str(), O_WRONLY | O_CLOEXEC));
+  const bool is_written = posix_fallocate(file.get(), 0, bytes.size()) == 0 &&
+                          WriteAll(file.get(), bytes) && ftruncate(file.get(), bytes.size()) == 0;
+  return is_written ? absl::OkStatus() : replaced;
 }
 
 absl::StatusOr<rows::Order> RunFolder::ReadOrder() const {

@@ -64,11 +64,12 @@ class StageBatch::Reader {
       const absl::StatusOr<uint64_t> tasks = SealAsItIs(cluster_, number_);
       if (!tasks.ok()) return tasks.status();
       DropFrom(*tasks, Outcome::kLost, "");  // They have never run. R208
+      is_cancel_ours_ = *tasks == UINT64_MAX || spec_.group() != batch_.context_.run;
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
     const bool is_cancelled = results_.end() && results_.end()->cancelled;
-    const bool is_by_user = is_cancelled && !has_cancelled_ && !batch_.is_adopted_;
+    const bool is_by_user = is_cancelled && !is_cancel_ours_;
     DropFrom(0, is_by_user ? Outcome::kFailed : Outcome::kLost,
              absl::StrCat("batch ", number_, is_cancelled ? " was cancelled" : " was lost"));
     while (!undecided_.empty() && site_.phase != Phase::kAborted) {
@@ -92,6 +93,9 @@ class StageBatch::Reader {
                                                           : kAdoptionWait);
       if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
       if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
+      // A new cluster at the same address may have another batch with this number.
+      if (site_.log() != nullptr && cluster_.connection().self().cluster != batch_.row_.cluster())
+        return absl::UnavailableError("the cluster was replaced");
       const bool has_result = next.ok() && next->has_value();
       if (!has_result && (phase == Phase::kLastRead || results_.end())) break;
       if (!next.ok()) WaitFor(kAdoptionWait);
@@ -177,16 +181,20 @@ class StageBatch::Reader {
     };
     absl::Status status = CheckWatched(spec_.cwd(), flight);
     if (!status.ok()) return status;
-    return spec_.has_files() ? batch_.carrier_->Fetch(cluster_, number_, result, flight)
-                             : ReadProductsInPlace(spec_.cwd(), watch, flight);
+    if (spec_.has_files()) return batch_.carrier_->Fetch(cluster_, number_, result, flight);
+    status = ReadProductsInPlace(spec_.cwd(), watch, flight);
+    // The user may have edited or deleted a product while no driver lived.
+    const bool is_spoiled = batch_.is_adopted_ && (absl::IsInvalidArgument(status) ||
+                                                   HasLaterProduct(spec_.cwd(), flight, result.host,
+                                                                   result.start + result.run));
+    return is_spoiled ? absl::DataLossError("a product has changed") : status;
   }
 
   // A task may not have started because the sink has lost its inputs. A new run repeats failures.
   absl::Status FailureOf(const client::Result& result) const {
     const bool repeats =
         (result.status == pb::NOT_STARTED && site_.log() != nullptr && spec_.has_files()) ||
-        (result.status == pb::CANCELLED && (batch_.is_adopted_ || has_cancelled_)) ||
-        spec_.group() != batch_.context_.run;
+        (result.status == pb::CANCELLED && is_cancel_ours_) || spec_.group() != batch_.context_.run;
     return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
             cli::FailureText(result)};
   }
@@ -244,7 +252,7 @@ class StageBatch::Reader {
 
   // The request is repeated until the batch ends, which it may have done by itself.
   void CancelBatch() {
-    has_cancelled_ = true;
+    is_cancel_ours_ = true;
     cluster_.Cancel(number_).IgnoreError();
   }
 
@@ -272,8 +280,8 @@ class StageBatch::Reader {
   std::optional<Duration> origin_;  // 0: the controller no longer knows it
   Instant ask_at_ = Now() + (batch_.is_adopted_ ? Duration{0} : kAskStatusEvery);
   client::WaitingReasons reasons_;
-  int lost_answers_ = 0;  // So often in a row, the batch seemed to be gone.
-  bool has_cancelled_ = false;
+  int lost_answers_ = 0;         // So often in a row, the batch seemed to be gone.
+  bool is_cancel_ours_ = false;  // This driver has cancelled the batch, or an earlier one may have.
   bool has_failures_ = false;
 };
 
@@ -292,9 +300,11 @@ bool StageBatch::Add(std::shared_ptr<Flight> flight) {
   return !has_ended_;
 }
 
-void StageBatch::Start(bool is_last) {
-  if (!thread_.joinable())
-    thread_ = std::thread(&StageBatch::Serve, this, std::exchange(common_, {}));
+void StageBatch::Start() {
+  thread_ = std::thread(&StageBatch::Serve, this, std::exchange(common_, {}));
+}
+
+void StageBatch::Flush(bool is_last) {
   const std::lock_guard lock(mutex_);
   is_complete_ = is_last;
   changed_.notify_all();
@@ -347,7 +357,7 @@ absl::Status StageBatch::SendAll(client::BatchWriter& writer) {
     std::unique_lock lock(mutex_);
     changed_.wait_for(lock, kBatchWait,
                       [&] { return added_ > writer.added() || is_complete_ || has_ended_; });
-    if (has_ended_) break;
+    if (has_ended_ || context_.site.phase == Phase::kCancelling) break;
     Flights flights;
     for (auto next = open_.lower_bound(writer.added());
          next != open_.end() && flights.size() < kTasksAtOnceMax; ++next)

@@ -57,9 +57,12 @@ class StageBatch {
 
   // Returns false if the batch has ended.
   bool Add(std::shared_ptr<Flight> flight);
-  // Starts the work on the added flights. `is_last`: no further ones follow.
-  void Start(bool is_last);
+  // Passes the added flights to its threads. `is_last`: no further ones follow.
+  void Flush(bool is_last);
+  void Start();
 
+  bool is_started() const { return thread_.joinable(); }
+  bool is_adopted() const { return is_adopted_; }
   client::BatchToken token() const { return {row_.token_high(), row_.token_low()}; }
   const std::string& name() const { return name_; }
   uint32_t number() const { return number_; }  // 0: it is not open yet

@@ -1,0 +1,165 @@
+"""A submitted pipeline survives the faults of its driver, its folder and its cluster."""
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+
+import driver_rig
+import fleet_rig
+import rig
+
+
+class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
+    def test_a_second_driver_is_refused(self):
+        self.begin()
+        for words in (["run"], ["submit"], ["run", "--state", "other"]):
+            self.assertIn(f"pid {self.status()['pid']}", self.pipeline(*words, code=2).stderr)
+        self.finish()
+
+    def test_no_task_runs_twice_after_the_death_of_the_driver_and_all_servers(self):
+        self.begin()
+        self.kill_driver()
+        self.assertEqual(self.status()["state"], "stopped")
+        self.restart(*rig.SERVERS)
+        self.finish()
+
+    def test_an_edit_without_a_driver_replaces_only_its_task(self):
+        self.begin()
+        self.kill_driver()
+        (self.work / "b").write_text("edited")
+        self.pipeline("submit")
+        self.until(lambda: self.runs().count("first:b") == 2)
+        self.finish("first:b")
+
+    def test_a_product_in_place_that_changes_without_a_driver_is_made_again(self):
+        self.write(*[{**stage, "scratch": False} for stage in self.stages])
+        self.begin()
+        self.kill_driver()
+        self.release()
+        self.until(lambda: sum(batch["ok"] for batch in self.objects("list", "--json")) == 3)
+        (self.work / "second/a").unlink()
+        product = self.work / "first/b"
+        later = time.time() + 0.1  # The driver allows for the error of the clocks.
+        self.until(lambda: product.write_text("edited") and product.stat().st_ctime > later)
+        self.finish("first:b", "second:a")
+
+    def test_a_new_cluster_runs_only_the_unrecorded_tasks(self):
+        self.begin()
+        for name in (*rig.SERVERS, "node1"):
+            self.kill(name)
+        for role in rig.SERVERS:
+            shutil.rmtree(self.folder / "state" / role)
+            self.start_server(role)
+        self.start_worker("node2", 2)
+        self.finish("first:b", "second:a")
+
+    def test_cancel_needs_no_driver_and_keeps_the_finished_tasks(self):
+        self.begin()
+        self.kill_driver()
+        self.assertIn("all its processes have stopped", self.pipeline("cancel").stderr)
+        self.pipeline("wait", code=3)
+        self.await_quiet()
+        self.pipeline("submit")
+        self.finish("first:b", "second:a")
+
+    def test_cancel_names_a_dead_sink(self):
+        self.begin()
+        self.kill("sink")
+        self.assertIn("sink", self.pipeline("cancel", code=5).stderr)
+        self.start_server("sink")
+        self.await_quiet()
+        self.pipeline("cancel")
+
+    def test_the_cancel_of_an_adopted_batch_fails_its_tasks(self):
+        self.begin()
+        self.kill_driver()
+        self.pipeline("submit")
+        self.fanmill("pause", 2)
+        self.until(lambda: "paused" in str(self.status()["stages"][1]["obstacle"]))
+        self.fanmill("cancel", 2)
+        self.release()
+        self.assertIn("second:a failed", self.pipeline("wait", code=1).stderr)
+
+    def test_the_results_wait_for_a_missing_folder(self):
+        self.begin()
+        away = self.work.rename(self.folder / "away")
+        self.assertIn("is missing", self.pipeline("wait", code=5).stderr)
+        self.release()
+        self.await_quiet()
+        away.rename(self.work)
+        self.finish()
+
+    def test_a_deleted_state_cancels_the_run(self):
+        self.begin()
+        shutil.rmtree(self.folder / "state/pipelines", ignore_errors=True)
+        self.await_quiet()
+
+    def test_the_results_wait_if_a_product_cannot_be_written(self):
+        (self.work / "b").write_text("b" * 200_000)
+        self.assertIn("first/b", self.limited("--fsize=100000", "submit", "--wait", code=5))
+        self.await_quiet()
+        self.finish()
+
+    def test_stages_take_turns_if_descriptors_are_scarce(self):
+        self.write(*[self.stage(f"s{i}", f"s{i - 20}/{{}}" if i >= 20 else "{}")
+                     for i in range(60)])
+        self.assertIn("120 tasks run", self.limited("--nofile=256", "submit", "--wait"))
+        shutil.rmtree(self.work / ".fanmill")
+        self.assertIn("120 tasks run", self.limited("--nofile=256", "run", "-j2"))
+
+    def test_the_products_may_exceed_the_sink(self):
+        self.kill("sink")
+        self.start_server("sink", "--disk", "32M")
+        self.write({"name": "make", "array": "1-30", "return": "x/{}",
+                    "run": "head -c 1500000 /dev/urandom > x/{}"},
+                   {"name": "use", "each": "x/*", "send": "{}", "run": "wc -c < {}"})
+        self.assertEqual(self.pipeline("submit", "--wait").stdout, "1500000\n" * 30)
+
+    def limited(self, limit, *words, code=0):
+        done = subprocess.run(["prlimit", limit, "fanmill", "pipeline", *words], env=self.env,
+                              cwd=self.work, capture_output=True, text=True, timeout=rig.PATIENCE_S)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr
+
+
+class SupervisedDriverTest(driver_rig.Pipeline, fleet_rig.FleetTest):
+    def setUp(self):
+        super().setUp()
+        self.up("--slots", 2)
+        self.begin()
+
+    def test_the_supervisor_replaces_a_killed_driver(self):
+        self.kill_driver()
+        self.send(signal.SIGKILL, "sink")
+        self.release()
+        self.await_state("done")
+        self.finish()
+
+    def test_up_resumes_the_run(self):
+        self.fanmill("down", "--now")
+        self.pipeline("wait", code=5)
+        self.release()
+        self.up()
+        self.await_state("done")
+        self.finish("first:b", "second:a")
+
+    def test_run_replaces_a_stopped_run(self):
+        self.fanmill("down", "--now")
+        self.await_state("stopped")
+        self.release()
+        self.assertIn("3 tasks run", self.pipeline("run").stderr)
+        self.up()
+        self.assertIn("0 tasks run", self.pipeline("submit", "--wait").stderr)
+        self.await_quiet()
+
+    def test_up_completes_a_cancel(self):
+        self.fanmill("down", "--now")
+        self.pipeline("cancel", code=5)
+        self.up()
+        self.await_quiet()
+        self.pipeline("wait", code=3)
+
+
+if __name__ == "__main__":
+    unittest.main()
