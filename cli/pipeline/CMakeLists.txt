@@ -1,6 +1,6 @@
 # `fanmill pipeline`. Each folder uses only those before it: file, graph, views, driver, and the verbs.
 add_library(fanmill_pipeline_file STATIC file/keys.cc file/plain_reader.cc file/stage_tasks.cc)
-target_link_libraries(fanmill_pipeline_file PUBLIC fanmill_cli_batch)
+target_link_libraries(fanmill_pipeline_file PUBLIC fanmill_cli_input)
 
 add_library(fanmill_pipeline_toml STATIC file/toml_reader.cc)
 target_link_libraries(fanmill_pipeline_toml PUBLIC fanmill_pipeline_file)
@@ -9,13 +9,13 @@ target_include_directories(fanmill_pipeline_toml SYSTEM PRIVATE ${TOML_INCLUDE_D
 add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/file_version.cc graph/globs.cc
             graph/graph.cc graph/inputs.cc graph/project.cc graph/record.cc graph/reuse.cc graph/row_log.cc
             graph/timing.cc graph/versions.cc)
-target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_pipeline_toml fanmill_pipeline_proto)
+target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
 add_subdirectory(views)
 
 add_library(fanmill_pipeline_driver STATIC driver/batch_log.cc driver/batches.cc driver/cluster_site.cc
             driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc)
-target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_pipeline_graph fanmill_pipeline_views)
+target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_graph fanmill_pipeline_views)
 
 add_library(fanmill_cli_pipeline STATIC drive.cc pipeline.cc plan.cc report.cc submit.cc watcher.cc)
 target_link_libraries(fanmill_cli_pipeline PUBLIC fanmill_pipeline_here)

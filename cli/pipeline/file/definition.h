@@ -67,7 +67,9 @@ struct NewTask {
 
 // A stage of the plain form has only a name and a line. In TOML, stage N has the settings N.
 struct Stage {
-  uint32_t LineOf(const std::string& key) const { return lines.contains(key) ? lines.at(key) : line; }
+  uint32_t LineOf(const std::string& key) const {
+    return lines.contains(key) ? lines.at(key) : line;
+  }
 
   std::string name;
   uint32_t line = 0;

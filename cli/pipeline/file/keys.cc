@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
-#include "cli/batch/caller_variables.h"
 #include "cli/input/similar_names.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/printable.h"
@@ -105,7 +105,10 @@ const char* ExpectedType(Takes takes, Key::Type type) {
 }
 
 std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun) {
-  const std::optional<std::string> meant = cli::MeantName(name, names);
+  std::optional<std::string> meant = cli::MeantName(name, names);
+  for (const std::string& each : names) {
+    if (!meant && std::ranges::is_permutation(name, each)) meant = each;
+  }
   return absl::StrCat("unknown ", noun, " ", PathText(name), "; ",
                       meant ? absl::StrCat("did you mean '", *meant, "'?")
                             : absl::StrCat("the ", noun, "s are: ", absl::StrJoin(names, ", ")));
@@ -122,6 +125,16 @@ std::set<std::string> VariablesIn(const std::string& script) {
   for (size_t at = 0; (at = script.find('$', at)) != std::string::npos;) {
     at += script.compare(at, 3, "${#") == 0 ? 3 : script[at + 1] == '{' ? 2 : 1;
     names.insert(script.substr(at, script.find_first_not_of(kNameCharacters, at) - at));
+  }
+  // Within $(( )), a name needs no dollar sign.
+  for (size_t at = 0; (at = script.find("$((", at)) != std::string::npos;) {
+    at += 3;
+    for (int depth = 2; depth > 0 && at < script.size(); ++at) {
+      const size_t end = std::min(script.find_first_not_of(kNameCharacters, at), script.size());
+      names.insert(script.substr(at, end - at));
+      at = end;
+      depth += script[at] == '(' ? 1 : script[at] == ')' ? -1 : 0;
+    }
   }
   names.erase("_");  // A shell sets it for each command.
   return names;
@@ -306,6 +319,7 @@ std::string InTermsOfKeys(std::string_view message) {
                                                           {" --", " "},
                                                           {" --offer", " --offer"},
                                                           {"-a FILE", "arg-file"},
+                                                          {"-a needs", "arg-file needs"},
                                                           {":::", "list of values"}})
       .substr(1);
 }

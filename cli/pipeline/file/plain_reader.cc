@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/input/json_text.h"
 #include "cli/input/line_reader.h"
@@ -30,10 +31,14 @@ constexpr size_t kReturnsMax = 32768;
 
 Key::Type ReadJsonValue(std::string_view value, Words& words) {
   std::string decoded;
-  if (value[0] == '{' || value == "null") return Key::Type::kOther;
+  if (value[0] == '{') return Key::Type::kOther;
   if (value[0] != '[') {
     words.emplace_back(cli::JsonValue(value, decoded));
     if (value[0] == '"') return Key::Type::kText;
+    // Programs write a short time as 5e-05, but a duration has no exponent.
+    if (double number = 0;
+        value.find_first_of("eE") != value.npos && absl::SimpleAtod(words.back(), &number))
+      words.back() = std::to_string(number);
     return value == "true" || value == "false" ? Key::Type::kFlag : Key::Type::kNumber;
   }
   const std::optional<cli::JsonText> list = cli::CutJson(value, false);
@@ -56,6 +61,7 @@ class PlainReader {
     }
     Keys keys(pipeline_, line);
     for (const cli::JsonPart& part : object->parts) {
+      if (part.value == "null") continue;
       std::string decoded;
       Key key{std::string(cli::JsonValue(part.key, decoded)), line};
       key.type = ReadJsonValue(part.value, key.words);

@@ -1,5 +1,6 @@
 // Reads the stages of a TOML file. No other unit includes toml++.
 #define TOML_ENABLE_FORMATTERS 0
+#define TOML_MAX_NESTED_VALUES 8
 // The library's assertions also fail for some invalid texts, which it then refuses by itself.
 #define TOML_ASSERT(condition) static_cast<void>(0)
 #undef NDEBUG
@@ -10,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <cmath>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,6 +20,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cli/input/text_check.h"
@@ -42,8 +45,12 @@ Key::Type ReadScalar(const toml::node& node, Words& words) {
   if (const auto* whole = node.as_integer()) words.push_back(absl::StrCat(**whole));
   if (const auto* real = node.as_floating_point()) {
     std::array<char, 32> digits = {};
-    std::string& text =
-        words.emplace_back(digits.data(), std::to_chars(digits.begin(), digits.end(), **real).ptr);
+    // Python writes the same digits, such as 0.0001 and 1e-05.
+    const double size = std::abs(**real);
+    const auto format =
+        size >= 1e-4 && size < 1e16 ? std::chars_format::fixed : std::chars_format::general;
+    std::string& text = words.emplace_back(
+        digits.data(), std::to_chars(digits.begin(), digits.end(), **real, format).ptr);
     if (text.find_first_of(".en") == std::string::npos) text += ".0";
   }
   return node.is_number() ? Key::Type::kNumber : Key::Type::kOther;
@@ -161,25 +168,29 @@ absl::Status CheckAfter(const Definition& pipeline) {
   return absl::OkStatus();
 }
 
-// The library recurses once for each part of a dotted key, without a limit. This counts the dots
-// between words, and starts again at each character that can neither be in a key nor in its quotes.
+// Returns the position behind the bare or quoted word at `at`, with the blanks around it.
+size_t EndOfKeyPart(const std::string& text, size_t at) {
+  while (absl::ascii_isblank(text[at])) ++at;
+  if (const char quote = text[at]; quote == '"' || quote == '\'') {
+    for (++at; at < text.size() && text[at] != quote;)
+      at += quote == '"' && text[at] == '\\' ? 2 : 1;
+    at = std::min(at + 1, text.size());
+  }
+  while (absl::ascii_isalnum(text[at]) || text[at] == '_' || text[at] == '-') ++at;
+  while (absl::ascii_isblank(text[at])) ++at;
+  return at;
+}
+
+// The library recurses once for each part of a dotted key, without a limit. This takes every dot
+// for that of a key, so it need not know where strings and comments are.
 absl::Status CheckDepth(const std::string& text, const Definition& pipeline) {
-  uint32_t line = 1;
-  size_t dots = 0;
-  char quote = 0;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const char c = text[at];
-    if (c == '\n') ++line;
-    if (c == '\n' || (quote == 0 && (c == ',' || c == '=' || c == '/'))) dots = 0;
-    if (quote == '"' && c == '\\' && text[at + 1] != '\n') ++at;
-    if (c == '\n' || c == quote) {
-      quote = 0;
-    } else if (quote == 0 && (c == '"' || c == '\'')) {
-      quote = c;
-    } else if (quote == 0 && c == '.' && text[at + 1] != '.' && ++dots > kKeyPartsMax) {
-      return pipeline.Fault(line, absl::StrCat("the line has more than ", kKeyPartsMax,
-                                               " dots between words; split it"));
-    }
+  std::vector<uint8_t> parts_behind(text.size() + 1);
+  for (size_t at = text.size(); at-- > 0;) {
+    if (text[at] != '.' || text[at + 1] == '.') continue;
+    parts_behind[at] = 1 + parts_behind[EndOfKeyPart(text, at + 1)];
+    if (parts_behind[at] <= kKeyPartsMax) continue;
+    return pipeline.Fault(1 + std::count(text.data(), &text[at], '\n'),
+                          absl::StrCat("dots join more than ", kKeyPartsMax, " words; split them"));
   }
   return absl::OkStatus();
 }

@@ -17,7 +17,7 @@ struct Vertex {
     kTask,
     kFiles,   // a path or a glob, which all its readers share
     kValues,  // the values of a stage; it stands for the tasks until they are known
-    kEnd,     // the success of a whole stage
+    kEnd,     // the success of a whole stage, or of its tasks that return into one folder
   };
   enum class State : uint8_t { kWaiting, kSent, kReused, kDone, kFailed, kSkipped };
 

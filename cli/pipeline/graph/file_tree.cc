@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 
@@ -30,10 +31,15 @@ class FileTree::Walk {
     for (const Place& place : unclaimed_) {
       if (!IsLeftover(place)) {
         Emit(place);
-        if (place.entry->type == Type::kFile) found_.sources.push_back(place.entry);
+        if (place.entry->type == Type::kFile) {
+          found_.sources.push_back(place.entry);
+          if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
+        } else if (place.entry->type != Type::kFolder) {
+          Fail(place, "it is a broken link, a device, a FIFO or a socket");
+        }
       } else if (place.entry->type != Type::kFolder) {
         // A stage that is not above may still return the file.
-        if (place.is_named || tree_.record_.StageOfFile(place.real) < int64_t{query_.stage})
+        if (place.is_named || RecordedStage(place) < int64_t{query_.stage})
           found_.leftovers.push_back(place.real);
       }
     }
@@ -48,23 +54,25 @@ class FileTree::Walk {
   struct Place {
     Entry* entry;
     std::string path;
-    std::string real;       // the path behind the products that are links
-    size_t part = 0;        // the next part of the pattern
-    size_t match = 0;       // the length of the path that has matched all parts
-    bool is_named = true;   // No wildcard and no folder has led here.
-    int folder_stage = -1;  // the stage that has returned a folder above it
+    std::string real;         // the path behind the links within the folder
+    size_t part = 0;          // the next part of the pattern
+    size_t match = SIZE_MAX;  // the length of the path that has matched all parts
+    bool is_named = true;     // No wildcard and no folder has led here.
+    int folder_stage = -1;    // the stage that has returned a folder above it
     int links = 0;
+    bool is_target = false;  // of a link
   };
 
   void Visit(Place& place) {
     Entry& entry = *place.entry;
     const bool has_matched = place.part == parts_.size();
-    if (has_matched && place.match == 0) place.match = place.path.size();
+    if (has_matched && place.match == SIZE_MAX) place.match = place.path.size();
     const bool takes_file =
         has_matched && (place.path.size() > place.match || !query_.pattern.ends_with('/'));
     const bool is_product = entry.task != kNoNode && entry.stage < query_.stage;
     if (is_product && VisitProduct(place, takes_file)) return;
     const Type type = TypeOf(place);
+    if (entry.is_link && !entry.has_products && VisitLink(place)) return;
     if (!is_product && entry.task != kNoNode && has_matched &&
         (entry.is_promised || type != Type::kFolder)) {
       const bool is_users = type == Type::kFile && takes_file &&
@@ -78,10 +86,8 @@ class FileTree::Walk {
       if (type != Type::kFolder) return;
     }
     if (type != Type::kFolder && entry.children.empty()) {
-      if (!takes_file || type == Type::kMissing) return;
-      if (type == Type::kFile || tree_.record_.StageOfFile(place.real) >= 0)
-        return unclaimed_.push_back(place);
-      return Fail(place, "it is a broken link, a device, a FIFO or a socket");
+      if (takes_file && (type != Type::kMissing || place.is_target)) unclaimed_.push_back(place);
+      return;
     }
     if (!has_matched) return FollowPattern(place);
     if (query_.wants == Wants::kFiles) return;
@@ -109,14 +115,38 @@ class FileTree::Walk {
     if (entry.is_promised && !is_value) found_.deciding.push_back(entry.task);
     if (entry.is_promised || entry.type != Type::kLink || is_value) {
       if (takes_file) Emit(place);
-    } else if (++place.links > kLinksMax) {
-      Fail(place, "its links form a loop");
     } else {
-      place.real = tree_.links_[&entry];
-      place.entry = &tree_.At(place.real);
-      places_.push_back(place);
+      GoTo(place, tree_.links_[&entry]);
     }
     return true;
+  }
+
+  // A source may be a link to products. Returns false if it leaves the folder, or is a leftover.
+  bool VisitLink(Place& place) {
+    if (tree_.record_.StageOfFile(place.real) >= 0) return false;
+    const std::string& folder = tree_.pipeline_.folder;
+    const std::filesystem::path link = PathIn(folder, place.real);
+    std::error_code error;
+    std::string path = LinkTargetAt(link);
+    if (!path.starts_with('/')) {
+      const std::filesystem::path real = canonical(link.parent_path(), error) / link.filename();
+      path = "/" + PathBehindLink(real.relative_path().string(), path).value_or("..");
+    }
+    if (error || !IsWithin(path, folder)) return false;
+    const absl::StatusOr<std::string> target = CleanPath("./" + path.substr(folder.size()));
+    if (!target.ok() || target->empty()) return false;
+    std::string& pattern = found_.behind_links.emplace_back(WithEscapes(*target));
+    for (size_t part = place.part; part < parts_.size(); ++part) pattern += "/" + parts_[part];
+    GoTo(place, *target);
+    return true;
+  }
+
+  void GoTo(Place& place, const std::string& target) {
+    if (++place.links > kLinksMax) return Fail(place, "its links form a loop");
+    place.real = target;
+    place.is_target = true;
+    place.entry = &tree_.At(target);
+    places_.push_back(place);
   }
 
   void FollowPattern(Place& place) {
@@ -139,15 +169,17 @@ class FileTree::Walk {
     }
   }
 
-  // Without a glob, it takes all children.
+  // Without a glob, it takes all children. Python rewrites its bytecode while a task runs.
   void PushChildren(const Place& place, const char* glob, size_t part) {
     List(place);
     auto& children = place.entry->children;
     const std::string start = glob == nullptr ? "" : LiteralStart(glob);
+    const std::string_view end = LiteralEnd(glob == nullptr ? "" : glob);
     for (auto child = children.lower_bound(start); child != children.end(); ++child) {
       const std::string& name = child->first;
       if (!name.starts_with(start)) break;
-      if (name == ".." || name == ".git" || name == ".fanmill" || name.starts_with(".fanmill-") ||
+      if (!name.ends_with(end) || name == kBytecodeFolder || name == ".." || name == ".git" ||
+          name == ".fanmill" || name.starts_with(".fanmill-") ||
           (glob != nullptr && fnmatch(glob, name.c_str(), FNM_PERIOD) != 0))
         continue;
       Place below = Below(place, *child, part);
@@ -178,7 +210,7 @@ class FileTree::Walk {
   bool IsLeftover(const Place& place) const {
     const bool is_folder = place.entry->type == Type::kFolder;
     if (is_folder && place.is_named) return false;
-    if (tree_.record_.StageOfFile(is_folder ? place.real + "/" : place.real) >= 0) return true;
+    if (RecordedStage(place) >= 0) return true;
     if (place.is_named || place.entry->is_source) return false;
     const auto fits = [&](const StageGlob& glob) {
       return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
@@ -189,9 +221,26 @@ class FileTree::Walk {
     });
   }
 
+  // A task may have returned the file through a link to its folder, or its stage may have a new
+  // name.
+  int RecordedStage(const Place& place) const {
+    const Record& record = tree_.record_;
+    const char* const end = place.entry->type == Type::kFolder ? "/" : "";
+    int stage = record.StageOfFile(place.real + end);
+    if (stage == Record::kSource && place.links > 0 && !place.is_target)
+      stage = record.StageOfFile(place.path + end);
+    if (stage != Record::kOfRemovedStage || place.is_named) return stage;
+    const auto fits = [&](const StageGlob& glob) { return glob.Fits(place.path); };
+    for (int each = 0; each < std::ssize(tree_.returns_); ++each) {
+      if (record.CostsOf(each).tasks == 0 && std::ranges::any_of(tree_.returns_[each], fits))
+        return each;
+    }
+    return stage;
+  }
+
   void Emit(const Place& place) {
     if (query_.wants != Wants::kContents)
-      return found_.paths.push_back(place.path.substr(0, place.match));
+      return found_.paths.push_back(place.match == 0 ? "." : place.path.substr(0, place.match));
     found_.paths.push_back(place.entry->type == Type::kFolder ? place.path + "/" : place.path);
   }
 
@@ -200,13 +249,14 @@ class FileTree::Walk {
     if (type != Type::kUnknown) return type;
     const std::string path = PathIn(tree_.pipeline_.folder, place.real);
     struct stat status = {};
-    if (stat(path.c_str(), &status) == 0) {
+    const bool exists = lstat(path.c_str(), &status) == 0;
+    place.entry->is_link = exists && S_ISLNK(status.st_mode);
+    if (place.entry->is_link ? stat(path.c_str(), &status) == 0 : exists) {
       return type = S_ISDIR(status.st_mode)   ? Type::kFolder
                     : S_ISREG(status.st_mode) ? Type::kFile
                                               : Type::kOther;
     }
-    if (errno == ENOENT || errno == ENOTDIR)
-      return type = lstat(path.c_str(), &status) == 0 ? Type::kOther : Type::kMissing;
+    if (errno == ENOENT || errno == ENOTDIR) return type = exists ? Type::kOther : Type::kMissing;
     Fail(place, ErrorText(errno));
     return Type::kMissing;
   }
@@ -222,7 +272,9 @@ class FileTree::Walk {
          !error && next != end; next.increment(error)) {
       Entry& child = folder.children[next->path().filename()];
       std::error_code unknown;
-      if (child.type == Type::kUnknown && next->is_regular_file(unknown)) child.type = Type::kFile;
+      if (child.type == Type::kUnknown && !next->is_symlink(unknown) &&
+          next->is_regular_file(unknown))
+        child.type = Type::kFile;
       folder.is_empty = false;
     }
     // A product's folder may be on its way.
@@ -269,7 +321,7 @@ Words FileTree::Leftovers() {
 }
 
 std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {
-  Entry& entry = At(path);
+  Entry& entry = At(path, true);
   if (entry.is_source || (entry.task != kNoNode && entry.task != task)) return entry.task;
   entry.task = task;
   entry.stage = stage;
@@ -293,9 +345,12 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   return std::nullopt;
 }
 
-FileTree::Entry& FileTree::At(std::string_view path) {
+FileTree::Entry& FileTree::At(std::string_view path, bool is_product) {
   Entry* entry = &root_;
-  for (std::string& part : PartsOfPath(path)) entry = &entry->children[std::move(part)];
+  for (std::string& part : PartsOfPath(path)) {
+    entry = &entry->children[std::move(part)];
+    entry->has_products |= is_product;
+  }
   return *entry;
 }
 

@@ -40,6 +40,7 @@ class FileTree {
     std::vector<NodeId> producers;
     std::vector<NodeId> deciding;  // These tasks may add paths, because they may return a folder.
     std::vector<Entry*> sources;
+    Words behind_links;  // the pattern, as it continues behind each source that is a link
     Words leftovers;
     std::string error;
     NodeId later_producer = kNoNode;  // It returns the path in `error`.
@@ -73,11 +74,13 @@ class FileTree {
     bool is_listed : 1 = false;
     bool is_empty : 1 = false;  // on the disk
     bool is_source : 1 = false;
+    bool is_link : 1 = false;       // on the disk; `type` is that of its target
+    bool has_products : 1 = false;  // at this path or below it
   };
 
   class Walk;
 
-  Entry& At(std::string_view path);
+  Entry& At(std::string_view path, bool is_product = false);
 
   const Definition& pipeline_;
   const Record& record_;

@@ -13,13 +13,11 @@ namespace {
 bool PartsMayOverlap(const std::string& one, const std::string& other) {
   if (!HasWildcard(one)) return fnmatch(other.c_str(), WithoutEscapes(one).c_str(), 0) == 0;
   if (!HasWildcard(other)) return fnmatch(one.c_str(), WithoutEscapes(other).c_str(), 0) == 0;
-  const auto end_of = [](const std::string& part) {
-    return part.substr(part.find_last_of("*?[]\\") + 1);
-  };
   const std::string start = LiteralStart(one);
   const std::string other_start = LiteralStart(other);
   return (start.starts_with(other_start) || other_start.starts_with(start)) &&
-         (end_of(one).ends_with(end_of(other)) || end_of(other).ends_with(end_of(one)));
+         (LiteralEnd(one).ends_with(LiteralEnd(other)) ||
+          LiteralEnd(other).ends_with(LiteralEnd(one)));
 }
 
 // Returns a glob for all texts of the placeholder.
@@ -39,8 +37,7 @@ std::string LiteralStart(std::string_view pattern) {
   for (size_t i = 0; i < pattern.size(); i += pattern[i] == '\\' ? 2 : 1) {
     if (HasWildcard(pattern.substr(i, 1))) return WithoutEscapes(pattern.substr(0, i));
   }
-  if (pattern.ends_with('/')) pattern.remove_suffix(1);
-  return WithoutEscapes(pattern);
+  return WithoutEscapes(pattern) + (pattern.ends_with('/') ? "" : "/");
 }
 
 bool MayOverlap(const Words& parts, const Words& other_parts) {
@@ -64,9 +61,6 @@ StageGlob::StageGlob(const Stage& stage, const std::string& word) {
   }
   parts_ = PartsOfPath(glob + word.substr(done));
   starred_ = absl::StrJoin(PartsOfPath(starred_ + word.substr(done)), "/");
-  const bool is_shared = done > 0 ? HasWildcard(word.substr(0, word.find('{')))
-                                          : IsOpen(word) || parts_.empty();
-  if (is_shared && stage.has_values) shared_start_ = LiteralStart(starred_);
 }
 
 bool StageGlob::Fits(const std::string& path) const {

@@ -2,7 +2,6 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_GLOBS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_GLOBS_H_
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,8 +9,13 @@
 
 namespace fanmill::pipeline {
 
-// Returns the text before the first wildcard, without escapes and without the slash of a folder.
+// Returns the text before the first wildcard, without escapes. A pattern without a wildcard counts
+// as a folder, so its text ends in a slash.
 std::string LiteralStart(std::string_view pattern);
+// Returns a text with which all matches of the part end.
+inline std::string_view LiteralEnd(std::string_view part) {
+  return part.substr(part.find_last_of("*?[]\\") + 1);
+}
 
 // Returns true if the pattern's files are known only after its task.
 inline bool IsOpen(std::string_view pattern) {
@@ -30,14 +34,11 @@ class StageGlob {
   // Returns true if the path matches with wildcards for the placeholders. A word without any
   // literal text, such as ".", fits nothing.
   bool Fits(const std::string& path) const;
-  // If the word is open, and starts the same in many tasks, it has that LiteralStart.
-  const std::optional<std::string>& shared_start() const { return shared_start_; }
 
  private:
   Words parts_;
   std::string starred_;
   bool spans_folders_ = false;  // A value may contain a slash.
-  std::optional<std::string> shared_start_;
 };
 
 }  // namespace fanmill::pipeline

@@ -309,6 +309,7 @@ Words Graph::Leftovers() {
 absl::Status Graph::CheckCycle() const {
   std::vector<NodeId> cycle = dag_.FindCycle();
   if (cycle.empty()) return absl::OkStatus();
+  std::erase_if(cycle, [this](NodeId id) { return dag_[id].type == Type::kEnd; });
   std::ranges::rotate(
       cycle, std::ranges::find_if(cycle, [this](NodeId id) { return dag_[id].is_task(); }));
   cycle.push_back(cycle[0]);

@@ -1,6 +1,7 @@
 #include "cli/pipeline/graph/inputs.h"
 
 #include <algorithm>
+#include <bitset>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
@@ -25,12 +26,20 @@ NodeId Inputs::NodeOf(Input input) {
   return id;
 }
 
-// If all tasks of a stage share a pattern, a reader waits for the stage instead of for each task.
 void Inputs::AddOpen(NodeId task, const std::string& pattern) {
+  const uint32_t stage = dag_[task].stage;
   std::string start = LiteralStart(pattern);
-  const auto is_shared = [&](const StageGlob& glob) { return glob.shared_start() == start; };
-  if (std::ranges::any_of(tree_.ReturnsOf(dag_[task].stage), is_shared)) return;
-  open_.emplace(std::move(start), OpenReturn{task, pattern});
+  auto [next, end] = open_.equal_range(start);
+  while (next != end && dag_[next->second.node].stage != stage) ++next;
+  if (next == end) next = open_.emplace(std::move(start), OpenReturn{task, {}});
+  NodeId& node = next->second.node;
+  if (node == task) return next->second.patterns.push_back(pattern);
+  if (dag_[node].is_task()) {
+    const NodeId all =
+        dag_.Add({.type = Vertex::Type::kEnd, .is_wanted = dag_[task].is_wanted, .stage = stage});
+    dag_.Connect(std::exchange(node, all), all);
+  }
+  dag_.Connect(task, node);
 }
 
 void Inputs::Advance(NodeId id) {
@@ -38,7 +47,8 @@ void Inputs::Advance(NodeId id) {
   const FileTree::Query query = QueryOf(input);
   FileTree::Found found = tree_.Find(query);
   std::vector<NodeId> parents = std::move(found.deciding);
-  FindOpen(query, parents);
+  FindOpen(query.pattern, query.stage, parents);
+  for (const std::string& pattern : found.behind_links) FindOpen(pattern, query.stage, parents);
   for (const NodeId producer : found.producers) {
     // The names of promised files are enough for `each`.
     if (input.use != Input::Use::kEach || dag_[producer].has_succeeded())
@@ -81,28 +91,33 @@ FileTree::Query Inputs::QueryOf(const Input& input) const {
           input.use == Input::Use::kWatch && !settings.has_scratch()};
 }
 
-void Inputs::FindOpen(const FileTree::Query& query, std::vector<NodeId>& nodes) {
-  if (query.pattern.starts_with('/') || query.pattern.starts_with("../") ||
-      (pipeline_.is_plain() && open_.empty()))
-    return;
-  const Words parts = PartsOfPath(query.pattern);
-  for (uint32_t stage = 0; !pipeline_.is_plain() && stage < query.stage; ++stage) {
-    for (const StageGlob& glob : tree_.ReturnsOf(stage)) {
-      const NodeId awaited = glob.shared_start() ? EndOf(stage) : ValuesOf(stage);
-      if (!dag_[awaited].has_succeeded() && MayOverlap(parts, glob.parts()))
-        nodes.push_back(awaited);
-    }
+// Adds the nodes of the first stages that may still add a match of the pattern.
+void Inputs::FindOpen(const std::string& pattern, uint32_t stages, std::vector<NodeId>& nodes) {
+  const bool is_plain = pipeline_.is_plain();
+  if (pattern.starts_with('/') || pattern.starts_with("../") || (is_plain && open_.empty())) return;
+  const Words parts = PartsOfPath(pattern);
+  std::bitset<kStagesMax> overlapping;
+  for (uint32_t stage = 0; !is_plain && stage < stages; ++stage) {
+    const bool is_expanded = dag_[ValuesOf(stage)].has_succeeded();
+    if (is_expanded && open_.empty()) continue;
+    overlapping[stage] = std::ranges::any_of(tree_.ReturnsOf(stage), [&](const StageGlob& glob) {
+      return MayOverlap(parts, glob.parts());
+    });
+    if (overlapping[stage] && !is_expanded) nodes.push_back(ValuesOf(stage));
   }
+  const auto overlaps = [&](const std::string& other) {
+    return MayOverlap(parts, PartsOfPath(other));
+  };
   // The tree has the files of a task that has succeeded, so its patterns go.
   const auto look = [&](auto next) {
-    const Vertex& task = dag_[next->second.task];
-    if (task.has_succeeded()) return open_.erase(next);
-    if (task.stage < query.stage && MayOverlap(parts, PartsOfPath(next->second.pattern)))
-      nodes.push_back(next->second.task);
+    const Vertex& node = dag_[next->second.node];
+    if (node.has_succeeded()) return open_.erase(next);
+    if (node.stage < stages && ((!node.is_task() && overlapping[node.stage]) ||
+                                std::ranges::any_of(next->second.patterns, overlaps)))
+      nodes.push_back(next->second.node);
     return ++next;
   };
-  std::string start = LiteralStart(query.pattern);
-  if (!HasWildcard(query.pattern) && !start.empty()) start += '/';
+  const std::string start = LiteralStart(pattern);
   for (size_t size = 0; size < start.size(); ++size) {
     for (auto [next, end] = open_.equal_range(std::string_view(start).substr(0, size));
          next != end;)

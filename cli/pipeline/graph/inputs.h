@@ -56,13 +56,14 @@ class Inputs {
   std::set<uint32_t> GuessParents(uint32_t index) const;
 
  private:
+  // The tasks of a stage whose open patterns have the same LiteralStart.
   struct OpenReturn {
-    NodeId task;
-    std::string pattern;
+    NodeId node;     // the only task, or a node behind all of them
+    Words patterns;  // of the first task
   };
 
   FileTree::Query QueryOf(const Input& input) const;
-  void FindOpen(const FileTree::Query& query, std::vector<NodeId>& nodes);
+  void FindOpen(const std::string& pattern, uint32_t stages, std::vector<NodeId>& nodes);
   absl::Status FaultOf(const Input& input, const FileTree::Found& found) const;
 
   const Definition& pipeline_;

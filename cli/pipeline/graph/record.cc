@@ -109,6 +109,11 @@ bool Record::FindByKey(const std::string& key, rows::Success& success) const {
 }
 
 void Record::Add(const rows::Success& success) {
+  if (rows::Success old; FindById(success.id(), old) && old.command() != success.command()) {
+    const Entry*& by_key = by_key_[std::hash<std::string>()(old.key())];
+    if (Entry& last = by_id_[old.id()]; by_key == &last)
+      by_key = &replaced_.emplace_back(std::move(last));
+  }
   Entry& entry = Take(success, success.SerializeAsString());
   entry.is_present = true;
   log_.Add(SuccessRow(entry.success));

@@ -4,6 +4,7 @@
 #define FANMILL_CLI_PIPELINE_GRAPH_RECORD_H_
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -82,6 +83,7 @@ class Record {
   std::unordered_map<std::string, int16_t> stages_;
   std::unordered_map<std::string, File> files_;
   std::unordered_map<std::string, Entry> by_id_;
+  std::deque<Entry> replaced_;                             // Their tasks may have other ids now.
   std::unordered_map<size_t, const Entry*> by_key_;        // by a hash of the key
   std::unordered_map<std::string, std::string> listings_;  // their whole rows
   std::vector<StageCosts> costs_;

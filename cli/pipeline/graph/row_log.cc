@@ -65,7 +65,8 @@ absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
 }
 
 absl::Status RowLog::Open(mode_t mode) {
-  file_ = FileDescriptor(open(path_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode));
+  file_ = FileDescriptor(
+      open(path_.c_str(), O_WRONLY | O_CREAT | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC, mode));
   if (file_.get() < 0 ||
       (Stamp::Of(file_.get()).size != size_ && ftruncate(file_.get(), size_) != 0))
     return DiskError(path_, errno);

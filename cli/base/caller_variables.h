@@ -1,7 +1,7 @@
 // Decides which variables of the caller a task of `fanmill exec` gets. The task lacks those that
 // describe the caller's machine or login, and the parts of make's flags that work only there. Pure.
-#ifndef FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
-#define FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
+#ifndef FANMILL_CLI_BASE_CALLER_VARIABLES_H_
+#define FANMILL_CLI_BASE_CALLER_VARIABLES_H_
 
 #include <optional>
 #include <string>
@@ -23,4 +23,4 @@ bool IsWeakVariable(std::string_view entry);
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_BATCH_CALLER_VARIABLES_H_
+#endif  // FANMILL_CLI_BASE_CALLER_VARIABLES_H_

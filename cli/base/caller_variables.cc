@@ -1,4 +1,4 @@
-#include "cli/batch/caller_variables.h"
+#include "cli/base/caller_variables.h"
 
 #include <algorithm>
 #include <cstddef>
