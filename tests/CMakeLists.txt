@@ -66,12 +66,12 @@ endif()
 if(real_clusters)
   add_parts(cluster files operate python NEEDS ${programs})
 endif()
-add_parts(cli dashboard doctor os page relay tools verify NEEDS ${programs})
+add_parts(cli dashboard doctor os page pipeline relay tools verify NEEDS ${programs})
 
 if(NOT real_clusters)
   # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.
   fanmill_cold(fanmill_cli_input fanmill_cli_output fanmill_client fanmill_net fanmill_transfer fanmill-relay
-               worker_exec worker_files)
+               fanmill_pipeline_file fanmill_pipeline_graph worker_exec worker_files)
   set_target_properties(controller_core PROPERTIES FANMILL_HEAT hot)
 endif()
 if(FANMILL_SANITIZE)

@@ -1,0 +1,74 @@
+// The record of a pipeline: whatever it contains, a new success survives in it. An input has rows,
+// which get valid checksums, and then a raw end. kRowEnd stands behind each row.
+#include "cli/pipeline/graph/record.h"
+#include "lib/core/check.h"
+#include "tests/fuzz/target.h"
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::fuzz {
+namespace {
+
+using pipeline::Record;
+using pipeline::RowLog;
+namespace rows = pipeline::rows;
+
+constexpr char kRowEnd = '~';
+
+rows::Success SuccessOf(const std::string& id) {
+  rows::Success success;
+  success.set_id(id);
+  success.set_stage("s");
+  success.set_key("key of " + id);
+  success.set_run_us(5000);
+  success.add_inputs()->set_digest("listed");
+  success.add_products()->set_name("out");
+  return success;
+}
+
+}  // namespace
+
+std::vector<std::string> Samples() {
+  rows::RecordRow row;
+  row.set_success(SuccessOf("old").SerializeAsString());
+  row.mutable_listing()->set_digest("listed");
+  row.mutable_listing()->add_files()->set_name("in");
+  rows::RecordRow files;
+  rows::File& file = *files.add_files();
+  file.set_path("out");
+  file.set_stage("s");
+  file.set_digest("digest");
+  for (int i = 1; i <= 7; ++i) file.add_stamp(i);
+  std::string whole(RowLog::kHead);
+  RowLog::Frame(row.SerializeAsString(), whole);
+  return {files.SerializeAsString() + kRowEnd + row.SerializeAsString() + kRowEnd, whole};
+}
+
+bool Holds(std::string_view input) {
+  static const TempDir folder;
+  std::string bytes;
+  for (size_t end = 0; (end = input.find(kRowEnd)) != input.npos; input.remove_prefix(end + 1)) {
+    if (bytes.empty()) bytes = RowLog::kHead;
+    RowLog::Frame(input.substr(0, end), bytes);
+  }
+  std::filesystem::remove(folder / "record");
+  WriteFile(folder / "record", bytes.append(input));
+  pipeline::Definition read;
+  read.folder = folder / "";
+  read.stages.emplace_back().name = "s";
+
+  Record record(folder / "record", read);
+  if (!record.Read().ok()) return false;
+  FANMILL_CHECK(record.CostsOf(0).total >= Duration{0});
+  const std::optional<Duration> old = record.NotePresent("old");
+  record.FindListing("listed");
+  record.Add(SuccessOf("new"));
+  FANMILL_CHECK(record.log().Open(DEFFILEMODE).ok() && record.Tidy().ok());
+
+  Record again(folder / "record", read);
+  rows::Success found;
+  FANMILL_CHECK(again.Read().ok() && again.FindById("new", found) && found.key() == "key of new");
+  FANMILL_CHECK(again.NotePresent("old") == old, "a present task keeps its success");
+  return old.has_value();
+}
+
+}  // namespace fanmill::fuzz

@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""The faults of a pipeline's file, and its limits."""
+import unittest
+
+from rig import PipelineTest, stage, task
+
+# The text, the line of its fault, and a part of the message. Only the file "in" exists.
+FAULTS = [
+    ("", 1, "no stage"),
+    ("[[stage]]\nname = a", 2, "invalid TOML"),
+    ("[stage]", 1, "[[stage]]"),
+    ("[[stage]]\nname = 'a'", 1, "lacks the key 'run'"),
+    (stage("a", sned="in"), 4, "did you mean 'send'"),
+    (stage("a", send=1), 4, "'send' must be"),
+    (stage("a", timeout="soon"), 4, "timeout"),
+    (stage("a", env="UNSET"), 4, "'UNSET'"),
+    (stage('a"b'), 2, "invalid name"),
+    (stage("a") * 2, 5, "'a' already exists in line 1"),
+    (stage("a", after="b") + stage("b"), 4, "cannot wait for 'b'"),
+    (stage("a", "echo {#}", values=[1]), 3, "{#}"),
+    (stage("a", send="{}"), 4, "has no values"),
+    (stage("a", each="in", values=[1]), 5, "both 'each' and 'values'"),
+    (stage("a", "echo ran") + stage("b", send="gone"), 7, "'gone' does not exist"),
+    (stage("a", "echo ran", returns="*.{}.o", values=[1, 2]) + stage("b", send="x"), 9, "'x'"),
+    (stage("a", each="*.txt"), 4, "'*.txt' matches no file"),
+    (stage("a", send="../in"), 4, "leaves the pipeline's folder"),
+    (stage("a", returns="{}/x", values=[".."]), 4, "leaves the pipeline's folder"),
+    (stage("a", returns=".fanmill/x"), 4, "record"),
+    (stage("a", returns="o/", scratch=False), 4, "not literal"),
+    (stage("a", ": {}", returns="o", values=[1, 2]), 4, "'a:2' (line 1) both return 'o'"),
+    (stage("a", send="in", returns="in"), 4, "'in' is an input"),
+    (stage("a", send="i*") + stage("b", returns="in"), 4, "task 'b' (line 5) returns it"),
+    (stage("a", ": {}", array="0-1000000"), 1, "1,000,000 tasks"),
+    ("".join(stage(f"s{n}") for n in range(257)), 769, "256 stages"),
+    (stage("a").ljust(2**20 + 1), 1, "1 MiB"),
+    *((f"x = ['''\n''', {{{part * 100000}a = 1}}]", 2, "dots")
+      for part in ("a.", "'.' . ", r'"\",".', r"'\'.")),
+    ("x = " + ("{" + "a." * 199 + "a = ") * 250, 1, "invalid TOML"),
+    (task("a") + "\n[1]", 3, "not a JSON object"),
+    (task("a") * 2, 2, "duplicate id"),
+    (task("a", after="b"), 1, "unknown id 'b'"),
+    (task("a", send="x") + task("b", returns="x", after="a"), 1, "'x' of task 'b'"),
+    (task("a", send="o/x", returns="o/") + task("b", returns="o/"), 1, "'o/x' of task 'a'"),
+    (task("a", returns=list(map(str, range(32769)))), 1, "too many files"),
+    ("".join(task(str(n), timeout=n + 1) for n in range(257)), 257, "distinct settings"),
+    ("{}\n" * 1000001, 1000001, "1,000,000 tasks"),
+]
+
+# The text, and the number of its tasks.
+ACCEPTED = [
+    ("\ufeff" + stage("a").replace("\n", "\r\n"), 1),
+    (stage("a").ljust(2**20), 1),
+    ("[[stage]]\nname = 'a'\nrun = '''\necho " + "0.5 a.txt " * 300 + "'''", 1),
+    ("".join(stage(f"s{n}") for n in range(256)), 256),
+    (task("a", expect=5e-5) + task("b", expect=0.1 + 0.2) + '{"id":"c","run":":","after":null}', 3),
+    ("".join(task(str(n), after=str(n - 1) if n else None) for n in range(20000)), 20000),
+    # These two would have too many edges without a node between the stages.
+    ("".join(task(f"a{n}", returns="o/") + task(f"b{n}", send=f"o/{n}") for n in range(4000)),
+     8000),
+    (stage("a", returns="o/{}", array="1-4000")
+     + stage("b", ": {}", "o/*", array="1-4000", after="a"), 8000),
+]
+
+
+class BadInputTest(PipelineTest):
+    def test_a_fault_is_refused_with_its_line_before_any_task_runs(self):
+        for text, line, message in FAULTS:
+            with self.subTest(text[:200]):
+                self.begin(text, "touch in")
+                for verb in ("plan", "run"):
+                    self.assertEqual(self.pipeline(verb, code=2), "")
+                    self.assertIn(f"{self.file}:{line}: ", self.stderr)
+                    self.assertIn(message, self.stderr)
+
+    def test_unusual_and_large_files_are_accepted(self):
+        for text, tasks in ACCEPTED:
+            with self.subTest(text[:200]):
+                self.begin(text)
+                self.assertEqual(self.pipeline("plan", "--json").count("\n"), tasks)
+
+    def test_an_input_that_is_no_file_is_refused(self):
+        for script in ("mkfifo d/x", "ln -s gone d/x", "ln -s x d/x", "ln -s . d/x; ln -s .. d/y"):
+            with self.subTest(script):
+                self.begin(stage("a", send="d"), "mkdir d; " + script)
+                self.pipeline("run", code=2)
+                self.assertIn("cannot read 'd/", self.stderr)
+
+    def test_a_late_fault_fails_the_run(self):
+        for text, message in ((stage("b", each="o/*.txt"), "matches no file"),
+                              (stage("b", "touch o/x", returns="o/"), "both return 'o/x'")):
+            self.begin(stage("a", "touch o/x", returns="o/") + text)
+            self.pipeline("run", code=1)
+            self.assertIn(message, self.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

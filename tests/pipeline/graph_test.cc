@@ -1,0 +1,160 @@
+// The graph and the record of a pipeline, without a process.
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/project.h"
+#include "lib/core/random.h"
+#include "tests/os/temp_dir.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+using State = Vertex::State;
+using Nodes = std::vector<NodeId>;
+
+std::string DrawPath(Random& random, const Words& pieces) {
+  std::string path;
+  for (uint64_t parts = 1 + random.Uniform(3); parts > 0; --parts) {
+    for (uint64_t n = 1 + random.Uniform(2); n > 0; --n)
+      path += pieces[random.Uniform(pieces.size())];
+    if (parts > 1) path += '/';
+  }
+  return path;
+}
+
+TEST(MayOverlap, IsTrueIfAPathMatchesBothPatterns) {
+  Random random(1);
+  size_t pairs = 0;
+  for (int round = 0; round < 100; ++round) {
+    const std::string path = DrawPath(random, {"a", "b", "ab", "*", "]", "[", "\\"});
+    Words matching;
+    for (int i = 0; i < 200; ++i) {
+      const std::string glob = DrawPath(
+          random, {"a", "b", "*", "**", "?", "[ab]", "[!a]", "\\*", "\\a", "]", "[", "\\\\"});
+      if (PathPattern::Parse(glob)->Matches(path) == PathPattern::Match::kNo) continue;
+      matching.push_back(glob);
+      pairs += matching.size();
+      for (const std::string& other : matching)
+        ASSERT_TRUE(MayOverlap(PartsOfPath(glob), PartsOfPath(other))) << glob << " " << other;
+    }
+  }
+  EXPECT_GT(pairs, 1000U);
+}
+
+TEST(MayOverlap, SeparatesFoldersStartsAndEndings) {
+  for (const char* other : {"b/*", "a/y*", "a/*.h", "a/x.h"})
+    EXPECT_FALSE(MayOverlap({"a", "x*.c"}, PartsOfPath(other))) << other;
+}
+
+Dag Chain(NodeId size) {
+  Dag dag;
+  dag.Add({.type = Vertex::Type::kTask});
+  for (NodeId id = 1; id < size; ++id) dag.Connect(id - 1, dag.Add({.type = Vertex::Type::kTask}));
+  return dag;
+}
+
+TEST(Dag, ReleasesANodeAfterItsLastParent) {
+  Dag dag = Chain(3);
+  dag.Connect(0, 2);
+  dag.End(0, State::kReused);
+  EXPECT_EQ(dag.TakeReleased(), Nodes{1});
+  dag.End(1, State::kDone);
+  EXPECT_EQ(dag.TakeReleased(), Nodes{2});
+}
+
+TEST(Dag, SkipsALongChainAndALateChildBehindAFailure) {
+  Dag dag = Chain(100'000);
+  dag.End(0, State::kFailed);
+  dag.Connect(7, dag.Add({.type = Vertex::Type::kTask}));
+  EXPECT_EQ(dag.TakeSkipped().size(), 100'000U);
+  EXPECT_EQ(dag.TakeReleased(), Nodes{});
+}
+
+TEST(Dag, FindsOnlyTheNodesOfACycle) {
+  Dag dag = Chain(5);
+  EXPECT_EQ(dag.FindCycle(), Nodes{});
+  dag.Connect(3, 1);
+  EXPECT_EQ(dag.FindCycle(), (Nodes{1, 3, 2}));
+}
+
+// Returns the rows that the file had before.
+Words AppendRow(const std::string& path, const std::string& row) {
+  Words found;
+  RowLog log(path);
+  EXPECT_TRUE(log.Read([&](std::string_view each) { found.emplace_back(each); }).ok());
+  log.Add(row);
+  EXPECT_TRUE(log.Open(DEFFILEMODE).ok());
+  return found;
+}
+
+TEST(RowLog, KeepsTheRowsBeforeAnyDamageAndContinuesThere) {
+  const TempDir folder;
+  const std::string path = folder / "log";
+  AppendRow(path, "one");
+  const size_t first_end = ReadFile(path).size();
+  AppendRow(path, "two");
+  const std::string whole = ReadFile(path);
+  for (size_t at = 0; at < whole.size(); ++at) {
+    for (const std::string& rest : {std::string(), "~" + whole.substr(at + 1)}) {
+      WriteFile(path, whole.substr(0, at) + rest);
+      AppendRow(path, "new");
+      EXPECT_EQ(AppendRow(path, "x"), (at < first_end ? Words{"new"} : Words{"one", "new"})) << at;
+    }
+  }
+}
+
+// Acts as the driver. A task writes its inputs to the file that has its id as the name. Returns the
+// ids and the reasons of the tasks that have run.
+Words RunProject(const TempDir& folder, uint64_t run) {
+  rows::Order order;
+  order.set_run(run);
+  order.set_file(folder / "p.toml");
+  const std::unique_ptr<Project> project = Project::Load(order, order.file(), "p.toml").value();
+  Graph& graph = project->graph;
+  Words ran;
+  while (const std::optional<NodeId> task = graph.TakeReady()) {
+    Digest key;
+    const std::optional<Reason> reason = project->reuse.Decide(*task, key).value();
+    if (!reason) continue;
+    const std::string& id = graph.task(*task).id;
+    ran.push_back(absl::StrCat(id, " ", std::string(reason->word)));
+    std::string text;
+    for (const NodeId parent : graph.dag()[*task].parents) {
+      if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
+      for (const std::string& path : graph.inputs()[parent].paths) text += ReadFile(folder / path);
+    }
+    WriteFile(folder / id, text);
+    const FileSet products = {{id, ReadVersion(folder / id).value()}};
+    EXPECT_TRUE(graph.Admit(*task, products).ok());
+    project->reuse.Succeed(*task, products, true);
+  }
+  EXPECT_EQ(project->versions.FindChanged(), Words{});
+  EXPECT_TRUE(project->record.log().Open(DEFFILEMODE).ok() && project->record.Tidy().ok());
+  return ran;
+}
+
+TEST(Project, RepeatsOnlyWhatHasChanged) {
+  const TempDir folder;
+  std::filesystem::create_directory(folder / ".fanmill");
+  WriteFile(folder / "p.toml", R"(stage = [
+    {name = "map", each = "in*", run = ": {}", send = "{}", return = "map:{}"},
+    {name = "all", run = ":", send = "map:*", return = "all"}])");
+  WriteFile(folder / "in1", "a");
+  WriteFile(folder / "in2", "b");
+  EXPECT_EQ(RunProject(folder, 1), (Words{"map:in1 new", "map:in2 new", "all new"}));
+  EXPECT_EQ(RunProject(folder, 2), Words{});
+  WriteFile(folder / "in2", "c");
+  EXPECT_EQ(RunProject(folder, 3), (Words{"map:in2 input", "all input"}));
+  WriteFile(folder / "map:in1", "x");
+  EXPECT_EQ(RunProject(folder, 4), Words{"map:in1 output"});
+  std::filesystem::remove(folder / "in1");
+  EXPECT_EQ(RunProject(folder, 5), Words{"all input"});
+  EXPECT_EQ(ReadFile(folder / "all"), "c");
+}
+
+}  // namespace
+}  // namespace fanmill::pipeline

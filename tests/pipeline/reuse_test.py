@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+"""A second run repeats what has changed, and nothing else."""
+import shutil
+import unittest
+
+from rig import ROOT, PipelineTest, stage, task
+
+RECORD = ".fanmill/p.toml.record"
+SOURCES = "mkdir in; echo 1 >in/a; echo 2 >in/b"
+MERGE = stage("all", "cat o/* >t", "o/*", "t")
+MAP = stage("map", "head -n 1 {} >o/{/}", "{}", "o/{/}", each="in/*") + MERGE
+BOTH_NEW = "map:in/a new, map:in/b new"
+TABLE = {"arg_file": "rows", "csv": True, "header": True}
+
+# A story has a pipeline and steps. A step has an edit, the plan after it, the number of tasks that
+# then run, and the words in the product "t".
+STORIES = {
+    "edits": (MAP, [
+        (SOURCES, BOTH_NEW, 3, "1 2"),
+        ("touch in/a o/b", "", 0, "1 2"),
+        ("cp -p in/a old; echo 3 >in/a; touch -r old in/a", "map:in/a input in/a", 2, "3 2"),
+        ("echo unread >>in/a", "map:in/a input in/a", 1, "3 2"),
+        ("chmod +x in/b", "map:in/b input in/b", 1, "3 2"),
+        ("cp -p o/a old; echo 4 >o/a; touch -r old o/a", "map:in/a output o/a", 1, "3 2"),
+        ("rm t", "all output t", 1, "3 2"),
+        ("sed -i s/cat/sort/ p.toml", "all command", 1, "2 3"),
+        ("sed -i s/map/each/ p.toml; echo 'retries = 2' >>p.toml", "", 0, "2 3"),
+        ("rm in/a", "all input o/a", 1, "2")]),
+    "a damaged record": (MAP, [
+        (SOURCES, BOTH_NEW, 3, "1 2"),
+        (f"seq 100 >>{RECORD}", "", 0, "1 2"),
+        (f"truncate -s 20 {RECORD}", BOTH_NEW, 3, "1 2"),
+        ("rm -r .fanmill in/a", "map:in/b new", 2, "2")]),
+    "groups": (
+        stage("split", "split -l 1 in p/", "in", "p/")
+        + stage("key", "read k v <{}; mkdir g/$k; echo $v >g/$k/{/}", "{}", "g/*/{/}", each="p/*")
+        + stage("group", "cat {}/* | paste -sd+ >o/{/}", "{}", "o/{/}", each="g/*/") + MERGE, [
+            (r"printf 'x 1\ny 2\nx 3\n' >in", "split new", 7, "1+3 2"),
+            ("sed -i s/y/a/ in", "split input in", 4, "2 1+3"),
+            ("sed -i 3d in", "split input in", 3, "2 1")]),
+    "a table that is a product": (
+        stage("table", "cp in rows", "in", "rows")
+        + stage("row", "echo {v} >r/{k}/{v}", None, "r/{k}/{v}", **TABLE)
+        + stage("group", "cat r/{k}/* >o/{k}", "r/{k}", "o/{k}", **TABLE) + MERGE, [
+            (r"printf 'k,v\nx,1\ny,2\nx,3\n' >in", "table new", 7, "1 3 2"),
+            (r"printf 'v,k\r\n2,y\r\n1,x\r\n' >in", "table input in", 3, "1 2")]),
+    "the whole folder": (stage("a", "echo * >t", ".", "t", exclude="*.log"), [
+        ("mkdir d; touch f", "a new", 1, "d f p.toml"),
+        ("touch x.log", "", 0, "d f p.toml"),
+        ("echo >f", "a input f", 1, "d f p.toml")]),
+    "returned links and folders": (
+        stage("a", "mkdir o/d o/empty; cp in o/d/x; ln -s d o/l", "in", "o/")
+        + stage("b", "(ls o; cat o/l/x) >t", "o", "t"), [
+            ("echo 1 >in", "a new", 2, "d empty l 1"),
+            ("echo 2 >in; touch o/stray", "a input in", 2, "d empty l 2"),
+            ("rmdir o/empty", "a output o/empty/", 1, "d empty l 2"),
+            ("rm o/l", "a output o/l", 1, "d empty l 2")]),
+    "a returned link to a source": (stage("a", "ln -s ../in o/l", "in", "o/l") + MERGE, [
+        ("echo 1 >in", "a new", 2, "1"),
+        ("echo 2 >in", "a input in", 2, "2")]),
+    "links to products": (
+        stage("a", "cp in f; cp in o/$(cat in)", "in", ["f", "o/"])
+        + stage("b", "ls folder >names", "folder", "names")
+        + stage("c", "cat names l/* >t", ["names", "l"], "t"), [
+            ("echo 1 >in; mkdir l o; ln -s $TOP/work/o folder; ln -s ../f l", "a new", 3, "1 1"),
+            ("echo 2 >in", "a input in", 3, "2 2")]),
+    "products beside sources behind a link": (
+        stage("a", "cp {} {}.o", "{}", "{}.o", each="l/*") + stage("b", "cat l/* >t", "l", "t"), [
+            (SOURCES + "; ln -s in l", "a:l/a new, a:l/b new", 3, "1 1 2 2"),
+            ("""sed -i 's/"a"/"c"/' p.toml""", "", 0, "1 1 2 2"),
+            ("rm in/a", "b input l/a", 1, "2 2")]),
+    "two patterns with one start": (
+        stage("a", "cp {} {}.o", "{}", ["in/*.log", "{//}/*.o"], each="in/?")
+        + stage("b", "cat in/* >t", "in/*.o", "t"), [
+            (SOURCES, "a:in/a new, a:in/b new", 3, "1 2")]),
+    "watched files and the program": (stage("a", "./show $TOP/d/x >t", None, "t", watch="../d"), [
+        ("mkdir ../d; echo 1 >../d/x; echo 'cat $1' >show; chmod +x show", "a new", 1, "1"),
+        ("mkdir ../d/__pycache__", "", 0, "1"),
+        ("echo 2 >../d/x", "a input ../d/x", 1, "2"),
+        ("echo 'echo 3' >>show", "a input show", 1, "2 3")]),
+    "ids that move": (
+        task("1", ":>a", None, "a") + task("2", ":>b", None, "b") + task("3", ":>t", None, "t"), [
+            ("", "1 new, 2 new, 3 new", 3, ""),
+            ("sed -i y/123/234/ p.jsonl", "", 0, "")]),
+}
+
+
+class ReuseTest(PipelineTest):
+    def test_each_edit_repeats_only_its_tasks(self):
+        for name, (text, steps) in STORIES.items():
+            with self.subTest(name):
+                self.begin(text)
+                for edit, plan, count, words in steps:
+                    self.shell(edit)
+                    self.assertEqual(self.plan(), plan, edit)
+                    self.assert_runs(count)
+                    self.assertEqual(self.shell("xargs <t").strip(), words, edit)
+                    self.assertEqual(self.plan(), "", edit)
+
+    def test_the_variables_of_the_script_and_of_env_count(self):
+        self.begin(stage("a", "echo $A ${B:-0} $((((1)) + C)) E >t", None, "t", env="D"))
+        self.env["D"] = "1"
+        for name in "ABCDE":
+            self.assert_runs(1)
+            self.env[name] = "2"
+            self.assertEqual(self.plan(), "" if name == "E" else f"a variable {name}")
+
+    def test_force_until_and_after(self):
+        self.begin(stage("a", ":>a", None, "a") + stage("b", ":>b", None, "b", after="a")
+                   + stage("c"))
+        self.assert_runs(2, "--until", "b")
+        self.assertEqual(self.plan("--force", "a"), "a forced, c always")
+        self.assert_runs(1, "--force", "a", "--until", "a")
+        self.assertEqual(self.plan(), "b after a, c always")
+
+    def test_a_source_that_changes_during_the_run_fails_it(self):
+        for keys in ({"send": "in"}, {"watch": "in"}, {"send": "in", "scratch": False}):
+            self.begin(stage("a", "echo 2 | tee t >$TOP/work/in", returns="t", **keys),
+                       "echo 1 >in")
+            self.pipeline("run", code=1)
+            self.assertIn("changed during the run", self.stderr)
+            self.assertNotEqual(self.plan(), "")
+
+    def test_without_scratch_old_products_are_deleted_and_a_leftover_fails(self):
+        self.begin(MAP.replace(">t", ">>t") + "scratch = false", SOURCES)
+        self.assert_runs(3)
+        self.shell("rm in/a")
+        self.pipeline("run", code=1)
+        self.assertIn("delete 'o/a'", self.stderr)
+        self.shell("rm o/a")
+        self.assert_runs(1)
+        self.assertEqual(self.shell("cat t"), "2\n")
+
+    def test_a_copied_record_of_format_1_is_reused_and_a_newer_one_is_refused(self):
+        self.begin("")
+        shutil.copytree(ROOT / "tests/pipeline/format_1", self.work, dirs_exist_ok=True)
+        self.shell(f"mkdir .fanmill; mv record {RECORD}")
+        self.assert_runs(0)
+        self.shell(f"echo 'fanmill rows 2' >{RECORD}")
+        self.pipeline("run", code=5)
+        self.assertIn("newer version", self.stderr)
+        self.assertEqual(self.shell(f"cat {RECORD}"), "fanmill rows 2\n")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""The order of a run, its failures and interruptions, and its report."""
+import json
+import signal
+import unittest
+
+from rig import PipelineTest, stage, task
+
+AWAIT_GO = "until [ -e $TOP/go ] || [ ! -e $TOP ]; do sleep 0.02; done"
+HELD = (stage("a", "echo a; :>a", None, "a")
+        + stage("b", f"touch $TOP/held; {AWAIT_GO}; echo b; :>b", "a", "b")
+        + stage("c", "echo c", "b"))
+
+
+class RunTest(PipelineTest):
+    def test_the_critical_path_starts_first(self):
+        self.begin(task("short", "echo short", expect=5) + task("head", "echo head", expect=1)
+                   + task("tail", expect=9, after="head"))
+        self.assertRegex(self.pipeline("plan", "-j", "2"), r"15\S* s of work, 10\S* s on 2 slots")
+        self.assertEqual(self.pipeline("run", "-j", "1"), "head\nshort\n")
+
+    def test_a_task_starts_while_the_stage_above_still_runs(self):
+        for returned in ("o/{}/x", "o/{}/", "o/{}/*"):
+            self.begin(stage("a", f"[ {{}} = 10 ] || {AWAIT_GO}; :>o/{{}}/x", None, returned,
+                             values=[1, 10])
+                       + stage("b", "touch $TOP/go", "o/{}/x", values=[1, 10]))
+            self.assert_runs(4, "-j", "2")
+
+    def test_a_failure_stops_only_its_dependents_although_an_old_product_exists(self):
+        self.begin(stage("a", "[ {} = 1 ] && :>o/{}", None, "o/{}", values=[1, 2])
+                   + stage("b", "echo {}", "{}", each="o/*") + stage("c", "echo c", "o"),
+                   "mkdir o; touch o/2")
+        self.assertEqual(self.pipeline("run", code=1), "o/1\n")
+        self.assertIn("a:2 failed: exit code 1", self.stderr)
+
+    def test_a_forgotten_input_fails_its_task(self):
+        self.begin(stage("a", "cat in"), "touch in")
+        self.pipeline("run", code=1)
+
+    def hold(self):
+        self.begin(HELD)
+        run = self.start("run")
+        self.until((self.top / "held").exists)
+        return run
+
+    def test_ctrl_c_keeps_the_products_of_the_running_task(self):
+        run = self.hold()
+        run.send_signal(signal.SIGINT)
+        self.assertIn("Ctrl-C", run.stderr.readline())
+        (self.top / "go").touch()
+        self.assertEqual(self.finish(run, -signal.SIGINT), "a\nb\n")
+        self.assertEqual(self.pipeline("run"), "c\n")
+
+    def test_a_second_run_is_refused_until_the_first_is_killed(self):
+        run = self.hold()
+        self.pipeline("run", code=2)
+        self.assertIn(str(run.pid), self.stderr)
+        self.until(lambda: self.plan() == "b new")
+        run.kill()
+        self.finish(run, -signal.SIGKILL)
+        (self.top / "go").touch()
+        self.assertEqual(self.pipeline("run"), "b\nc\n")
+
+    def test_the_times_of_the_chain_add_up(self):
+        self.begin(HELD, "touch ../go")
+        for ids in ("abc", "c"):
+            self.pipeline("run", "-j", "3")
+            report = json.loads(self.pipeline("report", "--json"))
+            chain = report["chain"]
+            self.assertEqual(([link["id"] for link in chain], report["slots"]), (list(ids), 3))
+            times = [link[key] for link in chain for key in ("waited_s", "run_s", "overhead_s")]
+            self.assertGreaterEqual(min(times), 0)
+            self.assertAlmostEqual(sum(times), report["elapsed_s"], 4)
+            for key in ("work_s", "critical_path_s"):
+                self.assertAlmostEqual(sum(link["run_s"] for link in chain), report[key], 4)
+
+    def test_numbers_keep_their_usual_digits(self):
+        values = [0.0, 0.0001, 1e-05, 100000.0, -7]
+        self.begin(stage("a", "echo {}", values=values))
+        self.assertCountEqual(self.pipeline("run").split(), map(str, values))
+
+    def test_names_stay_text(self):
+        names = ["a b", "*", "[x]", "x\\", "\n", "\udcff", "{}", "$(exit)", "'", '"', "\x1b[2J"]
+        self.begin(stage("a", "cp {} o/{/}", "{}", "o/{/}", each="in/*")
+                   + stage("node", "cat o/*", "o/*"), "mkdir in")
+        for name in names:
+            (self.work / "in" / f"<evil>{name}").write_text("x")
+        self.assertEqual(self.pipeline("run"), "x" * len(names))
+        self.pipeline("report", "--html", "page")
+        self.assertIn("&lt;evil", self.shell("cat page"))
+        self.assertNotIn("<evil", self.shell("cat page"))
+        self.assertIn('"a" -> "node";', self.pipeline("plan", "--dot"))
+        self.shell("rm o/*2J")
+        self.assertNotIn("\x1b", self.pipeline("plan"))
+        self.assertEqual(self.plan(), "a:in/<evil>\x1b[2J output o/<evil>\x1b[2J")
+
+
+if __name__ == "__main__":
+    unittest.main()
