@@ -39,7 +39,7 @@ constexpr char kPipelineFooter[] =
     "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
     "  fanmill pipeline status           # likewise: wait, cancel\n"
     "  fanmill pipeline report --html report.html\n\n"
-    "A stage in FILE:\n"
+    "  # a stage in FILE\n"
     "  [[stage]]\n"
     "  name = \"count\"\n"
     "  each = \"texts/*.txt\"\n"
