@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 
 namespace fanmill::cli {
@@ -37,7 +38,9 @@ class Cutter {
   }
 
  private:
-  void SkipSpace() { at_ = std::min(text_.find_first_not_of(" \t\r\n", at_), text_.size()); }
+  void SkipSpace() {
+    while (at_ < text_.size() && absl::ascii_isspace(text_[at_])) ++at_;
+  }
 
   void PassString() {
     for (++at_; text_[at_] != '"'; ++at_) {
@@ -77,7 +80,11 @@ bool IsValidJson(std::string_view line, bool takes_nan) {
 std::optional<JsonText> CutJson(std::string_view line, bool takes_nan) {
   // The library skips a byte order mark, which no value begins with.
   if (line.starts_with('\xef') || !IsValidJson(line, takes_nan)) return std::nullopt;
-  Cutter cutter(line);
+  return CutValidJson(line);
+}
+
+JsonText CutValidJson(std::string_view value) {
+  Cutter cutter(value);
   JsonText text;
   if (cutter.TakeMark('{')) {
     text.kind = JsonText::Kind::kObject;

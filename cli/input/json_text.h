@@ -25,6 +25,9 @@ struct JsonText {
 // Infinity or -Infinity, as Python writes them.
 std::optional<JsonText> CutJson(std::string_view line, bool takes_nan);
 
+// Does the same for a part of such a line, which needs no further check.
+JsonText CutValidJson(std::string_view value);
+
 // A string's text without quotes and escapes, any other value as it stands there. The result lies
 // in the value, or in `decoded`.
 std::string_view JsonValue(std::string_view value, std::string& decoded);

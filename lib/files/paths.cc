@@ -15,7 +15,8 @@ namespace {
 
 constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder before it.
 constexpr size_t kPathBytesInMessage = 200;
-constexpr std::string_view kWildcards = "*?[";
+
+bool IsWildcard(char c) { return c == '*' || c == '?' || c == '['; }
 
 bool IsOfAllValues(const Piece& piece) {
   const auto* placeholder = std::get_if<Placeholder>(&piece);
@@ -26,6 +27,7 @@ bool IsOfAllValues(const Piece& piece) {
 
 std::vector<std::string> PartsOfPath(std::string_view path) {
   std::vector<std::string> parts;
+  parts.reserve(std::ranges::count(path, '/') + 1);
   while (!path.empty()) {
     const std::string_view part = path.substr(0, path.find('/'));
     if (!part.empty() && part != ".") parts.emplace_back(part);
@@ -36,7 +38,7 @@ std::vector<std::string> PartsOfPath(std::string_view path) {
 
 bool HasWildcard(std::string_view part) {
   for (size_t i = 0; i < part.size(); i += part[i] == '\\' ? 2 : 1) {
-    if (kWildcards.find(part[i]) != std::string_view::npos) return true;
+    if (IsWildcard(part[i])) return true;
   }
   return false;
 }
@@ -44,7 +46,7 @@ bool HasWildcard(std::string_view part) {
 std::string WithEscapes(std::string_view text) {
   std::string escaped;
   for (const char c : text) {
-    if (c == '\\' || kWildcards.find(c) != std::string_view::npos) escaped += '\\';
+    if (c == '\\' || IsWildcard(c)) escaped += '\\';
     escaped += c;
   }
   return escaped;
@@ -81,8 +83,13 @@ absl::StatusOr<std::string> CleanPath(std::string_view path) {
 }
 
 bool IsCleanPath(std::string_view path) {
-  const absl::StatusOr<std::string> clean = CleanPath(path);
-  return clean.ok() && *clean == path;
+  if (path.size() > kPathBytesMax || path.find('\0') != std::string_view::npos) return false;
+  for (size_t at = 0; at <= path.size();) {
+    const std::string_view part = path.substr(at, path.find('/', at) - at);
+    if (part.empty() || part == "." || part == "..") return false;
+    at += part.size() + 1;
+  }
+  return true;
 }
 
 std::string JoinPath(std::string_view folder, std::string_view name) {

@@ -56,15 +56,16 @@ bool Holds(std::string_view input) {
   read.folder = folder / "";
   read.stages.emplace_back().name = "s";
 
-  Record record(folder / "record", read);
+  Record record(folder / "record", read.folder);
   if (!record.Read().ok()) return false;
+  record.SetStages(read);
   FANMILL_CHECK(record.CostsOf(0).total >= Duration{0});
   const std::optional<Duration> old = record.NotePresent("old");
   record.FindListing("listed");
   record.Add(SuccessOf("new"));
   FANMILL_CHECK(record.log().Open(DEFFILEMODE).ok() && record.Tidy().ok());
 
-  Record again(folder / "record", read);
+  Record again(folder / "record", read.folder);
   rows::Success found;
   FANMILL_CHECK(again.Read().ok() && again.FindById("new", found) && found.key() == "key of new");
   FANMILL_CHECK(again.NotePresent("old") == old, "a present task keeps its success");

@@ -43,7 +43,8 @@ inline void CheckPaths(const pipeline::Ties& ties) {
 
 // Ends each task that becomes ready. Returns false if the graph has a fault at its start.
 inline bool WalkGraph(pipeline::Definition& read) {
-  pipeline::Record record("", read);
+  pipeline::Record record("", read.folder);
+  record.SetStages(read);
   pipeline::Graph graph(read, record);
   if (!graph.Begin({}).ok() || !graph.FirstFault().ok()) return false;
   while (const auto task = graph.TakeReady()) {

@@ -89,7 +89,8 @@ TEST(PipelineViews, ClosingLinesGroupAndBoundTheFailures) {
 TEST(PipelineViews, AStoppedRunNamesTheCommandThatResumesIt) {
   Summary summary = MakePipeline(1, 1);
   summary.set_state(Summary::STOPPED);
-  EXPECT_THAT(ClosingLines(summary).back(), EndsWith("to resume: fanmill pipeline submit"));
+  EXPECT_THAT(ClosingLines(summary).back(),
+              EndsWith("to resume: fanmill pipeline submit " + summary.file()));
   summary.set_is_local(true);
   summary.set_file("/my pipeline.toml");
   summary.set_why_stopped("the disk is full");

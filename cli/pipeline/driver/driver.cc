@@ -62,7 +62,7 @@ rows::Summary Driver::Run() {
     wait = graph_.has_ready() && why_stopped_.ok() ? Micros(100) : kLookForCancelEvery;
     has_news = has_news || !steps.empty();
     const Instant now = Now();
-    if (now < summary_at + (has_news ? Duration{0} : kIdleSummaryPause)) continue;
+    if (now < summary_at + (has_news && has_sent_ ? Duration{0} : kIdleSummaryPause)) continue;
     has_news = false;
     folder_.WriteSummary(Summarise()).IgnoreError();  // The tasks do not depend on it.
     summary_at = now + std::max(kSummaryPauseMin, (Now() - now) * kSummaryPausePerCost);
@@ -243,6 +243,7 @@ rows::Summary Driver::Finish() {
   Words leftovers = graph_.Leftovers();
   rows::Summary summary = Summarise();
   if (is_whole) OnError(project_.record.Tidy());
+  summary.set_notice(graph_.OrphanNotice());
   summary.set_leftover_count(leftovers.size());
   for (Words* paths : {&changed, &leftovers})
     paths->resize(std::min(paths->size(), kPathsInSummaryMax));

@@ -106,8 +106,9 @@ bool HasLaterProduct(const std::string& folder, const Flight& flight, const std:
 }
 
 // Equal bytes with a new time are a change too, because the task may have seen others in between.
-absl::Status CheckWatched(const std::string& folder, const Flight& flight) {
+absl::Status CheckWatched(const std::string& folder, const Flight& flight, CheckedSets& checked) {
   for (const auto& files : flight.watched) {
+    if (checked.contains(files)) continue;
     for (const FileAt& file : *files) {
       const std::string path = PathIn(folder, file.path);
       if (file.is_folder() ||
@@ -115,6 +116,7 @@ absl::Status CheckWatched(const std::string& folder, const Flight& flight) {
         continue;
       return InputHasChanged(file.path);
     }
+    checked.insert(files);
   }
   return absl::OkStatus();
 }

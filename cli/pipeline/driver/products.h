@@ -4,6 +4,8 @@
 #define FANMILL_CLI_PIPELINE_DRIVER_PRODUCTS_H_
 
 #include <functional>
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,7 +46,9 @@ bool HasLaterProduct(const std::string& folder, const Flight& flight, const std:
                      Duration end);
 
 // Returns an error if a file that the task has read in place has changed meanwhile.
-absl::Status CheckWatched(const std::string& folder, const Flight& flight);
+// `checked` has the sets that were unchanged after the task had ended, and gets further ones.
+using CheckedSets = std::set<std::shared_ptr<const FileSet>>;
+absl::Status CheckWatched(const std::string& folder, const Flight& flight, CheckedSets& checked);
 
 // Returns the files of all sets in the order of a FileList, each once.
 absl::StatusOr<std::vector<const FileAt*>> MergeSets(const FileSets& sets);

@@ -108,6 +108,7 @@ class StageBatch::Reader {
   absl::Status BeforeRead(Phase phase) {
     if (phase == Phase::kCancelling) CancelBatch();
     const absl::Status landed = LandDecided();
+    checked_.clear();
     results_.SetUsed(undecided_.empty());
     return landed.ok() ? batch_.carrier_->Release(false) : landed;
   }
@@ -179,7 +180,7 @@ class StageBatch::Reader {
     const TransferWatch watch = [this](const TransferNews&) {
       return cluster_.connection().Interrupted();
     };
-    absl::Status status = CheckWatched(spec_.cwd(), flight);
+    absl::Status status = CheckWatched(spec_.cwd(), flight, checked_);
     if (!status.ok()) return status;
     if (spec_.has_files()) return batch_.carrier_->Fetch(cluster_, number_, result, flight);
     status = ReadProductsInPlace(spec_.cwd(), watch, flight);
@@ -275,7 +276,8 @@ class StageBatch::Reader {
   const uint32_t number_ = batch_.number_;
   client::ResultReader results_{cluster_, number_};
   std::unique_lock<std::mutex> printing_{batch_.context_.printing, std::defer_lock};
-  RangeSet printed_;  // by an earlier driver
+  CheckedSets checked_;  // since the last read
+  RangeSet printed_;     // by an earlier driver
   std::list<std::pair<client::Result, std::shared_ptr<Flight>>> undecided_;
   std::optional<Duration> origin_;  // 0: the controller no longer knows it
   Instant ask_at_ = Now() + (batch_.is_adopted_ ? Duration{0} : kAskStatusEvery);

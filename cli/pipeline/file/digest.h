@@ -15,7 +15,8 @@ namespace fanmill::pipeline {
 struct Digest {
   // Returns the digest of the parts, each with its length.
   static Digest Of(const std::vector<std::string_view>& parts) {
-    std::string packed;
+    thread_local std::string packed;
+    packed.clear();
     for (const std::string_view part : parts) PackValue(part, packed);
     return From(Sha256(packed));
   }

@@ -22,6 +22,7 @@ namespace fanmill::pipeline {
 namespace {
 
 constexpr size_t kStageNameBytesMax = 180;
+constexpr size_t kUsualKeys = 8;
 constexpr size_t kTitleBytesMax = 60;
 constexpr std::string_view kNameCharacters =
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_";
@@ -177,6 +178,7 @@ absl::Status Keys::Add(Key key) {
     if (word.empty() && key.name != "values") return wrong("must not be empty");
     if (word.find('\0') != std::string::npos) return wrong("must not contain a NUL byte");
   }
+  keys_.reserve(kUsualKeys);
   keys_.push_back(std::move(key));
   return absl::OkStatus();
 }
@@ -325,6 +327,7 @@ std::string InTermsOfKeys(std::string_view message) {
 }
 
 absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string& pattern) {
+  if (IsCleanPath(pattern) && pattern.find('\\') == std::string::npos) return absl::OkStatus();
   const bool is_folder = pattern.ends_with('/');
   const std::string escaped = may_leave ? WithEscapes(folder) : "";
   if (may_leave && IsWithin(pattern, escaped)) pattern.replace(0, escaped.size(), "./");

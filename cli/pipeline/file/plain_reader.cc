@@ -41,8 +41,7 @@ Key::Type ReadJsonValue(std::string_view value, Words& words) {
       words.back() = std::to_string(number);
     return value == "true" || value == "false" ? Key::Type::kFlag : Key::Type::kNumber;
   }
-  const std::optional<cli::JsonText> list = cli::CutJson(value, false);
-  for (const cli::JsonPart& part : list->parts) {
+  for (const cli::JsonPart& part : cli::CutValidJson(value).parts) {
     if (part.value[0] != '"') return Key::Type::kOther;
     words.emplace_back(cli::JsonValue(part.value, decoded));
   }

@@ -33,6 +33,8 @@ class FileTree::Walk {
         Emit(place);
         if (place.entry->type == Type::kFile) {
           found_.sources.push_back(place.entry);
+          if (!stages_.empty() && RecordedStage(place) == Record::kOfRemovedStage)
+            found_.orphan = place.path;
           if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
         } else if (place.entry->type != Type::kFolder) {
           Fail(place, "it is a broken link, a device, a FIFO or a socket");
@@ -160,6 +162,8 @@ class FileTree::Walk {
       return places_.push_back(place);
     }
     if (HasWildcard(part)) return PushChildren(place, part.c_str(), place.part + 1);
+    // One listing costs less than a call for each of many names.
+    if (place.entry->children.size() == kNamesBeforeListing) List(place, false);
     const auto [child, is_new] = place.entry->children.try_emplace(WithoutEscapes(part));
     Place below = Below(place, *child, place.part + 1);
     if (is_new && TypeOf(below) == Type::kMissing) {
@@ -261,7 +265,7 @@ class FileTree::Walk {
     return Type::kMissing;
   }
 
-  void List(const Place& place) {
+  void List(const Place& place, bool is_needed = true) {
     Entry& folder = *place.entry;
     if (folder.is_listed || folder.type != Type::kFolder) return;
     folder.is_empty = true;
@@ -279,7 +283,7 @@ class FileTree::Walk {
     }
     // A product's folder may be on its way.
     folder.is_listed = !error || error.value() == ENOENT;
-    if (!folder.is_listed) Fail(place, ErrorText(error.value()));
+    if (!folder.is_listed && is_needed) Fail(place, ErrorText(error.value()));
   }
 
   void Fail(const Place& place, const std::string& why) {
@@ -289,6 +293,7 @@ class FileTree::Walk {
   }
 
   static constexpr int kLinksMax = 40;
+  static constexpr size_t kNamesBeforeListing = 256;
 
   FileTree& tree_;
   const Query& query_;
@@ -308,16 +313,35 @@ FileTree::FileTree(const Definition& pipeline, const Record& record)
   }
 }
 
-FileTree::Found FileTree::Find(const Query& query) { return Walk(*this, query).Run(); }
+// Most queries name one product, which needs no walk.
+FileTree::Found FileTree::Find(const Query& query) {
+  const auto product = products_.find(query.pattern);
+  const Entry* const entry = product == products_.end() ? nullptr : product->second;
+  if (entry == nullptr || entry->stage >= query.stage ||
+      !(entry->is_promised || entry->type == Type::kFile))
+    return Walk(*this, query).Run();
+  Found found;
+  found.paths = {query.pattern};
+  found.producers = {entry->task};
+  return found;
+}
 
 void FileTree::Accept(const Found& found) {
   for (Entry* source : found.sources) source->is_source = true;
+  if (orphan_.empty()) orphan_ = found.orphan;
   leftovers_.insert(found.leftovers.begin(), found.leftovers.end());
 }
 
 Words FileTree::Leftovers() {
   std::erase_if(leftovers_, [this](const std::string& path) { return At(path).task != kNoNode; });
   return {leftovers_.begin(), leftovers_.end()};
+}
+
+std::string FileTree::OrphanNotice() const {
+  if (orphan_.empty()) return "";
+  return absl::StrCat("the products of a removed or renamed stage, such as ", PathText(orphan_),
+                      ", count as sources, and a task reads them beside the present ones; delete "
+                      "them if they are obsolete");
 }
 
 std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {
@@ -345,12 +369,14 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   return std::nullopt;
 }
 
-FileTree::Entry& FileTree::At(std::string_view path, bool is_product) {
+FileTree::Entry& FileTree::At(const std::string& path, bool is_product) {
+  if (const auto known = products_.find(path); known != products_.end()) return *known->second;
   Entry* entry = &root_;
   for (std::string& part : PartsOfPath(path)) {
     entry = &entry->children[std::move(part)];
     entry->has_products |= is_product;
   }
+  if (is_product && !IsOpen(path) && path.find('\\') == std::string::npos) products_[path] = entry;
   return *entry;
 }
 

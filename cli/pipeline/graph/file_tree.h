@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "cli/pipeline/graph/globs.h"
@@ -42,6 +43,7 @@ class FileTree {
     std::vector<Entry*> sources;
     Words behind_links;  // the pattern, as it continues behind each source that is a link
     Words leftovers;
+    std::string orphan;  // a product of a removed stage, beside present products
     std::string error;
     NodeId later_producer = kNoNode;  // It returns the path in `error`.
   };
@@ -54,6 +56,8 @@ class FileTree {
   void Accept(const Found& found);
   // Returns the leftovers that have matched a query, and that no task has returned since.
   Words Leftovers();
+  // Returns a notice if a query has taken an orphan for a source, or else "".
+  std::string OrphanNotice() const;
 
   // Both return the task that has the path already, kNoNode if it is an input, and otherwise
   // nothing.
@@ -80,7 +84,7 @@ class FileTree {
 
   class Walk;
 
-  Entry& At(std::string_view path, bool is_product = false);
+  Entry& At(const std::string& path, bool is_product = false);
 
   const Definition& pipeline_;
   const Record& record_;
@@ -88,7 +92,9 @@ class FileTree {
   Entry root_;
   Entry outside_[2];                           // for paths with "..", and for absolute ones
   std::map<const Entry*, std::string> links_;  // the paths behind the products that are links
+  std::unordered_map<std::string, Entry*> products_;  // those whose path is also their pattern
   std::set<std::string> leftovers_;
+  std::string orphan_;
 };
 
 }  // namespace fanmill::pipeline

@@ -61,6 +61,7 @@ class Graph {
   uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
   const std::vector<rows::Failure>& failures() const { return failures_; }
   Words Leftovers();
+  std::string OrphanNotice() const { return tree_.OrphanNotice(); }
 
  private:
   struct Counts {

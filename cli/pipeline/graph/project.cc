@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <cerrno>
+#include <future>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -40,10 +41,12 @@ absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::
   return file;
 }
 
-Project::Project(Definition read, const rows::Order& order, std::set<uint32_t> forced)
+Project::Project(Definition read, Record recorded, uint64_t run, std::set<uint32_t> forced)
     : pipeline(std::move(read)),
-      record(PathOfOwnFile(order.file(), ".record"), pipeline),
-      reuse(graph, record, versions, std::move(forced), order.run()) {}
+      record(std::move(recorded)),
+      reuse(graph, record, versions, std::move(forced), run) {
+  record.SetStages(pipeline);
+}
 
 absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
                                                        const std::string& text,
@@ -54,20 +57,23 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   pipeline.shown = shown;
   pipeline.folder = PartOf(order.file(), Placeholder::Part::kFolder);
   pipeline.environment.assign(order.variables().begin(), order.variables().end());
+  Record record(PathOfOwnFile(order.file(), ".record"), pipeline.folder);
+  std::future<absl::Status> recorded = std::async(&Record::Read, &record);
   std::set<uint32_t> forced;
   std::set<uint32_t> until;
   absl::Status status = (pipeline.is_plain() ? ReadPlain : ReadToml)(file->get(), pipeline);
   if (status.ok()) status = FindStages(pipeline, "--force", order.forced(), forced);
   if (status.ok()) status = FindStages(pipeline, "--until", order.until(), until);
+  status.Update(recorded.get());
   if (!status.ok()) return status;
-  auto project = std::make_unique<Project>(std::move(pipeline), order, std::move(forced));
-  status = project->record.Read();
+  auto project = std::make_unique<Project>(std::move(pipeline), std::move(record), order.run(),
+                                           std::move(forced));
   // An edit of a table during the run has to be noticed too.
   for (const Stage& stage : project->pipeline.stages) {
     const std::string table = CleanPath(stage.options.file).value_or(stage.options.file);
     if (!table.empty()) project->versions.Of(table).IgnoreError();
   }
-  if (status.ok()) status = project->graph.Begin(until);
+  status = project->graph.Begin(until);
   if (!status.ok()) return status;
   return project;
 }

@@ -24,7 +24,7 @@ struct Project {
                                                        const std::string& text,
                                                        const std::string& shown);
 
-  Project(Definition read, const rows::Order& order, std::set<uint32_t> forced);
+  Project(Definition read, Record recorded, uint64_t run, std::set<uint32_t> forced);
 
   Definition pipeline;
   Record record;

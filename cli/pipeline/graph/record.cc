@@ -9,6 +9,7 @@
 namespace fanmill::pipeline {
 namespace {
 
+constexpr float kLoadFactor = 0.5;
 constexpr int kStampNumbers = 7;
 constexpr int64_t kRunUsMax = 1'000'000'000'000;  // A million of them fit into a sum.
 constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
@@ -27,15 +28,13 @@ bool IsPlausible(const rows::Success& success) {
 
 }  // namespace
 
-Record::Record(std::string path, const Definition& pipeline)
-    : pipeline_(pipeline),
-      boot_(BootId() | 1),
-      log_(std::move(path)),
-      costs_(pipeline.stages.size()) {
-  for (const Stage& stage : pipeline.stages) stages_.emplace(stage.name, stages_.size());
-}
+Record::Record(std::string path, std::string folder)
+    : folder_(std::move(folder)), boot_(BootId() | 1), log_(std::move(path)) {}
 
 absl::Status Record::Read() {
+  // In a sparse table, most look-ups touch only one entry.
+  files_.max_load_factor(kLoadFactor);
+  by_id_.max_load_factor(kLoadFactor);
   rows::RecordRow row;
   rows::Success success;
   absl::Status read = log_.Read([&](std::string_view bytes) {
@@ -45,19 +44,33 @@ absl::Status Record::Read() {
     if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success))
       Take(success, row.success());
   });
-  for (const auto& [id, entry] : by_id_) {
+  read_bytes_ = log_.size();
+  return read;
+}
+
+void Record::SetStages(const Definition& pipeline) {
+  std::vector<int16_t> present(std::exchange(stages_, {}).size(), kOfRemovedStage);
+  const auto recorded = std::exchange(indexes_, {});
+  for (const Stage& stage : pipeline.stages) {
+    const int16_t index = IndexOf(stage.name);
+    if (recorded.contains(stage.name)) present[recorded.at(stage.name)] = index;
+  }
+  for (auto& [path, file] : files_) {
+    if (file.stage >= 0) file.stage = present[file.stage];
+  }
+  costs_.resize(stages_.size());
+  for (auto& [id, entry] : by_id_) {
+    if (entry.stage >= 0) entry.stage = present[entry.stage];
     if (entry.stage < 0 || costs_[entry.stage].tasks == kTasksMax) continue;
     ++costs_[entry.stage].tasks;
     costs_[entry.stage].total += entry.run;
   }
-  read_bytes_ = log_.size();
-  return read;
 }
 
 absl::Status Record::Tidy() {
   const auto is_gone = [this](const auto& file) {
     return !file.second.is_current &&
-           Stamp::OfName(AT_FDCWD, PathIn(pipeline_.folder, file.first).c_str()).mode == 0;
+           Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode == 0;
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
   absl::Status flushed = log_.Flush();
@@ -165,8 +178,7 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
   rows::RecordRow whole;
   rows::File& row = *whole.add_files();
   row.set_path(path);
-  if (file.stage != kSource)
-    row.set_stage(file.stage >= 0 ? pipeline_.stages[file.stage].name : "?");
+  if (file.stage != kSource) row.set_stage(file.stage >= 0 ? stages_[file.stage] : "?");
   const Stamp& stamp = file.version.stamp;
   if (stamp.is_young || stamp.mode == 0) return whole.SerializeAsString();
   row.set_digest(file.version.digest.text());
@@ -177,10 +189,12 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
   return whole.SerializeAsString();
 }
 
-int16_t Record::IndexOf(const std::string& stage) const {
+int16_t Record::IndexOf(const std::string& stage) {
   if (stage.empty()) return kSource;
-  const auto index = stages_.find(stage);
-  return index == stages_.end() ? kOfRemovedStage : index->second;
+  if (stages_.size() == INT16_MAX) return kOfRemovedStage;
+  const auto [entry, is_new] = indexes_.try_emplace(stage, stages_.size());
+  if (is_new) stages_.push_back(stage);
+  return entry->second;
 }
 
 }  // namespace fanmill::pipeline

@@ -37,10 +37,12 @@ class Record {
     Duration total{0};
   };
 
-  // The definition outlives it.
-  Record(std::string path, const Definition& pipeline);
+  // Its paths are relative to the folder.
+  Record(std::string path, std::string folder);
 
+  // Call these two first. Read needs no definition, so it can run while that is being read.
   absl::Status Read();
+  void SetStages(const Definition& pipeline);
   // The changes reach the disk through it. Without Open, they stay in memory.
   RowLog& log() { return log_; }
   // Forgets deleted files and their tasks, and rewrites the file if half of it is dead. Call it
@@ -74,13 +76,14 @@ class Record {
   void Take(const rows::File& row);
   Entry& Take(const rows::Success& success, std::string bytes);
   std::string RowOf(const std::string& path, const File& file) const;
-  int16_t IndexOf(const std::string& stage) const;
+  int16_t IndexOf(const std::string& stage);
 
-  const Definition& pipeline_;
+  std::string folder_;
   const uint64_t boot_;
   RowLog log_;
   uint64_t read_bytes_ = 0;
-  std::unordered_map<std::string, int16_t> stages_;
+  Words stages_;  // Until SetStages, these are the names in the rows.
+  std::unordered_map<std::string, int16_t> indexes_;
   std::unordered_map<std::string, File> files_;
   std::unordered_map<std::string, Entry> by_id_;
   std::deque<Entry> replaced_;                             // Their tasks may have other ids now.

@@ -12,10 +12,16 @@
 namespace fanmill::pipeline {
 namespace {
 
-int64_t CpusOfNode(const Graph& graph, NodeId id) {
+const pb::Spec& SpecOfNode(const Graph& graph, NodeId id) {
   const Vertex& node = graph.dag()[id];
-  return CpusOf(
-      (node.is_task() ? graph.SettingsOf(id) : graph.pipeline().settings[node.stage]).spec.needs());
+  return (node.is_task() ? graph.SettingsOf(id) : graph.pipeline().settings[node.stage]).spec;
+}
+
+int64_t CpusOfNode(const Graph& graph, NodeId id) { return CpusOf(SpecOfNode(graph, id).needs()); }
+
+int64_t LimitOfNode(const Graph& graph, NodeId id) {
+  const uint32_t limit = SpecOfNode(graph, id).max_running();
+  return limit == 0 ? INT64_MAX : limit;
 }
 
 struct Load {
@@ -49,7 +55,7 @@ std::vector<Load> LoadsOf(const Graph& graph, int64_t slots, Ahead ahead, Durati
     forecast.is_partial |= !cost || recorded == 0;
     const int64_t tasks = std::max<int64_t>(recorded, 1);
     const int64_t cpus = std::min(CpusOfNode(graph, id), slots);
-    const int64_t at_once = std::min(tasks, slots / cpus);
+    const int64_t at_once = std::min({tasks, slots / cpus, LimitOfNode(graph, id)});
     forecast.work += cost.value_or(Duration{0}) * tasks * cpus;
     Load& load = loads[id] = {cost.value_or(Duration{0}) * ((tasks + at_once - 1) / at_once),
                               at_once * cpus};
@@ -113,6 +119,11 @@ Forecast Simulate(const Graph& graph, uint32_t slots, Ahead ahead, Duration now)
   if (forecast.work == Duration{0}) return forecast;
   std::priority_queue<std::pair<Duration, NodeId>> ready;
   std::priority_queue<std::pair<Duration, NodeId>> ends;  // with negative times
+  struct Limited {
+    int64_t running = 0;
+    std::priority_queue<std::pair<Duration, NodeId>> held;  // by `max-running`
+  };
+  std::vector<Limited> stages(graph.pipeline().stages.size());
   const auto release = [&](NodeId id) {
     if (loads[id].slots == 0) return void(ends.emplace(-forecast.time, id));
     ready.emplace(loads[id].has_started ? Duration::max() : dag[id].rank, id);
@@ -127,6 +138,11 @@ Forecast Simulate(const Graph& graph, uint32_t slots, Ahead ahead, Duration now)
     ends.pop();
     forecast.time = -end;
     idle += loads[id].slots;
+    if (Limited& own = stages[dag[id].stage];
+        loads[id].slots > 0 && own.running-- > 0 && !own.held.empty()) {
+      ready.push(own.held.top());
+      own.held.pop();
+    }
     for (const NodeId child : dag[id].children) {
       if (--missing[child] == 0) release(child);
     }
@@ -134,7 +150,13 @@ Forecast Simulate(const Graph& graph, uint32_t slots, Ahead ahead, Duration now)
     // A whole stage starts with the first idle slot.
     for (; !ready.empty(); ready.pop()) {
       const NodeId next = ready.top().second;
+      Limited& stage = stages[dag[next].stage];
+      if (stage.running >= LimitOfNode(graph, next)) {
+        stage.held.push(ready.top());
+        continue;
+      }
       if (idle < (dag[next].is_task() ? loads[next].slots : 1)) break;
+      ++stage.running;
       idle -= loads[next].slots;
       ends.emplace(end - loads[next].time, next);
     }
@@ -147,16 +169,19 @@ Forecast Simulate(const Graph& graph, uint32_t slots, Ahead ahead, Duration now)
 void GuessStarts(Graph& graph, uint32_t slots, Duration now) {
   int64_t idle = slots;
   std::priority_queue<std::pair<Duration, int64_t>> waiting;
+  std::vector<int64_t> running(graph.pipeline().stages.size());
   for (NodeId id = 0; id < graph.dag().size(); ++id) {
     if (graph.dag()[id].state != Vertex::State::kSent) continue;
     if (graph.task(id).start == Duration{0}) {
       waiting.emplace(graph.dag()[id].rank, -int64_t{id});
     } else {
+      ++running[graph.dag()[id].stage];
       idle -= CpusOfNode(graph, id);
     }
   }
   for (; idle > 0 && !waiting.empty(); waiting.pop()) {
     const NodeId id = -waiting.top().second;
+    if (running[graph.dag()[id].stage]++ >= LimitOfNode(graph, id)) continue;
     graph.task(id).start = now;
     idle -= CpusOfNode(graph, id);
   }
@@ -178,6 +203,10 @@ void Summarise(const Graph& graph, Duration now, rows::Summary& summary) {
     summary.set_work_us(summary.work_us() + stage.work_us());
   summary.mutable_failures()->Assign(graph.failures().begin(), graph.failures().end());
   summary.set_elapsed_us((now - began).count());
+  const auto is_reused = [](const rows::StageSummary& each) {
+    return each.has_tasks() && each.reused() == each.tasks();
+  };
+  if (std::ranges::all_of(summary.stages(), is_reused)) return summary.set_expected_us(0);
   const Forecast whole = Simulate(graph, summary.slots(), Ahead::kWhole);
   if (!whole.is_partial) summary.set_expected_us(whole.time.count());
   const Forecast rest = Simulate(graph, summary.slots(), Ahead::kRest, now);

@@ -20,7 +20,7 @@ enum class Ahead {
   kRest,   // the open tasks; a sent one with a start has been running since then
 };
 
-// Simulates the slots, with the highest rank first. The only need that it knows is `cpus`.
+// Simulates the slots, with the highest rank first. It knows only `cpus` and `max-running`.
 Forecast Simulate(const Graph& graph, uint32_t slots, Ahead ahead, Duration now = {});
 
 // The driver does not learn when a task starts. This assumes that the highest ranks fill the slots.

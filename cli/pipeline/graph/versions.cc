@@ -9,15 +9,15 @@ absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   Record::File& file = record_.files()[path];
   if (file.is_current) return file.version;
   if (requested_.contains(path)) return requested_[path];
-  const std::string whole = PathIn(folder_, path);
-  const Stamp now = Stamp::Of(whole);
+  struct stat status = {};
+  const Stamp now = fstatat(opened_.get(), path.c_str(), &status, 0) == 0 ? Stamp(status) : Stamp();
   file.is_current = now == file.version.stamp && !file.version.stamp.is_young;
   if (file.is_current) return file.version;
   if (request_ && now.size >= kLargeFileBytes) {
     request_(path);
     return requested_[path] = absl::UnavailableError(path);
   }
-  absl::StatusOr<FileVersion> version = ReadVersion(whole);
+  absl::StatusOr<FileVersion> version = ReadVersion(PathIn(folder_, path));
   if (version.ok()) Set(path, *version, false);
   return version;
 }

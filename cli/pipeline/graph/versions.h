@@ -35,6 +35,7 @@ class Versions {
 
  private:
   const std::string folder_;
+  const FileDescriptor opened_{open(folder_.c_str(), O_PATH | O_CLOEXEC)};
   Record& record_;
   std::function<void(const std::string&)> request_;
   std::map<std::string, absl::Status> requested_;

@@ -25,10 +25,8 @@ std::string StateText(const Summary& summary) {
 
 std::string ResumeText(const Summary& summary) {
   if (summary.state() != Summary::STOPPED) return "";
-  const bool is_default = ("/" + summary.file()).ends_with("/pipeline.toml");
-  return absl::StrCat(
-      "; to resume: fanmill pipeline ", summary.is_local() ? "run" : "submit",
-      is_default ? "" : " " + Printable(ShellQuote(summary.file()), kTextBytesShown));
+  return absl::StrCat("; to resume: fanmill pipeline ", summary.is_local() ? "run" : "submit", " ",
+                      Printable(ShellQuote(summary.file()), kTextBytesShown));
 }
 
 std::string ClockRow(const Summary& summary) {
@@ -118,6 +116,7 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
                               count == 1 ? "was" : "were", " neither used as input nor deleted: ",
                               ListText({files.begin(), files.end()}, count)));
   }
+  if (!summary.notice().empty()) lines.push_back(Printable(summary.notice(), kTextBytesShown));
   const StageSummary sum = SumOfStages(summary);
   lines.push_back(absl::StrCat(StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"),
                                " run",
