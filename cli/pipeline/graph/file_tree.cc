@@ -45,7 +45,8 @@ class FileTree::Walk {
           found_.leftovers.push_back(place.real);
       }
     }
-    std::ranges::sort(found_.paths);
+    std::ranges::reverse(found_.paths);  // They are then sorted in most cases.
+    if (!std::ranges::is_sorted(found_.paths)) std::ranges::sort(found_.paths);
     found_.paths.erase(std::unique(found_.paths.begin(), found_.paths.end()), found_.paths.end());
     return std::move(found_);
   }
@@ -88,7 +89,8 @@ class FileTree::Walk {
       if (type != Type::kFolder) return;
     }
     if (type != Type::kFolder && entry.children.empty()) {
-      if (takes_file && (type != Type::kMissing || place.is_target)) unclaimed_.push_back(place);
+      if (takes_file && (type != Type::kMissing || place.is_target))
+        unclaimed_.push_back(std::move(place));
       return;
     }
     if (!has_matched) return FollowPattern(place);

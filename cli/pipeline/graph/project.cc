@@ -73,7 +73,9 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
     const std::string table = CleanPath(stage.options.file).value_or(stage.options.file);
     if (!table.empty()) project->versions.Of(table).IgnoreError();
   }
+  const std::future<void> looked = std::async(&Versions::LookAhead, &project->versions);
   status = project->graph.Begin(until);
+  looked.wait();
   if (!status.ok()) return status;
   return project;
 }

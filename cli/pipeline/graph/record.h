@@ -29,6 +29,7 @@ class Record {
     FileVersion version;
     int16_t stage = kSource;
     bool is_unsynced = false;
+    bool was_intact = false;  // at Versions::LookAhead
     bool is_current = false;  // This process has checked the version.
   };
 

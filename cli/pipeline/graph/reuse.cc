@@ -77,6 +77,7 @@ Reason Reuse::Foresee(NodeId id) {
 }
 
 void Reuse::Succeed(NodeId id, const FileSet& products, bool are_synced) {
+  versions_.OnTaskEnd();
   Describe(id, now_).IgnoreError();  // Decide has found all versions.
   for (const FileAt& product : products) {
     if (!product.is_folder()) versions_.Set(product.path, product.version, !are_synced);

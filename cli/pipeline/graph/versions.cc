@@ -5,12 +5,16 @@
 
 namespace fanmill::pipeline {
 
+void Versions::LookAhead() {
+  for (auto& [path, file] : record_.files()) file.was_intact = StampOf(path) == file.version.stamp;
+}
+
 absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   Record::File& file = record_.files()[path];
+  file.is_current |= file.was_intact && !has_task_ended_;
   if (file.is_current) return file.version;
   if (requested_.contains(path)) return requested_[path];
-  struct stat status = {};
-  const Stamp now = fstatat(opened_.get(), path.c_str(), &status, 0) == 0 ? Stamp(status) : Stamp();
+  const Stamp now = StampOf(path);
   file.is_current = now == file.version.stamp && !file.version.stamp.is_young;
   if (file.is_current) return file.version;
   if (request_ && now.size >= kLargeFileBytes) {
@@ -36,7 +40,7 @@ void Versions::Set(const std::string& path, const FileVersion& version, bool is_
   requested_.erase(path);
   Record::File& file = record_.files()[path];
   const bool had_row = file.version.stamp.mode != 0;
-  file = {version, file.stage, is_unsynced, version.stamp.mode != 0};
+  file = {version, file.stage, is_unsynced, false, version.stamp.mode != 0};
   if (had_row || !version.stamp.is_young) record_.SaveFile(path);
 }
 
@@ -55,6 +59,11 @@ Words Versions::FindChanged() {
   }
   std::ranges::sort(changed);
   return changed;
+}
+
+Stamp Versions::StampOf(const std::string& path) const {
+  struct stat status = {};
+  return fstatat(opened_.get(), path.c_str(), &status, 0) == 0 ? Stamp(status) : Stamp();
 }
 
 }  // namespace fanmill::pipeline

@@ -26,6 +26,11 @@ class Versions {
   void OnRead(const std::string& path, const absl::StatusOr<FileVersion>& version);
   bool IsBeingRead(const std::string& path) const;
 
+  // Checks all recorded stamps, so that Of need not. It may run beside Graph::Begin.
+  void LookAhead();
+  // A task may have changed files that it does not return, so Of has to look again.
+  void OnTaskEnd() { has_task_ended_ = true; }
+
   absl::StatusOr<FileVersion> Of(const std::string& path);
   void Set(const std::string& path, const FileVersion& version, bool is_unsynced);
 
@@ -34,9 +39,12 @@ class Versions {
   Words FindChanged();
 
  private:
+  Stamp StampOf(const std::string& path) const;
+
   const std::string folder_;
   const FileDescriptor opened_{open(folder_.c_str(), O_PATH | O_CLOEXEC)};
   Record& record_;
+  bool has_task_ended_ = false;
   std::function<void(const std::string&)> request_;
   std::map<std::string, absl::Status> requested_;
 };
