@@ -193,7 +193,7 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
   };
   const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
-    returned->folder.Remove();
+    returned->Clear();
     return report(attachment, errand.bytes.returned());
   };
   if (!StartTransfer(outcome.upload, {batch, false}, upload)) Post(report(NoThreadForFiles(), 0));

@@ -49,14 +49,21 @@ struct TaskFiles {
   std::optional<std::string> value = {};             // replaces the payload
 };
 
-// What a task has returned.
+// What a task has returned. The files get no folder, because that costs more than a short task.
 struct Returned {
-  explicit Returned(WorkRoot& root) : folder(root) {}
-  std::string PathOf(int file) const { return folder.path() + "/" + std::to_string(file); }
+  explicit Returned(WorkRoot& within) : root(within) {}
+  Returned(const Returned&) = delete;
+  ~Returned() { Clear(); }
+  std::string PathOf(int file) const { return prefix + "-" + std::to_string(file); }
+  void Clear() {
+    for (int i = 0; i < list.files_size(); ++i) unlink(PathOf(i).c_str());
+    list.Clear();
+  }
 
   uint64_t task = 0;
   uint64_t number = 0;  // as users see it
-  WorkFolder folder;
+  WorkRoot& root;
+  const std::string prefix = root.NewName();
   pb::FileList list;  // Its files are not hashed yet, and its links have no PathOf.
   std::optional<std::string> value;
 };

@@ -59,7 +59,7 @@ class ReturnList {
       auto& list = *(S_ISDIR(file.stamp.mode) ? returned_.list.mutable_folders()
                                               : returned_.list.mutable_files());
       if (static_cast<size_t>(list.size()) == kFilesPerListMax) {
-        returned_.list.Clear();
+        returned_.Clear();
         return CannotReturn(path, absl::StrCat("a task returns at most ", kFilesPerListMax,
                                                " files; pack them into an archive"));
       }
@@ -113,7 +113,6 @@ class ReturnList {
   }
 
   absl::Status TakeFile(const FoundFile& file, pb::FileEntry& entry) {
-    if (absl::Status made = returned_.folder.Make(); !made.ok()) return made;
     const std::string from = WholePath(file);
     const std::string to = returned_.PathOf(returned_.list.files_size());
     if ((file.stamp.mode & S_IRUSR) == 0) chmod(from.c_str(), file.stamp.mode | S_IRUSR);
@@ -121,7 +120,7 @@ class ReturnList {
     struct stat status = {};
     if (stat(from.c_str(), &status) != 0 ||
         (file.path == entry.path() ? rename : link)(from.c_str(), to.c_str()) != 0) {
-      return returned_.folder.root().Error(errno);
+      return returned_.root.Error(errno);
     }
     DescribeFile(status, entry);
     entry.mutable_content()->set_size(file.stamp.size);

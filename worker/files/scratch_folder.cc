@@ -219,7 +219,10 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
 
 absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
                                   Returned& returned) {
-  RemoveTree(temporary());
+  std::error_code error;
+  const bool is_as_new = Stamp::OfName(AT_FDCWD, temporary().c_str()).mode == (S_IFDIR | S_IRWXU) &&
+                         std::filesystem::is_empty(temporary(), error);
+  if (!is_as_new) RemoveTree(temporary());
   NoteMappedWrites();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {

@@ -86,6 +86,11 @@ absl::StatusOr<std::string> WorkRoot::NewFolder() {
   }
 }
 
+std::string WorkRoot::NewName() {
+  const std::lock_guard lock(mutex_);
+  return absl::StrCat(path_, "/", ++folders_);
+}
+
 std::string WorkRoot::ShortPath(const std::string& path) {
   const std::lock_guard lock(mutex_);
   if (path.size() <= kShortPathBytesMax || !path.starts_with(path_)) return path;

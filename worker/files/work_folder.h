@@ -27,6 +27,8 @@ class WorkRoot {
   ~WorkRoot() { Remove(); }
 
   absl::StatusOr<std::string> NewFolder();
+  // Returns an unused path beside the folders, which is valid only after the first NewFolder.
+  std::string NewName();
   // Returns a path to the same place that leaves room for the name of a Unix socket, if it can.
   std::string ShortPath(const std::string& path);
   void RemoveThoseOfTheDead() const;
