@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <deque>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -40,7 +39,7 @@ class LocalSite final : public Site, public FileSupply {
   struct Batch {
     Delivery* delivery;
     FileSets common;
-    std::deque<std::weak_ptr<Flight>> flights = {};
+    std::map<uint64_t, std::weak_ptr<Flight>> flights = {};  // by their positions
   };
 
   client::Options ClientOptions() override {
@@ -113,9 +112,8 @@ class LocalSite final : public Site, public FileSupply {
  private:
   std::pair<std::shared_ptr<Flight>, Delivery*> Find(uint32_t number, uint64_t position) {
     const std::lock_guard lock(mutex);
-    const Batch& batch = batches[number];
-    return {position < batch.flights.size() ? batch.flights[position].lock() : nullptr,
-            batch.delivery};
+    Batch& batch = batches[number];
+    return {batch.flights[position].lock(), batch.delivery};
   }
 
   // The copy fails if the original changes, so a task gets the bytes of its key.
@@ -124,6 +122,7 @@ class LocalSite final : public Site, public FileSupply {
     const absl::StatusOr<std::vector<const FileAt*>> files = MergeSets(sets);
     if (!files.ok()) return files.status();
     const auto found = std::make_shared<Furnishing>(root);
+    found->sources.reserve(files->size());
     for (const FileAt* file : *files) {
       Source& source = found->sources.emplace_back();
       source.kind = Source::Kind::kOriginal;
@@ -171,7 +170,8 @@ class LocalCarrier final : public Carrier {
 
   absl::Status Send(client::BatchWriter& writer, const Flights& flights) override {
     std::unique_lock lock(site_.mutex);
-    std::ranges::copy(flights, std::back_inserter(site_.batches[number_].flights));
+    for (size_t i = 0; i < flights.size(); ++i)
+      site_.batches[number_].flights[writer.added() + i] = flights[i];
     lock.unlock();
     for (const auto& flight : flights) {
       if (absl::Status added = writer.Add(flight->task->payload, flight->rank); !added.ok())
@@ -180,7 +180,10 @@ class LocalCarrier final : public Carrier {
     return writer.Flush();
   }
 
-  absl::Status Fetch(client::Cluster&, uint32_t, const client::Result&, Flight& flight) override {
+  absl::Status Fetch(client::Cluster&, uint32_t batch, const client::Result& result,
+                     Flight& flight) override {
+    const std::lock_guard lock(site_.mutex);
+    site_.batches[batch].flights.erase(result.task);
     return flight.cause.empty() ? absl::OkStatus() : absl::InvalidArgumentError(flight.cause);
   }
 

@@ -1,4 +1,4 @@
-// What the fuzz targets for the two forms of a pipeline share.
+// The fuzz targets for the two forms of a pipeline share this code.
 #ifndef FANMILL_TESTS_FUZZ_PIPELINE_TEXT_H_
 #define FANMILL_TESTS_FUZZ_PIPELINE_TEXT_H_
 

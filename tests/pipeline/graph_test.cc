@@ -125,7 +125,8 @@ Words RunProject(const TempDir& folder, uint64_t run) {
     std::string text;
     for (const NodeId parent : graph.dag()[*task].parents) {
       if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
-      for (const std::string& path : graph.inputs()[parent].paths) text += ReadFile(folder / path);
+      for (const std::string& path : graph.inputs()[parent].paths())
+        text += ReadFile(folder / path);
     }
     WriteFile(folder / id, text);
     const FileSet products = {{id, ReadVersion(folder / id).value()}};

@@ -105,6 +105,26 @@ class ReuseTest(PipelineTest):
             self.env[name] = "2"
             self.assertEqual(self.plan(), "" if name == "E" else f"a variable {name}")
 
+    def test_the_products_of_a_removed_stage_get_a_notice_beside_present_ones(self):
+        self.begin(MAP, SOURCES)
+        self.assert_runs(3)
+        self.shell("sed -i 's/map/new/; s|o/{/}|&.x|' p.toml")
+        self.assert_runs(3)
+        self.assertIn("removed or renamed stage, such as 'o/", self.stderr)
+        self.shell("rm o/a o/b")
+        self.assert_runs(1)
+        self.assertNotIn("removed", self.stderr)
+
+    def test_a_watched_file_is_read_after_the_stages_of_after(self):
+        self.begin(stage("install", "cp in $TOP/tool; cp in done", "in", "done")
+                   + stage("use", "cp $TOP/tool t", None, "t", watch="../tool", after="install"),
+                   "echo 1 | tee in >../tool")
+        self.assert_runs(2)
+        self.assert_runs(0)
+        self.shell("echo 2 >in")
+        self.assert_runs(2)
+        self.assertEqual(self.shell("cat t"), "2\n")
+
     def test_force_until_and_after(self):
         self.begin(stage("a", ":>a", None, "a") + stage("b", ":>b", None, "b", after="a")
                    + stage("c"))

@@ -33,6 +33,15 @@ class RunTest(PipelineTest):
         self.assertEqual(self.pipeline("run", code=1), "o/1\n")
         self.assertIn("a:2 failed: exit code 1", self.stderr)
 
+    def test_the_expected_time_follows_slots_and_limits(self):
+        for keys, time in ({}, "20.0 s"), ({"max_running": 2}, "30.0 s"), ({"cpus": 3}, "50.0 s"):
+            self.begin(stage("a", ": {}", array="1-5", expect="10s", **keys))
+            self.assertIn(f" {time} on 4 slots", self.pipeline("plan", "-j4"))
+
+    def test_a_stage_may_have_more_tasks_than_its_window(self):
+        self.begin(stage("a", ": {}", array="1-10200", scratch=False))
+        self.assert_runs(10200)
+
     def test_a_forgotten_input_fails_its_task(self):
         self.begin(stage("a", "cat in"), "touch in")
         self.pipeline("run", code=1)

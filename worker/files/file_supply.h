@@ -49,7 +49,8 @@ struct TaskFiles {
   std::optional<std::string> value = {};             // replaces the payload
 };
 
-// What a task has returned. The files get no folder, because that costs more than a short task.
+// The files that a task has returned. They get no folder, because that costs more than a short
+// task.
 struct Returned {
   explicit Returned(WorkRoot& within) : root(within) {}
   Returned(const Returned&) = delete;

@@ -20,6 +20,8 @@ constexpr Duration kTurnMax = Millis(20);
 constexpr Duration kLookForCancelEvery = Millis(50);
 constexpr Duration kSummaryPauseMin = Millis(100);
 constexpr Duration kIdleSummaryPause = Seconds(1);
+constexpr int64_t kWindowTasks = 10'000;  // besides two for each slot
+constexpr int64_t kWindowStep = 100;
 constexpr int kSummaryPausePerCost = 30;
 constexpr size_t kPathsInSummaryMax = 100;
 
@@ -87,10 +89,22 @@ bool Driver::Turn() {
   OnError(project_.record.log().Flush());
   batches_.Flush();
   if (!why_stopped_.ok()) return !batches_.empty();
-  if (graph_.has_ready() || in_flight_ > 0 || (!awaiting_.empty() && !is_cancelled_)) return true;
+  if (graph_.has_ready()) return true;
+  bool has_flights = false;
+  for (Window& window : windows_) {
+    has_flights = has_flights || window.flying > 0;
+    if (RoomIn(window) < kWindowStep || is_cancelled_) continue;
+    for (int64_t room = RoomIn(window); room > 0 && !window.held.empty(); --room, window.held.pop())
+      graph_.PutBack(-window.held.top().second);
+  }
+  if (graph_.has_ready() || has_flights || (!awaiting_.empty() && !is_cancelled_)) return true;
   for (const auto& [id, flight] : std::exchange(adopted_, {}))
     flight->fate = Flight::Fate::kUnwanted;
   return !batches_.empty();
+}
+
+int64_t Driver::RoomIn(const Window& window) const {
+  return kWindowTasks + 2 * int64_t{site_.slots} - window.flying;
 }
 
 void Driver::Decide(NodeId id) {
@@ -109,6 +123,11 @@ void Driver::Decide(NodeId id) {
 void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted) {
   if (is_cancelled_ && adopted == nullptr) return;
   const bool is_new = adopted == nullptr;
+  TaskNode& task = graph_.task(id);
+  if (task.ready == Duration{0}) task.ready = DriverTime();
+  Window& window = windows_[task.settings];
+  if (is_new && RoomIn(window) <= 0)
+    return window.held.emplace(graph_.dag()[id].rank, -int64_t{id});
   const std::shared_ptr<Flight> flight = is_new ? std::make_shared<Flight>() : std::move(adopted);
   Fill(id, *flight);
   absl::Status status = site_.Refusal(flight->task->settings);
@@ -117,7 +136,7 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
   if (!status.ok() && is_new)
     return absl::IsInvalidArgument(status) ? graph_.Fail(id, std::string(status.message()))
                                            : OnError(status);
-  ++in_flight_;
+  ++window.flying;
   has_sent_ = true;
   graph_.MarkSent(id);
   if (!is_new) {
@@ -126,7 +145,7 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
     return;
   }
   flight->ticket = TicketOf(id, key);
-  flight->ready = DriverTime();
+  flight->ready = task.ready;
   flight->rank = std::min(graph_.dag()[id].rank, Micros(kDurationMax));
   flight->sent = FilesOf(id, Input::Use::kSend, false);
   batches_.Add(flight, [&] { return FilesOf(id, Input::Use::kSend, true); });
@@ -177,8 +196,8 @@ absl::Status Driver::Admit(const Flight& flight) {
 void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
   flight.has_landed = true;
   if (flight.node == kNoNode) return;
-  --in_flight_;
   TaskNode& task = graph_.task(flight.node);
+  --windows_[task.settings].flying;
   task.start = {};
   if (flight.outcome == Flight::Outcome::kLost) {
     const bool is_free = flight.rank == Duration{0} || is_cancelled_ ||

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <queue>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -42,7 +43,14 @@ class Driver {
  private:
   using Step = std::function<void()>;
 
+  // The ready tasks with the same settings. Only a window of them flies, to save memory.
+  struct Window {
+    int64_t flying = 0;
+    std::priority_queue<std::pair<Duration, int64_t>> held;  // ranks and negative ids
+  };
+
   bool Turn();
+  int64_t RoomIn(const Window& window) const;
   void Decide(NodeId id);
   void Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted);
   void Fill(NodeId id, Flight& flight);
@@ -70,7 +78,7 @@ class Driver {
   std::unordered_map<std::string, std::shared_ptr<Flight>> adopted_;  // until their tasks are ready
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
-  uint64_t in_flight_ = 0;
+  std::vector<Window> windows_{project_.pipeline.settings.size()};
   size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;

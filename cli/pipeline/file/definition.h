@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -108,7 +109,7 @@ absl::Status ReadPlain(int fd, Definition& pipeline);
 // Returns at most `room` tasks of a TOML stage, and completes its spec. `matches` has the values of
 // `each`. REQUIRES: its arg-file exists.
 absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t index,
-                                                 const Words& matches, size_t room);
+                                                 std::span<const std::string> matches, size_t room);
 
 }  // namespace fanmill::pipeline
 

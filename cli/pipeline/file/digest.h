@@ -15,8 +15,10 @@ namespace fanmill::pipeline {
 struct Digest {
   // Returns the digest of the parts, each with its length.
   static Digest Of(const std::vector<std::string_view>& parts) {
-    thread_local std::string packed;
-    packed.clear();
+    size_t size = 0;
+    for (const std::string_view part : parts) size += part.size() + 2;
+    std::string packed;
+    packed.reserve(size);
     for (const std::string_view part : parts) PackValue(part, packed);
     return From(Sha256(packed));
   }

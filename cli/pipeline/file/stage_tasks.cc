@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -26,7 +27,8 @@ struct ValueRow {
 };
 
 // Completes the spec, and returns at most `room` + 1 rows.
-absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage, const Words& matches, size_t room,
+absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
+                                              std::span<const std::string> matches, size_t room,
                                               pb::Spec& spec) {
   std::deque<ValueRow> rows;
   pb::Files& files = *spec.mutable_files();
@@ -132,7 +134,8 @@ Digest DigestOfWork(const NewTask& made) {
 }  // namespace
 
 absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t index,
-                                                 const Words& matches, size_t room) {
+                                                 std::span<const std::string> matches,
+                                                 size_t room) {
   const Stage& stage = pipeline.stages[index];
   pb::Spec& spec = pipeline.settings[index].spec;
   absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(stage, matches, room, spec);

@@ -181,6 +181,7 @@ class FileTree::Walk {
     auto& children = place.entry->children;
     const std::string start = glob == nullptr ? "" : LiteralStart(glob);
     const std::string_view end = LiteralEnd(glob == nullptr ? "" : glob);
+    if (start.empty() && places_.empty()) places_.reserve(children.size());
     for (auto child = children.lower_bound(start); child != children.end(); ++child) {
       const std::string& name = child->first;
       if (!name.starts_with(start)) break;

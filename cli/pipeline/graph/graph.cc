@@ -107,10 +107,10 @@ absl::Status Graph::BeginPlain() {
 }
 
 absl::Status Graph::Expand(uint32_t stage) {
-  Words matches;
+  std::span<const std::string> matches;
   for (const NodeId source : dag_[ValuesOf(stage)].parents) {
     if (!inputs_[source].fault.ok()) return inputs_[source].fault;
-    if (inputs_[source].use == Use::kEach) matches = inputs_[source].paths;
+    if (inputs_[source].use == Use::kEach) matches = inputs_[source].paths();
   }
   auto tasks = TasksOfStage(pipeline_, stage, matches, kTasksMax - tasks_.size());
   if (!tasks.ok()) return tasks.status();

@@ -74,7 +74,8 @@ void Inputs::Advance(NodeId id) {
         found.leftovers.size() > 1 ? " and the others" : "")));
   }
   tree_.Accept(found);
-  input.paths = std::move(found.paths);
+  input.is_one_file = found.paths.size() == 1 && found.paths[0] == input.pattern;
+  if (!input.is_one_file) input.matches = std::move(found.paths);
   dag_.End(id, Vertex::State::kDone);
 }
 

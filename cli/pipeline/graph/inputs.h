@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -26,11 +27,17 @@ inline NodeId EndOf(uint32_t stage) { return 2 * stage + 1; }
 struct Input {
   enum class Use : uint8_t { kSend, kWatch, kEach, kArgFile };
 
+  // REQUIRES: its node is done.
+  std::span<const std::string> paths() const {
+    return is_one_file ? std::span(&pattern, 1) : std::span(matches);
+  }
+
   std::string pattern;
   uint32_t settings;
   uint32_t line;
   Use use;
-  Words paths = {};         // once its node is done
+  bool is_one_file = false;  // The pattern is its only path.
+  Words matches = {};
   absl::Status fault = {};  // It fails the readers.
 };
 

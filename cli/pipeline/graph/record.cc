@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <unordered_set>
 #include <utility>
 
 #include "lib/os/process.h"
@@ -10,6 +11,7 @@ namespace fanmill::pipeline {
 namespace {
 
 constexpr float kLoadFactor = 0.5;
+constexpr uint64_t kRowsPerWrite = 1000;
 constexpr int kStampNumbers = 7;
 constexpr int64_t kRunUsMax = 1'000'000'000'000;  // A million of them fit into a sum.
 constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
@@ -76,26 +78,38 @@ absl::Status Record::Tidy() {
   absl::Status flushed = log_.Flush();
   if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
     return flushed;
-  std::string live(RowLog::kHead);
-  live.reserve(log_.size());
-  for (const auto& [path, file] : files_) RowLog::Frame(RowOf(path, file), live);
+  uint64_t live = 0;
+  ListLiveRows([&live](std::string_view row) { live += row.size(); });
+  if (!has_forgotten && live > log_.size() / 2) return absl::OkStatus();
+  // The old file stays valid if the disk has no room for the new one.
+  RowLog fresh(log_.path() + ".new");
+  bool is_written = fresh.Open(DEFFILEMODE).ok();
+  uint64_t rows = 0;
+  ListLiveRows([&](std::string_view row) {
+    if (is_written) fresh.Add(row);
+    if (is_written && ++rows % kRowsPerWrite == 0) is_written = fresh.Flush().ok();
+  });
+  if (!is_written || !fresh.Flush().ok() || !fresh.Sync().ok() ||
+      rename(fresh.path().c_str(), log_.path().c_str()) != 0)
+    unlink(fresh.path().c_str());
+  return absl::OkStatus();
+}
+
+void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const {
+  for (const auto& [path, file] : files_) take(RowOf(path, file));
+  std::unordered_set<std::string> listed;
   rows::Success success;
   for (const auto& [id, entry] : by_id_) {
     success.ParseFromString(entry.success);
     if (!entry.is_present &&
         (success.products().empty() || !files_.contains(success.products().rbegin()->name())))
       continue;
-    RowLog::Frame(SuccessRow(entry.success), live);
+    take(SuccessRow(entry.success));
     for (const rows::Hashed& input : success.inputs()) {
-      if (const auto listing = listings_.extract(input.digest()))
-        RowLog::Frame(listing.mapped(), live);
+      if (listings_.contains(input.digest()) && listed.insert(input.digest()).second)
+        take(listings_.at(input.digest()));
     }
   }
-  if (!has_forgotten && live.size() > log_.size() / 2) return absl::OkStatus();
-  const mode_t mode = Stamp::Of(log_.path()).mode;
-  // The old file stays valid if the disk has no room for the new one.
-  if (ReplaceFile(log_.path(), live).ok() && mode != 0) chmod(log_.path().c_str(), mode);
-  return absl::OkStatus();
 }
 
 int Record::StageOfFile(const std::string& path) const {
@@ -145,11 +159,11 @@ rows::Listing Record::FindListing(const std::string& digest) const {
   return row.listing();
 }
 
-void Record::Add(const rows::Listing& listing) {
+void Record::Add(rows::Listing listing) {
   if (listings_.contains(listing.digest())) return;
   rows::RecordRow row;
-  *row.mutable_listing() = listing;
-  log_.Add(listings_[listing.digest()] = row.SerializeAsString());
+  *row.mutable_listing() = std::move(listing);
+  log_.Add(listings_[row.listing().digest()] = row.SerializeAsString());
 }
 
 void Record::Take(const rows::File& row) {

@@ -64,7 +64,7 @@ class Record {
   const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }
 
   rows::Listing FindListing(const std::string& digest) const;
-  void Add(const rows::Listing& listing);
+  void Add(rows::Listing listing);
 
  private:
   struct Entry {
@@ -74,6 +74,7 @@ class Record {
     bool is_present = false;
   };
 
+  void ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const;
   void Take(const rows::File& row);
   Entry& Take(const rows::Success& success, std::string bytes);
   std::string RowOf(const std::string& path, const File& file) const;

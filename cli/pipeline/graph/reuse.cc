@@ -110,11 +110,12 @@ std::shared_ptr<const FileSet> Reuse::FilesOf(NodeId input) {
     if (auto files = known->second.lock()) return files;
   }
   const auto files = std::make_shared<FileSet>();
-  for (const std::string& path : graph_.inputs()[input].paths) {
+  files->reserve(graph_.inputs()[input].paths().size());
+  for (const std::string& path : graph_.inputs()[input].paths()) {
     files->push_back(
         {path, path.ends_with('/') ? FileVersion() : versions_.Of(path).value_or(FileVersion())});
   }
-  if (graph_.dag()[input].children.size() > 1) sets_[input] = files;
+  if (graph_.dag()[input].children.size() > 1 && files->size() > 1) sets_[input] = files;
   return files;
 }
 
@@ -175,20 +176,20 @@ absl::StatusOr<Digest> Reuse::DigestOf(NodeId id) {
   if (!status.ok()) return status;
   rows::Listing listing;
   std::vector<std::string_view> parts;
-  for (const std::string& path : input.paths) {
+  for (const std::string& path : input.paths()) {
     const absl::StatusOr<FileVersion> version =
         path.ends_with('/') ? FileVersion() : versions_.Of(path);
     if (!version.ok()) status = version.status();
     if (!version.ok()) continue;
-    if (input.paths.size() == 1 && path == input.pattern)
-      return Digest::Of({path, version->digest.view()});
+    if (input.is_one_file) return Digest::Of({path, version->digest.view()});
     AddHashed(*listing.mutable_files(), path, version->digest);
     parts.insert(parts.end(), {path, listing.files().rbegin()->digest()});
   }
   if (!status.ok()) return digests_[id] = status;
-  listing.set_digest(Digest::Of(parts).text());
-  record_.Add(listing);
-  return digests_[id] = Digest::From(listing.digest());
+  const Digest digest = Digest::Of(parts);
+  listing.set_digest(digest.text());
+  record_.Add(std::move(listing));
+  return digests_[id] = digest;
 }
 
 // Returns "" if all products are as recorded.
