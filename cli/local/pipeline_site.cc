@@ -49,6 +49,7 @@ class LocalSite final : public Site, public FileSupply {
   }
   absl::Status Refusal(uint32_t settings) const override { return refusals[settings]; }
   std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) override;
+  uint32_t Running() const override { return cluster->running(); }
   void Stop() override { cluster->DrainWorker(); }
   void Cancel() override { cluster->KillWorker(); }
 
@@ -262,7 +263,7 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
                         stop();
                         site.Cancel();
                       },
-                  .running = [&] { return site.cluster->running(); },
+                  .running = [&] { return site.Running(); },
                   .printed = cli::StdoutBytes});
   std::unique_ptr<cli::Progress> progress = ShowProgress(run.folder);
   const rows::Summary summary = driver.Run();

@@ -13,8 +13,8 @@ target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_p
 
 add_subdirectory(views)
 
-add_library(fanmill_pipeline_driver STATIC driver/batch_log.cc driver/batches.cc driver/cluster_site.cc
-            driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc)
+add_library(fanmill_pipeline_driver STATIC driver/backlog.cc driver/batch_log.cc driver/batches.cc
+            driver/cluster_site.cc driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc)
 target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_graph fanmill_pipeline_views)
 
 add_library(fanmill_cli_pipeline STATIC drive.cc pipeline.cc plan.cc report.cc submit.cc watcher.cc)

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/local/pipeline_site.h"
@@ -39,13 +40,13 @@ constexpr char kPipelineFooter[] =
     "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
     "  fanmill pipeline status           # likewise: wait, cancel\n"
     "  fanmill pipeline report --html report.html\n\n"
-    "  # a stage in FILE\n"
-    "  [[stage]]\n"
-    "  name = \"count\"\n"
-    "  each = \"texts/*.txt\"\n"
-    "  run = \"wc -w < {} > counts/{/.}\"\n"
-    "  send = \"{}\"\n"
-    "  return = \"counts/{/.}\"\n\n"
+    "Main keys of each [[stage]] in FILE:\n"
+    "  name = \"count\"                    a unique name\n"
+    "  each = \"texts/*.txt\"              one task for each file\n"
+    "  run = \"wc -w < {} > counts/{/.}\"  the script\n"
+    "  send = \"{}\"                       the files that it reads\n"
+    "  return = \"counts/{/.}\"            the files that it writes\n\n"
+    "docs/PIPELINES.md has all keys, and the form with JSON Lines.\n\n"
     "Exit codes: 0 success, 1 a task failed or a source changed, 2 wrong usage or a fault in FILE, "
     "3 cancelled, 4 the timeout expired, 5 the run has stopped or Fanmill itself failed, 6 a "
     "worker did not confirm, 128+N ended by signal N.";
@@ -161,7 +162,7 @@ void AddCommands(CommandSpec& app, cli::CommandLine& line) {
   command.lists_cluster_options = true;
   Words verbs;
   for (const Verb& verb : kVerbs) verbs.emplace_back(verb.name);
-  OneOf(command.AddOption("VERB", typed->verb, "what to do with the pipeline")->Required(), verbs);
+  OneOf(command.AddOption("VERB", typed->verb, absl::StrJoin(verbs, ", "))->Required(), verbs);
   command.AddOption("FILE", request.shown, "the pipeline; its paths are relative to its folder")
       ->Check(NamesFile)
       ->ValueName("FILE")

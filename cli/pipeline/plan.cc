@@ -176,7 +176,7 @@ int Plan(const Request& request) {
     cli::Say(absl::StrCat("ignoring ", CountText(leftovers.size(), "leftover"), " of earlier runs",
                           leftovers.size() == 1 ? ": " : ", such as ", PathText(leftovers[0])));
   }
-  if (const std::string notice = project.graph.OrphanNotice(); !notice.empty()) cli::Say(notice);
+  for (const std::string& notice : project.graph.Notices()) cli::Say(notice);
   if (request.dot) return cli::PrintOut(PlanDot(project.graph));
   if (request.json) return cli::PrintOut(PlanJson(project.graph, *steps));
   const uint32_t slots = request.slots != 0

@@ -110,7 +110,7 @@ class ReuseTest(PipelineTest):
         self.assert_runs(3)
         self.shell("sed -i 's/map/new/; s|o/{/}|&.x|' p.toml")
         self.assert_runs(3)
-        self.assertIn("removed or renamed stage, such as 'o/", self.stderr)
+        self.assertIn("some inputs, such as 'o/", self.stderr)
         self.shell("rm o/a o/b")
         self.assert_runs(1)
         self.assertNotIn("removed", self.stderr)
@@ -124,6 +124,24 @@ class ReuseTest(PipelineTest):
         self.shell("echo 2 >in")
         self.assert_runs(2)
         self.assertEqual(self.shell("cat t"), "2\n")
+
+    def test_likely_mistakes_get_a_notice(self):
+        for text, notice in ((stage("a", ":", None, "o/") + MERGE, "such as 'o/old'"),
+                             (stage("a", ": {}", each="o/*"), 'add send = "{}"'),
+                             (stage("a", array="1-3"), "only one task")):
+            self.begin(text, "mkdir o; touch o/old")
+            self.pipeline("run")
+            self.assertIn(notice, self.stderr)
+
+    def test_a_forced_task_stays_forced_until_it_succeeds(self):
+        self.begin(stage("a", "cp $TOP/tool t", None, "t"), "echo 1 >../tool")
+        self.assert_runs(1)
+        self.shell("rm ../tool")
+        self.pipeline("run", "--force", "a", code=1)
+        self.assertEqual(self.plan(), "a forced")
+        self.shell("echo 2 >../tool")
+        self.assert_runs(1)
+        self.assert_runs(0)
 
     def test_force_until_and_after(self):
         self.begin(stage("a", ":>a", None, "a") + stage("b", ":>b", None, "b", after="a")

@@ -19,6 +19,22 @@ class RunTest(PipelineTest):
         self.assertRegex(self.pipeline("plan", "-j", "2"), r"15\S* s of work, 10\S* s on 2 slots")
         self.assertEqual(self.pipeline("run", "-j", "1"), "head\nshort\n")
 
+    def test_a_chain_keeps_its_slot(self):
+        self.begin(task("s", "echo s", expect="5s", stage="side") + task("a", "echo a", expect="1s")
+                   + task("b", "echo b", expect="9s", after="a", stage="last"))
+        self.assertEqual(self.pipeline("run", "-j1").split(), ["a", "b", "s"])
+
+    def test_a_task_in_a_retry_delay_leaves_its_slot_to_others(self):
+        self.begin(task("a", "false", expect="9s", retries=1, retry_delay="1h")
+                   + task("b", ": >t", None, "t"))
+        self.start("run", "-j1")
+        self.until((self.work / "t").exists)
+
+    def test_no_task_replaces_the_file(self):
+        self.begin(stage("a", ": >p.toml", None, "p.toml"))
+        self.pipeline("run", code=2)
+        self.assertIn("would replace 'p.toml'", self.stderr)
+
     def test_a_task_starts_while_the_stage_above_still_runs(self):
         for returned in ("o/{}/x", "o/{}/", "o/{}/*"):
             self.begin(stage("a", f"[ {{}} = 10 ] || {AWAIT_GO}; :>o/{{}}/x", None, returned,

@@ -20,8 +20,6 @@ constexpr Duration kTurnMax = Millis(20);
 constexpr Duration kLookForCancelEvery = Millis(50);
 constexpr Duration kSummaryPauseMin = Millis(100);
 constexpr Duration kIdleSummaryPause = Seconds(1);
-constexpr int64_t kWindowTasks = 10'000;  // besides two for each slot
-constexpr int64_t kWindowStep = 100;
 constexpr int kSummaryPausePerCost = 30;
 constexpr size_t kPathsInSummaryMax = 100;
 
@@ -37,6 +35,7 @@ std::vector<Item> AwaitItems(Mailbox<Item>& mailbox, Duration timeout) {
 Driver::Driver(Project& project, Site& site, const RunFolder& folder, uint64_t run,
                rows::Summary head)
     : project_(project), site_(site), folder_(folder), head_(std::move(head)) {
+  project.reuse.VoidForced();
   context_.run = run;
   context_.admit = [this](const Flight& flight) {
     const std::lock_guard lock(mutex_);
@@ -86,25 +85,20 @@ bool Driver::Turn() {
   for (const Instant end = Now() + kTurnMax;
        why_stopped_.ok() && graph_.has_ready() && Now() < end;)
     Decide(*graph_.TakeReady());
+  backlog_.LookAtSlots(Now());
+  while (why_stopped_.ok() && !is_cancelled_) {
+    const std::optional<Backlog::Entry> next = backlog_.Take();
+    if (!next) break;
+    Send(next->task, next->key, nullptr);
+  }
   OnError(project_.record.log().Flush());
   batches_.Flush();
   if (!why_stopped_.ok()) return !batches_.empty();
-  if (graph_.has_ready()) return true;
-  bool has_flights = false;
-  for (Window& window : windows_) {
-    has_flights = has_flights || window.flying > 0;
-    if (RoomIn(window) < kWindowStep || is_cancelled_) continue;
-    for (int64_t room = RoomIn(window); room > 0 && !window.held.empty(); --room, window.held.pop())
-      graph_.PutBack(-window.held.top().second);
-  }
-  if (graph_.has_ready() || has_flights || (!awaiting_.empty() && !is_cancelled_)) return true;
+  if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && !is_cancelled_))
+    return true;
   for (const auto& [id, flight] : std::exchange(adopted_, {}))
     flight->fate = Flight::Fate::kUnwanted;
   return !batches_.empty();
-}
-
-int64_t Driver::RoomIn(const Window& window) const {
-  return kWindowTasks + 2 * int64_t{site_.slots} - window.flying;
 }
 
 void Driver::Decide(NodeId id) {
@@ -113,21 +107,18 @@ void Driver::Decide(NodeId id) {
   const std::string error(reason.status().message());
   if (absl::IsUnavailable(reason.status())) return awaiting_[error].push_back(id);
   auto entry = adopted_.extract(graph_.task(id).id);
-  if (reason.ok() && reason->has_value())
-    return Send(id, key, entry && !entry.mapped()->has_landed ? entry.mapped() : nullptr);
+  if (reason.ok() && reason->has_value()) {
+    if (graph_.task(id).ready == Duration{0}) graph_.task(id).ready = DriverTime();
+    return entry && !entry.mapped()->has_landed ? Send(id, key, entry.mapped())
+                                                : backlog_.Add(id, key);
+  }
   if (entry) entry.mapped()->fate = Flight::Fate::kUnwanted;
   if (!reason.ok()) graph_.Fail(id, error);
 }
 
 // An outdated flight has to end first, because its task may write to the folder.
 void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted) {
-  if (is_cancelled_ && adopted == nullptr) return;
   const bool is_new = adopted == nullptr;
-  TaskNode& task = graph_.task(id);
-  if (task.ready == Duration{0}) task.ready = DriverTime();
-  Window& window = windows_[task.settings];
-  if (is_new && RoomIn(window) <= 0)
-    return window.held.emplace(graph_.dag()[id].rank, -int64_t{id});
   const std::shared_ptr<Flight> flight = is_new ? std::make_shared<Flight>() : std::move(adopted);
   Fill(id, *flight);
   absl::Status status = site_.Refusal(flight->task->settings);
@@ -136,7 +127,7 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
   if (!status.ok() && is_new)
     return absl::IsInvalidArgument(status) ? graph_.Fail(id, std::string(status.message()))
                                            : OnError(status);
-  ++window.flying;
+  backlog_.OnSent(id);
   has_sent_ = true;
   graph_.MarkSent(id);
   if (!is_new) {
@@ -145,7 +136,7 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
     return;
   }
   flight->ticket = TicketOf(id, key);
-  flight->ready = task.ready;
+  flight->ready = graph_.task(id).ready;
   flight->rank = std::min(graph_.dag()[id].rank, Micros(kDurationMax));
   flight->sent = FilesOf(id, Input::Use::kSend, false);
   batches_.Add(flight, [&] { return FilesOf(id, Input::Use::kSend, true); });
@@ -197,7 +188,7 @@ void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
   flight.has_landed = true;
   if (flight.node == kNoNode) return;
   TaskNode& task = graph_.task(flight.node);
-  --windows_[task.settings].flying;
+  backlog_.OnLanded(flight.node, flight.run);
   task.start = {};
   if (flight.outcome == Flight::Outcome::kLost) {
     const bool is_free = flight.rank == Duration{0} || is_cancelled_ ||
@@ -262,7 +253,7 @@ rows::Summary Driver::Finish() {
   Words leftovers = graph_.Leftovers();
   rows::Summary summary = Summarise();
   if (is_whole) OnError(project_.record.Tidy());
-  summary.set_notice(graph_.OrphanNotice());
+  for (const std::string& notice : graph_.Notices()) summary.add_notices(notice);
   summary.set_leftover_count(leftovers.size());
   for (Words* paths : {&changed, &leftovers})
     paths->resize(std::min(paths->size(), kPathsInSummaryMax));

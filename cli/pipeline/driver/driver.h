@@ -9,14 +9,13 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <queue>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cli/pipeline/driver/backlog.h"
 #include "cli/pipeline/driver/batches.h"
 #include "cli/pipeline/driver/run_folder.h"
 #include "cli/pipeline/graph/project.h"
@@ -43,14 +42,7 @@ class Driver {
  private:
   using Step = std::function<void()>;
 
-  // The ready tasks with the same settings. Only a window of them flies, to save memory.
-  struct Window {
-    int64_t flying = 0;
-    std::priority_queue<std::pair<Duration, int64_t>> held;  // ranks and negative ids
-  };
-
   bool Turn();
-  int64_t RoomIn(const Window& window) const;
   void Decide(NodeId id);
   void Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted);
   void Fill(NodeId id, Flight& flight);
@@ -78,7 +70,7 @@ class Driver {
   std::unordered_map<std::string, std::shared_ptr<Flight>> adopted_;  // until their tasks are ready
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
-  std::vector<Window> windows_{project_.pipeline.settings.size()};
+  Backlog backlog_{graph_, site_};
   size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;

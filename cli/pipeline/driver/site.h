@@ -47,6 +47,8 @@ class Site {
   virtual BatchLog* log() { return nullptr; }  // Only a cluster outlives the driver.
   // Returns an error if the tasks with these settings could never start.
   virtual absl::Status Refusal(uint32_t settings) const { return absl::OkStatus(); }
+  // Returns the number of running tasks. Only this machine knows it.
+  virtual uint32_t Running() const { return slots; }
   // The delivery outlives the carrier.
   virtual std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) = 0;
   virtual absl::Status Print(bool is_stderr, const std::string& text) = 0;

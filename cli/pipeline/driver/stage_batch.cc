@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/slurm/fleet_slurm.h"
@@ -197,7 +198,10 @@ class StageBatch::Reader {
         (result.status == pb::NOT_STARTED && site_.log() != nullptr && spec_.has_files()) ||
         (result.status == pb::CANCELLED && is_cancel_ours_) || spec_.group() != batch_.context_.run;
     return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
-            cli::FailureText(result)};
+            absl::StrReplaceAll(cli::FailureText(result), {{"its --timeout", "its timeout"}}) +
+                (result.note == pb::LACKS_FILES && !spec_.has_files()
+                     ? " (in a pipeline, remove scratch = false)"
+                     : "")};
   }
 
   // A worker's clock may differ from the driver's, so the batch's start is the better origin.

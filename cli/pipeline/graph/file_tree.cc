@@ -33,7 +33,8 @@ class FileTree::Walk {
         Emit(place);
         if (place.entry->type == Type::kFile) {
           found_.sources.push_back(place.entry);
-          if (!stages_.empty() && RecordedStage(place) == Record::kOfRemovedStage)
+          if ((!stages_.empty() && RecordedStage(place) == Record::kOfRemovedStage) ||
+              (place.folder_stage >= 0 && !place.entry->is_source))
             found_.orphan = place.path;
           if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
         } else if (place.entry->type != Type::kFolder) {
@@ -310,6 +311,7 @@ class FileTree::Walk {
 
 FileTree::FileTree(const Definition& pipeline, const Record& record)
     : pipeline_(pipeline), record_(record) {
+  At(PartOf(pipeline.shown, Placeholder::Part::kLast)).is_source = true;
   for (const Stage& stage : pipeline.stages) {
     std::vector<StageGlob>& globs = returns_.emplace_back();
     for (const std::string& word : stage.ties.returned) globs.emplace_back(stage, word);
@@ -338,13 +340,6 @@ void FileTree::Accept(const Found& found) {
 Words FileTree::Leftovers() {
   std::erase_if(leftovers_, [this](const std::string& path) { return At(path).task != kNoNode; });
   return {leftovers_.begin(), leftovers_.end()};
-}
-
-std::string FileTree::OrphanNotice() const {
-  if (orphan_.empty()) return "";
-  return absl::StrCat("the products of a removed or renamed stage, such as ", PathText(orphan_),
-                      ", count as sources, and a task reads them beside the present ones; delete "
-                      "them if they are obsolete");
 }
 
 std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {

@@ -43,7 +43,7 @@ class FileTree {
     std::vector<Entry*> sources;
     Words behind_links;  // the pattern, as it continues behind each source that is a link
     Words leftovers;
-    std::string orphan;  // a product of a removed stage, beside present products
+    std::string orphan;  // a source that may be an old product
     std::string error;
     NodeId later_producer = kNoNode;  // It returns the path in `error`.
   };
@@ -56,8 +56,7 @@ class FileTree {
   void Accept(const Found& found);
   // Returns the leftovers that have matched a query, and that no task has returned since.
   Words Leftovers();
-  // Returns a notice if a query has taken an orphan for a source, or else "".
-  std::string OrphanNotice() const;
+  const std::string& orphan() const { return orphan_; }  // of the accepted queries; "": none
 
   // Both return the task that has the path already, kNoNode if it is an input, and otherwise
   // nothing.

@@ -306,6 +306,34 @@ Words Graph::Leftovers() {
   return paths;
 }
 
+Words Graph::Notices() const {
+  Words notices;
+  if (!tree_.orphan().empty()) {
+    notices.push_back(absl::StrCat("some inputs, such as ", PathText(tree_.orphan()),
+                                   ", count as sources, but lie among products or stem from a "
+                                   "removed stage; delete them if they are obsolete"));
+  }
+  for (const Stage& stage : pipeline_.stages) {
+    Words words = stage.ties.sent;
+    words.insert(words.end(), stage.ties.watched.begin(), stage.ties.watched.end());
+    const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
+    const auto has_each = [&](const std::string& word) {
+      return has_value(word) || MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
+    };
+    if (!stage.each.empty() && std::ranges::none_of(words, has_each)) {
+      notices.push_back(absl::StrCat("the files of 'each' are no inputs of the stage '", stage.name,
+                                     "'; if it reads them, add send = \"{}\""));
+    }
+    if (stage.has_values && !has_value(stage.run) && std::ranges::none_of(words, has_value) &&
+        std::ranges::none_of(stage.ties.returned, has_value)) {
+      notices.push_back(absl::StrCat(
+          "the stage '", stage.name,
+          "' uses no placeholder, so it has only one task; write {} where its value belongs"));
+    }
+  }
+  return notices;
+}
+
 absl::Status Graph::CheckCycle() const {
   std::vector<NodeId> cycle = dag_.FindCycle();
   if (cycle.empty()) return absl::OkStatus();
@@ -333,6 +361,9 @@ std::string Graph::Conflict(NodeId id, NodeId rival, const std::string& path) co
     return absl::StrCat(NameOf(rival), " and ", NameOf(id), " both return ", PathText(path),
                         "; give each product a name of its own");
   }
+  if (path == PartOf(pipeline_.shown, Placeholder::Part::kLast))
+    return absl::StrCat(NameOf(id), " would replace ", PathText(path),
+                        "; give the product another name");
   return absl::StrCat(NameOf(id), " returns ", PathText(path),
                       ", which is an input of its own stage or of a stage above; give the product "
                       "another name. If it is an old product, delete it");

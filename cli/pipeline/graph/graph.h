@@ -61,7 +61,8 @@ class Graph {
   uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
   const std::vector<rows::Failure>& failures() const { return failures_; }
   Words Leftovers();
-  std::string OrphanNotice() const { return tree_.OrphanNotice(); }
+  // Returns a line for each kind of likely mistake that is no fault.
+  Words Notices() const;
 
  private:
   struct Counts {

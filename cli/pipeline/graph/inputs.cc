@@ -145,9 +145,9 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
     why = absl::StrCat(shown, " has more than ", kFilesPerListMax,
                        " files; merge them in two stages, or use scratch = false");
   } else if (why.empty() && !found.leftovers.empty()) {
-    why = absl::StrCat(shown, " has only leftovers of an earlier run, such as ",
-                       PathText(found.leftovers[0]), ", which ", producers,
-                       " returns. To use one as a source, copy it to another name");
+    why = absl::StrCat(shown, found.leftovers[0] == path ? " is a leftover" : " has only leftovers",
+                       " of an earlier run, which ", producers,
+                       " returns. To use such a file as a source, copy it to another name");
   } else if (why.empty() && (is_glob || input.use == Input::Use::kEach)) {
     why = absl::StrCat(shown, " matches no ", input.pattern.ends_with('/') ? "folder" : "file",
                        ", and ", producers, " returns one");

@@ -146,6 +146,17 @@ void Record::Add(const rows::Success& success) {
   log_.Add(SuccessRow(entry.success));
 }
 
+void Record::Void(uint32_t stage, uint64_t run) {
+  rows::Success success;
+  for (auto& [id, entry] : by_id_) {
+    if (entry.stage != int64_t{stage} || !success.ParseFromString(entry.success) ||
+        success.run() == run || success.key().empty())
+      continue;
+    success.clear_key();
+    log_.Add(SuccessRow(entry.success = success.SerializeAsString()));
+  }
+}
+
 std::optional<Duration> Record::NotePresent(const std::string& id) {
   const auto entry = by_id_.find(id);
   if (entry == by_id_.end()) return std::nullopt;

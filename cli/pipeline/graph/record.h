@@ -59,6 +59,8 @@ class Record {
   bool FindById(const std::string& id, rows::Success& success) const;
   bool FindByKey(const std::string& key, rows::Success& success) const;
   void Add(const rows::Success& success);
+  // Takes the keys from the stage's successes of other runs. Their run times stay.
+  void Void(uint32_t stage, uint64_t run);
   // Returns the task's last run time. Tidy keeps the task.
   std::optional<Duration> NotePresent(const std::string& id);
   const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }

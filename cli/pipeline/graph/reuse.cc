@@ -34,12 +34,19 @@ std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const Hashe
 
 }  // namespace
 
+void Reuse::VoidForced() {
+  for (const uint32_t stage : forced_) {
+    if (graph_.dag()[ValuesOf(stage)].is_wanted) record_.Void(stage, run_);
+  }
+}
+
 absl::StatusOr<std::optional<Reason>> Reuse::Decide(NodeId id, Digest& key) {
   if (absl::Status described = Describe(id, now_); !described.ok()) return described;
   key = Digest::From(now_.key());
   const bool is_known = record_.FindById(now_.id(), last_);
   const bool is_same = is_known && last_.key() == now_.key();
   if (RunsAnyway(id) && !(is_same && last_.run() == run_)) return Foresee(id);
+  if (is_known && last_.key().empty()) return Reason{"forced"};
   // The task may have had another name.
   if (rows::Success other; !is_same) {
     if (!record_.FindByKey(now_.key(), other) || other.run() == run_)

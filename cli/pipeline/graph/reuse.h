@@ -34,6 +34,8 @@ class Reuse {
         forced_(std::move(forced)),
         run_(run) {}
 
+  // Makes the forced tasks stay forced if this run does not get to their success.
+  void VoidForced();
   // Ends a ready task if its success holds. Otherwise it returns the reason, and the task's key.
   // The errors are those of Versions::Of, and the faults of the task.
   absl::StatusOr<std::optional<Reason>> Decide(NodeId task, Digest& key);

@@ -112,11 +112,11 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
   if (const auto& files = summary.leftovers(); !files.empty()) {
     const uint64_t count = std::max<uint64_t>(summary.leftover_count(), files.size());
     lines.insert(lines.begin(),
-                 absl::StrCat(CountText(count, "leftover file"), " that no present task returns ",
-                              count == 1 ? "was" : "were", " neither used as input nor deleted: ",
-                              ListText({files.begin(), files.end()}, count)));
+                 absl::StrCat("ignored ", CountText(count, "leftover file"),
+                              " of earlier runs: ", ListText({files.begin(), files.end()}, count)));
   }
-  if (!summary.notice().empty()) lines.push_back(Printable(summary.notice(), kTextBytesShown));
+  for (const std::string& notice : summary.notices())
+    lines.push_back(Printable(notice, kTextBytesShown));
   const StageSummary sum = SumOfStages(summary);
   lines.push_back(absl::StrCat(StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"),
                                " run",

@@ -1,0 +1,68 @@
+// Backlog: the tasks that have to run, until they are sent. It limits the flights of each batch,
+// which saves memory. On this machine, a task also waits for a free slot, so that the child of an
+// ended task can still overtake it.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_BACKLOG_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_BACKLOG_H_
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <queue>
+#include <utility>
+#include <vector>
+
+#include "cli/pipeline/driver/site.h"
+#include "cli/pipeline/graph/graph.h"
+
+namespace fanmill::pipeline {
+
+class Backlog {
+ public:
+  struct Entry {
+    bool operator<(const Entry& other) const {
+      return std::pair(rank, other.task) < std::pair(other.rank, task);
+    }
+
+    Duration rank;
+    NodeId task;
+    Digest key;
+  };
+
+  // The arguments outlive it.
+  Backlog(const Graph& graph, Site& site)
+      : graph_(graph), site_(site), lines_(graph.pipeline().settings.size()) {}
+
+  void Add(NodeId task, const Digest& key);
+  // A flight may leave its slot idle, as in a retry delay or while its products are copied. If
+  // slots have been idle at each call for a while, this lets further tasks have them.
+  void LookAtSlots(Instant now);
+  // Returns the highest rank that may be sent now. Without flights, any task may be.
+  std::optional<Entry> Take();
+  void OnSent(NodeId task) { Count(task, 1); }
+  void OnLanded(NodeId task, Duration run);
+
+  bool has_flights() const { return flights_ > 0; }
+
+ private:
+  // The tasks with the same settings.
+  struct Line {
+    std::priority_queue<Entry, std::deque<Entry>> waiting;
+    int64_t flights = 0;
+    int64_t short_in_a_row = 0;
+  };
+
+  bool MaySend(const Line& line) const;
+  void Count(NodeId task, int64_t change);
+
+  const Graph& graph_;
+  Site& site_;
+  std::vector<Line> lines_;
+  Instant busy_at_ = kNever;
+  int64_t idle_slots_ = 0;
+  int64_t flights_ = 0;
+  int64_t cpus_ = 0;  // of the flights that can wait for nothing but slots
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_BACKLOG_H_
