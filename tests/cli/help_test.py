@@ -96,7 +96,8 @@ def operands(command):
     usage = help_of(command).splitlines()[0]
     if command == ["fanmill"]:
         return ["list"]
-    return ["09"] * len(re.findall(r" (?:BATCH|FILE|NAME)\b", usage))
+    verb = ["plan"] if " VERB" in usage else []
+    return verb + ["09"] * len(re.findall(r" (?:BATCH|FILE|NAME)\b", usage))
 
 
 def usage_code(command):

@@ -22,13 +22,21 @@ class RunTest(PipelineTest):
     def test_a_chain_keeps_its_slot(self):
         self.begin(task("s", "echo s", expect="5s", stage="side") + task("a", "echo a", expect="1s")
                    + task("b", "echo b", expect="9s", after="a", stage="last"))
-        self.assertEqual(self.pipeline("run", "-j1").split(), ["a", "b", "s"])
+        # A slot that idles for half a second may go to "s", so only a quicker run counts.
+        self.until(lambda: self.is_quick("run", "-j1"))
+        self.assertEqual(self.stdout.split(), ["a", "b", "s"])
+
+    def is_quick(self, *words):
+        self.stdout = self.pipeline(*words)
+        return json.loads(self.pipeline("report", "--json"))["elapsed_s"] < 0.5
 
     def test_a_task_in_a_retry_delay_leaves_its_slot_to_others(self):
         self.begin(task("a", "false", expect="9s", retries=1, retry_delay="1h")
                    + task("b", ": >t", None, "t"))
-        self.start("run", "-j1")
+        process = self.start("run", "-j1")
         self.until((self.work / "t").exists)
+        process.terminate()
+        self.finish(process, 143)
 
     def test_no_task_replaces_the_file(self):
         self.begin(stage("a", ": >p.toml", None, "p.toml"))
