@@ -188,9 +188,10 @@ def main() -> None:
                         help="take the median of so many short runs (default: 5)")
     parser.add_argument("--peers", nargs="*", choices=TOOLS[2:],
                         default=["ninja", "make", "Snakemake"], help="(default: all)")
-    parser.add_argument("--bin", default=ring.ROOT + "/build/bin", type=os.path.abspath,
+    parser.add_argument("--bin", default=ring.ROOT + "/build/bin",
                         help="folder of the programs (default: build/bin)")
     args = parser.parse_args()
+    args.bin = os.path.abspath(args.bin)
     os.environ["PATH"] += f":{UNPACKED}/bin"
     os.environ["PYTHONPATH"] = UNPACKED + "/lib/python3/dist-packages"
     tools = [RUN, SUBMIT] + [peer for peer in args.peers if shutil.which(peer.lower())]

@@ -80,7 +80,7 @@ std::string PlanJson(const Graph& graph, const std::vector<Step>& steps) {
 }
 
 std::string ReasonText(const Step& step, bool has_others) {
-  const std::string word(step.reason.word);
+  std::string word(step.reason.word);
   const std::string detail =
       Printable(step.reason.detail, kDetailBytesMax) + (has_others ? " and others" : "");
   if (word == "always") return "always, because it returns no file";
