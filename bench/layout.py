@@ -120,7 +120,7 @@ TABLES = {
     "graphs": [Command(
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 build-graphs/montage.jsonl:16",
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 --bound 1 --runs 1", 420)],
-    "pipelines": [Command("bench/pipelines.py", "bench/pipelines.py --tasks 20 --runs 1", 450)],
+    "pipelines": [Command("bench/pipelines.py", "bench/pipelines.py --tasks 20 --runs 1", 250)],
     "restart": [
         Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
                 recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",

@@ -163,13 +163,12 @@ def measure_sizes(tools: list[str], args: argparse.Namespace) -> None:
     for count in (args.tasks, 10 * args.tasks):
         first, again, memory = {}, {}, {}
         with folder_of(layers(count), 0, 4, args.bin) as folder:
-            for tool in tools:
+            for tool in tools if count == args.tasks else [RUN]:
                 if tool not in ("Snakemake", "make"):  # These two check the files of ninja.
                     first[tool] = folder.run(tool)
                     memory[tool] = folder.peak_mb
-                if tool != "Snakemake" or count == args.tasks:
-                    runs = 1 if tool == "Snakemake" else args.runs
-                    again[tool] = statistics.median(folder.run(tool, False) for _ in range(runs))
+                runs = 1 if tool == "Snakemake" else args.runs
+                again[tool] = statistics.median(folder.run(tool, False) for _ in range(runs))
         show(f"{count:,} tasks on 4 slots, s", first)
         show("then with nothing to do, s", again)
         show("peak memory of the driver, MB", {tool: mb for tool, mb in memory.items() if mb})
