@@ -43,7 +43,7 @@ constexpr char kPipelineFooter[] =
     "Main keys of each [[stage]] in FILE:\n"
     "  name = \"count\"                    a unique name\n"
     "  each = \"texts/*.txt\"              one task for each file\n"
-    "  run = \"wc -w < {} > counts/{/.}\"  the script\n"
+    "  run = \"wc {} > counts/{/.}\"       the script\n"
     "  send = \"{}\"                       the files that it reads\n"
     "  return = \"counts/{/.}\"            the files that it writes\n\n"
     "docs/PIPELINES.md has all keys, and the form with JSON Lines.\n\n"

@@ -77,7 +77,7 @@ TEST(PipelineViews, ClosingLinesGroupAndBoundTheFailures) {
   summary.add_changed("in");
   EXPECT_THAT(
       ClosingLines(summary),
-      ElementsAre(EndsWith("nor deleted: old and 4 more"), "a, b failed: exit 1",
+      ElementsAre("ignored 5 leftover files of earlier runs: old and 4 more", "a, b failed: exit 1",
                   "3 tasks did not start because of these failures",
                   "in changed during the run; run the pipeline again",
                   "failed: 6 tasks run (2 failed), 0 reused; elapsed 20.0 s, expected 18.0 s"));
