@@ -26,6 +26,9 @@ STORIES = {
         ("sed -i s/cat/sort/ p.toml", "all command", 1, "2 3"),
         ("sed -i s/map/each/ p.toml; echo 'retries = 2' >>p.toml", "", 0, "2 3"),
         ("rm in/a", "all input o/a", 1, "2")]),
+    "a stage with a new name and new products": (MAP, [
+        (SOURCES, BOTH_NEW, 3, "1 2"),
+        ("sed -i 's/map/x/; s|o/{/}|&.x|' p.toml", "x:in/a new, x:in/b new", 3, "1 2")]),
     "a damaged record": (MAP, [
         (SOURCES, BOTH_NEW, 3, "1 2"),
         (f"seq 100 >>{RECORD}", "", 0, "1 2"),
@@ -105,15 +108,14 @@ class ReuseTest(PipelineTest):
             self.env[name] = "2"
             self.assertEqual(self.plan(), "" if name == "E" else f"a variable {name}")
 
-    def test_the_products_of_a_removed_stage_get_a_notice_beside_present_ones(self):
-        self.begin(MAP, SOURCES)
-        self.assert_runs(3)
-        self.shell("sed -i 's/map/new/; s|o/{/}|&.x|' p.toml")
-        self.assert_runs(3)
-        self.assertIn("some inputs, such as 'o/", self.stderr)
-        self.shell("rm o/a o/b")
-        self.assert_runs(1)
-        self.assertNotIn("removed", self.stderr)
+    def test_the_products_of_a_removed_stage_serve_as_sources_with_a_notice(self):
+        for send in ("o/*", ["o/a", "o/b"]):
+            merge = stage("all", "cat o/* >t", send, "t")
+            self.begin(MAP.replace(MERGE, merge), SOURCES)
+            self.assert_runs(3)
+            (self.work / self.file).write_text(merge)
+            self.assert_runs(0)
+            self.assertIn("some inputs, such as 'o/", self.stderr)
 
     def test_a_watched_file_is_read_after_the_stages_of_after(self):
         self.begin(stage("install", "cp in $TOP/tool; cp in done", "in", "done")

@@ -33,7 +33,7 @@ class FileTree::Walk {
         Emit(place);
         if (place.entry->type == Type::kFile) {
           found_.sources.push_back(place.entry);
-          if ((!stages_.empty() && RecordedStage(place) == Record::kOfRemovedStage) ||
+          if (RecordedStage(place) == Record::kOfRemovedStage ||
               (place.folder_stage >= 0 && !place.entry->is_source))
             found_.orphan = place.path;
           if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
@@ -218,8 +218,10 @@ class FileTree::Walk {
   bool IsLeftover(const Place& place) const {
     const bool is_folder = place.entry->type == Type::kFolder;
     if (is_folder && place.is_named) return false;
-    if (RecordedStage(place) >= 0) return true;
+    const int recorded = RecordedStage(place);
+    if (recorded >= 0) return true;
     if (place.is_named || place.entry->is_source) return false;
+    if (recorded == Record::kOfRemovedStage && !stages_.empty()) return true;
     const auto fits = [&](const StageGlob& glob) {
       return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
                        : glob.Fits(place.real);

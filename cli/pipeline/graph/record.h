@@ -23,7 +23,7 @@ namespace rows = ::fanmill::v1::pipeline;
 class Record {
  public:
   static constexpr int16_t kSource = -1;
-  static constexpr int16_t kOfRemovedStage = -2;  // Such a product has become a source.
+  static constexpr int16_t kOfRemovedStage = -2;  // Such a product may serve as a source.
 
   struct File {
     FileVersion version;
