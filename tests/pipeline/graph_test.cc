@@ -1,11 +1,14 @@
 // The graph and the record of a pipeline, without a process.
+#include <fnmatch.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/name_index.h"
 #include "cli/pipeline/graph/project.h"
 #include "lib/core/random.h"
 #include "tests/os/temp_dir.h"
@@ -48,6 +51,35 @@ TEST(MayOverlap, IsTrueIfAPathMatchesBothPatterns) {
 TEST(MayOverlap, SeparatesFoldersStartsAndEndings) {
   for (const char* other : {"b/*", "a/y*", "a/*.h", "a/x.h"})
     EXPECT_FALSE(MayOverlap({"a", "x*.c"}, PartsOfPath(other))) << other;
+}
+
+TEST(NameIndex, OmitsNoMatch) {
+  Random random(1);
+  const auto draw = [&](const Words& pieces) {
+    std::string word = DrawPath(random, pieces);
+    std::erase(word, '/');
+    return word;
+  };
+  Words names(200);
+  for (std::string& name : names) name = draw({"a", "b", "ä", "*", "]", "[", "\\"});
+  const NameIndex index({names.begin(), names.end()});
+  size_t matches = 0;
+  for (int round = 0; round < 3000; ++round) {
+    const std::string glob = draw({"a", "ä", "*", "*", "?", "[ab]", "[[:alpha:]]", "\\", "]", "["});
+    const std::set<std::string_view> candidates = index.Candidates(glob);
+    for (const std::string& name : names) {
+      if (fnmatch(glob.c_str(), name.c_str(), 0) != 0) continue;
+      ++matches;
+      ASSERT_TRUE(candidates.contains(name)) << glob << " " << name;
+    }
+  }
+  EXPECT_GT(matches, 1000U);
+}
+
+TEST(NameIndex, UsesTheRarestPiece) {
+  const NameIndex index({"x_a_1.txt", "x_b_1.txt", "x_ba_2.txt", "x_a_2.txt.gz"});
+  for (const char* glob : {"x*_b_*.txt", "x_b_*", "*[_]b_1.txt"})
+    EXPECT_EQ(index.Candidates(glob), std::set<std::string_view>{"x_b_1.txt"}) << glob;
 }
 
 Dag Chain(NodeId size) {

@@ -41,6 +41,13 @@ STORIES = {
             (r"printf 'x 1\ny 2\nx 3\n' >in", "split new", 7, "1+3 2"),
             ("sed -i s/y/a/ in", "split input in", 4, "2 1+3"),
             ("sed -i 3d in", "split input in", 3, "2 1")]),
+    "many globs in a folder that grows": (
+        stage("a", "cat d/*_{}_* >d/{}.o", "d/*_{}_*", "d/{}.o", array="1-120")
+        + stage("b", "cp d/119.o d/new.x", "d/119.o", "d/*.x")
+        + stage("c", "cat d/*.x >t", "d/*.x", "t"), [
+            ("mkdir d; for n in $(seq 120); do echo $n >d/a_${n}_.in; done",
+             ", ".join(f"a:{n} new" for n in range(1, 121)), 122, "119"),
+            ("echo more >d/b_119_.in", "a:119 input d/b_119_.in", 3, "119 more")]),
     "a table that is a product": (
         stage("table", "cp in rows", "in", "rows")
         + stage("row", "echo {v} >r/{k}/{v}", None, "r/{k}/{v}", **TABLE)

@@ -176,19 +176,15 @@ class FileTree::Walk {
     }
   }
 
-  // Without a glob, it takes all children. Python rewrites its bytecode while a task runs.
+  // Python rewrites its bytecode while a task runs.
   void PushChildren(const Place& place, const char* glob, size_t part) {
     List(place);
-    auto& children = place.entry->children;
-    const std::string start = glob == nullptr ? "" : LiteralStart(glob);
-    const std::string_view end = LiteralEnd(glob == nullptr ? "" : glob);
-    if (start.empty() && places_.empty()) places_.reserve(children.size());
-    for (auto child = children.lower_bound(start); child != children.end(); ++child) {
+    const std::vector<Child*> children = tree_.Matches(*place.entry, glob);
+    if (places_.empty()) places_.reserve(children.size());
+    for (Child* child : children) {
       const std::string& name = child->first;
-      if (!name.starts_with(start)) break;
-      if (!name.ends_with(end) || name == kBytecodeFolder || name == ".." || name == ".git" ||
-          name == ".fanmill" || name.starts_with(".fanmill-") ||
-          (glob != nullptr && fnmatch(glob, name.c_str(), FNM_PERIOD) != 0))
+      if (name == kBytecodeFolder || name == ".." || name == ".git" || name == ".fanmill" ||
+          name.starts_with(".fanmill-"))
         continue;
       Place below = Below(place, *child, part);
       below.is_named = false;
@@ -196,7 +192,7 @@ class FileTree::Walk {
     }
   }
 
-  static Place Below(const Place& place, std::pair<const std::string, Entry>& child, size_t part) {
+  static Place Below(const Place& place, Child& child, size_t part) {
     return {&child.second,
             JoinPath(place.path, child.first),
             JoinPath(place.real, child.first),
@@ -367,6 +363,38 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   if (entry.type == Type::kLink)
     links_[&entry] = PathBehindLink(product.path, product.link).value_or(product.path);
   return std::nullopt;
+}
+
+// A folder gets an index when its globs have wasted about as much time as the index costs.
+std::vector<FileTree::Child*> FileTree::Matches(Entry& folder, const char* glob) {
+  constexpr size_t kSmallFolder = 64;
+  constexpr size_t kScansPerIndex = 100;
+  auto& children = folder.children;
+  const std::string start = glob == nullptr ? "" : LiteralStart(glob);
+  const std::string_view end = LiteralEnd(glob == nullptr ? "" : glob);
+  Search unkept;
+  Search& search = glob != nullptr && children.size() > kSmallFolder ? searches_[&folder] : unkept;
+  std::vector<Child*> matches;
+  const auto take = [&](Child& child) {
+    const bool fits = glob == nullptr || (child.first.ends_with(end) &&
+                                          fnmatch(glob, child.first.c_str(), FNM_PERIOD) == 0);
+    if (fits) matches.push_back(&child);
+    return fits;
+  };
+  if (search.misses > kScansPerIndex * children.size()) {
+    std::vector<std::string_view> names;
+    for (const Child& child : children) names.emplace_back(child.first);
+    search = {0, NameIndex(names)};
+  }
+  if (search.index && search.index->size() == children.size()) {  // No name leaves a folder.
+    for (const std::string_view name : search.index->Candidates(glob)) take(*children.find(name));
+    return matches;
+  }
+  for (auto next = children.lower_bound(start);
+       next != children.end() && next->first.starts_with(start); ++next) {
+    if (!take(*next)) ++search.misses;
+  }
+  return matches;
 }
 
 FileTree::Entry& FileTree::At(const std::string& path, bool is_product) {

@@ -12,9 +12,11 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "cli/pipeline/graph/globs.h"
+#include "cli/pipeline/graph/name_index.h"
 #include "cli/pipeline/graph/record.h"
 
 namespace fanmill::pipeline {
@@ -81,8 +83,16 @@ class FileTree {
     bool has_products : 1 = false;  // at this path or below it
   };
 
+  using Child = std::pair<const std::string, Entry>;
+  // The globs in a large folder.
+  struct Search {
+    size_t misses = 0;
+    std::optional<NameIndex> index;
+  };
   class Walk;
 
+  // Without a glob, it returns all children.
+  std::vector<Child*> Matches(Entry& folder, const char* glob);
   Entry& At(const std::string& path, bool is_product = false);
 
   const Definition& pipeline_;
@@ -92,6 +102,7 @@ class FileTree {
   Entry outside_[2];                           // for paths with "..", and for absolute ones
   std::map<const Entry*, std::string> links_;  // the paths behind the products that are links
   std::unordered_map<std::string, Entry*> products_;  // those whose path is also their pattern
+  std::map<const Entry*, Search> searches_;
   std::set<std::string> leftovers_;
   std::string orphan_;
 };
