@@ -32,6 +32,7 @@ FAULTS = [
     (stage("a", send="i*") + stage("b", returns="in"), 4, "task 'b' (line 5) returns it"),
     (stage("a", ": {}", array="0-1000000"), 1, "1,000,000 tasks"),
     ("".join(stage(f"s{n}") for n in range(257)), 769, "256 stages"),
+    (stage("a", ":".ljust(2**17)), 3, "128 KiB"),
     (stage("a").ljust(2**20 + 1), 1, "1 MiB"),
     *((f"x = ['''\n''', {{{part * 100000}a = 1}}]", 2, "dots")
       for part in ("a.", "'.' . ", r'"\",".', r"'\'.")),

@@ -38,6 +38,14 @@ class RunTest(PipelineTest):
         process.terminate()
         self.finish(process, 143)
 
+    def test_a_script_may_fill_its_line(self):
+        sizes = {"a": 2**17 - 1, "b": 2**17, "c": 2**20 - 100}
+        self.begin("".join(task(name, f"echo $# '{'x' * (size - 15)}{{}}' >{name}", None, name)
+                           for name, size in sizes.items()))
+        self.assert_runs(3)
+        for name, size in sizes.items():
+            self.assertTrue(self.shell(f"cat {name}") == "0 " + "x" * (size - 15) + "{}\n", name)
+
     def test_no_task_replaces_the_file(self):
         self.begin(stage("a", ": >p.toml", None, "p.toml"))
         self.pipeline("run", code=2)

@@ -25,6 +25,7 @@ inline constexpr size_t kTasksMax = 1'000'000;
 inline constexpr size_t kEdgesMax = 10'000'000;
 inline constexpr size_t kStagesMax = 256;  // and so many distinct settings
 inline constexpr size_t kTomlBytesMax = 1 << 20;
+inline constexpr size_t kArgumentBytesMax = (128 << 10) - 1;  // the limit of Linux
 inline constexpr char kTooManyTasks[] =
     "a pipeline has at most 1,000,000 tasks; give each task more work";
 inline constexpr char kTooManyEdges[] =

@@ -28,6 +28,10 @@ namespace {
 
 constexpr char kDefaultStage[] = "tasks";
 constexpr size_t kReturnsMax = 32768;
+// A script that exceeds one argument travels in parts, which the shell joins.
+constexpr size_t kScriptParts = 9;
+constexpr char kJoinParts[] = R"(eval "set --; $1$2$3$4$5$6$7$8$9")";
+static_assert(kScriptParts * kArgumentBytesMax >= kTaskPayloadBytesMax);
 
 Key::Type ReadJsonValue(std::string_view value, Words& words) {
   std::string decoded;
@@ -95,13 +99,17 @@ class PlainReader {
     // The last path fills the list to a power of two, so that a stage needs few batches.
     const size_t returns = returned.empty() ? 0 : std::bit_ceil(returned.size());
     PackValue(task.id, task.payload);
-    PackValue(keys.List("run")[0], task.payload);
+    const std::string_view script = keys.List("run")[0];
+    const size_t parts = script.size() <= kArgumentBytesMax ? 1 : kScriptParts;
+    for (size_t i = 0; i < parts; ++i)
+      PackValue(script.substr(std::min(i * kArgumentBytesMax, script.size()), kArgumentBytesMax),
+                task.payload);
     for (size_t i = 0; i < returns && task.payload.size() <= kTaskPayloadBytesMax; ++i) {
       PackValue(WithoutEscapes(returned[std::min(i, returned.size() - 1)]), task.payload);
     }
     if (returns > kReturnsMax || task.payload.size() > kTaskPayloadBytesMax)
       return wrong("it names too many files in 'return'; return their folder");
-    const absl::StatusOr<uint32_t> settings = SettingsOf(keys, line, returns);
+    const absl::StatusOr<uint32_t> settings = SettingsOf(keys, line, parts, returns);
     if (!settings.ok()) return settings.status();
     task.settings = *settings;
     task.command = CommandDigest(keys.List("run")[0], keys.has_scratch(), returned);
@@ -109,12 +117,13 @@ class PlainReader {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<uint32_t> SettingsOf(const Keys& keys, uint32_t line, size_t returns) {
+  absl::StatusOr<uint32_t> SettingsOf(const Keys& keys, uint32_t line, size_t parts,
+                                      size_t returns) {
     const absl::StatusOr<Words> options = keys.Options();
     if (!options.ok()) return options.status();
     const std::string name = keys.List("stage").empty() ? kDefaultStage : keys.Text("stage");
-    auto& by_returns = known_[{name, keys.has_scratch(), *options}];
-    const auto [entry, is_new] = by_returns.try_emplace(returns, pipeline_.settings.size());
+    auto& by_shape = known_[{name, keys.has_scratch(), *options}];
+    const auto [entry, is_new] = by_shape.try_emplace({parts, returns}, pipeline_.settings.size());
     if (!is_new) return entry->second;
     if (known_.size() > kStagesMax) {
       return pipeline_.Fault(
@@ -130,14 +139,21 @@ class PlainReader {
     cli::BatchOptions batch;
     absl::StatusOr<Settings> settings = keys.MakeSettings(stage, *options, batch);
     if (!settings.ok()) return settings.status();
+    pb::Spec& spec = settings->spec;
+    if (parts > 1) {
+      spec.set_argv(2, kJoinParts);
+      spec.add_argv("/bin/sh");
+      for (size_t i = 0; i < parts; ++i) spec.add_argv(absl::StrCat("{", i + 2, "}"));
+    }
     for (size_t i = 0; i < returns; ++i)
-      settings->spec.mutable_files()->add_returned(absl::StrCat("{", i + 3, "}"));
+      spec.mutable_files()->add_returned(absl::StrCat("{", i + 2 + parts, "}"));
     pipeline_.settings.push_back(*std::move(settings));
     return entry->second;
   }
 
   Definition& pipeline_;
-  std::map<std::tuple<std::string, bool, Words>, std::map<size_t, uint32_t>> known_;
+  using Shape = std::pair<size_t, size_t>;  // the parts of the script, and the returned paths
+  std::map<std::tuple<std::string, bool, Words>, std::map<Shape, uint32_t>> known_;
 };
 
 // Passes each line that is not blank, with its number.
