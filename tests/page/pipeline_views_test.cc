@@ -48,6 +48,13 @@ a failed: exit 1
   EXPECT_THAT(StatusJson(Summary()), HasSubstr(R"("expected_s":null,"stages":[],"pid":null)"));
 }
 
+TEST(PipelineViews, NoTaskOfACancelledRunWaits) {
+  Summary summary = MakePipeline(2, 2);
+  summary.set_state(Summary::CANCELLED);
+  summary.mutable_stages(1)->set_waiting(3);
+  EXPECT_THAT(StatusText(summary), HasSubstr("3 cancelled"));
+}
+
 TEST(PipelineViews, ProgressPrefersFailedAndActiveStages) {
   EXPECT_EQ(ProgressRows(MakeRunning(61), 80, 4),
             "s0              [##########]  3/3      1 failed, 2 ok\n"

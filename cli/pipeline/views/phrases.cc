@@ -52,10 +52,14 @@ std::string ElapsedText(const Summary& summary) {
          (expected > 0 ? ", expected " + TimeText(expected) : "");
 }
 
-std::string CountsText(const StageSummary& stage) {
+std::string CountsText(const Summary& summary, const StageSummary& stage) {
   const std::pair<uint64_t, const char*> counts[] = {
-      {stage.failed(), " failed"}, {stage.sent(), " sent"},       {stage.ok(), " ok"},
-      {stage.reused(), " reused"}, {stage.skipped(), " skipped"}, {stage.waiting(), " waiting"}};
+      {stage.failed(), " failed"},
+      {stage.sent(), " sent"},
+      {stage.ok(), " ok"},
+      {stage.reused(), " reused"},
+      {stage.skipped(), " skipped"},
+      {stage.waiting(), summary.state() == Summary::CANCELLED ? " cancelled" : " waiting"}};
   Texts parts;
   for (const auto& [count, word] : counts) {
     if (count > 0) parts.push_back(absl::StrCat(count, word));

@@ -42,9 +42,10 @@ StageSummary SumOfStages(const Summary& summary, const std::vector<int>& omitted
 // An unknown state counts as stopped.
 Summary::State StateOf(const Summary& summary);
 const char* StateName(const Summary& summary);
-std::string TimeText(double seconds);               // "2 min 14 s"
-std::string ElapsedText(const Summary& summary);    // "elapsed 4.00 s, expected 3.00 s"
-std::string CountsText(const StageSummary& stage);  // "1 failed, 3 ok, 2 reused"
+std::string TimeText(double seconds);             // "2 min 14 s"
+std::string ElapsedText(const Summary& summary);  // "elapsed 4.00 s, expected 3.00 s"
+// Returns a text such as "1 failed, 3 ok, 2 reused".
+std::string CountsText(const Summary& summary, const StageSummary& stage);
 // Lists the first of `count` names: "a, b and 7 more".
 std::string ListText(const Texts& names, uint64_t count);
 // Returns a line for each of the first causes, for the skipped tasks, and for changed files.

@@ -139,7 +139,7 @@ Html StageSection(const Summary& summary) {
     rows += Fill(
         "<div class=stage><p>{} <small{}>{}</small></p><div>{}{}</div></div>\n",
         UserText(stage.name(), kNameBytesShown), stage.failed() > 0 ? " class=failed" : "",
-        Phrase(CountsText(stage)),
+        Phrase(CountsText(summary, stage)),
         stage.end_us() > 0 ? BarMark("active", place(stage.start_us()), place(stage.end_us())) : "",
         marks[i]);
     if ((i + 1) % kStagesPerAxis == 0 || i + 1 == summary.stages_size()) {
@@ -153,7 +153,7 @@ Html StageSection(const Summary& summary) {
       "<li><i class=waited></i>the chain waits<li><i class=ran></i>the chain runs"
       "<li><i class=overhead></i>overhead</ul>\n{}</section>\n",
       page::Plural(sum.tasks(), "task"), page::Plural(summary.stages_size(), "stage"),
-      Phrase(CountsText(sum)), rows);
+      Phrase(CountsText(summary, sum)), rows);
 }
 
 Html ChainSection(const Summary& summary) {
@@ -177,7 +177,7 @@ Html ChainSection(const Summary& summary) {
 }  // namespace
 
 std::string ReportText(const Summary& summary) {
-  Texts lines = {absl::StrCat(StateName(summary), ": ", CountsText(SumOfStages(summary))),
+  Texts lines = {absl::StrCat(StateName(summary), ": ", CountsText(summary, SumOfStages(summary))),
                  "elapsed " + TimeText(ToSeconds(summary.elapsed_us())) + BoundText(summary)};
   if (summary.expected_us() > 0) {
     lines.push_back("expected " + TimeText(ToSeconds(summary.expected_us())));
@@ -196,7 +196,7 @@ std::string ReportText(const Summary& summary) {
       return stage.end_us() > 0 ? TimeText(ToSeconds(us)) : "-";
     };
     rows.push_back({Printable(stage.name(), kNameBytesShown), time(stage.start_us()),
-                    time(stage.end_us()), time(stage.work_us()), CountsText(stage)});
+                    time(stage.end_us()), time(stage.work_us()), CountsText(summary, stage)});
   }
   const std::string failures = JoinLines(FailureLines(summary));
   return absl::StrCat(JoinLines(lines), "\n", JoinLines(AlignColumns(rows)),

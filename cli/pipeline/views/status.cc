@@ -70,7 +70,7 @@ std::string StatusText(const Summary& summary) {
                         : stage.batches_size() == 1 ? "batch "
                                                     : "batches ";
     rows.push_back(
-        {Printable(stage.name(), kNameBytesShown), FractionText(stage), CountsText(stage),
+        {Printable(stage.name(), kNameBytesShown), FractionText(stage), CountsText(summary, stage),
          absl::StrCat(label, absl::StrJoin(stage.batches(), ", "), *label == 0 ? "" : "  ",
                       Printable(stage.obstacle(), kTextBytesShown))});
   }
@@ -87,10 +87,10 @@ std::string ProgressRows(const Summary& summary, int columns, int rows) {
   const auto add = [&](const std::string& name, const StageSummary& stage) {
     // An obstacle needs the room of the other counts.
     const std::string failed = stage.failed() > 0 ? absl::StrCat(stage.failed(), " failed, ") : "";
-    table.push_back({Printable(name, std::max(columns / 3, 15)),
-                     columns < 60 ? "" : BarText(stage, std::min(columns / 8, 20)),
-                     FractionText(stage),
-                     stage.obstacle().empty() ? CountsText(stage) : failed + stage.obstacle()});
+    table.push_back(
+        {Printable(name, std::max(columns / 3, 15)),
+         columns < 60 ? "" : BarText(stage, std::min(columns / 8, 20)), FractionText(stage),
+         stage.obstacle().empty() ? CountsText(summary, stage) : failed + stage.obstacle()});
   };
   const int count = summary.stages_size();
   const std::vector<int> shown = BestIndices(count, count < rows ? count : rows - 2,
