@@ -170,11 +170,22 @@ rows::Listing Record::FindListing(const std::string& digest) const {
   return row.listing();
 }
 
-void Record::Add(rows::Listing listing) {
-  if (listings_.contains(listing.digest())) return;
+// Protobuf merges messages that follow each other, so a large listing never exists as objects.
+void Record::AddListing(const Digest& digest, std::span<const std::string> paths) {
+  const auto [entry, is_new] = listings_.try_emplace(digest.text());
+  if (!is_new) return;
   rows::RecordRow row;
-  *row.mutable_listing() = std::move(listing);
-  log_.Add(listings_[row.listing().digest()] = row.SerializeAsString());
+  rows::Listing& listing = *row.mutable_listing();
+  listing.set_digest(digest.text());
+  entry->second = row.SerializeAsString();
+  listing.clear_digest();
+  rows::Hashed& file = *listing.add_files();
+  for (const std::string& path : paths) {
+    file.set_name(path);
+    file.set_digest((path.ends_with('/') ? Digest() : files_[path].version.digest).text());
+    row.AppendToString(&entry->second);
+  }
+  log_.Add(entry->second);
 }
 
 void Record::Take(const rows::File& row) {

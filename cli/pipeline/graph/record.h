@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -66,7 +67,8 @@ class Record {
   const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }
 
   rows::Listing FindListing(const std::string& digest) const;
-  void Add(rows::Listing listing);
+  // REQUIRES: the files have their present versions.
+  void AddListing(const Digest& digest, std::span<const std::string> paths);
 
  private:
   struct Entry {

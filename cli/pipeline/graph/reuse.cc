@@ -181,21 +181,19 @@ absl::StatusOr<Digest> Reuse::DigestOf(NodeId id) {
   const Input& input = graph_.inputs()[id];
   absl::Status status = input.fault;
   if (!status.ok()) return status;
-  rows::Listing listing;
-  std::vector<std::string_view> parts;
+  std::string packed;
   for (const std::string& path : input.paths()) {
     const absl::StatusOr<FileVersion> version =
         path.ends_with('/') ? FileVersion() : versions_.Of(path);
     if (!version.ok()) status = version.status();
     if (!version.ok()) continue;
     if (input.is_one_file) return Digest::Of({path, version->digest.view()});
-    AddHashed(*listing.mutable_files(), path, version->digest);
-    parts.insert(parts.end(), {path, listing.files().rbegin()->digest()});
+    PackValue(path, packed);
+    PackValue(version->digest.view(), packed);
   }
   if (!status.ok()) return digests_[id] = status;
-  const Digest digest = Digest::Of(parts);
-  listing.set_digest(digest.text());
-  record_.Add(std::move(listing));
+  const Digest digest = Digest::From(Sha256(std::exchange(packed, {})));
+  record_.AddListing(digest, input.paths());
   return digests_[id] = digest;
 }
 
