@@ -22,6 +22,7 @@
 #include "lib/client/outage.h"
 #include "lib/flags/checks.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
 
@@ -147,9 +148,15 @@ int Run(const Request& request) {
     const absl::StatusOr<rows::Order> submitted = folder.ReadOrder();
     if (!folder.Has("batches") || !submitted.ok()) return absl::OkStatus();
     folder.Remove("text");
+    if (absl::Status fenced = ReplaceFile(FenceOf(order.file()), ""); !fenced.ok()) return fenced;
     cli::Say("this run replaces a submitted one, whose remaining tasks are cancelled");
     const auto cluster = Reach(request.state, *submitted, client::kRetryPatience);
-    return cluster.ok() ? CancelLogged(**cluster, folder) : absl::OkStatus();
+    if (cluster.ok()) return CancelLogged(**cluster, folder);
+    if (!absl::IsFailedPrecondition(cluster.status()))
+      cli::Say(
+          "the cluster does not answer, so those tasks may still be running; with scratch = false, "
+          "they may still write to this folder");
+    return absl::OkStatus();
   };
   return RunHere({order, folder, request.shown, request.slots, request.offers, replace_submitted});
 }

@@ -41,9 +41,17 @@ absl::StatusOr<std::vector<Step>> MakePlan(Project& project) {
   Graph& graph = project.graph;
   std::vector<Step> steps;
   std::unordered_map<NodeId, Reason> running;
+  std::set<uint32_t> warned;
   while (const std::optional<NodeId> id = graph.TakeReady()) {
     Digest key;
     const absl::StatusOr<std::optional<Reason>> reason = project.reuse.Decide(*id, key);
+    if (absl::IsFailedPrecondition(reason.status())) {  // The file is right, but the folder is not.
+      if (warned.insert(graph.dag()[*id].stage).second)
+        cli::Say(absl::StrCat("task ", PathText(graph.task(*id).id),
+                              " would fail: ", reason.status().message()));
+      running.emplace(*id, project.reuse.Foresee(*id));
+      continue;
+    }
     if (!reason.ok()) return absl::InvalidArgumentError(reason.status().message());
     if (reason->has_value()) running.emplace(*id, **reason);
   }

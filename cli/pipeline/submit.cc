@@ -54,8 +54,12 @@ absl::Status PrepareRun(const Request& request) {
   const absl::StatusOr<std::string> text = status.ok() ? ReadWholeFile(order.file()) : status;
   if (!text.ok()) return text.status();
   if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
-  if (status = Reach(request.state, order, client::Options().patience).status(); !status.ok())
-    return status;
+  const auto cluster = Reach(request.state, order, client::Options().patience);
+  status = cluster.status();
+  if (status.ok() && folder.Has("batches") && !folder.Has("text"))
+    status = CancelLogged(**cluster, folder);
+  if (!status.ok()) return status;
+  unlink(FenceOf(order.file()).c_str());
 
   const std::set<std::string>& used = (*project)->pipeline.used_variables;
   order.mutable_variables()->Assign(used.begin(), used.end());

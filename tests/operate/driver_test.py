@@ -101,6 +101,27 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         self.await_quiet()
         self.finish()
 
+    def test_cancel_drops_a_product_that_cannot_be_written(self):
+        (self.work / "first/b").mkdir(parents=True)
+        self.pipeline("submit", "--wait", code=5)
+        self.pipeline("cancel")
+        self.await_quiet()
+
+    def test_a_replaced_task_in_place_does_not_start_again(self):
+        stage = {"name": "a", "return": "x", "scratch": False, "retries": 1}
+        self.write({**stage, "run": "echo old >x; until [ -e go ]; do sleep 0.02; done; false"})
+        self.pipeline("submit")
+        self.until((self.work / "x").exists)
+        self.kill_driver()
+        self.write({**stage, "run": "echo new >x"})
+        self.kill("controller")
+        self.assertIn("may still be running", self.pipeline("run").stderr)
+        self.start_server("controller")
+        (self.work / "go").touch()
+        self.await_quiet()
+        self.assertEqual((self.work / "x").read_text(), "new\n")
+        self.pipeline("submit", "--wait", "--force", "a")
+
     def test_stages_take_turns_if_descriptors_are_scarce(self):
         self.write(*[self.stage(f"s{i}", f"s{i - 20}/{{}}" if i >= 20 else "{}")
                      for i in range(60)])

@@ -86,8 +86,15 @@ class BadInputTest(PipelineTest):
                 self.pipeline("run", code=2)
                 self.assertIn("cannot read 'd/", self.stderr)
 
+    def test_no_task_returns_its_input_through_a_link(self):
+        for send, returns, code in (("d", "l/f", 2), ("l/f", "d/f", 2), ("d", "l/", 1)):
+            self.begin(stage("a", "echo 2 >l/f", send, returns), "mkdir d; ln -s d l; echo 1 >d/f")
+            self.pipeline("run", code=code)
+            self.assertEqual(self.shell("cat d/f"), "1\n")
+
     def test_a_late_fault_fails_the_run(self):
         for text, message in ((stage("b", each="o/*.txt"), "matches no file"),
+                              (stage("b", ":>o/x/y", None, "o/x/y", after="a"), "lies below"),
                               (stage("b", "touch o/x", returns="o/"), "both return 'o/x'")):
             self.begin(stage("a", "touch o/x", returns="o/") + text)
             self.pipeline("run", code=1)

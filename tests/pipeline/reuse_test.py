@@ -79,6 +79,16 @@ STORIES = {
             (SOURCES + "; ln -s in l", "a:l/a new, a:l/b new", 3, "1 1 2 2"),
             ("""sed -i 's/"a"/"c"/' p.toml""", "", 0, "1 1 2 2"),
             ("rm in/a", "b input l/a", 1, "2 2")]),
+    **{f"{returns} through a link, read behind it": (
+        stage("a", "cp in l/$(cat in).o; cp in l/f", "in", returns) + MERGE, [
+            ("mkdir o; ln -s o l; echo 0 >o/0; echo 1 >in", "a new", 2, "0 1"),
+            ("echo 2 >in", "a input in", 2, "0 2")]) for returns in ("l/f", "l/*.o")},
+    **{f"a product of {make} becomes a folder": (
+        stage("a", f"{make} o", "d", "o") + stage("b", "cat d/f >t", ["d", "o"], "t"), [
+            ("mkdir d; echo 1 >d/f", "a new", 2, "1"),
+            (f"sed -i 's|{make} o|mkdir o; echo 2 >o/f|; s|d/f|& o/f|' p.toml", "a command", 2,
+             "1 2")]) for make in ("ln -s d", "touch")},
+    "ignored products": (MAP, [(SOURCES + "; echo o/a >.fanmillignore", BOTH_NEW, 3, "1 2")]),
     "two patterns with one start": (
         stage("a", "cp {} {}.o", "{}", ["in/*.log", "{//}/*.o"], each="in/?")
         + stage("b", "cat in/* >t", "in/*.o", "t"), [
@@ -124,6 +134,31 @@ class ReuseTest(PipelineTest):
             self.assert_runs(0)
             self.assertIn("some inputs, such as 'o/", self.stderr)
 
+    def test_old_products_stay_leftovers_if_their_stage_returns_nothing(self):
+        for edit in ("rm -r .fanmill", "sed -i s/first/second/ p.toml"):
+            self.begin(stage("first", "split -l 1 in o/", "in", "o/") + MERGE, "seq 2 >in")
+            self.assert_runs(2)
+            self.shell(":>in; " + edit)
+            for _ in range(2):
+                self.pipeline("run", code=1)
+                self.assertIn("has only leftovers", self.stderr)
+
+    def test_the_leftovers_of_the_last_stage_get_a_notice(self):
+        self.begin(MAP.replace(MERGE, ""), SOURCES)
+        self.assert_runs(2)
+        self.shell("rm in/a")
+        self.assert_runs(0)
+        self.assertIn("1 leftover file of earlier runs: o/a", self.stderr)
+
+    def test_a_retry_without_scratch_starts_without_the_products(self):
+        script = "echo 1 | tee -a \\'a \\'b; ! mkdir tried"
+        keys = {"scratch": False, "retries": 1}
+        for text in (stage("a", script, None, "'{}", values=[["a"], ["b"]], **keys),
+                     task("a", script, None, ["'a", "'b"], **keys)):
+            self.begin(text, "echo kept >b")
+            self.assert_runs(1)
+            self.assertEqual(self.shell("cat ?[ab] b"), "1\n1\nkept\n")
+
     def test_a_watched_file_is_read_after_the_stages_of_after(self):
         self.begin(stage("install", "cp in $TOP/tool; cp in done", "in", "done")
                    + stage("use", "cp $TOP/tool t", None, "t", watch="../tool", after="install"),
@@ -135,7 +170,7 @@ class ReuseTest(PipelineTest):
         self.assertEqual(self.shell("cat t"), "2\n")
 
     def test_likely_mistakes_get_a_notice(self):
-        for text, notice in ((stage("a", ":", None, "o/") + MERGE, "such as 'o/old'"),
+        for text, notice in ((stage("a", ":>o/.x", None, "o/") + MERGE, "such as 'o/old'"),
                              (stage("a", ": {}", each="o/*"), 'add send = "{}"'),
                              (stage("a", array="1-3"), "only one task")):
             self.begin(text, "mkdir o; touch o/old")
@@ -174,6 +209,8 @@ class ReuseTest(PipelineTest):
         self.shell("rm in/a")
         self.pipeline("run", code=1)
         self.assertIn("delete 'o/a'", self.stderr)
+        self.assertEqual(self.plan(), "all input")
+        self.assertIn("task 'all' would fail", self.stderr)
         self.shell("rm o/a")
         self.assert_runs(1)
         self.assertEqual(self.shell("cat t"), "2\n")

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
 
 namespace fanmill::pipeline {
@@ -50,7 +51,10 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileS
     row.set_token_low(token.low);
     row.set_settings(settings.digest.text());
     pb::Spec& spec = *row.mutable_spec() = settings.spec;
-    if (!settings.has_scratch()) spec.clear_files();
+    if (!settings.has_scratch()) {
+      spec.clear_files();
+      spec.add_env(absl::StrCat(kFenceVariable, "=", context_.fence));
+    }
     spec.set_group(context_.run);
     spec.set_costs_only_rank(true);
     spec.set_owner(client::OwnName());

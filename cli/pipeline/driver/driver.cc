@@ -1,16 +1,17 @@
 #include "cli/pipeline/driver/driver.h"
 
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <thread>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/timing.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/os/await_events.h"
 
 namespace fanmill::pipeline {
@@ -37,6 +38,7 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, uint64_t r
     : project_(project), site_(site), folder_(folder), head_(std::move(head)) {
   project.reuse.VoidForced();
   context_.run = run;
+  if (!head_.is_local()) context_.fence = FenceOf(head_.file());
   context_.admit = [this](const Flight& flight) {
     const std::lock_guard lock(mutex_);
     return Admit(flight);
@@ -146,15 +148,7 @@ void Driver::Fill(NodeId id, Flight& flight) {
   flight.node = id;
   flight.task = &graph_.task(id);
   flight.watched = FilesOf(id, Input::Use::kWatch, false);
-  const pb::Spec& spec = graph_.SettingsOf(id).spec;
-  if (spec.files().scratch()) return;
-  std::set<std::string> paths;
-  for (const std::string& pattern :
-       ExpandPaths(spec.files().returned(), RecipeOf(spec), flight.task->payload, 1,
-                   ValuesAre::kLiteralInPatterns)) {
-    paths.insert(CleanPath(WithoutEscapes(pattern)).value_or(""));
-  }
-  for (const std::string& path : paths) flight.products.push_back({path});
+  for (const std::string& path : flight.task->products_in_place) flight.products.push_back({path});
 }
 
 // Sent files are common if all tasks of the batch have them.
@@ -180,8 +174,22 @@ Digest Driver::TicketOf(NodeId id, const Digest& key) {
 }
 
 absl::Status Driver::Admit(const Flight& flight) {
-  const absl::Status admitted = graph_.Admit(flight.node, flight.products);
-  return admitted.ok() ? project_.record.log().Flush() : admitted;
+  absl::Status admitted = graph_.Admit(flight.node, flight.products);
+  if (!admitted.ok()) return admitted;
+  // An old product gives way to a folder. Through an old link, the task could replace a source.
+  for (const FileAt& product : flight.products) {
+    for (size_t at = 0; (at = product.path.find('/', at + 1)) != std::string::npos;) {
+      const std::string folder = product.path.substr(0, at);
+      if (project_.record.StageOfFile(folder) == Record::kSource) continue;
+      if (graph_.IsReturnedFile(folder)) {
+        return absl::InvalidArgumentError(absl::StrCat(PathText(product.path),
+                                                       " lies below the returned file or link ",
+                                                       PathText(folder), "; choose another path"));
+      }
+      unlink(PathIn(project_.pipeline.folder, folder).c_str());
+    }
+  }
+  return project_.record.log().Flush();
 }
 
 void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {

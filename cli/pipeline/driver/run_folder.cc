@@ -136,6 +136,8 @@ absl::StatusOr<FileDescriptor> LockProject(const std::string& file) {
   return lock;
 }
 
+std::string FenceOf(const std::string& file) { return PathOfOwnFile(file, ".fence"); }
+
 rows::Summary HeadOf(const rows::Order& order) {
   rows::Summary head;
   head.set_file(order.file());

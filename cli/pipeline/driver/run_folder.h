@@ -52,6 +52,10 @@ class RunFolder {
 // kInvalidArgument names the one that has the lock.
 absl::StatusOr<FileDescriptor> LockProject(const std::string& file);
 
+// Returns the path of the file that stops the tasks of a submitted run from writing to the
+// pipeline's folder. `run` creates it, because a cluster that is down cannot cancel them.
+std::string FenceOf(const std::string& file);
+
 inline bool HasEnded(const rows::Summary& summary) {
   return summary.state() >= rows::Summary::DONE;
 }

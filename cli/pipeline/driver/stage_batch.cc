@@ -165,6 +165,8 @@ class StageBatch::Reader {
       flight->run = result.run;
       flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
       absl::Status status = result.ok() ? TakeProducts(result, *flight) : FailureOf(result);
+      if (absl::IsPermissionDenied(status) && site_.phase == Phase::kCancelling)
+        status = absl::DataLossError(status.message());
       if (!status.ok() && !absl::IsInvalidArgument(status) && !absl::IsDataLoss(status))
         return status;
       flight->outcome = status.ok()                ? Outcome::kOk

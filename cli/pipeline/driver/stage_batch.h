@@ -33,6 +33,7 @@ class BatchContext {
 
   Site& site;
   uint64_t run = 0;
+  std::string fence;  // empty on this machine
   Delivery::Admit admit;
   std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
   // Both threads have ended. `is_over`: a later driver will not need the batch's results.

@@ -31,6 +31,9 @@ inline constexpr char kTooManyTasks[] =
 inline constexpr char kTooManyEdges[] =
     "a pipeline has at most 10,000,000 edges; send a folder instead of its files";
 
+// A submitted task without a scratch folder does not start if the file in this variable exists.
+inline constexpr char kFenceVariable[] = "FANMILL_FENCE";
+
 using Words = std::vector<std::string>;
 
 // The part that the tasks of one batch share.
@@ -52,6 +55,7 @@ struct Task {
   uint32_t line = 0;
   uint32_t settings = 0;
   std::optional<Duration> cost;
+  Words products_in_place;  // their paths, with scratch = false
 };
 
 // The keys that connect tasks.

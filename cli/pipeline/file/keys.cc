@@ -14,6 +14,7 @@
 #include "cli/base/shell_script.h"
 #include "cli/input/similar_names.h"
 #include "lib/client/batch_writer.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
@@ -367,6 +368,13 @@ absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, 
         absl::StrCat(PathText(word), " is not literal; with scratch = false, name each file"));
   }
   return absl::OkStatus();
+}
+
+std::string PrepareInPlace(NewTask& made) {
+  Words& paths = made.task.products_in_place;
+  for (const std::string& pattern : made.ties.returned) paths.push_back(WithoutEscapes(pattern));
+  return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ", ShellQuote(paths),
+                      R"(; do [ ! -e "$_old" ] || rm -f -- "$_old" || exit; done; )");
 }
 
 Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned) {

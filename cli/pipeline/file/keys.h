@@ -63,6 +63,9 @@ absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string
 // Cleans all paths. After an error, `key` names its key.
 absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, std::string& key);
 
+// Prepares a task with scratch = false. Returns the start of its script, which checks the fence and
+// deletes the products of an earlier attempt. REQUIRES: its ties are clean.
+std::string PrepareInPlace(NewTask& made);
 Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned);
 
 }  // namespace fanmill::pipeline

@@ -97,12 +97,15 @@ class PlainReader {
     const absl::Status clean = CleanTies(pipeline_.folder, keys.has_scratch(), made.ties, key);
     if (!clean.ok()) return wrong(key, ": ", clean.message());
     // The last path fills the list to a power of two, so that a stage needs few batches.
-    const size_t returns = returned.empty() ? 0 : std::bit_ceil(returned.size());
+    const size_t returns =
+        returned.empty() || !keys.has_scratch() ? 0 : std::bit_ceil(returned.size());
     PackValue(task.id, task.payload);
-    const std::string_view script = keys.List("run")[0];
+    const std::string script =
+        (keys.has_scratch() ? "" : PrepareInPlace(made)) + keys.List("run")[0];
     const size_t parts = script.size() <= kArgumentBytesMax ? 1 : kScriptParts;
     for (size_t i = 0; i < parts; ++i)
-      PackValue(script.substr(std::min(i * kArgumentBytesMax, script.size()), kArgumentBytesMax),
+      PackValue(std::string_view(script).substr(std::min(i * kArgumentBytesMax, script.size()),
+                                                kArgumentBytesMax),
                 task.payload);
     for (size_t i = 0; i < returns && task.payload.size() <= kTaskPayloadBytesMax; ++i) {
       PackValue(WithoutEscapes(returned[std::min(i, returned.size() - 1)]), task.payload);

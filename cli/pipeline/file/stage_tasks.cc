@@ -91,7 +91,7 @@ class TaskMaker {
                     ? Micros(spec_.expected_us())
                     : row.cost;
     key = "run";
-    const Expanded command = command_.Expand(task.payload, 1, 1);
+    Expanded command = command_.Expand(task.payload, 1, 1);
     if (!command.error.empty()) return absl::InvalidArgumentError(InTermsOfKeys(command.error));
     const auto expand = [&](const Words& words) {
       return ExpandPaths({words.begin(), words.end()}, recipe_, task.payload, 1,
@@ -100,8 +100,18 @@ class TaskMaker {
     made.ties = {
         expand(stage_.ties.sent), expand(stage_.ties.watched), expand(stage_.ties.returned), {}};
     absl::Status clean = CleanTies(spec_.cwd(), spec_.files().scratch(), made.ties, key);
-    task.command = CommandDigest(command.argv[2], spec_.files().scratch(), made.ties.returned);
-    return clean;
+    if (!clean.ok()) return clean;
+    std::string& script = command.argv[2];
+    task.command = CommandDigest(script, spec_.files().scratch(), made.ties.returned);
+    if (!spec_.files().scratch()) {
+      task.payload.clear();
+      PackValue(task.id, task.payload);
+      PackValue(script.insert(0, PrepareInPlace(made)), task.payload);
+    }
+    key = "run";
+    if (script.size() <= kArgumentBytesMax) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "the script must be smaller than 128 KiB; move it to a file, and send that");
   }
 
  private:
@@ -137,7 +147,10 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
                                                  std::span<const std::string> matches,
                                                  size_t room) {
   const Stage& stage = pipeline.stages[index];
-  pb::Spec& spec = pipeline.settings[index].spec;
+  // A task in place carries its own script, so the stage's spec stays as it is.
+  Settings& settings = pipeline.settings[index];
+  pb::Spec copy = settings.spec;
+  pb::Spec& spec = settings.has_scratch() ? settings.spec : copy;
   absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(stage, matches, room, spec);
   if (!rows.ok() || rows->size() > room) {
     const std::string why =

@@ -125,9 +125,6 @@ absl::Status AddStage(const toml::table& table, Definition& pipeline) {
   stage.name = keys.Text("name");
   stage.line = table.source().begin.line;
   stage.run = keys.Text("run");
-  if (stage.run.size() > kArgumentBytesMax)
-    return keys.Fault(
-        "run", "'run' must be smaller than 128 KiB; move the script to a file, and send that");
   stage.each = keys.Text("each");
   stage.ties = keys.ties();
   if (const auto twin = std::ranges::find(pipeline.stages, stage.name, &Stage::name);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "lib/os/process.h"
 #include "lib/transfer/listing.h"
 
@@ -204,7 +205,11 @@ class FileTree::Walk {
   }
 
   bool IsExcluded(const Place& place) {
-    return std::ranges::any_of(query_.excluded, [&](const PathPattern& glob) {
+    // .fanmillignore hides a product only from a task that gets the whole folder.
+    const bool is_asked =
+        place.entry->task != kNoNode && place.entry->stage < query_.stage && query_.pattern != "./";
+    const auto globs = is_asked ? query_.excluded.first(query_.own_excluded) : query_.excluded;
+    return std::ranges::any_of(globs, [&](const PathPattern& glob) {
       if (!glob.Excludes(place.path, true)) return false;
       return glob.Excludes(place.path, false) || !place.entry->children.empty() ||
              TypeOf(place) == Type::kFolder;
@@ -222,6 +227,12 @@ class FileTree::Walk {
       return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
                        : glob.Fits(place.real);
     };
+    // A stage that returns no file this time still owns its folders.
+    const auto owns = [&](const StageGlob& glob) { return glob.has_own_folder() && fits(glob); };
+    for (size_t stage = 0;
+         !is_folder && stage < std::min<size_t>(query_.stage, tree_.returns_.size()); ++stage) {
+      if (!tree_.has_files_[stage] && std::ranges::any_of(tree_.returns_[stage], owns)) return true;
+    }
     return std::ranges::any_of(stages_, [&](int stage) {
       return stage == place.folder_stage || std::ranges::any_of(tree_.returns_[stage], fits);
     });
@@ -238,7 +249,8 @@ class FileTree::Walk {
     if (stage != Record::kOfRemovedStage || place.is_named) return stage;
     const auto fits = [&](const StageGlob& glob) { return glob.Fits(place.path); };
     for (int each = 0; each < std::ssize(tree_.returns_); ++each) {
-      if (record.CostsOf(each).tasks == 0 && std::ranges::any_of(tree_.returns_[each], fits))
+      if ((each < int64_t{query_.stage} || record.CostsOf(each).tasks == 0) &&
+          std::ranges::any_of(tree_.returns_[each], fits))
         return each;
     }
     return stage;
@@ -312,7 +324,11 @@ FileTree::FileTree(const Definition& pipeline, const Record& record)
   At(PartOf(pipeline.shown, Placeholder::Part::kLast)).is_source = true;
   for (const Stage& stage : pipeline.stages) {
     std::vector<StageGlob>& globs = returns_.emplace_back();
-    for (const std::string& word : stage.ties.returned) globs.emplace_back(stage, word);
+    for (const std::string& word : stage.ties.returned) {
+      const std::string glob = absl::StrJoin(globs.emplace_back(stage, word).parts(), "/");
+      if (const auto real = folders_.RealPattern(word.ends_with('/') ? glob + "/" : glob))
+        globs.emplace_back(stage, *real);
+    }
   }
 }
 
@@ -335,7 +351,8 @@ void FileTree::Accept(const Found& found) {
   leftovers_.insert(found.leftovers.begin(), found.leftovers.end());
 }
 
-Words FileTree::Leftovers() {
+Words FileTree::Leftovers(const Words& candidates) {
+  leftovers_.insert(candidates.begin(), candidates.end());
   std::erase_if(leftovers_, [this](const std::string& path) { return At(path).task != kNoNode; });
   return {leftovers_.begin(), leftovers_.end()};
 }
@@ -346,6 +363,7 @@ std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::
   entry.task = task;
   entry.stage = stage;
   entry.is_promised = true;
+  has_files_[stage] = true;
   return std::nullopt;
 }
 
@@ -355,7 +373,9 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
     if (entry.is_promised || entry.stage <= stage) return std::nullopt;
     entry.task = task;
   }
+  const bool had_files = has_files_[stage];
   if (const std::optional<NodeId> rival = Promise(task, stage, product.path)) return rival;
+  has_files_[stage] = had_files || !product.is_folder();
   entry.is_promised = false;
   entry.type = product.is_folder()    ? Type::kFolder
                : product.link.empty() ? Type::kFile
@@ -363,6 +383,11 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   if (entry.type == Type::kLink)
     links_[&entry] = PathBehindLink(product.path, product.link).value_or(product.path);
   return std::nullopt;
+}
+
+bool FileTree::IsReturnedFile(const std::string& path) {
+  const Entry& entry = At(path);
+  return entry.task != kNoNode && !entry.is_promised && entry.type != Type::kFolder;
 }
 
 // A folder gets an index when its globs have wasted about as much time as the index costs.

@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "cli/pipeline/graph/globs.h"
+#include "cli/pipeline/graph/linked_folders.h"
 #include "cli/pipeline/graph/name_index.h"
 #include "cli/pipeline/graph/record.h"
 
@@ -33,7 +35,8 @@ class FileTree {
 
     std::string pattern;
     std::span<const PathPattern> excluded;
-    uint32_t stage;  // It sees the products of the stages below this number.
+    size_t own_excluded;  // as in Settings
+    uint32_t stage;       // It sees the products of the stages below this number.
     Wants wants = Wants::kContents;
     bool is_in_place = false;  // The task runs in the folder, where it sees all files.
   };
@@ -56,8 +59,9 @@ class FileTree {
   Found Find(const Query& query);
   // Call it when no task can change the answer any more.
   void Accept(const Found& found);
-  // Returns the leftovers that have matched a query, and that no task has returned since.
-  Words Leftovers();
+  // Returns the candidates and the leftovers of the queries, unless a task has returned them.
+  Words Leftovers(const Words& candidates);
+  LinkedFolders& folders() { return folders_; }
   const std::string& orphan() const { return orphan_; }  // of the accepted queries; "": none
 
   // Both return the task that has the path already, kNoNode if it is an input, and otherwise
@@ -65,6 +69,7 @@ class FileTree {
   std::optional<NodeId> Promise(NodeId task, uint32_t stage, const std::string& path);
   std::optional<NodeId> Add(NodeId task, uint32_t stage, const FileAt& product);
 
+  bool IsReturnedFile(const std::string& path);  // or link, by a present task
   const std::vector<StageGlob>& ReturnsOf(uint32_t stage) const { return returns_[stage]; }
 
  private:
@@ -98,6 +103,8 @@ class FileTree {
   const Definition& pipeline_;
   const Record& record_;
   std::vector<std::vector<StageGlob>> returns_;
+  std::bitset<kStagesMax> has_files_;  // The stage has promised or returned a file.
+  LinkedFolders folders_{pipeline_.folder, record_};
   Entry root_;
   Entry outside_[2];                           // for paths with "..", and for absolute ones
   std::map<const Entry*, std::string> links_;  // the paths behind the products that are links

@@ -61,6 +61,7 @@ StageGlob::StageGlob(const Stage& stage, const std::string& word) {
   }
   parts_ = PartsOfPath(glob + word.substr(done));
   starred_ = absl::StrJoin(PartsOfPath(starred_ + word.substr(done)), "/");
+  has_own_folder_ = LiteralStart(starred_).find('/') != std::string::npos;
 }
 
 bool StageGlob::Fits(const std::string& path) const {

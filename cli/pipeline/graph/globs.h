@@ -30,7 +30,8 @@ class StageGlob {
  public:
   StageGlob(const Stage& stage, const std::string& word);
 
-  const Words& parts() const { return parts_; }  // for MayOverlap
+  const Words& parts() const { return parts_; }            // for MayOverlap
+  bool has_own_folder() const { return has_own_folder_; }  // It starts with a literal folder.
   // Returns true if the path matches with wildcards for the placeholders. A word without any
   // literal text, such as ".", fits nothing.
   bool Fits(const std::string& path) const;
@@ -38,6 +39,7 @@ class StageGlob {
  private:
   Words parts_;
   std::string starred_;
+  bool has_own_folder_ = false;
   bool spans_folders_ = false;  // A value may contain a slash.
 };
 

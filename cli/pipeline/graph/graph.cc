@@ -144,7 +144,11 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
       dag_.Connect(InputOf(std::move(pattern), added.settings, added.line, use), id);
     }
   }
-  for (const std::string& pattern : made.ties.returned) {
+  Words& returned = made.ties.returned;
+  for (size_t i = 0, count = returned.size(); i < count; ++i) {
+    if (auto real = tree_.folders().RealPattern(returned[i])) returned.push_back(*std::move(real));
+  }
+  for (const std::string& pattern : returned) {
     if (IsOpen(pattern)) {
       inputs_.AddOpen(id, pattern);
     } else if (const auto rival = tree_.Promise(id, stage, WithoutEscapes(pattern))) {
@@ -195,6 +199,16 @@ void Graph::PutBack(NodeId id) {
 }
 
 absl::Status Graph::Admit(NodeId id, const FileSet& products) {
+  FileSet behind_links;
+  for (const FileAt& product : products) {
+    if (auto real = tree_.folders().RealPath(product.path))
+      behind_links.push_back({*std::move(real), {}, product.link});
+  }
+  const absl::Status claimed = Claim(id, behind_links);
+  return claimed.ok() ? Claim(id, products) : claimed;
+}
+
+absl::Status Graph::Claim(NodeId id, const FileSet& products) {
   for (const FileAt& product : products) {
     const std::optional<NodeId> rival =
         IsWithin(product.path, ".fanmill") ? kNoNode : tree_.Add(id, dag_[id].stage, product);
@@ -297,7 +311,13 @@ std::optional<Duration> Graph::MeanCost(uint32_t stage) const {
 
 // A stage that has not ended may still return its old products.
 Words Graph::Leftovers() {
-  Words paths = tree_.Leftovers();
+  Words unused;
+  for (const auto& [path, file] : record_.files()) {
+    if (!file.is_current && file.stage >= 0 && dag_[EndOf(file.stage)].has_succeeded() &&
+        !path.ends_with('/') && S_ISREG(Stamp::Of(PathIn(pipeline_.folder, path)).mode))
+      unused.push_back(path);
+  }
+  Words paths = tree_.Leftovers(unused);
   std::erase_if(paths, [this](const std::string& path) {
     const int stage = record_.StageOfFile(path);
     if (stage < 0 || dag_[EndOf(stage)].has_succeeded()) return false;

@@ -43,6 +43,7 @@ class Graph {
   void PutBack(NodeId task);
   // Gives the paths to the task, unless they are inputs or products of another one.
   absl::Status Admit(NodeId task, const FileSet& products);
+  bool IsReturnedFile(const std::string& path) { return tree_.IsReturnedFile(path); }
   void End(NodeId task, Vertex::State state);
   void Fail(NodeId id, const std::string& cause);
 
@@ -75,6 +76,7 @@ class Graph {
   absl::Status Expand(uint32_t stage);
   absl::Status AddTask(NewTask& made, NodeId& id);
   NodeId InputOf(std::string pattern, uint32_t settings, uint32_t line, Input::Use use);
+  absl::Status Claim(NodeId id, const FileSet& products);
   void Settle();
   void Advance(NodeId id);
   void KeepOnly(const std::set<uint32_t>& stages);

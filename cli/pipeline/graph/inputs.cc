@@ -87,6 +87,7 @@ FileTree::Query Inputs::QueryOf(const Input& input) const {
   return {input.pattern,
           {settings.excluded.data(),
            input.use == Input::Use::kSend ? settings.excluded.size() : settings.own_excluded},
+          settings.own_excluded,
           pipeline_.is_plain() ? UINT32_MAX : settings.stage,
           input.use == Input::Use::kEach ? values : Wants::kContents,
           input.use == Input::Use::kWatch && !settings.has_scratch()};
