@@ -156,6 +156,7 @@ int Cancel(const Request& request) {
     return cli::kExitUnable;
   }
   if (!HasEnded(*summary) && !summary->is_local()) {
+    ReplaceFile(FenceOf(request.order.file()), "").IgnoreError();  // The folder may be gone.
     cli::SayWaiting(0, summary->why_stopped());
     cli::Say(
         "the pipeline sends no more tasks, but the cluster has not confirmed the cancel. When it "

@@ -177,6 +177,7 @@ class SupervisedDriverTest(driver_rig.Pipeline, fleet_rig.FleetTest):
     def test_up_completes_a_cancel(self):
         self.fanmill("down", "--now")
         self.pipeline("cancel", code=5)
+        self.assertTrue((self.work / ".fanmill/pipeline.toml.fence").exists())
         self.up()
         self.await_quiet()
         self.pipeline("wait", code=3)

@@ -94,7 +94,7 @@ class BadInputTest(PipelineTest):
 
     def test_a_late_fault_fails_the_run(self):
         for text, message in ((stage("b", each="o/*.txt"), "matches no file"),
-                              (stage("b", ":>o/x/y", None, "o/x/y", after="a"), "lies below"),
+                              (stage("b", ":>o/x/y", None, "o/x/y", after="a"), "be a folder"),
                               (stage("b", "touch o/x", returns="o/"), "both return 'o/x'")):
             self.begin(stage("a", "touch o/x", returns="o/") + text)
             self.pipeline("run", code=1)

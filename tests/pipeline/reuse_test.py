@@ -83,12 +83,19 @@ STORIES = {
         stage("a", "cp in l/$(cat in).o; cp in l/f", "in", returns) + MERGE, [
             ("mkdir o; ln -s o l; echo 0 >o/0; echo 1 >in", "a new", 2, "0 1"),
             ("echo 2 >in", "a input in", 2, "0 2")]) for returns in ("l/f", "l/*.o")},
-    **{f"a product of {make} becomes a folder": (
-        stage("a", f"{make} o", "d", "o") + stage("b", "cat d/f >t", ["d", "o"], "t"), [
-            ("mkdir d; echo 1 >d/f", "a new", 2, "1"),
-            (f"sed -i 's|{make} o|mkdir o; echo 2 >o/f|; s|d/f|& o/f|' p.toml", "a command", 2,
-             "1 2")]) for make in ("ln -s d", "touch")},
-    "ignored products": (MAP, [(SOURCES + "; echo o/a >.fanmillignore", BOTH_NEW, 3, "1 2")]),
+    "ignored products": (
+        stage("a", "cp in o/tmp/x", "in", "o/tmp/x") + stage("b", "cat o/*/* >t", "o", "t"), [
+            ("mkdir -p o/tmp; echo 1 >in; echo tmp | tee o/tmp/y >.fanmillignore", "a new", 2,
+             "1")]),
+    "a source beside returned folders": (
+        stage("a", ":", None, "d/{}/", values=["x"]) + stage("b", "cat d/in/* >t", "d/in", "t"), [
+            ("mkdir d; cd d; " + SOURCES, "a:x new, b new", 2, "1 2")]),
+    "a kept download": (
+        stage("get", "echo 1 >raw/a.txt", None, "raw/a.txt")
+        + stage("m", ":>{}.txt", None, "{}.txt", values=["m"])
+        + stage("u", "cat raw/* >t", ".", "t", exclude="*.toml"), [
+            ("", "get new, m:m new", 3, "1"),
+            ("sed -i 1,4d p.toml", "", 0, "1")]),
     "two patterns with one start": (
         stage("a", "cp {} {}.o", "{}", ["in/*.log", "{//}/*.o"], each="in/?")
         + stage("b", "cat in/* >t", "in/*.o", "t"), [
@@ -134,14 +141,34 @@ class ReuseTest(PipelineTest):
             self.assert_runs(0)
             self.assertIn("some inputs, such as 'o/", self.stderr)
 
-    def test_old_products_stay_leftovers_if_their_stage_returns_nothing(self):
-        for edit in ("rm -r .fanmill", "sed -i s/first/second/ p.toml"):
-            self.begin(stage("first", "split -l 1 in o/", "in", "o/") + MERGE, "seq 2 >in")
-            self.assert_runs(2)
-            self.shell(":>in; " + edit)
-            for _ in range(2):
-                self.pipeline("run", code=1)
-                self.assertIn("has only leftovers", self.stderr)
+    def test_old_products_stay_leftovers_if_their_renamed_stage_returns_nothing(self):
+        self.begin(stage("first", "split -l 1 in o/", "in", "o/") + MERGE, "seq 2 >in")
+        self.assert_runs(2)
+        self.shell(":>in; sed -i s/first/second/ p.toml")
+        for _ in range(2):
+            self.pipeline("run", code=1)
+            self.assertIn("has only leftovers", self.stderr)
+
+    def test_a_replaced_product_of_a_removed_stage_is_a_source(self):
+        self.begin(stage("get", "echo 0 >o/0; touch -d 2020-01-01 o/0", None, "o/0")
+                   + stage("a", "echo 1 >o/1", None, "o/1") + MERGE)
+        self.assert_runs(3)
+        self.shell("sed -i 1,4d p.toml; echo mine >o/0")
+        self.assert_runs(1)
+        self.assert_runs(0)
+        self.assertEqual(self.shell("cat t"), "mine\n1\n")
+
+    def test_no_product_is_written_through_an_old_link(self):
+        self.begin(stage("a", "ln -s d o", "d", "o"), "mkdir d; echo 1 >d/f")
+        self.assert_runs(1)
+        self.shell("sed -i 's|ln -s d o|mkdir o; echo 2 >o/f|' p.toml")
+        self.pipeline("run", code=1)
+        self.assertIn("'o' must be a folder", self.stderr)
+        self.shell("rm o")
+        self.assert_runs(1)
+        self.shell("mv o ../disk; ln -s ../disk o")
+        self.assert_runs(1, "--force", "a")
+        self.assertEqual(self.shell("cat d/f ../disk/f"), "1\n2\n")
 
     def test_the_leftovers_of_the_last_stage_get_a_notice(self):
         self.begin(MAP.replace(MERGE, ""), SOURCES)
@@ -151,7 +178,7 @@ class ReuseTest(PipelineTest):
         self.assertIn("1 leftover file of earlier runs: o/a", self.stderr)
 
     def test_a_retry_without_scratch_starts_without_the_products(self):
-        script = "echo 1 | tee -a \\'a \\'b; ! mkdir tried"
+        script = "echo 1 >>\\'a; ln -s \\'a \\'b && ! mkdir tried"
         keys = {"scratch": False, "retries": 1}
         for text in (stage("a", script, None, "'{}", values=[["a"], ["b"]], **keys),
                      task("a", script, None, ["'a", "'b"], **keys)):
@@ -170,10 +197,11 @@ class ReuseTest(PipelineTest):
         self.assertEqual(self.shell("cat t"), "2\n")
 
     def test_likely_mistakes_get_a_notice(self):
-        for text, notice in ((stage("a", ":>o/.x", None, "o/") + MERGE, "such as 'o/old'"),
+        for text, notice in ((stage("a", ":", None, "o/") + MERGE, "such as 'o/old'"),
+                             (stage("a", ":", None, "o/{}", arg_file="p") + MERGE, "as 'o/old'"),
                              (stage("a", ": {}", each="o/*"), 'add send = "{}"'),
                              (stage("a", array="1-3"), "only one task")):
-            self.begin(text, "mkdir o; touch o/old")
+            self.begin(text, "mkdir o; touch o/old p")
             self.pipeline("run")
             self.assertIn(notice, self.stderr)
 

@@ -1,7 +1,6 @@
 #include "cli/pipeline/driver/driver.h"
 
 #include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <optional>
@@ -11,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/timing.h"
 #include "lib/core/limits.h"
-#include "lib/core/printable.h"
 #include "lib/os/await_events.h"
 
 namespace fanmill::pipeline {
@@ -174,22 +172,9 @@ Digest Driver::TicketOf(NodeId id, const Digest& key) {
 }
 
 absl::Status Driver::Admit(const Flight& flight) {
-  absl::Status admitted = graph_.Admit(flight.node, flight.products);
-  if (!admitted.ok()) return admitted;
-  // An old product gives way to a folder. Through an old link, the task could replace a source.
-  for (const FileAt& product : flight.products) {
-    for (size_t at = 0; (at = product.path.find('/', at + 1)) != std::string::npos;) {
-      const std::string folder = product.path.substr(0, at);
-      if (project_.record.StageOfFile(folder) == Record::kSource) continue;
-      if (graph_.IsReturnedFile(folder)) {
-        return absl::InvalidArgumentError(absl::StrCat(PathText(product.path),
-                                                       " lies below the returned file or link ",
-                                                       PathText(folder), "; choose another path"));
-      }
-      unlink(PathIn(project_.pipeline.folder, folder).c_str());
-    }
-  }
-  return project_.record.log().Flush();
+  absl::Status status = CheckFolders(project_.pipeline.folder, project_.record, flight);
+  if (status.ok()) status = graph_.Admit(flight.node, flight.products);
+  return status.ok() ? project_.record.log().Flush() : status;
 }
 
 void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {

@@ -58,6 +58,22 @@ absl::Status Delivery::Write(const pb::FileList& list, const TransferWatch& watc
   return status.ok() ? target_.WriteFolders(list, kAnyTask) : status;
 }
 
+absl::Status CheckFolders(const std::string& top, const Record& record, const Flight& flight) {
+  for (const FileAt& product : flight.products) {
+    for (size_t at = 0; (at = product.path.find('/', at + 1)) != std::string::npos;) {
+      const std::string folder = product.path.substr(0, at);
+      if (record.StageOfFile(folder) == Record::kSource) continue;
+      const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(top, folder).c_str()).mode;
+      if (mode == 0 || S_ISDIR(mode)) continue;
+      return absl::InvalidArgumentError(
+          absl::StrCat(PathText(folder),
+                       " must be a folder, but a task has returned it as a file or link; choose "
+                       "another path, or delete it if it is obsolete"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status DeleteOldProducts(const std::string& folder, const Flight& flight) {
   for (const FileAt& product : flight.products) {
     const std::string path = PathIn(folder, product.path);

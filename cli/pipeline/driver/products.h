@@ -37,6 +37,10 @@ class Delivery {
   const Admit admit_;
 };
 
+// Fails if the folder of a product is a returned file or link, through which it could replace a
+// source.
+absl::Status CheckFolders(const std::string& top, const Record& record, const Flight& flight);
+
 // These two serve a task with scratch = false, before and after it runs.
 absl::Status DeleteOldProducts(const std::string& folder, const Flight& flight);
 absl::Status ReadProductsInPlace(const std::string& folder, const TransferWatch& watch,

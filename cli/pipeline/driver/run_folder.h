@@ -53,7 +53,7 @@ class RunFolder {
 absl::StatusOr<FileDescriptor> LockProject(const std::string& file);
 
 // Returns the path of the file that stops the tasks of a submitted run from writing to the
-// pipeline's folder. `run` creates it, because a cluster that is down cannot cancel them.
+// pipeline's folder. It serves while their cluster cannot cancel them.
 std::string FenceOf(const std::string& file);
 
 inline bool HasEnded(const rows::Summary& summary) {

@@ -373,8 +373,9 @@ absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, 
 std::string PrepareInPlace(NewTask& made) {
   Words& paths = made.task.products_in_place;
   for (const std::string& pattern : made.ties.returned) paths.push_back(WithoutEscapes(pattern));
-  return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ", ShellQuote(paths),
-                      R"(; do [ ! -e "$_old" ] || rm -f -- "$_old" || exit; done; )");
+  return absl::StrCat(
+      "[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ", ShellQuote(paths),
+      R"(; do [ ! -e "$_old" ] && [ ! -h "$_old" ] || rm -f -- "$_old" || exit; done; )");
 }
 
 Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned) {

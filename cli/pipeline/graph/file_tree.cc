@@ -34,9 +34,7 @@ class FileTree::Walk {
         Emit(place);
         if (place.entry->type == Type::kFile) {
           found_.sources.push_back(place.entry);
-          if (RecordedStage(place) == Record::kOfRemovedStage ||
-              (place.folder_stage >= 0 && !place.entry->is_source))
-            found_.orphan = place.path;
+          if (MayBeOldProduct(place)) found_.orphan = place.path;
           if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
         } else if (place.entry->type != Type::kFolder) {
           Fail(place, "it is a broken link, a device, a FIFO or a socket");
@@ -65,7 +63,8 @@ class FileTree::Walk {
     bool is_named = true;     // No wildcard and no folder has led here.
     int folder_stage = -1;    // the stage that has returned a folder above it
     int links = 0;
-    bool is_target = false;  // of a link
+    bool is_ignored = false;  // by .fanmillignore, or below such a folder
+    bool is_target = false;   // of a link
   };
 
   void Visit(Place& place) {
@@ -201,19 +200,22 @@ class FileTree::Walk {
             place.match,
             place.is_named,
             place.folder_stage,
-            place.links};
+            place.links,
+            place.is_ignored};
   }
 
-  bool IsExcluded(const Place& place) {
-    // .fanmillignore hides a product only from a task that gets the whole folder.
-    const bool is_asked =
-        place.entry->task != kNoNode && place.entry->stage < query_.stage && query_.pattern != "./";
-    const auto globs = is_asked ? query_.excluded.first(query_.own_excluded) : query_.excluded;
-    return std::ranges::any_of(globs, [&](const PathPattern& glob) {
+  // .fanmillignore hides a product only from a task that gets the whole folder.
+  bool IsExcluded(Place& place) {
+    const auto excludes = [&](const PathPattern& glob) {
       if (!glob.Excludes(place.path, true)) return false;
       return glob.Excludes(place.path, false) || !place.entry->children.empty() ||
              TypeOf(place) == Type::kFolder;
-    });
+    };
+    if (std::ranges::any_of(query_.excluded, excludes)) return true;
+    place.is_ignored = place.is_ignored || std::ranges::any_of(query_.ignored, excludes);
+    const Entry& entry = *place.entry;
+    return place.is_ignored &&
+           (!entry.has_products || entry.stage >= query_.stage || query_.pattern == "./");
   }
 
   bool IsLeftover(const Place& place) const {
@@ -222,19 +224,31 @@ class FileTree::Walk {
     const int recorded = RecordedStage(place);
     if (recorded >= 0) return true;
     if (place.is_named || place.entry->is_source) return false;
-    if (recorded == Record::kOfRemovedStage && !stages_.empty()) return true;
-    const auto fits = [&](const StageGlob& glob) {
-      return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
-                       : glob.Fits(place.real);
-    };
-    // A stage that returns no file this time still owns its folders.
-    const auto owns = [&](const StageGlob& glob) { return glob.has_own_folder() && fits(glob); };
-    for (size_t stage = 0;
-         !is_folder && stage < std::min<size_t>(query_.stage, tree_.returns_.size()); ++stage) {
-      if (!tree_.has_files_[stage] && std::ranges::any_of(tree_.returns_[stage], owns)) return true;
+    if (recorded == Record::kOfRemovedStage && !stages_.empty() && query_.pattern != "./") {
+      const std::string folder(FolderOf(place.real));
+      if (folder.empty() || tree_.At(folder).has_products) return true;
     }
     return std::ranges::any_of(stages_, [&](int stage) {
+      const auto fits = [&](const StageGlob& glob) {
+        return is_folder ? MayOverlap(glob.parts(), PartsOfPath(WithEscapes(place.real)))
+                         : glob.Fits(place.real, tree_.depths_[stage]);
+      };
       return stage == place.folder_stage || std::ranges::any_of(tree_.returns_[stage], fits);
+    });
+  }
+
+  bool MayBeOldProduct(const Place& source) const {
+    if (RecordedStage(source) == Record::kOfRemovedStage) return true;
+    if (source.entry->is_source) return false;
+    for (size_t stage = 0; stage < std::min<size_t>(query_.stage, tree_.returns_.size()); ++stage) {
+      if (tree_.depths_[stage] == 0 && !source.is_named && IsInFolderOf(stage, source)) return true;
+    }
+    return source.folder_stage >= 0;
+  }
+
+  bool IsInFolderOf(size_t stage, const Place& place) const {
+    return std::ranges::any_of(tree_.returns_[stage], [&](const StageGlob& glob) {
+      return glob.folder() == FolderOf(place.real) && glob.Fits(place.real);
     });
   }
 
@@ -249,8 +263,9 @@ class FileTree::Walk {
     if (stage != Record::kOfRemovedStage || place.is_named) return stage;
     const auto fits = [&](const StageGlob& glob) { return glob.Fits(place.path); };
     for (int each = 0; each < std::ssize(tree_.returns_); ++each) {
-      if ((each < int64_t{query_.stage} || record.CostsOf(each).tasks == 0) &&
-          std::ranges::any_of(tree_.returns_[each], fits))
+      if (record.CostsOf(each).tasks == 0
+              ? std::ranges::any_of(tree_.returns_[each], fits)
+              : each < int64_t{query_.stage} && IsInFolderOf(each, place))
         return each;
     }
     return stage;
@@ -363,7 +378,7 @@ std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::
   entry.task = task;
   entry.stage = stage;
   entry.is_promised = true;
-  has_files_[stage] = true;
+  depths_[stage] = std::max(depths_[stage], DepthOf(path));
   return std::nullopt;
 }
 
@@ -373,9 +388,7 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
     if (entry.is_promised || entry.stage <= stage) return std::nullopt;
     entry.task = task;
   }
-  const bool had_files = has_files_[stage];
   if (const std::optional<NodeId> rival = Promise(task, stage, product.path)) return rival;
-  has_files_[stage] = had_files || !product.is_folder();
   entry.is_promised = false;
   entry.type = product.is_folder()    ? Type::kFolder
                : product.link.empty() ? Type::kFile
@@ -383,11 +396,6 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   if (entry.type == Type::kLink)
     links_[&entry] = PathBehindLink(product.path, product.link).value_or(product.path);
   return std::nullopt;
-}
-
-bool FileTree::IsReturnedFile(const std::string& path) {
-  const Entry& entry = At(path);
-  return entry.task != kNoNode && !entry.is_promised && entry.type != Type::kFolder;
 }
 
 // A folder gets an index when its globs have wasted about as much time as the index costs.

@@ -3,7 +3,7 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 
-#include <bitset>
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -35,8 +35,8 @@ class FileTree {
 
     std::string pattern;
     std::span<const PathPattern> excluded;
-    size_t own_excluded;  // as in Settings
-    uint32_t stage;       // It sees the products of the stages below this number.
+    std::span<const PathPattern> ignored;  // by .fanmillignore
+    uint32_t stage;                        // It sees the products of the stages below this number.
     Wants wants = Wants::kContents;
     bool is_in_place = false;  // The task runs in the folder, where it sees all files.
   };
@@ -69,7 +69,6 @@ class FileTree {
   std::optional<NodeId> Promise(NodeId task, uint32_t stage, const std::string& path);
   std::optional<NodeId> Add(NodeId task, uint32_t stage, const FileAt& product);
 
-  bool IsReturnedFile(const std::string& path);  // or link, by a present task
   const std::vector<StageGlob>& ReturnsOf(uint32_t stage) const { return returns_[stage]; }
 
  private:
@@ -103,7 +102,7 @@ class FileTree {
   const Definition& pipeline_;
   const Record& record_;
   std::vector<std::vector<StageGlob>> returns_;
-  std::bitset<kStagesMax> has_files_;  // The stage has promised or returned a file.
+  std::array<size_t, kStagesMax> depths_ = {};  // of each stage's deepest product; 0: it has none
   LinkedFolders folders_{pipeline_.folder, record_};
   Entry root_;
   Entry outside_[2];                           // for paths with "..", and for absolute ones

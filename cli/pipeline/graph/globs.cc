@@ -61,12 +61,14 @@ StageGlob::StageGlob(const Stage& stage, const std::string& word) {
   }
   parts_ = PartsOfPath(glob + word.substr(done));
   starred_ = absl::StrJoin(PartsOfPath(starred_ + word.substr(done)), "/");
-  has_own_folder_ = LiteralStart(starred_).find('/') != std::string::npos;
+  folder_ = FolderOf(LiteralStart(starred_));
 }
 
-bool StageGlob::Fits(const std::string& path) const {
+bool StageGlob::Fits(const std::string& path, size_t depth) const {
   if (starred_.find_first_not_of("*/") == std::string::npos) return false;
-  if (spans_folders_ && fnmatch(starred_.c_str(), path.c_str(), FNM_LEADING_DIR) == 0) return true;
+  if (spans_folders_ && depth > DepthOf(starred_) &&
+      fnmatch(starred_.c_str(), path.c_str(), FNM_LEADING_DIR) == 0)
+    return true;
   const absl::StatusOr<PathPattern> pattern = PathPattern::Parse(starred_);
   return pattern.ok() && pattern->Matches(path) != PathPattern::Match::kNo;
 }

@@ -2,6 +2,8 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_GLOBS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_GLOBS_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,6 +19,7 @@ inline std::string_view LiteralEnd(std::string_view part) {
   return part.substr(part.find_last_of("*?[]\\") + 1);
 }
 
+inline size_t DepthOf(std::string_view path) { return 1 + std::ranges::count(path, '/'); }
 // Returns true if the pattern's files are known only after its task.
 inline bool IsOpen(std::string_view pattern) {
   return pattern.ends_with('/') || HasWildcard(pattern);
@@ -30,16 +33,17 @@ class StageGlob {
  public:
   StageGlob(const Stage& stage, const std::string& word);
 
-  const Words& parts() const { return parts_; }            // for MayOverlap
-  bool has_own_folder() const { return has_own_folder_; }  // It starts with a literal folder.
+  const Words& parts() const { return parts_; }          // for MayOverlap
+  const std::string& folder() const { return folder_; }  // before any wildcard or placeholder
   // Returns true if the path matches with wildcards for the placeholders. A word without any
-  // literal text, such as ".", fits nothing.
-  bool Fits(const std::string& path) const;
+  // literal text, such as ".", fits nothing. A placeholder matches a slash only if the stage's
+  // deepest product, with `depth` parts, is deeper than the word.
+  bool Fits(const std::string& path, size_t depth = SIZE_MAX) const;
 
  private:
   Words parts_;
   std::string starred_;
-  bool has_own_folder_ = false;
+  std::string folder_;
   bool spans_folders_ = false;  // A value may contain a slash.
 };
 

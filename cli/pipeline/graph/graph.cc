@@ -315,7 +315,7 @@ Words Graph::Leftovers() {
   for (const auto& [path, file] : record_.files()) {
     if (!file.is_current && file.stage >= 0 && dag_[EndOf(file.stage)].has_succeeded() &&
         !path.ends_with('/') && S_ISREG(Stamp::Of(PathIn(pipeline_.folder, path)).mode))
-      unused.push_back(path);
+      unused.push_back(tree_.folders().RealPath(path).value_or(path));
   }
   Words paths = tree_.Leftovers(unused);
   std::erase_if(paths, [this](const std::string& path) {

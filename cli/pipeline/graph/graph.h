@@ -43,7 +43,6 @@ class Graph {
   void PutBack(NodeId task);
   // Gives the paths to the task, unless they are inputs or products of another one.
   absl::Status Admit(NodeId task, const FileSet& products);
-  bool IsReturnedFile(const std::string& path) { return tree_.IsReturnedFile(path); }
   void End(NodeId task, Vertex::State state);
   void Fail(NodeId id, const std::string& cause);
 

@@ -84,10 +84,10 @@ FileTree::Query Inputs::QueryOf(const Input& input) const {
   using Wants = FileTree::Query::Wants;
   const Settings& settings = pipeline_.settings[input.settings];
   const Wants values = input.pattern.ends_with('/') ? Wants::kFolders : Wants::kFiles;
+  const std::span globs = settings.excluded;
   return {input.pattern,
-          {settings.excluded.data(),
-           input.use == Input::Use::kSend ? settings.excluded.size() : settings.own_excluded},
-          settings.own_excluded,
+          globs.first(settings.own_excluded),
+          globs.subspan(input.use == Input::Use::kSend ? settings.own_excluded : globs.size()),
           pipeline_.is_plain() ? UINT32_MAX : settings.stage,
           input.use == Input::Use::kEach ? values : Wants::kContents,
           input.use == Input::Use::kWatch && !settings.has_scratch()};

@@ -1,5 +1,5 @@
 // LinkedFolders: finds the second name of a product whose folder is a link to another place in the
-// pipeline's folder. It does not follow a link that is an old product, which the driver replaces.
+// pipeline's folder. It does not follow a link that is itself a product.
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_LINKED_FOLDERS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_LINKED_FOLDERS_H_
 

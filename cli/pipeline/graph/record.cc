@@ -59,6 +59,9 @@ void Record::SetStages(const Definition& pipeline) {
   }
   for (auto& [path, file] : files_) {
     if (file.stage >= 0) file.stage = present[file.stage];
+    if (file.stage == kOfRemovedStage && file.version.stamp.mode != 0 &&
+        !HasVersion(PathIn(folder_, path), file.version))
+      file.stage = kSource;  // The user has replaced it.
   }
   costs_.resize(stages_.size());
   for (auto& [id, entry] : by_id_) {
@@ -71,8 +74,9 @@ void Record::SetStages(const Definition& pipeline) {
 
 absl::Status Record::Tidy() {
   const auto is_gone = [this](const auto& file) {
-    return !file.second.is_current &&
-           Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode == 0;
+    if (file.second.is_current) return false;
+    const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode;
+    return mode == 0 || (S_ISDIR(mode) && !file.first.ends_with('/'));
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
   absl::Status flushed = log_.Flush();
