@@ -88,9 +88,10 @@ class BadInputTest(PipelineTest):
 
     def test_no_task_returns_its_input_through_a_link(self):
         for send, returns, code in (("d", "l/f", 2), ("l/f", "d/f", 2), ("d", "l/", 1)):
-            self.begin(stage("a", "echo 2 >l/f", send, returns), "mkdir d; ln -s d l; echo 1 >d/f")
-            self.pipeline("run", code=code)
-            self.assertEqual(self.shell("cat d/f"), "1\n")
+            for links in ("mkdir d; ln -s d l", "mkdir ../d; ln -s ../d; ln -s ../d l"):
+                self.begin(stage("a", "echo 2 >l/f", send, returns), links + "; echo 1 >d/f")
+                self.pipeline("run", code=code)
+                self.assertEqual(self.shell("cat d/f"), "1\n")
 
     def test_a_late_fault_fails_the_run(self):
         for text, message in ((stage("b", each="o/*.txt"), "matches no file"),

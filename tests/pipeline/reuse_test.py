@@ -83,6 +83,14 @@ STORIES = {
         stage("a", "cp in l/$(cat in).o; cp in l/f", "in", returns) + MERGE, [
             ("mkdir o; ln -s o l; echo 0 >o/0; echo 1 >in", "a new", 2, "0 1"),
             ("echo 2 >in", "a input in", 2, "0 2")]) for returns in ("l/f", "l/*.o")},
+    **{f"a folder with the further name {path}": (
+        stage("a", "cp in l/x/f", "in", "l/x/f")
+        + stage("b", f"cat {path}/* >t", None, "t", watch=path + "/*", scratch=False), [
+            (f"mkdir -p ../d/e/x; ln -s {links}; echo 1 >in", "a new", 2, "1"),
+            ("echo 2 >in", "a input in", 2, "2")])
+       for path, links in (("e/x", "../d/e l; ln -s ../d/e"), ("d/e/x", "../d/e l; ln -s ../d"),
+                           ("x", "../d/e l; ln -s ../d/e/x"), ("../d/e/x", "../d/e l"),
+                           ("../w/l/x", "work ../w"))},
     "ignored products": (
         stage("a", "cp in o/tmp/x", "in", "o/tmp/x") + stage("b", "cat o/*/* >t", "o", "t"), [
             ("mkdir -p o/tmp; echo 1 >in; echo tmp | tee o/tmp/y >.fanmillignore", "a new", 2,

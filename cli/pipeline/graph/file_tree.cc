@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -77,6 +78,7 @@ class FileTree::Walk {
     if (is_product && VisitProduct(place, takes_file)) return;
     const Type type = TypeOf(place);
     if (entry.is_link && !entry.has_products && VisitLink(place)) return;
+    if (type == Type::kFolder && !entry.has_products && VisitByMainName(place)) return;
     if (!is_product && entry.task != kNoNode && has_matched &&
         (entry.is_promised || type != Type::kFolder)) {
       const bool is_users = type == Type::kFile && takes_file &&
@@ -140,10 +142,29 @@ class FileTree::Walk {
     if (error || !IsWithin(path, folder)) return false;
     const absl::StatusOr<std::string> target = CleanPath("./" + path.substr(folder.size()));
     if (!target.ok() || target->empty()) return false;
-    std::string& pattern = found_.behind_links.emplace_back(WithEscapes(*target));
-    for (size_t part = place.part; part < parts_.size(); ++part) pattern += "/" + parts_[part];
-    GoTo(place, *target);
+    ContinueAt(place, *target);
     return true;
+  }
+
+  // A path outside the pipeline's folder may lead to a folder of products.
+  bool VisitByMainName(Place& place) {
+    const bool is_outside = place.real.starts_with('/') || place.real.starts_with("../");
+    if (!(tree_.folders_.has_links() || (is_outside && place.is_named)) ||
+        std::ranges::count(parts_ | std::views::drop(place.part), "..") > 0 ||
+        tree_.record_.StageOfFile(place.real) >= 0)
+      return false;
+    const std::optional<std::string> name = tree_.folders_.NameOf(place.real);
+    if (!name || FolderOf(*name) == place.real) return false;
+    ContinueAt(place, std::string(FolderOf(*name)));
+    return true;
+  }
+
+  void ContinueAt(Place& place, const std::string& target) {
+    std::string& pattern = found_.behind_links.emplace_back(WithEscapes(target));
+    for (size_t part = place.part; part < parts_.size(); ++part)
+      pattern = JoinPath(pattern, parts_[part]);
+    if (pattern.empty()) pattern = "./";
+    GoTo(place, target);
   }
 
   void GoTo(Place& place, const std::string& target) {

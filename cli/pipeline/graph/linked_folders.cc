@@ -22,6 +22,16 @@ std::optional<std::string> LinkedFolders::RealPattern(const std::string& pattern
   return real.empty() && end == pattern.size() ? "./" : WithEscapes(real) + pattern.substr(end);
 }
 
+std::optional<std::string> LinkedFolders::NameOf(const std::string& folder) const {
+  std::error_code error;
+  const std::string path = std::filesystem::canonical(PathIn(top_, folder), error).string() + "/";
+  for (size_t end = path.size(); !error && end > 1; end = path.rfind('/', end - 2) + 1) {
+    const auto name = names_.find(path.substr(0, end));
+    if (name != names_.end()) return name->second + path.substr(end);
+  }
+  return std::nullopt;
+}
+
 const std::string& LinkedFolders::RealFolder(const std::string& folder) {
   constexpr size_t kKnownMax = 20'000;
   if (const auto known = known_.find(folder); known != known_.end()) return known->second;
@@ -38,8 +48,7 @@ const std::string& LinkedFolders::RealFolder(const std::string& folder) {
           record_.StageOfFile(name) == Record::kSource) {
         const std::string target =
             std::filesystem::canonical(PathIn(top_, name), error).string() + "/";
-        if (!error && target.starts_with(top_ + "/"))
-          entry->second = target.substr(top_.size() + 1);
+        if (!error) entry->second = names_[target] = NameOf(name).value_or(entry->second);
       }
     }
     real = entry->second;
