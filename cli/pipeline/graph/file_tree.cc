@@ -437,6 +437,7 @@ std::vector<FileTree::Child*> FileTree::Matches(Entry& folder, const char* glob)
   };
   if (search.misses > kScansPerIndex * children.size()) {
     std::vector<std::string_view> names;
+    names.reserve(children.size());
     for (const Child& child : children) names.emplace_back(child.first);
     search = {0, NameIndex(names)};
   }
