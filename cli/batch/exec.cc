@@ -29,8 +29,8 @@
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
 #include "cli/batch/size_warning.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/outlast_outage.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -196,7 +196,7 @@ int ExecCodeOf(const client::Result& result) {
 class Execution {
  public:
   Execution(ClusterOptions options, pb::Spec spec)
-      : options_(std::move(options)), spec_(std::move(spec)), slurm_(options_.controller) {}
+      : options_(std::move(options)), spec_(std::move(spec)), notices_(options_.controller) {}
 
   // Returns the exit code.
   int Run(const std::string& payload, const ExecOptions& wanted, ExecFiles files) {
@@ -304,7 +304,7 @@ class Execution {
   // A short command ends without the further connection that reports a shutdown. If both the
   // controller and the sink are silent before it exists, the cluster is gone.
   absl::Status OnLongWait(bool sink_replies) {
-    slurm_.Update();
+    notices_.Update();
     if (!sink_replies) cluster_->SetPatience(client::Options().patience);
     const absl::Status listens = cluster_->Listen();
     if (cluster_->ShutdownHeard() && IsWaiting()) {  // It would run at the cluster's next start.
@@ -347,7 +347,7 @@ class Execution {
   bool may_stop_ = true;  // a signal interrupts the calls that wait for the cluster
   std::optional<client::Result> result_;
   ReturnedFiles returned_;
-  SlurmNotices slurm_;
+  JobNotices notices_;
 };
 
 // Writes the order to the spec, and refuses an input that an earlier batch has yet to update.

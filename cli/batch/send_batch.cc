@@ -13,7 +13,7 @@
 #include "cli/batch/size_warning.h"
 #include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -144,8 +144,8 @@ absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
 }
 
 Watch WatchOfNewBatch(const ClusterOptions& options) {
-  const auto stop = [slurm = std::make_shared<SlurmNotices>(options.controller)] {
-    slurm->Update();
+  const auto stop = [notices = std::make_shared<JobNotices>(options.controller)] {
+    notices->Update();
     return SignalSeen() != 0;
   };
   return {

@@ -171,7 +171,7 @@ Json ProblemsJson(const std::vector<Problem>& problems) {
   return list;
 }
 
-void AddSlurm(const std::string& text, const fleet::SlurmReport& report, Json& line) {
+void AddJobs(const std::string& text, const fleet::JobReport& report, Json& line) {
   line["slurm"] = text;
   Json& jobs = line["slurm_jobs"] = Json::array();
   for (const fleet::ReportedJob& job : report.jobs) {
@@ -213,7 +213,7 @@ std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Ou
 }
 
 std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
-                       const std::string& slurm, const fleet::SlurmReport& report,
+                       const std::string& slurm, const fleet::JobReport& report,
                        const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
@@ -223,7 +223,7 @@ std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
                {"batches", std::move(batches)},
                {"durability", DurabilityName(status.durability())},
                {"owners", OfOwners(outlooks)}};
-  if (!slurm.empty()) AddSlurm(slurm, report, line);
+  if (!slurm.empty()) AddJobs(slurm, report, line);
   if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);
 }

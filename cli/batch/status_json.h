@@ -9,7 +9,7 @@
 
 #include "cli/batch/outlook.h"
 #include "cli/fleet/fleet_view.h"
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/job_report.h"
 #include "lib/client/cluster.h"
 #include "lib/details/causes.h"
 
@@ -20,10 +20,10 @@ namespace fanmill::cli {
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
                        const std::vector<FailureCause>* causes = nullptr);
 // {"members": [...], "batches": [...], "durability": "full", "owners": [...]}; with the text of
-// SlurmStatus as "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is
+// JobStatus as "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is
 // empty. With `view`, it also has "hosts", "restarts", "problems" and "supervisor".
 std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
-                       const std::string& slurm, const fleet::SlurmReport& report,
+                       const std::string& slurm, const fleet::JobReport& report,
                        const std::optional<fleet::FleetView>& view);
 
 }  // namespace fanmill::cli

@@ -253,7 +253,7 @@ std::string DurabilityLine(pb::Durability durability) {
   return "";
 }
 
-std::string SlurmLines(const std::string& text) {
+std::string JobLines(const std::string& text) {
   if (text.empty()) return "";
   std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
   for (std::string& line : lines) line = Printable(line, kReasonShownMax);

@@ -40,8 +40,8 @@ std::string ProblemText(const Problem& problem);
 std::string FleetLines(const fleet::FleetView& view);
 // What is lost when a machine crashes; nothing while that is not known.
 std::string DurabilityLine(pb::Durability durability);
-// "Slurm: ", and the text of SlurmStatus; nothing if that is empty.
-std::string SlurmLines(const std::string& text);
+// "Slurm: ", and the text of JobStatus; nothing if that is empty.
+std::string JobLines(const std::string& text);
 
 }  // namespace fanmill::cli
 

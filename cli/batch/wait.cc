@@ -9,8 +9,8 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/outlast_outage.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
@@ -102,7 +102,7 @@ class BatchWaiter {
   absl::StatusOr<client::BatchStatus> AwaitWithLine(uint32_t batch, bool names_batch) {
     const BatchProgressLine line(options_, batch, wait_.progress, names_batch);
     const auto stop = [this] {
-      slurm_.Update();
+      notices_.Update();
       return SignalSeen() != 0 || Now() >= deadline_;
     };
     const auto say_reason = [&](const pb::BatchProgress& now) {
@@ -116,7 +116,7 @@ class BatchWaiter {
   const WaitCommand& wait_;
   client::Cluster& cluster_;
   const Instant deadline_;
-  SlurmNotices slurm_{options_.controller};
+  JobNotices notices_{options_.controller};
   client::WaitingReasons reasons_;  // of all batches, because many wait for the same reason
   uint64_t unended_ = 0;
 };

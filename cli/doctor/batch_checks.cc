@@ -8,8 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "cli/doctor/fleet_checks.h"
 #include "cli/doctor/ready_offers.h"
-#include "cli/fleet/slurm/demand.h"
-#include "cli/fleet/slurm/slurm_job.h"
+#include "cli/fleet/jobs/demand.h"
+#include "cli/fleet/jobs/job.h"
 #include "lib/core/count_text.h"
 #include "lib/core/size_text.h"
 
@@ -55,7 +55,7 @@ std::string WhyBatchWaits(const pb::BatchProgress& batch) {
 }
 
 std::string HowToAddWorkers(const FleetFacts& facts) {
-  if (facts.slurm.has_value()) return "run fanmill up --slurm again with a larger --max-workers";
+  if (facts.jobs.has_value()) return "run fanmill up --slurm again with a larger --max-workers";
   if (!facts.view.has_value()) return "start workers with fanmill-worker";
   if (facts.view->hosts.empty()) return "start workers with fanmill up --workers N";
   return "start workers with fanmill add HOST";
@@ -74,8 +74,8 @@ Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
             HowToAddWorkers(facts) + ", or submit the batch with a smaller --min-workers"};
   }
   return {"no_worker", WhyBatchWaits(batch),
-          facts.slurm.has_value() ? "see why no job runs with squeue and fanmill logs allocate"
-                                  : HowToAddWorkers(facts) + cancel};
+          facts.jobs.has_value() ? "see why no job runs with squeue and fanmill logs allocate"
+                                 : HowToAddWorkers(facts) + cancel};
 }
 
 Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
@@ -88,8 +88,8 @@ Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
 
 // REQUIRES: the batch waits for workers, and the cluster uses Slurm.
 // `unmet`: why none of the ready workers suits the batch; may be empty.
-BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
-                            const std::string& unmet) {
+BatchVerdict JudgeJobWait(const FleetFacts& facts, const BatchStatus& status,
+                          const std::string& unmet) {
   const pb::BatchProgress& batch = status.progress;
   const uint64_t needed = WorkersNeeded(status);
   const uint64_t others = CountReady(facts) - CountReady(facts, fleet::WorkerNameOf(""));
@@ -98,7 +98,7 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
   };
   // The ready workers may have too little time left, or too little memory for a retry.
   const bool awaits_job = !unmet.empty() || (batch.startable() > 0 && facts.report.is_awaited);
-  if ((!awaits_job && CountReady(facts) >= needed) || needed > others + facts.slurm->workers_max) {
+  if ((!awaits_job && CountReady(facts) >= needed) || needed > others + facts.jobs->workers_max) {
     return {BatchVerdict::kBlocked, lack()};
   }
   const std::string name = absl::StrCat("batch ", batch.batch());
@@ -121,7 +121,7 @@ BatchVerdict JudgeSlurmWait(const FleetFacts& facts, const BatchStatus& status,
   const auto is_in_queue = [](const fleet::ReportedJob& job) { return job.state != "failed"; };
   if (!is_coming && awaits_job &&
       std::cmp_greater_equal(std::ranges::count_if(facts.report.jobs, is_in_queue),
-                             facts.slurm->workers_max)) {
+                             facts.jobs->workers_max)) {
     return {BatchVerdict::kWaits,
             {"", name + " gets a Slurm job when another one ends (--max-workers)", ""}};
   }
@@ -149,8 +149,8 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
     return {BatchVerdict::kWaits,
             {"", absl::StrCat(name, " is paused; to resume: fanmill resume ", batch.batch()), ""}};
   }
-  if (facts.slurm.has_value() &&
-      client::CostOf(batch) > facts.slurm->job_time - fleet::kJobOverhead &&
+  if (facts.jobs.has_value() &&
+      client::CostOf(batch) > facts.jobs->job_time - fleet::kJobOverhead &&
       client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {
         BatchVerdict::kUnknown, {"", name + " has tasks that may not fit into a job", ""}, true};
@@ -159,11 +159,11 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
   // This also finds the need of a batch that is still queued.
   const std::string& unmet = offers.WhyNoneSuits(batch);
   if (!unmet.empty() && batch.outstanding() == 0 &&
-      (!facts.slurm.has_value() ||
-       fleet::WhyNoJobSuits(batch, facts.slurm->worker.Tags()).has_value())) {
+      (!facts.jobs.has_value() ||
+       fleet::WhyNoJobSuits(batch, facts.jobs->worker.Tags()).has_value())) {
     return {BatchVerdict::kBlocked, UnmetNeed(batch, unmet)};
   }
-  if (!facts.slurm.has_value() && offers.LacksMemoryForRetry(batch)) {
+  if (!facts.jobs.has_value() && offers.LacksMemoryForRetry(batch)) {
     return {
         BatchVerdict::kBlocked,
         {"unmet_need",
@@ -179,7 +179,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
       return {BatchVerdict::kWaits,
               {"", WhyBatchWaits(batch) + "; it starts after its --start-timeout", ""}};
     }
-    if (facts.slurm.has_value()) return JudgeSlurmWait(facts, status, unmet);
+    if (facts.jobs.has_value()) return JudgeJobWait(facts, status, unmet);
     return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
   }
   if (AreAllHostsSetAside(batch)) {
@@ -201,8 +201,8 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
 
 }  // namespace
 
-bool IsSlurmReportBehind(const FleetFacts& facts) {
-  if (!facts.status.has_value() || !facts.slurm.has_value()) return false;
+bool IsJobReportBehind(const FleetFacts& facts) {
+  if (!facts.status.has_value() || !facts.jobs.has_value()) return false;
   ReadyOffers offers(*facts.status);
   return std::ranges::any_of(client::BatchesOf(*facts.status), [&](const BatchStatus& batch) {
     return JudgeBatch(facts, offers, batch).may_be_early;

@@ -16,7 +16,7 @@
 #include "cli/doctor/examination.h"
 #include "cli/doctor/fleet_checks.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/loop.h"
@@ -30,8 +30,8 @@ namespace {
 // A knock follows a whole timeout without a message, and only has to find the reason.
 constexpr Duration kKnockPatience = Seconds(2);
 // `fanmill allocate` needs 5 s to see a new batch, and 5 s more to see the state of its job.
-constexpr Duration kSlurmReportPatience = Seconds(13);
-constexpr Duration kSlurmReportEvery = Millis(500);
+constexpr Duration kJobReportPatience = Seconds(13);
+constexpr Duration kJobReportEvery = Millis(500);
 // A look at a host includes a test of its connection to the controller.
 constexpr Duration kLookPatience = Seconds(5);
 
@@ -81,8 +81,8 @@ FleetFacts ReadFleetFacts(const std::string& controller, client::Cluster* cluste
   }
   facts.view = fleet::ViewOwnFleet(controller,
                                    facts.status.has_value() ? &facts.status->members() : nullptr);
-  facts.slurm = SlurmPlanOf(controller);
-  facts.report = SlurmReportOf(controller);
+  facts.jobs = JobPlanOf(controller);
+  facts.report = JobReportOf(controller);
   return facts;
 }
 
@@ -93,14 +93,14 @@ FleetFacts JudgeFleet(const ClusterOptions& cluster, const DoctorOptions& option
   if (is_running) client = Connect(cluster).value_or(nullptr);
   if (client != nullptr) client->SetPatience(options.timeout);
   FleetFacts facts = ReadFleetFacts(cluster.controller, client.get());
-  if (IsSlurmReportBehind(facts)) Say("waiting a few seconds for the state of the Slurm jobs");
-  const Instant give_up = Now() + kSlurmReportPatience;
-  while (IsSlurmReportBehind(facts) && Now() < give_up) {
-    WaitFor(kSlurmReportEvery);
+  if (IsJobReportBehind(facts)) Say("waiting a few seconds for the state of the Slurm jobs");
+  const Instant give_up = Now() + kJobReportPatience;
+  while (IsJobReportBehind(facts) && Now() < give_up) {
+    WaitFor(kJobReportEvery);
     facts = ReadFleetFacts(cluster.controller, client.get());
   }
   CheckRecord(facts, options.worker, findings);
-  CheckSlurm(facts, findings);
+  CheckJobs(facts, findings);
   CheckBatches(facts, findings);
   if (is_running && !facts.status.has_value()) {
     findings.Postpone("batches", "the controller has stopped replying");

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/fleet/slurm/slurm_job.h"
+#include "cli/fleet/jobs/job.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
 
@@ -27,7 +27,7 @@ void WithdrawExplained(const Problem& problem, Findings& findings) {
   }
 }
 
-void ShowSlurmLines(const fleet::SlurmReport& report, Findings& findings) {
+void ShowJobLines(const fleet::JobReport& report, Findings& findings) {
   for (const std::string& line : report.summary) {
     const auto is_of = [&line](const Problem& problem) {
       return line == problem.text || line.ends_with(problem.advice);
@@ -80,9 +80,9 @@ void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& f
                              hosts == 0 ? "" : ", with workers on " + CountText(hosts, "host")));
 }
 
-void CheckSlurm(const FleetFacts& facts, Findings& findings) {
-  if (!facts.slurm.has_value() || !facts.status.has_value()) return;
-  fleet::SlurmReport report = facts.report;
+void CheckJobs(const FleetFacts& facts, Findings& findings) {
+  if (!facts.jobs.has_value() || !facts.status.has_value()) return;
+  fleet::JobReport report = facts.report;
   for (const fleet::ReportedJob& job : report.jobs) {
     const bool is_silent = findings.Withdraw("workers", fleet::WorkerNameOf(job.id));
     if (is_silent && job.state != "suspended") {
@@ -98,7 +98,7 @@ void CheckSlurm(const FleetFacts& facts, Findings& findings) {
       report.problems.push_back(*std::move(problem));
   }
   const bool runs = std::ranges::count(report.jobs, "running", &fleet::ReportedJob::state) > 0;
-  if (!runs || report.is_awaited) ShowSlurmLines(report, findings);
+  if (!runs || report.is_awaited) ShowJobLines(report, findings);
   for (const Problem& problem : report.problems) findings.Add("slurm", problem);
   if (!report.summary.empty()) findings.Pass("slurm", report.summary.front());
 }

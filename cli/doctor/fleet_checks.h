@@ -11,8 +11,8 @@
 #include "cli/doctor/findings.h"
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/host_workers.h"
-#include "cli/fleet/slurm/slurm_plan.h"
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/job_report.h"
 #include "lib/client/status.h"
 
 namespace fanmill::cli {
@@ -20,16 +20,16 @@ namespace fanmill::cli {
 struct FleetFacts {
   std::optional<pb::CommandReply> status;  // empty: the controller has not replied
   std::optional<fleet::FleetView> view;    // empty: fanmill up has not started this cluster
-  std::optional<fleet::SlurmPlan> slurm;   // empty: it uses no Slurm jobs
-  fleet::SlurmReport report;
+  std::optional<fleet::JobPlan> jobs;      // empty: it uses no Slurm jobs
+  fleet::JobReport report;
 };
 
 // `worker`: the name that the user gave, or empty. Other hosts are left out.
 void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& findings);
-void CheckSlurm(const FleetFacts& facts, Findings& findings);
+void CheckJobs(const FleetFacts& facts, Findings& findings);
 void CheckBatches(const FleetFacts& facts, Findings& findings);
 // Returns true if the Slurm report does not show yet whether a batch gets its workers.
-bool IsSlurmReportBehind(const FleetFacts& facts);
+bool IsJobReportBehind(const FleetFacts& facts);
 
 // Judges what a login to a host on record has shown.
 void CheckLogin(const FleetFacts& facts, const fleet::Host& host,

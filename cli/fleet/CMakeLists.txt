@@ -3,9 +3,9 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   hosts/host_list.cc hosts/host_workers.cc hosts/program_folder.cc hosts/relays.cc hosts/remote.cc
   hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
   launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
-  record/record_machine.cc record/recorded_process.cc record/worker_settings.cc slurm/allocation.cc
-  slurm/allocation_report.cc slurm/demand.cc slurm/job_shape.cc
-  slurm/slurm.cc slurm/slurm_job.cc slurm/slurm_options.cc slurm/slurm_plan.cc slurm/slurm_report.cc
+  record/record_machine.cc record/recorded_process.cc record/worker_settings.cc jobs/allocation.cc
+  jobs/allocation_report.cc jobs/demand.cc jobs/job_shape.cc
+  jobs/scheduler.cc jobs/job.cc jobs/slurm_options.cc jobs/job_plan.cc jobs/job_report.cc
   supervisor/drivers.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
 
@@ -18,7 +18,7 @@ target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})
 
 # The commands.
 add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet_hosts.cc hosts/host_start.cc
-  keygen.cc logs.cc outlast_outage.cc shutdown.cc slurm/allocate.cc slurm/fleet_slurm.cc supervisor/supervise.cc
+  keygen.cc logs.cc outlast_outage.cc shutdown.cc jobs/allocate.cc jobs/fleet_jobs.cc supervisor/supervise.cc
   supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc)
 target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)
 fanmill_cold(fanmill_fleet fanmill_cli_fleet)

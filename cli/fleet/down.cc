@@ -13,8 +13,8 @@
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/record/record_machine.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/fleet/supervisor/supervisor.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
@@ -156,7 +156,7 @@ int Down(const DownOptions& options) {
         if (options.now) StopRunningTasks(options.state);
       });
   if (!record.ok()) return Complain(record.status());
-  StopSlurmRequests(*record);
+  StopJobRequests(*record);
   const bool had_cluster = fleet::StateOfCluster(options.state) != fleet::ClusterState::kNone;
   const bool had_key = !ClusterIn(options.state).key.empty();
   Ends ends;
@@ -173,7 +173,7 @@ int Down(const DownOptions& options) {
   code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins
   record->Clear();
   fleet::ForgetRestarts(*record);
-  const absl::Status jobs = EndSlurmJobs(*record);
+  const absl::Status jobs = EndJobs(*record);
   if (!jobs.ok()) Complain(jobs);
   code = std::max(code, ShowSilent(ends));
   if (ends.is_complete) ends.known.clear();  // the next controller begins afresh

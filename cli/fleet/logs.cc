@@ -17,9 +17,9 @@
 #include "cli/base/stdout.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/jobs/allocation.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/slurm/allocation.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 
@@ -34,7 +34,7 @@ std::vector<std::string> LogFilesOf(const std::string& state, const std::string&
   const std::string job(absl::StripPrefix(file, fleet::WorkerNameOf("")));
   std::vector<std::string> files = {absl::StrCat(state, "/log/", file, ".log"),
                                     fleet::KeptHostLog(state, {name})};
-  if (const std::optional<fleet::SlurmPlan> slurm = RecordedSlurm(state)) {
+  if (const std::optional<fleet::JobPlan> slurm = RecordedJobs(state)) {
     files.push_back(slurm->LogOf(job));
   }
   files.push_back(absl::StrCat(state, "/log/job-", job, ".log"));
@@ -56,7 +56,7 @@ void AddLogNames(const std::string& folder, std::set<std::string>& names) {
 int ListLogs(const std::string& state) {
   std::set<std::string> names;
   AddLogNames(state + "/log", names);
-  if (const std::optional<fleet::SlurmPlan> slurm = RecordedSlurm(state)) {
+  if (const std::optional<fleet::JobPlan> slurm = RecordedJobs(state)) {
     AddLogNames(slurm->JobFolder(), names);
   }
   for (const fleet::Host& host : fleet::RecordedReachedHosts(state)) {

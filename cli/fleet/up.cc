@@ -14,8 +14,8 @@
 #include "cli/base/stdout.h"
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/record/record_machine.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_address.h"
 #include "cli/fleet/up_notices.h"
@@ -36,7 +36,7 @@ struct UpOptions {
   std::string state;
   fleet::ClusterSettings settings;
   HostOptions hosts;
-  SlurmOptions slurm;
+  JobOptions jobs;
   bool fresh = false;
   bool restart = false;
   bool no_restart = false;
@@ -60,8 +60,8 @@ struct Requests {
 absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
   absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
   if (!hosts.ok()) return hosts.status();
-  absl::StatusOr<std::optional<fleet::SlurmPlan>> slurm =
-      options.slurm.Read(options.hosts.slots, options.hosts.worker);
+  absl::StatusOr<std::optional<fleet::JobPlan>> slurm =
+      options.jobs.Read(options.hosts.slots, options.hosts.worker);
   if (!slurm.ok()) return slurm.status();
   fleet::Request typed{options.settings, *std::move(hosts), *std::move(slurm)};
   if (options.restart || options.no_restart) typed.settings.restarts = options.restart;
@@ -74,8 +74,8 @@ absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
 
 // Several jobs may share a node, so only Slurm can give out its memory and its items.
 absl::Status KeepOfferFromJobs(fleet::Request& request) {
-  if (!request.slurm.has_value()) return absl::OkStatus();
-  fleet::WorkerSettings& worker = request.slurm->worker;
+  if (!request.jobs.has_value()) return absl::OkStatus();
+  fleet::WorkerSettings& worker = request.jobs->worker;
   const fleet::WorkerSettings typed =
       std::exchange(worker, worker.Without({"--offer", "--memory"}));
   if (typed == worker || !request.hosts.empty() || request.settings.workers > 0u) {
@@ -116,7 +116,7 @@ fleet::Plan PlanOf(const UpOptions& options, const fleet::Request& request) {
   fleet::Plan plan;
   fleet::Apply(request.settings, plan);
   plan.state = options.state;
-  plan.allocates = request.slurm.has_value();
+  plan.allocates = request.jobs.has_value();
   return plan;
 }
 
@@ -158,16 +158,16 @@ absl::Status ChooseKey(const fleet::ClusterRecord& record, const UpOptions& opti
 }
 
 // Jobs of a cluster that has moved would hold their nodes, and look for it at its old address.
-absl::Status PrepareSlurm(const fleet::ClusterRecord& record, const Requests& requests,
-                          const std::string& listen) {
-  if (!requests.all.slurm.has_value()) return absl::OkStatus();
+absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& requests,
+                         const std::string& listen) {
+  if (!requests.all.jobs.has_value()) return absl::OkStatus();
   const bool has_moved = !record.address().empty() && record.address() != listen;
   if (has_moved) {
-    if (absl::Status ended = EndSlurmJobs(record); !ended.ok()) return ended;
+    if (absl::Status ended = EndJobs(record); !ended.ok()) return ended;
   }
-  absl::Status recorded = RecordSlurm(record, *requests.all.slurm, listen);
+  absl::Status recorded = RecordJobs(record, *requests.all.jobs, listen);
   const bool is_unchanged = requests.state != fleet::ClusterState::kNone && !has_moved &&
-                            !requests.typed.slurm.has_value();
+                            !requests.typed.jobs.has_value();
   if (recorded.ok() || !is_unchanged) return recorded;
   Complain(recorded);  // the servers are needed also while Slurm is down
   return absl::OkStatus();
@@ -185,18 +185,18 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
                                       requests.all.settings, plan);
   if (status.ok()) status = ChooseKey(record, options, plan.key_file);
-  if (status.ok()) status = PrepareSlurm(record, requests, plan.listen);
+  if (status.ok()) status = PrepareJobs(record, requests, plan.listen);
   return status;
 }
 
-// StartHosts and RecordSlurm put the new hosts and jobs on record.
+// StartHosts and RecordJobs put the new hosts and jobs on record.
 absl::Status Remember(fleet::ClusterRecord& record, const Requests& requests) {
   absl::Status status = RecordSettings(record, requests.all.settings);
   for (const fleet::Host& host : requests.remembered.hosts) {
     if (!requests.is_fresh && fleet::FindHost(requests.all.hosts, host.name) != nullptr) continue;
     status.Update(record.DropHost(host.name));
   }
-  if (requests.remembered.slurm.has_value() && !requests.all.slurm.has_value()) ForgetSlurm(record);
+  if (requests.remembered.jobs.has_value() && !requests.all.jobs.has_value()) ForgetJobs(record);
   return status;
 }
 
@@ -347,7 +347,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       ->Range(0, kWorkersMax)
       ->Default("1, or 0 with a HOST or --slurm")
       ->ValueName("N");
-  options->slurm.AddTo(*up);
+  options->jobs.AddTo(*up);
   up->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
       ->Range(1, kSlotsPerWorkerMax)
       ->Default("one per CPU")
@@ -394,7 +394,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "Exit codes: 0 all workers are ready, 2 wrong usage, 5 no cluster is running, 6 the cluster "
       "is running, but hosts are missing, 128+N ended by signal N.";
   up->run = [&line, options] {
-    options->slurm.sbatch = line.command;
+    options->jobs.sbatch = line.command;
     return Up(*options);
   };
 }

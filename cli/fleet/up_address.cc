@@ -4,8 +4,8 @@
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
+#include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/launch/ports.h"
-#include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
@@ -56,7 +56,7 @@ bool CanListenAgain(const Address& last) {
 // A cluster for this machine alone moves if it gets its first hosts or jobs.
 bool StaysAt(const Address& last, const std::string& state, const fleet::Request& typed) {
   const bool gets_first_hosts =
-      (!typed.hosts.empty() && fleet::RecordedHosts(state).empty()) || typed.slurm.has_value();
+      (!typed.hosts.empty() && fleet::RecordedHosts(state).empty()) || typed.jobs.has_value();
   return typed.settings.place.empty() && !(gets_first_hosts && IsLocal(last));
 }
 
@@ -75,7 +75,7 @@ fleet::Place UsablePlace(const fleet::Request& request, const fleet::Request& ty
 absl::StatusOr<std::string> AddressSeenByWorkers(const fleet::Request& request,
                                                  const fleet::SshOptions& ssh) {
   if (!request.hosts.empty()) return fleet::AddressSeenBy(request.hosts, ssh, HooksOfCommand());
-  if (request.slurm.has_value()) return fleet::SlurmOf(*request.slurm).AddressSeenByNodes();
+  if (request.jobs.has_value()) return fleet::SlurmOf(*request.jobs).AddressSeenByNodes();
   return kLoopback;
 }
 

@@ -36,7 +36,7 @@ void SayForgotten(const fleet::Request& remembered, const fleet::Request& all) {
   std::erase_if(forgotten.hosts, [&all](const fleet::Host& host) {
     return fleet::FindHost(all.hosts, host.name) != nullptr;
   });
-  if (!all.slurm.has_value()) forgotten.slurm = remembered.slurm;
+  if (!all.jobs.has_value()) forgotten.jobs = remembered.jobs;
   if (all.settings.place.empty() && remembered.IsRemote()) {
     forgotten.settings.place = remembered.settings.place;
   }

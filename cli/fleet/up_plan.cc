@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -69,7 +69,7 @@ std::string ToJson(const std::vector<PlannedPart>& parts) {
 }  // namespace
 
 fleet::Request RememberedRequest(const std::string& state) {
-  return {fleet::RecordedSettings(state), fleet::RecordedHosts(state), RecordedSlurm(state)};
+  return {fleet::RecordedSettings(state), fleet::RecordedHosts(state), RecordedJobs(state)};
 }
 
 fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,

@@ -36,7 +36,7 @@ class DoctorFleet : public testing::Test {
     worker.mutable_offer()->set_memory_bytes(1 << 30);
   }
   void UseSlurm(const std::string& state, const std::string& reason) {
-    fleet::SlurmPlan& plan = facts_.slurm.emplace();
+    fleet::JobPlan& plan = facts_.jobs.emplace();
     plan.workers_max = 2;
     plan.job_time = Seconds(300);
     facts_.report = {{"0 workers"}, {{"7", state, "", reason}}, true, {}};
@@ -44,7 +44,7 @@ class DoctorFleet : public testing::Test {
   Findings Judge() const {
     Findings findings = earlier_;
     CheckRecord(facts_, "", findings);
-    CheckSlurm(facts_, findings);
+    CheckJobs(facts_, findings);
     CheckBatches(facts_, findings);
     return findings;
   }
@@ -132,16 +132,16 @@ TEST_F(DoctorFleet, ReportsATagThatSlurmJobsLack) {
   AddReadyWorker();
   UseSlurm("waiting", "Priority");
   batch().mutable_needs()->add_on()->add_any("ssd");
-  facts_.slurm->worker.options = {{"--tag", "big,ssd"}};
+  facts_.jobs->worker.options = {{"--tag", "big,ssd"}};
   EXPECT_EQ(Judge().ExitCode(), 0);
-  facts_.slurm->worker.options = {{"--tag", "big"}};
+  facts_.jobs->worker.options = {{"--tag", "big"}};
   EXPECT_THAT(Causes(), ElementsAre("unmet_need"));
 }
 
 TEST_F(DoctorFleet, AcceptsThatTheOnlySlurmJobHasTooLittleTimeLeft) {  // R168
   AddReadyWorker();
   UseSlurm("running", "");
-  facts_.slurm->workers_max = 1;
+  facts_.jobs->workers_max = 1;
   batch().set_startable(2);
   EXPECT_EQ(Judge().ExitCode(), 0);
   EXPECT_THAT(Judge().ToText(), HasSubstr("batch 1 gets a Slurm job when another one ends"));
@@ -175,7 +175,7 @@ TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
 
 TEST_F(DoctorFleet, AcceptsANormalWaitInSlurmsQueue) {
   UseSlurm("waiting", "Priority");
-  EXPECT_FALSE(IsSlurmReportBehind(facts_));
+  EXPECT_FALSE(IsJobReportBehind(facts_));
   EXPECT_EQ(Judge().ExitCode(), 0);
   EXPECT_THAT(Judge().ToText(), HasSubstr("job 7: waiting (Priority)"));
   batch().set_min_workers(3);
@@ -184,18 +184,18 @@ TEST_F(DoctorFleet, AcceptsANormalWaitInSlurmsQueue) {
 
 TEST_F(DoctorFleet, DoesNotPassABatchThatSlurmsReportDoesNotCoverYet) {
   UseSlurm("waiting", "");
-  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  EXPECT_TRUE(IsJobReportBehind(facts_));
   EXPECT_EQ(Judge().ExitCode(), 5);
   EXPECT_THAT(Judge().ToText(), Not(HasSubstr("No problem found")));
   facts_.report = {};
-  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  EXPECT_TRUE(IsJobReportBehind(facts_));
   EXPECT_THAT(Causes(), ElementsAre("no_worker"));
   UseSlurm("waiting", "Priority");
   batch().set_age_us(Seconds(5).count());
   batch().set_cost_us(Seconds(301).count());
-  EXPECT_TRUE(IsSlurmReportBehind(facts_));
+  EXPECT_TRUE(IsJobReportBehind(facts_));
   facts_.report.Add({"slurm_job_too_short", "too long", "a longer --time"}, true);
-  EXPECT_FALSE(IsSlurmReportBehind(facts_));
+  EXPECT_FALSE(IsJobReportBehind(facts_));
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
 }
 

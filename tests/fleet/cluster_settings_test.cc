@@ -16,8 +16,8 @@ Request OnHosts(const std::vector<std::string>& names) {
 
 Request InSlurm() {
   Request request;
-  request.slurm.emplace().job_time = Seconds(3600);
-  request.slurm->options = {"--partition=p1"};
+  request.jobs.emplace().job_time = Seconds(3600);
+  request.jobs->options = {"--partition=p1"};
   return request;
 }
 
@@ -55,10 +55,10 @@ TEST(ClusterSettings, KeepNewerOptionsWhereEarlierVersionsDoNotReadThem) {
   EXPECT_EQ(line, "n1 tag=ssd #newer: cache='/a #b' cache-size=9");
   EXPECT_EQ(ParseHost(line + " # a comment").value().value_or(Host()).worker, worker);
 
-  SlurmPlan slurm;
+  JobPlan slurm;
   slurm.worker = worker;
   EXPECT_EQ(slurm.Text().find("worker --cache"), std::string::npos);
-  EXPECT_EQ(SlurmPlan::Parse(slurm.Text()).worker, worker);
+  EXPECT_EQ(JobPlan::Parse(slurm.Text()).worker, worker);
 }
 
 TEST(ClusterSettings, CountTheWorkersOfAnEarlierVersion) {
@@ -94,7 +94,7 @@ TEST(Request, AddsHostsToAClusterAndReplacesThoseOfAnEndedOne) {
   first.settings.place.port = 22000;
   const Request added = NextUp(first, OnHosts({"n2", "n3"}), ClusterState::kStopped);
   EXPECT_EQ(added.hosts.size(), 3u);
-  EXPECT_TRUE(added.slurm.has_value());
+  EXPECT_TRUE(added.jobs.has_value());
   EXPECT_EQ(Described(NextUp(first, OnHosts({"n2", "n3"}), ClusterState::kNone)), "n2 n3");
 }
 
@@ -114,7 +114,7 @@ TEST(Request, GivesSlotsToAllWorkersUnlessItNamesSome) {
   typed.settings.slots = 5;
   const Request all = NextUp(first, typed, ClusterState::kNone);
   EXPECT_EQ(all.hosts[0].slots, 5u);
-  EXPECT_EQ(all.slurm->slots, 5u);
+  EXPECT_EQ(all.jobs->slots, 5u);
   typed.settings.workers = 1;
   EXPECT_EQ(NextUp(first, typed, ClusterState::kNone).hosts[0].slots, 2u);
 }

@@ -1,8 +1,8 @@
 // Tests how we explain the state, the reason and the log of a Slurm job to the user.
-#include "cli/fleet/slurm/slurm_job.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "cli/fleet/jobs/job.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -55,17 +55,17 @@ TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
   EXPECT_THAT(failure("BOOT_FAIL", {"/l"}).text, HasSubstr("BOOT_FAIL"));
 }
 
-TEST(SlurmReport, IsTheSameAfterItWasRead) {
-  SlurmReport report;
+TEST(JobReport, IsTheSameAfterItWasRead) {
+  JobReport report;
   report.jobs = {{"7_1", "running", "n1", ""}, {"7_2", "waiting", "", "Resources"}};
   report.Add({"slurm_held", "text", "fix"}, true);
-  EXPECT_EQ(SlurmReport::Parse(report.Text()), report);
+  EXPECT_EQ(JobReport::Parse(report.Text()), report);
   report.summary = {"job\ta\tb\tc\td\ne"};
-  EXPECT_EQ(SlurmReport::Parse(report.Text()).jobs, report.jobs);
+  EXPECT_EQ(JobReport::Parse(report.Text()).jobs, report.jobs);
 }
 
-TEST(SlurmReport, ReadsTheFileOfAnEarlierVersion) {
-  EXPECT_THAT(SlurmReport::Parse("2 workers\nno tasks\n").summary,
+TEST(JobReport, ReadsTheFileOfAnEarlierVersion) {
+  EXPECT_THAT(JobReport::Parse("2 workers\nno tasks\n").summary,
               ElementsAre("2 workers", "no tasks"));
 }
 

@@ -1,12 +1,11 @@
 // The calls of Slurm's commands. Scripts take their place.
-#include "cli/fleet/slurm/slurm.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 #include <filesystem>
 
+#include "cli/fleet/jobs/scheduler.h"
 #include "lib/command/shell_quote.h"
 #include "tests/os/temp_dir.h"
 

@@ -129,7 +129,7 @@ Request StillApplying(Request remembered, const Request& typed, ClusterState sta
   std::erase_if(remembered.hosts, [&typed](const Host& host) {
     return std::ranges::count(typed.hosts, host.name, &Host::name) > 0;
   });
-  if (replaces || typed.slurm.has_value()) remembered.slurm.reset();
+  if (replaces || typed.jobs.has_value()) remembered.jobs.reset();
   if (leaves_machine || typed.settings.workers.has_value()) kept.workers.reset();
   if (typed.settings.slots > 0) kept.slots = 0;
   kept.worker = kept.worker.KeptBeside(typed.settings.worker);
@@ -142,7 +142,7 @@ Request StillApplying(Request remembered, const Request& typed, ClusterState sta
 Request Combined(const Request& kept, const Request& typed) {
   Request both = kept;
   both.hosts.insert(both.hosts.begin(), typed.hosts.begin(), typed.hosts.end());
-  if (typed.slurm.has_value()) both.slurm = typed.slurm;
+  if (typed.jobs.has_value()) both.jobs = typed.jobs;
   ClusterSettings& settings = both.settings;
   settings.workers = typed.settings.workers.value_or(
       kept.settings.workers.value_or(DefaultWorkers(both.IsRemote())));
@@ -158,7 +158,7 @@ Request Combined(const Request& kept, const Request& typed) {
     workers.worker = workers.worker.With(wanted.worker);
   };
   std::ranges::for_each(both.hosts, apply);
-  if (both.slurm.has_value()) apply(*both.slurm);
+  if (both.jobs.has_value()) apply(*both.jobs);
   return both;
 }
 
@@ -174,7 +174,7 @@ std::string Describe(const Request& request, bool is_remote) {
   ClusterSettings settings = request.settings;
   if (settings.workers == DefaultWorkers(is_remote)) settings.workers.reset();
   words = WordsOf(settings);
-  if (const std::optional<SlurmPlan>& jobs = request.slurm; jobs.has_value()) {
+  if (const std::optional<JobPlan>& jobs = request.jobs; jobs.has_value()) {
     words.insert(words.end(), {"--slurm", "--time", FormatDuration(jobs->job_time), "--max-workers",
                                absl::StrCat(jobs->workers_max)});
     if (!jobs->options.empty()) words.emplace_back("--");

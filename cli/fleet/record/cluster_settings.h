@@ -10,10 +10,10 @@
 
 #include "absl/status/status.h"
 #include "cli/fleet/hosts/host.h"
+#include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/worker_settings.h"
-#include "cli/fleet/slurm/slurm_plan.h"
 
 namespace fanmill::fleet {
 
@@ -53,7 +53,7 @@ absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& 
 struct Request {
   ClusterSettings settings = {};
   std::vector<Host> hosts = {};
-  std::optional<SlurmPlan> slurm = {};
+  std::optional<JobPlan> jobs = {};
 
   bool IsRemote() const { return !hosts.empty() || slurm.has_value(); }
 };

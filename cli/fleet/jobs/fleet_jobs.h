@@ -1,7 +1,7 @@
 // The workers of a cluster that run as Slurm jobs: what `fanmill up`, `down` and `status` do about
 // them. `fanmill allocate` requests the jobs.
-#ifndef FANMILL_CLI_FLEET_SLURM_FLEET_SLURM_H_
-#define FANMILL_CLI_FLEET_SLURM_FLEET_SLURM_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_FLEET_JOBS_H_
+#define FANMILL_CLI_FLEET_JOBS_FLEET_JOBS_H_
 
 #include <cstdint>
 #include <optional>
@@ -11,17 +11,17 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/worker_settings.h"
-#include "cli/fleet/slurm/slurm_plan.h"
-#include "cli/fleet/slurm/slurm_report.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
 
-struct SlurmOptions {
+struct JobOptions {
   bool slurm = false;
   std::string job_time;  // as typed
   std::string idle_time = "5m";
@@ -33,45 +33,45 @@ struct SlurmOptions {
   void AddTo(CommandSpec& app);
   // Returns nothing without --slurm. `slots`: of each worker; 0: as the options for sbatch say.
   // Prints a notice for each setting that the jobs do not get.
-  absl::StatusOr<std::optional<fleet::SlurmPlan>> Read(uint32_t slots,
-                                                       const fleet::WorkerSettings& worker) const;
+  absl::StatusOr<std::optional<fleet::JobPlan>> Read(uint32_t slots,
+                                                     const fleet::WorkerSettings& worker) const;
 };
 
 // Returns the request of the last `fanmill up --slurm`, also after `fanmill down`. Returns nullopt
 // if there is none.
-std::optional<fleet::SlurmPlan> RecordedSlurm(const std::string& state);
+std::optional<fleet::JobPlan> RecordedJobs(const std::string& state);
 
 // Checks the request, which may be the recorded one, and puts it on record for `fanmill allocate`.
 // Jobs of an earlier, different request are cancelled if they still wait. Stops `fanmill allocate`
 // if it has to start again. `controller`: where it listens.
-absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan plan,
-                         const std::string& controller);
+absl::Status RecordJobs(const fleet::ClusterRecord& record, fleet::JobPlan plan,
+                        const std::string& controller);
 
 // Requests no more jobs, and cancels those that wait.
-void StopSlurmRequests(const fleet::ClusterRecord& record);
+void StopJobRequests(const fleet::ClusterRecord& record);
 // Cancels all jobs of the cluster, moves their logs into its log folder, and deletes their copy of
 // the key. The request stays on record. An error says what may be left.
-absl::Status EndSlurmJobs(const fleet::ClusterRecord& record);
-// Deletes the request. REQUIRES: EndSlurmJobs has succeeded.
-void ForgetSlurm(const fleet::ClusterRecord& record);
+absl::Status EndJobs(const fleet::ClusterRecord& record);
+// Deletes the request. REQUIRES: EndJobs has succeeded.
+void ForgetJobs(const fleet::ClusterRecord& record);
 
 // In the following, `controller` is the address as typed. The results are empty if that cluster
 // uses no Slurm jobs, or is not the user's own. They are a few seconds old, and Slurm's states up
 // to 30 s.
 
-std::optional<fleet::SlurmPlan> SlurmPlanOf(const std::string& controller);
-fleet::SlurmReport SlurmReportOf(const std::string& controller);
+std::optional<fleet::JobPlan> JobPlanOf(const std::string& controller);
+fleet::JobReport JobReportOf(const std::string& controller);
 // Returns the report's summary and a line for each job.
-std::string SlurmStatus(const std::string& controller);
+std::string JobStatus(const std::string& controller);
 
 // Returns the reason why a batch waits. If Fanmill itself starts the workers, as Slurm jobs or on
 // hosts, a lack of workers gets the advice for that kind of cluster.
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
 // Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
-class SlurmNotices {
+class JobNotices {
  public:
-  explicit SlurmNotices(std::string controller) : controller_(std::move(controller)) {}
+  explicit JobNotices(std::string controller) : controller_(std::move(controller)) {}
 
   // Reads the report at most once a second, so the caller may call it for each result.
   void Update();
@@ -84,4 +84,4 @@ class SlurmNotices {
 
 }  // namespace fanmill::cli
 
-#endif  // FANMILL_CLI_FLEET_SLURM_FLEET_SLURM_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_FLEET_JOBS_H_

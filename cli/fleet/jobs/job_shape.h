@@ -1,7 +1,7 @@
 // JobShape: the CPUs, the memory and the GPUs of one task. The jobs for such tasks request a
 // multiple of them, and their comment records the shape. Pure.
-#ifndef FANMILL_CLI_FLEET_SLURM_JOB_SHAPE_H_
-#define FANMILL_CLI_FLEET_SLURM_JOB_SHAPE_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_JOB_SHAPE_H_
+#define FANMILL_CLI_FLEET_JOBS_JOB_SHAPE_H_
 
 #include <compare>
 #include <cstdint>
@@ -34,4 +34,4 @@ struct JobShape {
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_JOB_SHAPE_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_JOB_SHAPE_H_

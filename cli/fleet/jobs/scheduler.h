@@ -1,7 +1,7 @@
 // Slurm: the jobs of one cluster, through the commands sbatch, squeue and scancel. All jobs of the
 // cluster have the same name, so that no record of them is needed.
-#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_H_
-#define FANMILL_CLI_FLEET_SLURM_SLURM_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_SCHEDULER_H_
+#define FANMILL_CLI_FLEET_JOBS_SCHEDULER_H_
 
 #include <cstdint>
 #include <string>
@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/fleet/slurm/slurm_job.h"
+#include "cli/fleet/jobs/job.h"
 
 namespace fanmill::fleet {
 
@@ -62,4 +62,4 @@ class Slurm {
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_SCHEDULER_H_

@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/slurm_plan.h"
+#include "cli/fleet/jobs/job_plan.h"
 
 #include <unistd.h>
 
@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/program_folder.h"
+#include "cli/fleet/jobs/demand.h"
+#include "cli/fleet/jobs/slurm_options.h"
 #include "cli/fleet/record/record_file.h"
-#include "cli/fleet/slurm/demand.h"
-#include "cli/fleet/slurm/slurm_options.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
@@ -77,7 +77,7 @@ std::string Unescaped(const std::string& text) {
 }
 
 // Returns the CPUs that Fanmill requests for a job, or 0 if it leaves them to the user or to Slurm.
-uint32_t CpusToRequest(const SlurmPlan& plan, const SbatchChoices& choices, const JobShape& shape,
+uint32_t CpusToRequest(const JobPlan& plan, const SbatchChoices& choices, const JobShape& shape,
                        uint32_t tasks) {
   const bool has_gpus = shape.gpus > 0 || choices.has_gpus;
   if (choices.has_cpus_per_gpu && has_gpus) return 0;
@@ -85,7 +85,7 @@ uint32_t CpusToRequest(const SlurmPlan& plan, const SbatchChoices& choices, cons
   return choices.has_cpus ? 0 : shape.cpus * tasks;
 }
 
-std::vector<std::string> SbatchOptionsOf(const SlurmPlan& plan, const SbatchChoices& choices,
+std::vector<std::string> SbatchOptionsOf(const JobPlan& plan, const SbatchChoices& choices,
                                          const JobShape& shape, uint32_t tasks) {
   std::vector<std::string> options;
   if (const uint32_t cpus = CpusToRequest(plan, choices, shape, tasks); cpus > 0) {
@@ -105,7 +105,7 @@ std::vector<std::string> SbatchOptionsOf(const SlurmPlan& plan, const SbatchChoi
 
 }  // namespace
 
-std::string SlurmPlan::Text() const {
+std::string JobPlan::Text() const {
   std::string text = absl::StrCat("cluster ", cluster, "\nshared ", shared, "\ntime ",
                                   FormatDuration(job_time), "\nidle ", FormatDuration(idle_time),
                                   "\nworkers ", workers_max, "\nslots ", slots, "\n");
@@ -119,8 +119,8 @@ std::string SlurmPlan::Text() const {
   return text;
 }
 
-SlurmPlan SlurmPlan::Parse(const std::string& text) {
-  SlurmPlan plan;
+JobPlan JobPlan::Parse(const std::string& text) {
+  JobPlan plan;
   const std::vector<std::string> lines = absl::StrSplit(text, '\n');
   for (const std::string& line : lines) {
     const std::pair<std::string, std::string> words = absl::StrSplit(line, absl::MaxSplits(' ', 1));
@@ -139,18 +139,18 @@ SlurmPlan SlurmPlan::Parse(const std::string& text) {
   return plan;
 }
 
-Slurm SlurmOf(const SlurmPlan& plan) {
+Slurm SlurmOf(const JobPlan& plan) {
   return {plan.JobName(), plan.variables, {plan.directory, plan.shared}};
 }
 
-uint32_t TasksPerJob(const SlurmPlan& plan, const JobShape& shape) {
+uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape) {
   const uint32_t slots =
       plan.slots > 0 ? plan.slots : SbatchChoicesIn(plan.options, plan.variables).cpus;
   return std::max(std::min(slots, kSlotsPerWorkerMax) / shape.cpus, 1u);
 }
 
 // The worker takes the place of the shell, so that it receives Slurm's SIGTERM.
-SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program,
+SlurmJobs JobsOf(const JobPlan& plan, const std::string& controller, const std::string& program,
                  const JobShape& shape, uint32_t tasks) {
   std::vector<std::string> worker = {program,
                                      "--controller",
@@ -190,7 +190,7 @@ absl::Status MakeSharedDirectory(const std::string& path) {
   return MakeOwnDirectory(path, MadeFor::kAnything, "shared");
 }
 
-absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::string& key_file,
+absl::StatusOr<std::string> PrepareNodes(const JobPlan& plan, const std::string& key_file,
                                          const std::string& worker_executable) {
   if (absl::Status own = MakeSharedDirectory(plan.shared); !own.ok()) return own;
   if (absl::Status own = MakeSharedDirectory(plan.JobFolder()); !own.ok()) return own;
@@ -202,7 +202,7 @@ absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::strin
   return UnpackWorker(plan.shared, worker_executable);
 }
 
-void CloseJobFolder(const SlurmPlan& plan, const std::string& log_folder) {
+void CloseJobFolder(const JobPlan& plan, const std::string& log_folder) {
   namespace fs = std::filesystem;
   std::error_code error;
   for (fs::directory_iterator file(plan.JobFolder(), error); !error && file != fs::end(file);

@@ -1,7 +1,7 @@
 // DemandCounter: decides for each shape how many more tasks should run at once, and which batches
 // get no Slurm jobs. It does not consider --max-workers, nor the jobs in the queue. Pure.
-#ifndef FANMILL_CLI_FLEET_SLURM_DEMAND_H_
-#define FANMILL_CLI_FLEET_SLURM_DEMAND_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_DEMAND_H_
+#define FANMILL_CLI_FLEET_JOBS_DEMAND_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/fleet/slurm/job_shape.h"
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "cli/fleet/jobs/job_shape.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 #include "lib/core/suits.h"
@@ -89,4 +89,4 @@ class DemandCounter {
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_DEMAND_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_DEMAND_H_

@@ -1,12 +1,12 @@
 // Job: one job as Slurm lists it, and what its state, reason and log mean for the user. Pure.
-#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_JOB_H_
-#define FANMILL_CLI_FLEET_SLURM_SLURM_JOB_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_JOB_H_
+#define FANMILL_CLI_FLEET_JOBS_JOB_H_
 
 #include <optional>
 #include <string>
 
-#include "cli/fleet/slurm/job_shape.h"
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "cli/fleet/jobs/job_shape.h"
 
 namespace fanmill::fleet {
 
@@ -45,4 +45,4 @@ Problem FailureOf(const Job& job, const JobLog& log, const std::string& controll
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_JOB_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_JOB_H_

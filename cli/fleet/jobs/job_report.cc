@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/job_report.h"
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -22,7 +22,7 @@ std::string ReportedJob::Line() const {
                       reason.empty() ? "" : " (" + reason + ")");
 }
 
-void SlurmReport::Add(const Problem& problem, bool blocks) {
+void JobReport::Add(const Problem& problem, bool blocks) {
   summary.push_back(problem.text);
   summary.push_back("  fix: " + problem.advice);
   if (!blocks) return;
@@ -30,7 +30,7 @@ void SlurmReport::Add(const Problem& problem, bool blocks) {
   problems.push_back(problem);
 }
 
-std::string SlurmReport::Text() const {
+std::string JobReport::Text() const {
   std::string text;
   for (const std::string& line : summary) text += ReportLine({line});
   for (const ReportedJob& job : jobs) {
@@ -43,8 +43,8 @@ std::string SlurmReport::Text() const {
   return text;
 }
 
-SlurmReport SlurmReport::Parse(const std::string& text) {
-  SlurmReport report;
+JobReport JobReport::Parse(const std::string& text) {
+  JobReport report;
   const std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
   for (const std::string& line : lines) {
     const std::vector<std::string> fields = absl::StrSplit(line, '\t');

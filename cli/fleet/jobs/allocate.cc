@@ -16,12 +16,12 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/jobs/allocation.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
-#include "cli/fleet/slurm/allocation.h"
-#include "cli/fleet/slurm/fleet_slurm.h"
-#include "cli/fleet/slurm/slurm.h"
-#include "cli/fleet/slurm/slurm_plan.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
@@ -40,7 +40,7 @@ constexpr int kBatchesOfQuickLookMax = 1000;  // a longer list costs the control
 constexpr size_t kLogBytesShown = 300;
 constexpr size_t kJobLogLinesRead = 50;
 
-fleet::JobLog ReadJobLog(const fleet::SlurmPlan& plan, const std::string& job) {
+fleet::JobLog ReadJobLog(const fleet::JobPlan& plan, const std::string& job) {
   const std::string path = plan.LogOf(job);
   return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
 }
@@ -58,7 +58,7 @@ std::string FixForRefusal(const fleet::JobShape& shape) {
 // Carries out what an Allocation decides.
 class Allocator {
  public:
-  Allocator(fleet::SlurmPlan plan, std::string state, ClusterOptions cluster)
+  Allocator(fleet::JobPlan plan, std::string state, ClusterOptions cluster)
       : plan_(std::move(plan)),
         state_(std::move(state)),
         cluster_(std::move(cluster)),
@@ -76,7 +76,7 @@ class Allocator {
       absl::StatusOr<std::vector<fleet::Job>> jobs = slurm_.Queue();
       // Without the queue, it could request jobs that exist already.
       if (!jobs.ok()) {
-        fleet::SlurmReport report = allocation_.Report(Now());
+        fleet::JobReport report = allocation_.Report(Now());
         report.Add({"slurm_silent", std::string(jobs.status().message()),
                     "check that squeue works on this machine; Fanmill retries every 30 s"},
                    true);
@@ -93,7 +93,7 @@ class Allocator {
     if (!step.drain.empty()) Drain(cluster, status->members(), step.drain);
     // The queue shows whether the submission has really failed.
     if (step.submit > 0 && !Submit(step)) return Duration{0};
-    const fleet::SlurmReport report = allocation_.Report(Now());
+    const fleet::JobReport report = allocation_.Report(Now());
     Write(report);
     const bool is_quick = report.is_awaited && status->batches_size() <= kBatchesOfQuickLookMax;
     return is_quick ? kLookEveryIfAwaited : kLookEvery;
@@ -167,15 +167,15 @@ class Allocator {
   }
 
   // For `fanmill status`.
-  void Write(const fleet::SlurmReport& report) {
+  void Write(const fleet::JobReport& report) {
     const std::string text = report.Text();
     if (text == reported_) return;
     const absl::Status written =
-        ReplaceFile(absl::StrCat(state_, "/", fleet::kSlurmStatusFile), text, false);
+        ReplaceFile(absl::StrCat(state_, "/", fleet::kJobStatusFile), text, false);
     if (written.ok()) reported_ = text;
   }
 
-  const fleet::SlurmPlan plan_;
+  const fleet::JobPlan plan_;
   const std::string state_;
   const ClusterOptions cluster_;
   const fleet::Slurm slurm_;
@@ -188,7 +188,7 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
   CommonFlags flags;
   flags.program = "fanmill-allocate";
   StartLogging(flags);
-  const std::optional<fleet::SlurmPlan> plan = RecordedSlurm(state);
+  const std::optional<fleet::JobPlan> plan = RecordedJobs(state);
   if (!plan.has_value()) {
     Say(absl::StrCat("no Slurm jobs are requested for the cluster in ", state,
                      "; to request some: fanmill up --slurm --time 4h"));

@@ -1,11 +1,11 @@
-// SlurmPlan: the request of `fanmill up --slurm`, and the jobs that follow from it. The cluster's
+// JobPlan: the request of `fanmill up --slurm`, and the jobs that follow from it. The cluster's
 // directory keeps it, so that `fanmill allocate` can start again at any time.
 //
 // Slurm stores the scripts and environments of jobs. They contain the path of the cluster's key,
 // never the key. Key, worker program and logs lie in a folder that the compute nodes share with
 // this machine.
-#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_PLAN_H_
-#define FANMILL_CLI_FLEET_SLURM_SLURM_PLAN_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_JOB_PLAN_H_
+#define FANMILL_CLI_FLEET_JOBS_JOB_PLAN_H_
 
 #include <cstdint>
 #include <string>
@@ -13,14 +13,14 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cli/fleet/jobs/job_shape.h"
+#include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/record/worker_settings.h"
-#include "cli/fleet/slurm/job_shape.h"
-#include "cli/fleet/slurm/slurm.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::fleet {
 
-struct SlurmPlan {
+struct JobPlan {
   std::string cluster;    // ClusterRecord::Id
   std::string shared;     // a folder that all nodes see
   Duration job_time{0};   // the time limit of a job
@@ -34,7 +34,7 @@ struct SlurmPlan {
 
   // A line for each value. REQUIRES: `shared` and `options` contain no line break.
   std::string Text() const;
-  static SlurmPlan Parse(const std::string& text);
+  static JobPlan Parse(const std::string& text);
 
   std::string JobName() const { return "fanmill-" + cluster; }
   // Holds the key and the logs.
@@ -44,17 +44,17 @@ struct SlurmPlan {
 };
 
 // In the cluster's directory.
-inline constexpr char kSlurmPlanFile[] = "slurm";
-inline constexpr char kSlurmStatusFile[] = "slurm.status";
+inline constexpr char kJobPlanFile[] = "slurm";
+inline constexpr char kJobStatusFile[] = "slurm.status";
 
-Slurm SlurmOf(const SlurmPlan& plan);
+Slurm SlurmOf(const JobPlan& plan);
 
 // Returns the number of tasks of this shape that fit into the slots of a job, at least 1.
-uint32_t TasksPerJob(const SlurmPlan& plan, const JobShape& shape);
+uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape);
 
 // `program`: the worker as the nodes see it. Each job has room for `tasks` of the shape. A job of
 // the plain shape always has the slots of the plan.
-SlurmJobs JobsOf(const SlurmPlan& plan, const std::string& controller, const std::string& program,
+SlurmJobs JobsOf(const JobPlan& plan, const std::string& controller, const std::string& program,
                  const JobShape& shape = {}, uint32_t tasks = 1);
 
 // Works like MakeOwnDirectory, but its errors name --shared.
@@ -62,12 +62,12 @@ absl::Status MakeSharedDirectory(const std::string& path);
 
 // Puts what the jobs need into the shared folder. Returns the worker program there. `key_file`: of
 // the cluster, or empty.
-absl::StatusOr<std::string> PrepareNodes(const SlurmPlan& plan, const std::string& key_file,
+absl::StatusOr<std::string> PrepareNodes(const JobPlan& plan, const std::string& key_file,
                                          const std::string& worker_executable);
 
 // Moves the log of each job to `log_folder`/job-ID.log, and deletes the job folder with the key.
-void CloseJobFolder(const SlurmPlan& plan, const std::string& log_folder);
+void CloseJobFolder(const JobPlan& plan, const std::string& log_folder);
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_PLAN_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_JOB_PLAN_H_

@@ -1,7 +1,7 @@
-// SlurmReport: what `fanmill allocate` knows about the cluster's jobs. It keeps the report in a
+// JobReport: what `fanmill allocate` knows about the cluster's jobs. It keeps the report in a
 // file, so that other commands show it without a request to Slurm.
-#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_
-#define FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_JOB_REPORT_H_
+#define FANMILL_CLI_FLEET_JOBS_JOB_REPORT_H_
 
 #include <string>
 #include <vector>
@@ -22,7 +22,7 @@ struct ReportedJob {
   bool operator==(const ReportedJob&) const = default;
 };
 
-struct SlurmReport {
+struct JobReport {
   std::vector<std::string> summary;  // lines: the number of jobs, and why there are no more
   std::vector<ReportedJob> jobs;     // those in Slurm's queue, then the last ones that failed
   bool is_awaited = false;           // a batch cannot go on without a further job
@@ -33,11 +33,11 @@ struct SlurmReport {
 
   // The file has the lines of the summary, and other lines whose fields are separated by tabs.
   std::string Text() const;
-  static SlurmReport Parse(const std::string& text);
+  static JobReport Parse(const std::string& text);
 
-  bool operator==(const SlurmReport&) const = default;
+  bool operator==(const JobReport&) const = default;
 };
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_REPORT_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_JOB_REPORT_H_

@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/job_shape.h"
+#include "cli/fleet/jobs/job_shape.h"
 
 #include <string>
 #include <utility>

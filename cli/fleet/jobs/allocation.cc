@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/allocation.h"
+#include "cli/fleet/jobs/allocation.h"
 
 #include <algorithm>
 #include <tuple>

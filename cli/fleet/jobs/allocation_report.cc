@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/fleet/slurm/allocation.h"
+#include "cli/fleet/jobs/allocation.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 
@@ -45,8 +45,8 @@ std::string ShapeLabel(const JobShape& shape) {
 
 }  // namespace
 
-SlurmReport Allocation::Report(Instant now) const {
-  SlurmReport report;
+JobReport Allocation::Report(Instant now) const {
+  JobReport report;
   std::map<JobShape, std::vector<ReportedJob>> jobs;
   std::map<JobShape, std::map<std::string, Problem>> obstacles;  // the first of each cause
   for (const auto& [id, known] : jobs_) {

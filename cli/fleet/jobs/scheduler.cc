@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/slurm.h"
+#include "cli/fleet/jobs/scheduler.h"
 
 #include <unistd.h>
 
@@ -12,7 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "cli/fleet/slurm/slurm_options.h"
+#include "cli/fleet/jobs/slurm_options.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"

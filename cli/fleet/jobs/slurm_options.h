@@ -1,7 +1,7 @@
 // The user's settings for Slurm: times, options for sbatch, and variables. Each setting reaches the
 // jobs, or the user gets a message. Pure.
-#ifndef FANMILL_CLI_FLEET_SLURM_SLURM_OPTIONS_H_
-#define FANMILL_CLI_FLEET_SLURM_SLURM_OPTIONS_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_SLURM_OPTIONS_H_
+#define FANMILL_CLI_FLEET_JOBS_SLURM_OPTIONS_H_
 
 #include <cstdint>
 #include <optional>
@@ -51,4 +51,4 @@ bool IsWithheldFromSlurm(const std::string& name);
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_SLURM_OPTIONS_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_SLURM_OPTIONS_H_

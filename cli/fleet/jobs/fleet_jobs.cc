@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/fleet_slurm.h"
+#include "cli/fleet/jobs/fleet_jobs.h"
 
 #include <unistd.h>
 
@@ -13,9 +13,9 @@
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/jobs/slurm_options.h"
 #include "cli/fleet/launch/launch.h"
 #include "cli/fleet/record/record_file.h"
-#include "cli/fleet/slurm/slurm_options.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
@@ -31,16 +31,16 @@ namespace {
 constexpr uint32_t kSlurmWorkersMax = 5000;
 constexpr Duration kJobTimeMin = Seconds(300);
 constexpr Duration kAllocateEndPatience = Seconds(5);
-constexpr Duration kSlurmNoticeEvery = Seconds(1);
+constexpr Duration kJobNoticeEvery = Seconds(1);
 
 absl::Status Refused(const std::string& why) { return absl::InvalidArgumentError(why); }
 
 std::string PlanFileIn(const std::string& state) {
-  return absl::StrCat(state, "/", fleet::kSlurmPlanFile);
+  return absl::StrCat(state, "/", fleet::kJobPlanFile);
 }
 
 std::string ReportFileIn(const std::string& state) {
-  return absl::StrCat(state, "/", fleet::kSlurmStatusFile);
+  return absl::StrCat(state, "/", fleet::kJobStatusFile);
 }
 
 std::string IsSlurmTime(const std::string& typed) {
@@ -75,7 +75,7 @@ absl::StatusOr<std::string> SharedFolderOf(const std::string& typed) {
                               "with --shared DIR"));
 }
 
-absl::Status CheckNodesReach(const fleet::SlurmPlan& plan, const std::string& controller) {
+absl::Status CheckNodesReach(const fleet::JobPlan& plan, const std::string& controller) {
   const absl::StatusOr<Address> address = ParseAddress(controller, kControlPort);
   if (!address.ok() || !IsLocal(*address)) return address.status();
   return CheckSeenAsLocal(*address, fleet::SlurmOf(plan).AddressSeenByNodes(),
@@ -84,7 +84,7 @@ absl::Status CheckNodesReach(const fleet::SlurmPlan& plan, const std::string& co
 }
 
 // A plain `fanmill up` may run in a shell with other variables than the recorded ones.
-void SayUnusedVariables(const fleet::SlurmPlan& plan) {
+void SayUnusedVariables(const fleet::JobPlan& plan) {
   const absl::StatusOr<fleet::SlurmVariables> current = fleet::SlurmVariablesOf(ProcessVariables());
   if (!current.ok()) return;
   for (const std::string& variable : current->settings) {
@@ -109,7 +109,7 @@ void StopAllocate(const fleet::ClusterRecord& record) {
 
 }  // namespace
 
-void SlurmOptions::AddTo(CommandSpec& app) {
+void JobOptions::AddTo(CommandSpec& app) {
   auto* const flag = app.AddFlag(
       "--slurm", slurm,
       "run workers as Slurm jobs, which are submitted while tasks wait. Options behind -- go to "
@@ -142,12 +142,12 @@ void SlurmOptions::AddTo(CommandSpec& app) {
       ->Usage("[-- SBATCH_OPTION...]");
 }
 
-absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(
+absl::StatusOr<std::optional<fleet::JobPlan>> JobOptions::Read(
     uint32_t slots, const fleet::WorkerSettings& worker) const {
   if (!slurm && sbatch.empty()) return std::nullopt;
   if (!slurm) return Refused("the words behind -- are options for sbatch, and need --slurm");
   if (absl::Status usable = fleet::CheckSbatchOptions(sbatch); !usable.ok()) return usable;
-  fleet::SlurmPlan plan;
+  fleet::JobPlan plan;
   plan.job_time = ReadSlurmTime("--time", job_time);
   if (plan.job_time < kJobTimeMin) {
     return Refused("--slurm needs the time limit of a job, at least 5m; for example: --time 4h");
@@ -170,14 +170,14 @@ absl::StatusOr<std::optional<fleet::SlurmPlan>> SlurmOptions::Read(
   return plan;
 }
 
-std::optional<fleet::SlurmPlan> RecordedSlurm(const std::string& state) {
+std::optional<fleet::JobPlan> RecordedJobs(const std::string& state) {
   const std::string text = fleet::RecordText(PlanFileIn(state));
   if (text.empty()) return std::nullopt;
-  return fleet::SlurmPlan::Parse(text);
+  return fleet::JobPlan::Parse(text);
 }
 
-absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan plan,
-                         const std::string& controller) {
+absl::Status RecordJobs(const fleet::ClusterRecord& record, fleet::JobPlan plan,
+                        const std::string& controller) {
   absl::StatusOr<std::string> id = record.Id();
   if (!id.ok()) return id.status();
   plan.cluster = *std::move(id);
@@ -192,10 +192,10 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
   } else if (!accepted.ok()) {
     return accepted;
   }
-  if (std::optional<fleet::SlurmPlan> old = RecordedSlurm(record.state())) {
+  if (std::optional<fleet::JobPlan> old = RecordedJobs(record.state())) {
     const bool has_moved = std::exchange(old->directory, plan.directory) != plan.directory;
     // After a failure, a new process retries at once.
-    const auto report = fleet::SlurmReport::Parse(fleet::RecordText(ReportFileIn(record.state())));
+    const auto report = fleet::JobReport::Parse(fleet::RecordText(ReportFileIn(record.state())));
     const bool has_failed =
         !report.problems.empty() ||
         std::ranges::count(report.jobs, "failed", &fleet::ReportedJob::state) > 0;
@@ -203,7 +203,7 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
       if (fleet::IsRunning(record.processes(), fleet::kAllocate)) {
         Say("the new Slurm options apply to new jobs; running jobs keep the earlier ones");
       }
-      StopSlurmRequests(record);
+      StopJobRequests(record);
       if (old->JobFolder() != plan.JobFolder()) fleet::CloseJobFolder(*old, record.LogFolder());
     } else if (has_moved || has_failed) {
       StopAllocate(record);  // waiting jobs keep their place in the queue
@@ -212,16 +212,16 @@ absl::Status RecordSlurm(const fleet::ClusterRecord& record, fleet::SlurmPlan pl
   return ReplaceFile(PlanFileIn(record.state()), plan.Text(), false);
 }
 
-void StopSlurmRequests(const fleet::ClusterRecord& record) {
-  const std::optional<fleet::SlurmPlan> plan = RecordedSlurm(record.state());
+void StopJobRequests(const fleet::ClusterRecord& record) {
+  const std::optional<fleet::JobPlan> plan = RecordedJobs(record.state());
   if (!plan.has_value()) return;
   StopAllocate(record);
   const absl::Status cancelled = fleet::SlurmOf(*plan).CancelAllWaiting();
   if (!cancelled.ok()) Complain(cancelled);
 }
 
-absl::Status EndSlurmJobs(const fleet::ClusterRecord& record) {
-  const std::optional<fleet::SlurmPlan> plan = RecordedSlurm(record.state());
+absl::Status EndJobs(const fleet::ClusterRecord& record) {
+  const std::optional<fleet::JobPlan> plan = RecordedJobs(record.state());
   if (!plan.has_value()) return absl::OkStatus();
   absl::Status cancelled = fleet::SlurmOf(*plan).CancelAll();
   fleet::CloseJobFolder(*plan, record.LogFolder());
@@ -231,22 +231,22 @@ absl::Status EndSlurmJobs(const fleet::ClusterRecord& record) {
       ". To cancel them later: fanmill down, or scancel --name=", plan->JobName()));
 }
 
-void ForgetSlurm(const fleet::ClusterRecord& record) {
+void ForgetJobs(const fleet::ClusterRecord& record) {
   unlink(PlanFileIn(record.state()).c_str());
   unlink(ReportFileIn(record.state()).c_str());
 }
 
-std::optional<fleet::SlurmPlan> SlurmPlanOf(const std::string& controller) {
+std::optional<fleet::JobPlan> JobPlanOf(const std::string& controller) {
   const std::string state = OwnState();
-  std::optional<fleet::SlurmPlan> plan = RecordedSlurm(state);
+  std::optional<fleet::JobPlan> plan = RecordedJobs(state);
   if (plan.has_value() && !fleet::IsRecordedController(state, controller)) return std::nullopt;
   return plan;
 }
 
-fleet::SlurmReport SlurmReportOf(const std::string& controller) {
-  if (!SlurmPlanOf(controller).has_value()) return {};
+fleet::JobReport JobReportOf(const std::string& controller) {
+  if (!JobPlanOf(controller).has_value()) return {};
   const std::string state = OwnState();
-  fleet::SlurmReport report;
+  fleet::JobReport report;
   // Another login node sees the report, but none of the processes.
   const std::vector<fleet::RecordedProcess> processes = fleet::RecordedProcesses(state);
   if (fleet::IsRunning(processes, "controller") && !fleet::IsRunning(processes, fleet::kAllocate)) {
@@ -255,13 +255,13 @@ fleet::SlurmReport SlurmReportOf(const std::string& controller) {
                true);
     return report;
   }
-  report = fleet::SlurmReport::Parse(fleet::RecordText(ReportFileIn(state)));
+  report = fleet::JobReport::Parse(fleet::RecordText(ReportFileIn(state)));
   if (report.summary.empty()) report.summary = {"starting"};
   return report;
 }
 
-std::string SlurmStatus(const std::string& controller) {
-  const fleet::SlurmReport report = SlurmReportOf(controller);
+std::string JobStatus(const std::string& controller) {
+  const fleet::JobReport report = JobReportOf(controller);
   std::string text;
   for (const std::string& line : report.summary) absl::StrAppend(&text, line, "\n");
   for (const fleet::ReportedJob& job : report.jobs) absl::StrAppend(&text, job.Line(), "\n");
@@ -271,7 +271,7 @@ std::string SlurmStatus(const std::string& controller) {
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch) {
   const std::string& waiting = batch.waiting();
   if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
-  if (SlurmPlanOf(controller).has_value()) return waiting + "; workers run as Slurm jobs";
+  if (JobPlanOf(controller).has_value()) return waiting + "; workers run as Slurm jobs";
   const std::string state = OwnState();
   if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {
     return waiting;
@@ -279,12 +279,12 @@ std::string WaitingInFleet(const std::string& controller, const pb::BatchProgres
   return waiting + "; to find the cause: fanmill doctor";
 }
 
-void SlurmNotices::Update() {
+void JobNotices::Update() {
   const Instant now = Now();
   if (due_.has_value() && now < *due_) return;
   // The first call only starts the clock, so that a short batch reads no file.
-  if (!std::exchange(due_, After(now, kSlurmNoticeEvery)).has_value()) return;
-  const fleet::SlurmReport report = SlurmReportOf(controller_);
+  if (!std::exchange(due_, After(now, kJobNoticeEvery)).has_value()) return;
+  const fleet::JobReport report = JobReportOf(controller_);
   if (!report.is_awaited || !printed_.IsNew(absl::StrJoin(report.summary, "\n"))) return;
   for (const std::string& line : report.summary) Say("Slurm: " + line);
 }

@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/slurm_job.h"
+#include "cli/fleet/jobs/job.h"
 
 #include <algorithm>
 #include <initializer_list>

@@ -1,5 +1,5 @@
 // The request for Slurm jobs as a file, and as what sbatch gets.
-#include "cli/fleet/slurm/slurm_plan.h"
+#include "cli/fleet/jobs/job_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -20,8 +20,8 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-SlurmPlan MakePlan(const std::string& shared) {
-  SlurmPlan plan;
+JobPlan MakePlan(const std::string& shared) {
+  JobPlan plan;
   plan.cluster = "00c0ffee";
   plan.shared = shared;
   plan.job_time = Seconds(14'400);
@@ -32,12 +32,12 @@ SlurmPlan MakePlan(const std::string& shared) {
   return plan;
 }
 
-TEST(SlurmPlan, IsTheSameAfterItWasRead) {
-  SlurmPlan plan = MakePlan("/home/my user");
+TEST(JobPlan, IsTheSameAfterItWasRead) {
+  JobPlan plan = MakePlan("/home/my user");
   plan.variables = {"SBATCH_ACCOUNT=a\nslots 1"};
   plan.directory = "/a\\n";
   plan.worker = {"module load x\n. 'my env'", {{"--tool", "a=b \"c\""}}};
-  const SlurmPlan read = SlurmPlan::Parse(plan.Text());
+  const JobPlan read = JobPlan::Parse(plan.Text());
   EXPECT_EQ(read.Text(), plan.Text());
   EXPECT_EQ(read.shared, "/home/my user");
   EXPECT_EQ(read.job_time, plan.job_time);
@@ -48,15 +48,15 @@ TEST(SlurmPlan, IsTheSameAfterItWasRead) {
   EXPECT_EQ(read.worker.options, plan.worker.options);
 }
 
-TEST(SlurmPlan, ReadsTheFileOfAnEarlierVersion) {
+TEST(JobPlan, ReadsTheFileOfAnEarlierVersion) {
   const std::string text =
       "cluster 00c0ffee\nshared /s\ntime 4h\nidle 5m\nworkers 10\nslots 0\nsbatch --comment=a\\n\n";
-  EXPECT_EQ(SlurmPlan::Parse(text).Text(), text);
-  EXPECT_THAT(SlurmPlan::Parse(text).options, ElementsAre("--comment=a\\n"));
+  EXPECT_EQ(JobPlan::Parse(text).Text(), text);
+  EXPECT_THAT(JobPlan::Parse(text).options, ElementsAre("--comment=a\\n"));
 }
 
-TEST(SlurmPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
-  SlurmPlan plan = MakePlan("/shared");
+TEST(JobPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
+  JobPlan plan = MakePlan("/shared");
   plan.job_time = Seconds(301);
   const SlurmJobs jobs = JobsOf(plan, "10.0.0.1:21000", "/p/start");
   EXPECT_THAT(jobs.options,
@@ -66,7 +66,7 @@ TEST(SlurmPlan, LimitsTheTimeOfEachJobAfterTheOptionsOfTheUser) {
 std::vector<std::string> OptionsFor(const JobShape& shape, uint32_t tasks,
                                     const std::vector<std::string>& options,
                                     const std::vector<std::string>& variables = {}) {
-  SlurmPlan plan = MakePlan("/shared");
+  JobPlan plan = MakePlan("/shared");
   plan.options = options;
   plan.variables = variables;
   return JobsOf(plan, "10.0.0.1:21000", "/p/start", shape, tasks).options;
@@ -74,8 +74,8 @@ std::vector<std::string> OptionsFor(const JobShape& shape, uint32_t tasks,
 
 constexpr JobShape kLargeShape{3, uint64_t{1} << 30, 1};
 
-TEST(SlurmPlan, RequestsTheShapeForAsManyTasksAsFitIntoTheSlots) {
-  const SlurmPlan plan = MakePlan("/shared");
+TEST(JobPlan, RequestsTheShapeForAsManyTasksAsFitIntoTheSlots) {
+  const JobPlan plan = MakePlan("/shared");
   EXPECT_EQ(TasksPerJob(plan, kLargeShape), 2u);
   EXPECT_EQ(TasksPerJob(plan, {.cpus = 9}), 1u);
   EXPECT_THAT(OptionsFor(kLargeShape, 2, {}),
@@ -85,7 +85,7 @@ TEST(SlurmPlan, RequestsTheShapeForAsManyTasksAsFitIntoTheSlots) {
               HasSubstr(" --slots 6 "));
 }
 
-TEST(SlurmPlan, RequestsNoResourceThatTheUserHasChosen) {
+TEST(JobPlan, RequestsNoResourceThatTheUserHasChosen) {
   using Words = std::vector<std::string>;
   const auto requests = [](const char* option, const Words& options, const Words& variables = {}) {
     const Words all = OptionsFor(kLargeShape, 1, options, variables);
@@ -109,7 +109,7 @@ TEST(SlurmPlan, RequestsNoResourceThatTheUserHasChosen) {
   }
 }
 
-TEST(SlurmPlan, RecordsTheShapeBehindTheCommentOfTheUser) {
+TEST(JobPlan, RecordsTheShapeBehindTheCommentOfTheUser) {
   const std::string comment = "a | fanmill:cpus=9 fanmill:cpus=3:mem=1G:gpus=1";
   EXPECT_THAT(OptionsFor(kLargeShape, 1, {"--comm", "a | fanmill:cpus=9"}),
               ::testing::Contains("--comment=" + comment));
@@ -120,7 +120,7 @@ TEST(SlurmPlan, RecordsTheShapeBehindTheCommentOfTheUser) {
 }
 
 // Slurm runs it with the variables that are set here.
-TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
+TEST(JobPlan, ItsScriptBecomesTheWorker) {
   const TempDir dir;
   std::filesystem::create_directories(dir / "it's");
   const std::string program = dir / "it's/start";
@@ -138,11 +138,11 @@ TEST(SlurmPlan, ItsScriptBecomesTheWorker) {
                 (dir / "it's/slurm-00c0ffee/key") + "\n--slots\n8\n--name\nslurm-7_2\n");
 }
 
-TEST(SlurmPlan, AJobOutsideAnArrayRunsTheSetupAndPassesTheWorkersOptions) {
+TEST(JobPlan, AJobOutsideAnArrayRunsTheSetupAndPassesTheWorkersOptions) {
   const TempDir dir;
   WriteFile(dir / "start", "#!/bin/sh\necho \"$PREPARED $*\" >\"$OUT\"\n");
   std::filesystem::permissions(dir / "start", std::filesystem::perms::owner_all);
-  SlurmPlan plan = MakePlan("/shared");
+  JobPlan plan = MakePlan("/shared");
   plan.worker = {"job=other; export PREPARED='it is'", {{"--spill-dir", "/my scratch"}}};
   WriteFile(dir / "script", JobsOf(plan, "10.0.0.1:21000", dir / "start").script);
   const std::string command = "SLURM_ARRAY_JOB_ID= SLURM_JOB_ID=7 OUT=" + ShellQuote(dir / "out") +
@@ -153,18 +153,18 @@ TEST(SlurmPlan, AJobOutsideAnArrayRunsTheSetupAndPassesTheWorkersOptions) {
                     HasSubstr(" --name slurm-7\n")));
 }
 
-TEST(SlurmPlan, AWorkerHasTheSlotsOfTheUserOrOneForEachProcessorOfItsJob) {
-  SlurmPlan plan = MakePlan("/shared");
+TEST(JobPlan, AWorkerHasTheSlotsOfTheUserOrOneForEachProcessorOfItsJob) {
+  JobPlan plan = MakePlan("/shared");
   EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", "/p/start").script, HasSubstr(" --slots 8 "));
   plan.slots = 0;
   EXPECT_THAT(JobsOf(plan, "10.0.0.1:21000", "/p/start").script,
               HasSubstr(" --slots \"$SLURM_CPUS_ON_NODE\" "));
 }
 
-TEST(SlurmPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
+TEST(JobPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
   const TempDir dir;
   WriteFile(dir / "cluster.key", "secret\n");
-  const SlurmPlan plan = MakePlan(dir / "shared");
+  const JobPlan plan = MakePlan(dir / "shared");
   const std::string worker = std::string(FANMILL_BIN_DIR) + "/fanmill-worker";
   const absl::StatusOr<std::string> program = PrepareNodes(plan, dir / "cluster.key", worker);
   ASSERT_TRUE(program.ok()) << program.status();
@@ -180,9 +180,9 @@ TEST(SlurmPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
   EXPECT_EQ(std::system((ShellQuote(*program) + " --version >/dev/null").c_str()), 0);
 }
 
-TEST(SlurmPlan, KeepsTheLogsOfTheJobsAndDeletesTheKey) {
+TEST(JobPlan, KeepsTheLogsOfTheJobsAndDeletesTheKey) {
   const TempDir dir;
-  const SlurmPlan plan = MakePlan(dir / "shared");
+  const JobPlan plan = MakePlan(dir / "shared");
   std::filesystem::create_directories(plan.JobFolder());
   std::filesystem::create_directories(dir / "log");
   WriteFile(plan.KeyFile(), "secret\n");

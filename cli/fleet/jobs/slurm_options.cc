@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/slurm_options.h"
+#include "cli/fleet/jobs/slurm_options.h"
 
 #include <algorithm>
 #include <initializer_list>

@@ -8,8 +8,8 @@
 //
 // The shapes get equal parts of --max-workers, as far as they can use them. A shape above its part
 // loses its waiting jobs, and then its workers, one at a time and after their running tasks.
-#ifndef FANMILL_CLI_FLEET_SLURM_ALLOCATION_H_
-#define FANMILL_CLI_FLEET_SLURM_ALLOCATION_H_
+#ifndef FANMILL_CLI_FLEET_JOBS_ALLOCATION_H_
+#define FANMILL_CLI_FLEET_JOBS_ALLOCATION_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -21,10 +21,10 @@
 #include <utility>
 #include <vector>
 
-#include "cli/fleet/slurm/demand.h"
-#include "cli/fleet/slurm/job_shape.h"
-#include "cli/fleet/slurm/slurm_job.h"
-#include "cli/fleet/slurm/slurm_report.h"
+#include "cli/fleet/jobs/demand.h"
+#include "cli/fleet/jobs/job.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "cli/fleet/jobs/job_shape.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 
@@ -67,7 +67,7 @@ class Allocation {
   // at the queue.
   void OnSubmitFailed(Instant now, Problem problem);
 
-  SlurmReport Report(Instant now) const;
+  JobReport Report(Instant now) const;
 
  private:
   struct KnownJob {
@@ -139,4 +139,4 @@ class Allocation {
 
 }  // namespace fanmill::fleet
 
-#endif  // FANMILL_CLI_FLEET_SLURM_ALLOCATION_H_
+#endif  // FANMILL_CLI_FLEET_JOBS_ALLOCATION_H_

@@ -1,4 +1,4 @@
-#include "cli/fleet/slurm/demand.h"
+#include "cli/fleet/jobs/demand.h"
 
 #include <algorithm>
 
