@@ -14,7 +14,7 @@ namespace fanmill {
 namespace {
 
 std::string IsMemorySize(const std::string& text) {
-  if (ParseSize(text).has_value()) return "";
+  if (text == "0" || ParseSize(text).has_value()) return "";
   return absl::StrCat("'", Printable(text, kTypedBytesShown),
                       "' is not a size; write one with a unit, such as 512M or 60G");
 }
@@ -22,7 +22,7 @@ std::string IsMemorySize(const std::string& text) {
 }  // namespace
 
 void OfferFlags::AddTo(CommandSpec& app) {
-  app.AddOption("--memory", memory_, "offer this much memory to tasks with --memory")
+  app.AddOption("--memory", memory_, "offer this much memory to tasks with --memory; 0 offers none")
       ->Check(IsMemorySize)
       ->ValueName("SIZE")
       ->Default("that of the host, the cgroup or the Slurm job, whichever is least");

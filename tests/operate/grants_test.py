@@ -115,6 +115,13 @@ class ClusterGrantsTest(Cases, rig.ClusterTest):
         self.start_worker("free", 1)
         self.fanmill("wait", long)
 
+    def test_a_worker_without_memory_takes_only_tasks_that_need_none(self):  # R164
+        self.start_worker("bare", 1, "--memory", "0")
+        self.submit("--on", "bare", "--memory", "1M", "--array", "1", "touch")
+        self.batch("--on", "bare", "--array", "2", "touch")
+        self.until(lambda: "bare, has 0 bytes of memory" in self.fanmill("status").stdout)
+        self.assertFalse((self.folder / "1").exists())
+
     def test_a_worker_refuses_wrong_offers(self):  # R164
         for words in (["--memory", "8"], ["--offer", "gpu"], ["--offer", "gpu=0,0"],
                       ["--offer", "gpu=auto,1"], ["--tag", "a b"], ["--time-limit", "0"]):
