@@ -1,0 +1,84 @@
+#!/bin/sh
+# Fanmill's scheduler script for Grid Engine; see docs/SCHEDULERS.md. The options go to qsub, such as: -q long.q
+# The nodes must share the folder of --shared. Each site has its own names, so edit these lines:
+parallel_environment=smp # it must keep all slots on one host; see qconf -spl
+memory_resource=mem_free # the memory of one slot; see qconf -sc
+gpu_resource=            # the GPUs of one job; the site must also set the job's CUDA_VISIBLE_DEVICES
+
+set -eu
+verb=$1 && shift
+fail() { printf '%s\n' "$2" >&2 && exit "$1"; }
+
+# Fanmill's options come first, because qsub reads none behind a stray word. A later -pe or -l wins.
+request() {
+  [ "$FANMILL_JOB_CPUS" = 1 ] || set -- -pe "$parallel_environment" "$FANMILL_JOB_CPUS" "$@"
+  [ "$FANMILL_JOB_GPUS" = 0 ] || set -- -l "$gpu_resource=$FANMILL_JOB_GPUS" "$@"
+  qsub -N "$FANMILL_FLEET" -terse -notify -b n -sync n -S /bin/sh -wd "$FANMILL_FLEET_FOLDER" -j y -o "\$JOB_ID.log" \
+    -hard -l "h_rt=$FANMILL_JOB_SECONDS" "$@" <<END
+#!/bin/sh
+cd; exec /bin/sh '$(printf %s "$FANMILL_JOB_SCRIPT" | sed "s/'/'\\\\''/g")' "\$JOB_ID"
+END
+}
+
+# An impossible job would wait without a message. -w v ignores load values such as mem_free, so qhost judges the memory.
+verify() {
+  [ "$FANMILL_JOB_GPUS" = 0 ] || [ -n "$gpu_resource" ] ||
+    fail 1 "cannot request GPUs: set gpu_resource= in a copy of the script (fanmill up --print-scheduler gridengine)"
+  for word; do [ "$word" != -w ] || return 0; done
+  reply=$(request -w v "$@" 2>&1) || case $reply in
+    *"unknown resource ("*"_free)"*) ;;
+    *"no suitable queues"*) fail 1 "no queue suits the job (the option -w n skips this test): $(echo "$reply" | head -n 2)" ;;
+    *) fail 1 "${reply%?Exiting.}" ;;
+  esac
+  [ "$FANMILL_JOB_MIB" = 0 ] || qhost -xml | awk -F '[<>]' -v need="$FANMILL_JOB_MIB" '
+    /mem_total/ { mib = $3 * ($3 ~ /T/ ? 1048576 : $3 ~ /G/ ? 1024 : 1); if (mib > most) most = mib }
+    END { exit (most > 0 && most < need + 0) }' || fail 1 "no host has $FANMILL_JOB_MIB MiB of memory; see qhost"
+}
+
+# Prints "ID STATE NODE" for each job. Plain qstat cuts the names.
+query() {
+  { reply=$(qstat -xml -s prs -u "$(id -un)") && echo "$reply" | grep -q '^</job_info>'; } ||
+    fail 1 "qstat failed: $(echo "$reply" | sed -n 's|.*<AN_text>\([^<]*\).*|\1|p')"
+  printf '%s\n' "$reply" | awk -F '[<>]' '{ job[$2] = $3 } $2 == "/job_list" && job["JB_name"] == ENVIRON["FANMILL_FLEET"] {
+    print job["JB_job_number"], job["state"], (sub(/.*@/, "", job["queue_name"]) ? job["queue_name"] : "-") }'
+}
+
+case $verb in
+  check)
+    env | sed -En 's/^SGE_(ROOT|CELL|QMASTER_PORT)=/place &/p'
+    for word; do case $word in
+      -[NtobjeS@] | -sync | -wd | -cwd | -clear | -verify | -help) fail 2 "Fanmill cannot pass $word to qsub; remove it" ;;
+      h_rt=* | *,h_rt=*) fail 2 "Fanmill sets h_rt itself; use --time" ;;
+    esac done
+    case $FANMILL_FLEET_FOLDER in *\$[A-Z]*) fail 2 "Grid Engine expands the \$ in $FANMILL_FLEET_FOLDER; use --shared DIR" ;; esac
+    command -v qsub >/dev/null || fail 127 "qsub is not in PATH; run fanmill up on a submit host of Grid Engine"
+    hosts=$(qconf -sel) && echo "$hosts" | sed 's/^/node /; 20q'
+    reply=$(echo : | qsub -verify "$@" 2>&1) || fail $(($? == 1 ? 1 : 2)) "$(printf '%s\n' "$reply" | tail -n 2)"
+    echo "$reply" | grep -q '^script_file: *STDIN' || fail 2 "the options for qsub name a script; remove it, or use --setup"
+    verify "$@" ;;
+  submit)
+    verify "$@"
+    [ "$FANMILL_JOB_MIB" = 0 ] || set -- -l "$memory_resource=$(((FANMILL_JOB_MIB - 1) / FANMILL_JOB_CPUS + 1))M" "$@"
+    for _ in $(seq $((FANMILL_JOB_COUNT < 20 ? FANMILL_JOB_COUNT : 20))); do
+      reply=$(request "$@")
+      echo "$reply" | sed -En 's/^[0-9]+$/job &/p'
+    done ;;
+  list)
+    jobs=$(query)
+    problem() { printf 'problem %s %s %s\t%s\n' "$id" "$@"; }
+    echo "$jobs" | while read -r id state node; do case $state in
+      *d*) echo "job $id ending $node" ;;
+      *E*) why=$(qstat -j "$id" | sed -n '/^error reason/{s/^[^]]*\]: //p;q;}')
+        printf '%s\n' "job $id failed $node $why"
+        problem job_failed "Grid Engine could not start it: $why" "if the nodes lack that folder, use --shared DIR" ;;
+      *h*q*) echo "job $id waiting - held" && problem held "job $id cannot start: it is held" "release it: qrls $id" ;;
+      *q*) echo "job $id waiting" ;;
+      *[sST]*) echo "job $id suspended $node"
+        problem suspended "Grid Engine has suspended job $id" "wait until it resumes, or replace it: qdel $id" ;;
+      ?*) echo "job $id running $node" ;;
+    esac done ;;
+  cancel) # qdel fails for a job that has ended.
+    jobs=$(query)
+    echo "$jobs" | awk 'NF && index(" " ENVIRON["FANMILL_JOB_IDS"] " ", " " $1 " ") && $2 !~ /d/ &&
+      (ENVIRON["FANMILL_ONLY_WAITING"] != 1 || $2 ~ /q/) { print $1 }' | xargs -r qdel >&2 ;;
+esac
