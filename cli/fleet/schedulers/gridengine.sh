@@ -38,7 +38,7 @@ verify() {
 # Prints "ID STATE NODE" for each job. Plain qstat cuts the names.
 query() {
   { reply=$(qstat -xml -s prs -u "$(id -un)") && echo "$reply" | grep -q '^</job_info>'; } ||
-    fail 1 "qstat failed: $(echo "$reply" | sed -n 's|.*<AN_text>\([^<]*\).*|\1|p')"
+    fail 1 "qstat -xml gave no complete list of jobs"
   printf '%s\n' "$reply" | awk -F '[<>]' '{ job[$2] = $3 } $2 == "/job_list" && job["JB_name"] == ENVIRON["FANMILL_FLEET"] {
     print job["JB_job_number"], job["state"], (sub(/.*@/, "", job["queue_name"]) ? job["queue_name"] : "-") }'
 }

@@ -12,6 +12,8 @@ set -eu
 verb=$1 && shift
 ours="FanmillFleet =?= \"$FANMILL_FLEET\""
 fail() { printf '%s\n' "$2" >&2 && exit "$1"; }
+# Sets $reply. A failing condor_q prints a page of general advice behind the cause.
+query() { reply=$(condor_q -constraint "$@" 2>&1) || fail 1 "$(printf '%s\n' "$reply" | sed '/^Extra Info/,$d')"; }
 
 # Prints the submit description. The last value of a command wins.
 describe() {
@@ -42,7 +44,7 @@ case $verb in
     done
     case $FANMILL_FLEET_FOLDER in *[\$,]*) fail 2 "HTCondor misreads the \$ or comma in $FANMILL_FLEET_FOLDER; use --shared DIR" ;; esac
     command -v condor_submit >/dev/null || fail 127 "condor_submit is not in PATH; run fanmill up on an access point of HTCondor"
-    condor_q -constraint false -af ClusterId || exit 1
+    query false -af ClusterId
     reply=$(describe "$@" executable=/bin/sh | condor_submit -dry-run - - -queue 1 2>&1) || fail 2 "${reply#Dry-Run job(s)}"
     printf '%s\n' "$reply" | sed -n 's/^WARNING: /notice HTCondor: /p'
     amount() { printf '%s\n' "$reply" | awk -F = -v name="request$1" 'tolower($1) == name { n = $2 } END { printf "%.0f", n }'; }
@@ -56,13 +58,13 @@ case $verb in
       condor_submit -terse - -queue "$FANMILL_JOB_COUNT")
     echo "$reply" | awk -F '[. ]' '/^[0-9]+[.][0-9]+ - / { for (n = $2; n <= $5; n++) print "job " $1 "." n }' ;;
   list)
-    jobs=$(condor_q -constraint "$ours" -af 'strcat("job ", ClusterId, ".", ProcId)' JobStatus 'HoldReasonCode ?: 0' \
+    query "$ours" -af 'strcat("job ", ClusterId, ".", ProcId)' JobStatus 'HoldReasonCode ?: 0' \
       'int(RequestCpus ?: 0)' 'int(RequestMemory ?: 0)' 'int(RequestGPUs ?: 0)' 'int(RequestDisk ?: 0)' \
-      'RemoteHost ?: "-"' 'HoldReason ?: LastRejMatchReason ?: ""')
+      'RemoteHost ?: "-"' 'HoldReason ?: LastRejMatchReason ?: ""'
     problem() { printf 'problem %s %s %s\t%s\n' "$id" "$@"; }
     job() { printf '%s\n' "job $id $1 ${node##*@}${2:+ $2}"; }
     asked=
-    printf '%s\n' "$jobs" | sed -n 's/^job //p' | sort -s -k 4,7 | while read -r id status hold cpus mib gpus kib node why; do
+    printf '%s\n' "$reply" | sed -n 's/^job //p' | sort -s -k 4,7 | while read -r id status hold cpus mib gpus kib node why; do
       case $status.$hold in
         1.*) job waiting "$why"
           set -- "$cpus" "$mib" "$gpus" "$kib"
@@ -79,5 +81,5 @@ case $verb in
   cancel) # condor_rm also fails if no job matches.
     these="$ours && JobStatus != 3 && stringListMember(strcat(ClusterId, \".\", ProcId), \"$FANMILL_JOB_IDS\")"
     [ "$FANMILL_ONLY_WAITING" != 1 ] || these="$these && (JobStatus == 1 || JobStatus == 5)"
-    condor_rm -constraint "$these" || { left=$(condor_q -constraint "$these" -af ClusterId) && [ -z "$left" ]; } ;;
+    condor_rm -constraint "$these" || { query "$these" -af ClusterId && [ -z "$reply" ]; } ;;
 esac
