@@ -14,7 +14,7 @@ namespace fanmill::cli {
 inline constexpr char kCommandName[] = "COMMAND";
 
 // The name of the positional for words that a command passes on to another program.
-inline constexpr char kPassedOn[] = "SBATCH_OPTION";
+inline constexpr char kPassedOn[] = "JOB_OPTION";
 
 // Takes the words of COMMAND off the end of `words` (the command line without argv[0]) when the
 // subcommand they name has such a positional: those after the first "--", or from the first word

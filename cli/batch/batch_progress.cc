@@ -14,7 +14,7 @@
 #include "cli/base/progress.h"
 #include "cli/batch/outlook.h"
 #include "cli/doctor/ready_offers.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 

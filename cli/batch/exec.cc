@@ -29,7 +29,7 @@
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
 #include "cli/batch/size_warning.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"

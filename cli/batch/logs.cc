@@ -97,7 +97,7 @@ void AddLogs(CommandSpec& app, CommandLine& line) {
       "up started are still there after fanmill down. Without a name, it lists these logs.");
   logs->option_group = kGeneralOptions;
   Option* const name = logs->AddOption("NAME", options->log.name,
-                                       "a task such as 12.17 or last.1, a host, the id of a Slurm "
+                                       "a task such as 12.17 or last.1, a host, the id of a "
                                        "job, or a process such as controller or worker-1")
                            ->Check(NotEmpty)
                            ->ValueName("");

@@ -4,7 +4,7 @@
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/output/text_file.h"
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"

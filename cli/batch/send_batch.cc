@@ -13,7 +13,7 @@
 #include "cli/batch/size_warning.h"
 #include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"

@@ -21,7 +21,7 @@
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
@@ -121,14 +121,14 @@ int Status(const ClusterOptions& options, StatusFormat format) {
   const bool is_shared = dashboard::IsShared(*status);
   const Outlooks outlooks =
       format.HasOutlooks() || is_shared ? OutlooksFor(**cluster, *status, batches) : Outlooks();
-  const std::string slurm = JobStatus(options.controller);
+  const fleet::JobReport jobs = JobReportOf(options.controller);
   if (format.json) {
-    return PrintOut(StatusLine(*status, outlooks, slurm, JobReportOf(options.controller), view));
+    return PrintOut(StatusLine(*status, outlooks, jobs, view));
   }
   return PrintOut(absl::StrCat(
       MemberTable(*status, is_for_person), OfferLines(*status),
       is_shared ? ShareLines(*status, outlooks.owners) : "", DurabilityLine(status->durability()),
-      JobLines(slurm), view.has_value() ? FleetLines(*view) : "", "\n",
+      JobLines(jobs.kind.Title(), jobs.Lines()), view.has_value() ? FleetLines(*view) : "", "\n",
       BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches)));
 }
 

@@ -171,14 +171,15 @@ Json ProblemsJson(const std::vector<Problem>& problems) {
   return list;
 }
 
-void AddJobs(const std::string& text, const fleet::JobReport& report, Json& line) {
-  line["slurm"] = text;
-  Json& jobs = line["slurm_jobs"] = Json::array();
+void AddJobs(const fleet::JobReport& report, Json& line) {
+  const std::string key = report.kind.Key();
+  line[key] = report.Lines();
+  Json& jobs = line[key + "_jobs"] = Json::array();
   for (const fleet::ReportedJob& job : report.jobs) {
     jobs.push_back(
         {{"job", job.id}, {"state", job.state}, {"node", job.node}, {"reason", job.reason}});
   }
-  line["slurm_problems"] = ProblemsJson(report.problems);
+  line[key + "_problems"] = ProblemsJson(report.problems);
 }
 
 void AddFleet(const fleet::FleetView& view, Json& line) {
@@ -213,7 +214,7 @@ std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Ou
 }
 
 std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
-                       const std::string& slurm, const fleet::JobReport& report,
+                       const fleet::JobReport& report,
                        const std::optional<fleet::FleetView>& view) {
   Json members = Json::array();
   Json batches = Json::array();
@@ -223,7 +224,7 @@ std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
                {"batches", std::move(batches)},
                {"durability", DurabilityName(status.durability())},
                {"owners", OfOwners(outlooks)}};
-  if (!slurm.empty()) AddJobs(slurm, report, line);
+  if (!report.summary.empty()) AddJobs(report, line);
   if (view.has_value()) AddFleet(*view, line);
   return LineOf(line);
 }

@@ -19,12 +19,11 @@ namespace fanmill::cli {
 // only batch, it has "failures" too.
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
                        const std::vector<FailureCause>* causes = nullptr);
-// {"members": [...], "batches": [...], "durability": "full", "owners": [...]}; with the text of
-// JobStatus as "slurm", and the report's "slurm_jobs" and "slurm_problems", unless that text is
-// empty. With `view`, it also has "hosts", "restarts", "problems" and "supervisor".
+// {"members": [...], "batches": [...], "durability": "full", "owners": [...]}; a report that is not
+// empty adds "slurm", "slurm_jobs" and "slurm_problems", or the same fields with "scheduler".
+// With `view`, it also has "hosts", "restarts", "problems" and "supervisor".
 std::string StatusLine(const pb::CommandReply& status, const Outlooks& outlooks,
-                       const std::string& slurm, const fleet::JobReport& report,
-                       const std::optional<fleet::FleetView>& view);
+                       const fleet::JobReport& report, const std::optional<fleet::FleetView>& view);
 
 }  // namespace fanmill::cli
 

@@ -253,11 +253,11 @@ std::string DurabilityLine(pb::Durability durability) {
   return "";
 }
 
-std::string JobLines(const std::string& text) {
+std::string JobLines(const std::string& scheduler, const std::string& text) {
   if (text.empty()) return "";
   std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
   for (std::string& line : lines) line = Printable(line, kReasonShownMax);
-  return absl::StrCat("Slurm: ", absl::StrJoin(lines, "\n        "), "\n");
+  return absl::StrCat(scheduler, ": ", absl::StrJoin(lines, "\n        "), "\n");
 }
 
 }  // namespace fanmill::cli

@@ -40,8 +40,8 @@ std::string ProblemText(const Problem& problem);
 std::string FleetLines(const fleet::FleetView& view);
 // What is lost when a machine crashes; nothing while that is not known.
 std::string DurabilityLine(pb::Durability durability);
-// "Slurm: ", and the text of JobStatus; nothing if that is empty.
-std::string JobLines(const std::string& text);
+// Returns the text behind the name of the scheduler, or nothing if the text is empty.
+std::string JobLines(const std::string& scheduler, const std::string& text);
 
 }  // namespace fanmill::cli
 

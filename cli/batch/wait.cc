@@ -9,7 +9,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/batch/batch_progress.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"

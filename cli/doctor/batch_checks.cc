@@ -29,7 +29,7 @@ struct BatchVerdict {
   enum Kind { kRuns, kWaits, kUnknown, kBlocked };
   Kind kind = kRuns;
   Problem says = {};          // only the text, unless it is blocked
-  bool may_be_early = false;  // Slurm's next report may change it
+  bool may_be_early = false;  // the next report of the jobs may change it
 };
 
 // The batches with one kind of verdict.
@@ -55,7 +55,9 @@ std::string WhyBatchWaits(const pb::BatchProgress& batch) {
 }
 
 std::string HowToAddWorkers(const FleetFacts& facts) {
-  if (facts.jobs.has_value()) return "run fanmill up --slurm again with a larger --max-workers";
+  if (facts.jobs.has_value()) {
+    return "run " + facts.jobs->kind.Up() + " again with a larger --max-workers";
+  }
   if (!facts.view.has_value()) return "start workers with fanmill-worker";
   if (facts.view->hosts.empty()) return "start workers with fanmill up --workers N";
   return "start workers with fanmill add HOST";
@@ -74,7 +76,9 @@ Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
             HowToAddWorkers(facts) + ", or submit the batch with a smaller --min-workers"};
   }
   return {"no_worker", WhyBatchWaits(batch),
-          facts.jobs.has_value() ? "see why no job runs with squeue and fanmill logs allocate"
+          facts.jobs.has_value() ? absl::StrCat("see why no job runs with ",
+                                                facts.jobs->kind.IsSlurm() ? "squeue and " : "",
+                                                "fanmill logs allocate")
                                  : HowToAddWorkers(facts) + cancel};
 }
 
@@ -86,13 +90,14 @@ Problem UnmetNeed(const pb::BatchProgress& batch, const std::string& why) {
                    batch.batch())};
 }
 
-// REQUIRES: the batch waits for workers, and the cluster uses Slurm.
+// REQUIRES: the batch waits for workers, and the cluster uses jobs.
 // `unmet`: why none of the ready workers suits the batch; may be empty.
 BatchVerdict JudgeJobWait(const FleetFacts& facts, const BatchStatus& status,
                           const std::string& unmet) {
   const pb::BatchProgress& batch = status.progress;
   const uint64_t needed = WorkersNeeded(status);
-  const uint64_t others = CountReady(facts) - CountReady(facts, fleet::WorkerNameOf(""));
+  const uint64_t others = CountReady(facts) - CountReady(facts, facts.jobs->kind.WorkerOf(""));
+  const std::string title = facts.jobs->kind.Title();
   const auto lack = [&] {
     return unmet.empty() ? LackOfWorkers(facts, status) : UnmetNeed(batch, unmet);
   };
@@ -104,30 +109,35 @@ BatchVerdict JudgeJobWait(const FleetFacts& facts, const BatchStatus& status,
   const std::string name = absl::StrCat("batch ", batch.batch());
   if (!facts.report.problems.empty()) {
     return {BatchVerdict::kWaits,
-            {"", name + " gets no worker until Slurm runs a job", ""},
+            {"", name + " gets no worker until " + title + " runs a job", ""},
             client::AgeOf(batch) < kSeenWhileAwaited};
   }
   if (batch.tasks() == 0) return {BatchVerdict::kWaits, {"", name + " has no tasks yet", ""}};
   bool is_coming = false;
   for (const fleet::ReportedJob& job : facts.report.jobs) {
     is_coming = is_coming || job.state == "waiting" || job.state == "starting";
-    // A job has no reason until Slurm's scheduler has looked at it.
-    if (job.state != "waiting" || job.reason.empty()) continue;
+    // A job has no reason until the scheduler has looked at it.
+    // Some schedulers give no reasons at all.
+    const bool is_seen =
+        !job.reason.empty() || (!facts.jobs->kind.IsSlurm() && client::AgeOf(batch) >= kSeenAlways);
+    if (job.state != "waiting" || !is_seen) continue;
     if (!facts.report.is_awaited || client::AgeOf(batch) < kSeenWhileAwaited) continue;
-    return {
-        BatchVerdict::kWaits,
-        {"", absl::StrCat(name, " waits for its turn in Slurm's queue (", job.reason, ")"), ""}};
+    return {BatchVerdict::kWaits,
+            {"",
+             absl::StrCat(name, " waits for its turn in ", title, "'s queue",
+                          job.reason.empty() ? "" : " (" + job.reason + ")"),
+             ""}};
   }
   const auto is_in_queue = [](const fleet::ReportedJob& job) { return job.state != "failed"; };
   if (!is_coming && awaits_job &&
       std::cmp_greater_equal(std::ranges::count_if(facts.report.jobs, is_in_queue),
                              facts.jobs->workers_max)) {
     return {BatchVerdict::kWaits,
-            {"", name + " gets a Slurm job when another one ends (--max-workers)", ""}};
+            {"", name + " gets a " + title + " job when another one ends (--max-workers)", ""}};
   }
   if (!is_coming) return {BatchVerdict::kBlocked, lack(), true};
   return {BatchVerdict::kUnknown,
-          {"", name + " waits for a Slurm job that is new or is starting", ""},
+          {"", name + " waits for a " + title + " job that is new or is starting", ""},
           true};
 }
 
@@ -149,7 +159,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
     return {BatchVerdict::kWaits,
             {"", absl::StrCat(name, " is paused; to resume: fanmill resume ", batch.batch()), ""}};
   }
-  if (facts.jobs.has_value() &&
+  if (facts.jobs.has_value() && facts.jobs->job_time > Duration{0} &&
       client::CostOf(batch) > facts.jobs->job_time - fleet::kJobOverhead &&
       client::AgeOf(batch) < kSeenAlways && facts.report.problems.empty()) {
     return {
@@ -160,7 +170,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
   const std::string& unmet = offers.WhyNoneSuits(batch);
   if (!unmet.empty() && batch.outstanding() == 0 &&
       (!facts.jobs.has_value() ||
-       fleet::WhyNoJobSuits(batch, facts.jobs->worker.Tags()).has_value())) {
+       fleet::WhyNoJobSuits(facts.jobs->kind, batch, facts.jobs->worker.Tags()).has_value())) {
     return {BatchVerdict::kBlocked, UnmetNeed(batch, unmet)};
   }
   if (!facts.jobs.has_value() && offers.LacksMemoryForRetry(batch)) {

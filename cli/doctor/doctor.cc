@@ -16,7 +16,7 @@
 #include "cli/doctor/examination.h"
 #include "cli/doctor/fleet_checks.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/loop.h"
@@ -93,7 +93,9 @@ FleetFacts JudgeFleet(const ClusterOptions& cluster, const DoctorOptions& option
   if (is_running) client = Connect(cluster).value_or(nullptr);
   if (client != nullptr) client->SetPatience(options.timeout);
   FleetFacts facts = ReadFleetFacts(cluster.controller, client.get());
-  if (IsJobReportBehind(facts)) Say("waiting a few seconds for the state of the Slurm jobs");
+  if (IsJobReportBehind(facts)) {
+    Say("waiting a few seconds for the state of the " + facts.report.kind.Title() + " jobs");
+  }
   const Instant give_up = Now() + kJobReportPatience;
   while (IsJobReportBehind(facts) && Now() < give_up) {
     WaitFor(kJobReportEvery);
@@ -172,7 +174,7 @@ void AddDoctor(CommandSpec& app, CommandLine& line) {
       "The command checks the way from this machine to the cluster and back: address, ports, key, "
       "signals, and the way of tasks and results through each worker. It also checks versions, "
       "limits, disks and clocks of all hosts, and whether each batch can run. For a cluster of "
-      "fanmill up, it checks the hosts and Slurm jobs too. It prints one line for each check, with "
+      "fanmill up, it checks the hosts and jobs too. It prints one line for each check, with "
       "a fix for each "
       "problem. It runs no task and changes no batch. Run it on the machine that has the trouble.");
   command

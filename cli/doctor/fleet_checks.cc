@@ -1,4 +1,4 @@
-// The checks of the record of `fanmill up`: its processes, its Slurm jobs, and a host over ssh.
+// The checks of the record of `fanmill up`: its processes, its jobs, and a host over ssh.
 #include "cli/doctor/fleet_checks.h"
 
 #include <algorithm>
@@ -32,10 +32,10 @@ void ShowJobLines(const fleet::JobReport& report, Findings& findings) {
     const auto is_of = [&line](const Problem& problem) {
       return line == problem.text || line.ends_with(problem.advice);
     };
-    if (std::ranges::none_of(report.problems, is_of)) findings.Remark("slurm", line);
+    if (std::ranges::none_of(report.problems, is_of)) findings.Remark(report.kind.Key(), line);
   }
   for (size_t i = 0; i < std::min(report.jobs.size(), kJobsShownMax); ++i) {
-    findings.Remark("slurm", report.jobs[i].Line());
+    findings.Remark(report.kind.Key(), report.jobs[i].Line());
   }
 }
 
@@ -84,23 +84,26 @@ void CheckJobs(const FleetFacts& facts, Findings& findings) {
   if (!facts.jobs.has_value() || !facts.status.has_value()) return;
   fleet::JobReport report = facts.report;
   for (const fleet::ReportedJob& job : report.jobs) {
-    const bool is_silent = findings.Withdraw("workers", fleet::WorkerNameOf(job.id));
+    const bool is_silent = findings.Withdraw("workers", report.kind.WorkerOf(job.id));
     if (is_silent && job.state != "suspended") {
-      findings.Add("workers",
-                   {"worker_silent",
-                    absl::StrCat("the worker of job ", job.id, " does not answer the controller"),
-                    absl::StrCat("see whether Slurm has suspended or ended the job: squeue -j ",
-                                 job.id, ". To see its log: fanmill logs ", job.id)});
+      findings.Add(
+          "workers",
+          {"worker_silent",
+           absl::StrCat("the worker of job ", job.id, " does not answer the controller"),
+           absl::StrCat("see whether ", report.kind.Title(), " has suspended or ended the job",
+                        report.kind.IsSlurm() ? ": squeue -j " + job.id : "",
+                        ". To see its log: fanmill logs ", report.kind.IsSlurm() ? "" : "--host ",
+                        job.id)});
     }
     if (job.state != "suspended") continue;
     // A suspended job is a problem also while other workers run.
-    if (auto problem = fleet::ObstacleOf({job.id, "SUSPENDED"}))
+    if (auto problem = fleet::ObstacleOf(report.kind, {job.id, fleet::JobPhase::kSuspended}))
       report.problems.push_back(*std::move(problem));
   }
   const bool runs = std::ranges::count(report.jobs, "running", &fleet::ReportedJob::state) > 0;
   if (!runs || report.is_awaited) ShowJobLines(report, findings);
-  for (const Problem& problem : report.problems) findings.Add("slurm", problem);
-  if (!report.summary.empty()) findings.Pass("slurm", report.summary.front());
+  for (const Problem& problem : report.problems) findings.Add(report.kind.Key(), problem);
+  if (!report.summary.empty()) findings.Pass(report.kind.Key(), report.summary.front());
 }
 
 void CheckLogin(const FleetFacts& facts, const fleet::Host& host,

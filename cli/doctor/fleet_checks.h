@@ -1,4 +1,4 @@
-// The checks of the batches, and of what `fanmill up` has recorded: its processes, hosts and Slurm
+// The checks of the batches, and of what `fanmill up` has recorded: its processes, hosts and
 // jobs. They run after the other checks, and withdraw problems that the record explains better.
 #ifndef FANMILL_CLI_DOCTOR_FLEET_CHECKS_H_
 #define FANMILL_CLI_DOCTOR_FLEET_CHECKS_H_
@@ -20,7 +20,7 @@ namespace fanmill::cli {
 struct FleetFacts {
   std::optional<pb::CommandReply> status;  // empty: the controller has not replied
   std::optional<fleet::FleetView> view;    // empty: fanmill up has not started this cluster
-  std::optional<fleet::JobPlan> jobs;      // empty: it uses no Slurm jobs
+  std::optional<fleet::JobPlan> jobs;      // empty: it uses no jobs
   fleet::JobReport report;
 };
 
@@ -28,7 +28,7 @@ struct FleetFacts {
 void CheckRecord(const FleetFacts& facts, const std::string& worker, Findings& findings);
 void CheckJobs(const FleetFacts& facts, Findings& findings);
 void CheckBatches(const FleetFacts& facts, Findings& findings);
-// Returns true if the Slurm report does not show yet whether a batch gets its workers.
+// Returns true if the report of the jobs does not show yet whether a batch gets its workers.
 bool IsJobReportBehind(const FleetFacts& facts);
 
 // Judges what a login to a host on record has shown.

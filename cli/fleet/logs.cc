@@ -1,6 +1,8 @@
 // This command does not open the cluster's record, so it works while `fanmill up` or `down` waits.
 #include "cli/fleet/logs.h"
 
+#include <unistd.h>
+
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -12,14 +14,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
-#include "cli/fleet/jobs/allocation.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/record_file.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 
@@ -28,17 +30,30 @@ namespace {
 
 constexpr size_t kLogBytesAtOnce = 1 << 16;
 
-// Returns the files that may hold the log with this name, the most recent one first.
-std::vector<std::string> LogFilesOf(const std::string& state, const std::string& name) {
-  const std::string file = fleet::Host{name}.FileName();
-  const std::string job(absl::StripPrefix(file, fleet::WorkerNameOf("")));
-  std::vector<std::string> files = {absl::StrCat(state, "/log/", file, ".log"),
-                                    fleet::KeptHostLog(state, {name})};
-  if (const std::optional<fleet::JobPlan> slurm = RecordedJobs(state)) {
-    files.push_back(slurm->LogOf(job));
+// Returns the jobs that have started. Their logs may exist only in the scheduler.
+std::set<std::string> StartedJobs(const std::string& state, const fleet::JobPlan& plan) {
+  const auto report =
+      fleet::JobReport::Parse(fleet::RecordText(plan.FileIn(state, fleet::kReportEnding)));
+  std::set<std::string> jobs;
+  for (const fleet::ReportedJob& job : report.jobs) {
+    if (job.state != "waiting" && job.state != "failed") jobs.insert(job.id);
   }
-  files.push_back(absl::StrCat(state, "/log/job-", job, ".log"));
-  return files;
+  return jobs;
+}
+
+// Returns the file with the log of a job, or "". `name` is its id, or the name of its worker.
+std::string JobLogFile(const std::string& state, const std::string& name) {
+  const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(state);
+  const bool has_prefix = name.starts_with("slurm-") || name.starts_with("job-");
+  for (const std::string& job : {name, has_prefix ? name.substr(name.find('-') + 1) : ""}) {
+    if (!fleet::IsJobId(job)) continue;
+    // The job folder exists from the first job until `fanmill down`.
+    std::string file = plan.has_value() && access(plan->JobFolder().c_str(), F_OK) == 0
+                           ? fleet::Scheduler(*plan).FetchLog(job, state + "/log")
+                           : absl::StrCat(state, "/log/job-", job, ".log");
+    if (access(file.c_str(), F_OK) == 0) return file;
+  }
+  return "";
 }
 
 void AddLogNames(const std::string& folder, std::set<std::string>& names) {
@@ -56,8 +71,9 @@ void AddLogNames(const std::string& folder, std::set<std::string>& names) {
 int ListLogs(const std::string& state) {
   std::set<std::string> names;
   AddLogNames(state + "/log", names);
-  if (const std::optional<fleet::JobPlan> slurm = RecordedJobs(state)) {
-    AddLogNames(slurm->JobFolder(), names);
+  if (const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(state)) {
+    AddLogNames(plan->JobFolder(), names);
+    names.merge(StartedJobs(state, *plan));
   }
   for (const fleet::Host& host : fleet::RecordedReachedHosts(state)) {
     names.erase(host.FileName());
@@ -91,19 +107,23 @@ int PrintHostLog(const ClusterLog& options, const fleet::Host& host) {
   return PrintOut(*log);
 }
 
-std::optional<std::string> FindLogFile(const ClusterLog& log) {
-  for (const std::string& file : LogFilesOf(log.state, log.name)) {
-    std::error_code error;
-    if (std::filesystem::exists(file, error)) return file;
-  }
-  return std::nullopt;
+std::optional<std::string> FindLogFile(const ClusterLog& log, bool of_jobs = true) {
+  const std::string own =
+      absl::StrCat(log.state, "/log/", fleet::Host{log.name}.FileName(), ".log");
+  // The kept log of a job may be older than its current one.
+  if (!log.name.starts_with("job-") && access(own.c_str(), F_OK) == 0) return own;
+  std::string file = fleet::KeptHostLog(log.state, {log.name});
+  if (access(file.c_str(), F_OK) != 0) file = of_jobs ? JobLogFile(log.state, log.name) : "";
+  return file.empty() ? std::nullopt : std::optional(file);
 }
 
 }  // namespace
 
+// The id of an HTCondor job looks like a task. The task wins, but no task has the number 0.
 bool IsKnown(const ClusterLog& log) {
   const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(log.state);
-  return fleet::FindHost(hosts, log.name) != nullptr || FindLogFile(log).has_value() ||
+  return fleet::FindHost(hosts, log.name) != nullptr ||
+         FindLogFile(log, log.name.ends_with(".0")).has_value() ||
          fleet::ReadHostFailures(log.state).contains(log.name);
 }
 

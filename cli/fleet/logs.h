@@ -1,4 +1,4 @@
-// Finds and prints the log of a host, a Slurm job or a local process of a cluster.
+// Finds and prints the log of a host, a job or a local process of a cluster.
 #ifndef FANMILL_CLI_FLEET_LOGS_H_
 #define FANMILL_CLI_FLEET_LOGS_H_
 

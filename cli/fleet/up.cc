@@ -15,6 +15,7 @@
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_address.h"
@@ -60,10 +61,10 @@ struct Requests {
 absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
   absl::StatusOr<std::vector<fleet::Host>> hosts = options.hosts.Read();
   if (!hosts.ok()) return hosts.status();
-  absl::StatusOr<std::optional<fleet::JobPlan>> slurm =
+  absl::StatusOr<std::optional<fleet::JobPlan>> jobs =
       options.jobs.Read(options.hosts.slots, options.hosts.worker);
-  if (!slurm.ok()) return slurm.status();
-  fleet::Request typed{options.settings, *std::move(hosts), *std::move(slurm)};
+  if (!jobs.ok()) return jobs.status();
+  fleet::Request typed{options.settings, *std::move(hosts), *std::move(jobs)};
   if (options.restart || options.no_restart) typed.settings.restarts = options.restart;
   if (!typed.IsRemote() || typed.settings.workers.has_value()) {
     typed.settings.slots = options.hosts.slots;
@@ -72,7 +73,7 @@ absl::StatusOr<fleet::Request> TypedRequest(const UpOptions& options) {
   return typed;
 }
 
-// Several jobs may share a node, so only Slurm can give out its memory and its items.
+// Several jobs may share a node, so only the scheduler can give out its memory and its items.
 absl::Status KeepOfferFromJobs(fleet::Request& request) {
   if (!request.jobs.has_value()) return absl::OkStatus();
   fleet::WorkerSettings& worker = request.jobs->worker;
@@ -81,9 +82,10 @@ absl::Status KeepOfferFromJobs(fleet::Request& request) {
   if (typed == worker || !request.hosts.empty() || request.settings.workers > 0u) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(
-      "--offer and --memory do not apply to Slurm jobs, which request the memory and the GPUs that "
-      "their tasks need; pass --memory or --need to fanmill submit");
+  return absl::InvalidArgumentError("--offer and --memory do not apply to " +
+                                    request.jobs->kind.Title() +
+                                    " jobs, which request the memory and the GPUs that "
+                                    "their tasks need; pass --memory or --need to fanmill submit");
 }
 
 absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request typed) {
@@ -105,7 +107,7 @@ absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request
   if (absl::Status kept = KeepOfferFromJobs(requests.all); !kept.ok()) return kept;
   if (options.no_key && requests.all.IsRemote()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "this cluster has hosts or Slurm jobs, which need a key; drop --no-key. To start without "
+        "this cluster has hosts or jobs, which need a key; drop --no-key. To start without "
         "them: fanmill up --no-key --fresh",
         StateWords(options.state)));
   }
@@ -116,7 +118,7 @@ fleet::Plan PlanOf(const UpOptions& options, const fleet::Request& request) {
   fleet::Plan plan;
   fleet::Apply(request.settings, plan);
   plan.state = options.state;
-  plan.allocates = request.jobs.has_value();
+  if (request.jobs.has_value()) plan.scheduler = request.jobs->kind;
   return plan;
 }
 
@@ -159,17 +161,17 @@ absl::Status ChooseKey(const fleet::ClusterRecord& record, const UpOptions& opti
 
 // Jobs of a cluster that has moved would hold their nodes, and look for it at its old address.
 absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& requests,
-                         const std::string& listen) {
+                         const absl::Status& checked, const std::string& listen) {
   if (!requests.all.jobs.has_value()) return absl::OkStatus();
   const bool has_moved = !record.address().empty() && record.address() != listen;
   if (has_moved) {
-    if (absl::Status ended = EndJobs(record); !ended.ok()) return ended;
+    if (absl::Status ended = EndJobs(record).status(); !ended.ok()) return ended;
   }
-  absl::Status recorded = RecordJobs(record, *requests.all.jobs, listen);
+  absl::Status recorded = checked.ok() ? RecordJobs(record, *requests.all.jobs, listen) : checked;
   const bool is_unchanged = requests.state != fleet::ClusterState::kNone && !has_moved &&
                             !requests.typed.jobs.has_value();
   if (recorded.ok() || !is_unchanged) return recorded;
-  Complain(recorded);  // the servers are needed also while Slurm is down
+  Complain(recorded);  // the servers are needed also while the scheduler is down
   return absl::OkStatus();
 }
 
@@ -179,13 +181,18 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   if (!requests.all.hosts.empty()) {
     if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
   }
+  absl::Status checked;
+  if (requests.all.jobs.has_value()) checked = CheckScheduler(record, *requests.all.jobs);
+  const bool is_new =
+      requests.typed.jobs.has_value() || requests.state == fleet::ClusterState::kNone;
+  if (!checked.ok() && is_new) return checked;
   absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh);
   if (!listen.ok()) return listen.status();
   plan.listen = *std::move(listen);
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
                                       requests.all.settings, plan);
   if (status.ok()) status = ChooseKey(record, options, plan.key_file);
-  if (status.ok()) status = PrepareJobs(record, requests, plan.listen);
+  if (status.ok()) status = PrepareJobs(record, requests, checked, plan.listen);
   return status;
 }
 
@@ -340,12 +347,12 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "fail start again by themselves. If you repeat the command, it starts what is missing, and "
       "further hosts join the cluster. Unfinished batches continue.\n\n"
       "The command remembers its hosts and options, also after fanmill down. For a new cluster, a "
-      "HOST or --slurm replaces the earlier hosts and jobs.");
+      "HOST or a scheduler replaces the earlier hosts and jobs.");
   up->option_group = kExecutionOptions;
   options->hosts.AddTo(*up);
   up->AddOption("-w,--workers", options->settings.workers, "start N workers on this machine")
       ->Range(0, kWorkersMax)
-      ->Default("1, or 0 with a HOST or --slurm")
+      ->Default("1, or 0 with a HOST or a scheduler")
       ->ValueName("N");
   options->jobs.AddTo(*up);
   up->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
@@ -370,6 +377,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
               "use no key; every user of this machine can then run commands as you")
       ->Excludes(up->FindOption("HOST"))
       ->Excludes(up->FindOption("--slurm"))
+      ->Excludes(up->FindOption("--scheduler"))
       ->Excludes(up->FindOption("--hosts"));
   up->AddFlag("--keep-key", options->keep_key,
               "use the same key again after fanmill down, so that its copies stay valid")
@@ -389,12 +397,13 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "  fanmill up --hosts hosts.txt           # lines such as: node3 slots=8\n"
       "  fanmill up gpu1 gpu2 --offer gpu=auto --tag ssd\n"
       "  fanmill up --slurm --time 4h --max-workers 20 -- --partition=p1\n"
+      "  fanmill up --scheduler kubernetes -- image=REGISTRY/fanmill:1\n"
       "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"
       "  fanmill down\n\n"
       "Exit codes: 0 all workers are ready, 2 wrong usage, 5 no cluster is running, 6 the cluster "
       "is running, but hosts are missing, 128+N ended by signal N.";
   up->run = [&line, options] {
-    options->jobs.sbatch = line.command;
+    options->jobs.passed_on = line.command;
     return Up(*options);
   };
 }

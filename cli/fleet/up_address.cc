@@ -4,7 +4,7 @@
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
-#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/ports.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
@@ -75,7 +75,7 @@ fleet::Place UsablePlace(const fleet::Request& request, const fleet::Request& ty
 absl::StatusOr<std::string> AddressSeenByWorkers(const fleet::Request& request,
                                                  const fleet::SshOptions& ssh) {
   if (!request.hosts.empty()) return fleet::AddressSeenBy(request.hosts, ssh, HooksOfCommand());
-  if (request.jobs.has_value()) return fleet::SlurmOf(*request.jobs).AddressSeenByNodes();
+  if (request.jobs.has_value()) return fleet::AddressSeenByNodes(*request.jobs);
   return kLoopback;
 }
 
@@ -97,12 +97,21 @@ absl::StatusOr<std::string> NamedHost(const std::string& name, const fleet::Requ
   return host;
 }
 
+std::string AddressOfOwnName() {
+  const std::string host = ResolveHost(HostName()).value_or(kLoopback);
+  return fleet::IsOwnHost(host) && !IsLocal(Address{host, 0, ""}) ? host : kLoopback;
+}
+
 absl::StatusOr<std::string> NewListen(const fleet::Place& place, const fleet::Request& request,
                                       const fleet::SshOptions& ssh) {
   if (!place.listen.empty()) return place.listen;
-  const absl::StatusOr<std::string> host = place.address.empty()
-                                               ? AddressSeenByWorkers(request, ssh)
-                                               : NamedHost(place.address, request, ssh);
+  // A scheduler script need not name any nodes. If Slurm's names none, Slurm is down.
+  const bool knows_no_nodes = request.hosts.empty() && request.jobs.has_value() &&
+                              request.jobs->nodes.empty() && !request.jobs->kind.IsSlurm();
+  const absl::StatusOr<std::string> host = !place.address.empty()
+                                               ? NamedHost(place.address, request, ssh)
+                                           : knows_no_nodes ? AddressOfOwnName()
+                                                            : AddressSeenByWorkers(request, ssh);
   if (!host.ok()) return host.status();
   if (place.port.has_value()) return Address{*host, *place.port, ""}.ForPeople();
   const absl::StatusOr<uint16_t> port = fleet::FreePort(*host);
@@ -145,7 +154,8 @@ std::string PlannedListen(const std::string& state, const fleet::Request& reques
   if (place.address.empty() && request.IsRemote()) {
     host = kUnknownAddress;
     Say(absl::StrCat(host, " stands for the address of this machine that ",
-                     request.hosts.empty() ? "a node of Slurm" : request.hosts.front().name,
+                     request.hosts.empty() ? "a node of " + request.jobs->kind.Title()
+                                           : request.hosts.front().name,
                      " sees"));
   }
   return Address{host, place.port.value_or(kControlPort), ""}.ForPeople();

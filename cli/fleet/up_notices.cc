@@ -151,8 +151,9 @@ void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
       here == 0 ? "" : absl::StrCat(" with ", CountText(here, "worker"), " here");
   Say(absl::StrCat("the cluster is running at ", controller, workers, "; its logs are in ",
                    record.LogFolder()));
-  if (plan.allocates) {
-    Say("workers run as Slurm jobs while tasks wait; to see them: fanmill status");
+  if (plan.scheduler.has_value()) {
+    Say("workers run as " + plan.scheduler->Title() +
+        " jobs while tasks wait; to see them: fanmill status");
   }
   if (here == 0 && !request.IsRemote()) {
     Say(absl::StrCat("fanmill up has started no worker; to start one here: fanmill up", state,

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/job_plan.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -36,7 +36,7 @@ std::vector<PlannedPart> PartsOf(const fleet::Plan& plan, const std::vector<flee
   for (uint32_t number = 1; number <= plan.workers; ++number) {
     parts.push_back({"", fleet::WorkerOf(plan, plan.listen, number)});
   }
-  if (plan.allocates) parts.push_back({"", fleet::AllocateOf(plan, plan.listen)});
+  if (plan.scheduler.has_value()) parts.push_back({"", fleet::AllocateOf(plan, plan.listen)});
   for (const fleet::Host& host : hosts) {
     fleet::Part worker = fleet::WorkerOn(host, kProgramOnHost,
                                          absl::StrCat(kFolderOnHost, "/", host.name), plan.listen);
@@ -69,7 +69,7 @@ std::string ToJson(const std::vector<PlannedPart>& parts) {
 }  // namespace
 
 fleet::Request RememberedRequest(const std::string& state) {
-  return {fleet::RecordedSettings(state), fleet::RecordedHosts(state), RecordedJobs(state)};
+  return {fleet::RecordedSettings(state), fleet::RecordedHosts(state), fleet::RecordedJobs(state)};
 }
 
 fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
@@ -85,6 +85,7 @@ fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
   plan.listen = client.controller;
   plan.log_folder = record.LogFolder();
   plan.key_file = client.key_file;
+  if (const auto jobs = fleet::RecordedJobs(record.state())) plan.scheduler = jobs->kind;
   return plan;
 }
 

@@ -80,22 +80,9 @@ std::string TextOfStream(const FileDescriptor& file) {
 absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit) {
   const absl::StatusOr<Subprocess> process = Subprocess::Start(call, SIGKILL);
   if (!process.ok()) return process.status();
-  std::vector<pollfd> end = {{process->ended(), POLLIN, 0}};
-  const auto stop = [&](const std::string& why) {
-    process->SignalGroup(SIGKILL);
-    // A process that hangs in a driver survives the signal.
-    if (AwaitEvents(end, kEndAfterKillWithin)) process->Wait();
-    return absl::UnavailableError(call.argv[0] + why);
-  };
-  const Instant deadline = After(Now(), time_limit);
-  while (true) {
-    const bool has_ended = AwaitEvents(end, kCheckLimitsEvery);
-    if (process->HasWrittenTooMuch()) {
-      return stop(absl::StrCat(" wrote more than ", kSubprocessOutputBytesMax >> 20, " MiB"));
-    }
-    if (has_ended) return ProgramResult{process->Wait(), process->Output(), process->Errors()};
-    if (Now() >= deadline) return stop(" did not end within " + FormatDuration(time_limit));
-  }
+  const absl::StatusOr<int> code = process->WaitWithin(time_limit, call.argv[0]);
+  if (!code.ok()) return code.status();
+  return ProgramResult{*code, process->Output(), process->Errors()};
 }
 
 absl::StatusOr<Subprocess> Subprocess::Start(const ProgramCall& call, int orphan_signal) {
@@ -140,6 +127,25 @@ int Subprocess::Wait() const {
   int status = 0;
   while (waitpid(pid_, &status, 0) < 0 && errno == EINTR) continue;
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+absl::StatusOr<int> Subprocess::WaitWithin(Duration time_limit, const std::string& name) const {
+  std::vector<pollfd> end = {{ended(), POLLIN, 0}};
+  const auto stop = [&](const std::string& why) {
+    SignalGroup(SIGKILL);
+    // A process that hangs in a driver survives the signal.
+    if (AwaitEvents(end, kEndAfterKillWithin)) Wait();
+    return absl::UnavailableError(name + why);
+  };
+  const Instant deadline = After(Now(), time_limit);
+  while (true) {
+    const bool has_ended = AwaitEvents(end, kCheckLimitsEvery);
+    if (HasWrittenTooMuch()) {
+      return stop(absl::StrCat(" wrote more than ", kSubprocessOutputBytesMax >> 20, " MiB"));
+    }
+    if (has_ended) return Wait();
+    if (Now() >= deadline) return stop(" did not end within " + FormatDuration(time_limit));
+  }
 }
 
 bool Subprocess::HasReadInput() const { return lseek(input_.get(), 0, SEEK_CUR) != 0; }

@@ -52,6 +52,8 @@ class Subprocess {
   void SignalGroup(int number) const;
   // Returns the exit code.
   int Wait() const;
+  // Takes the place of Wait, with the limits of RunProgram. An error starts with `name`.
+  absl::StatusOr<int> WaitWithin(Duration time_limit, const std::string& name) const;
 
   bool HasReadInput() const;
   bool HasWrittenTooMuch() const;

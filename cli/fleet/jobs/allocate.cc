@@ -1,11 +1,13 @@
-// fanmill allocate: requests Slurm jobs with workers while tasks wait. `fanmill up --slurm` starts
-// it. It may be killed at any time: Slurm knows the jobs by their name.
+// fanmill allocate: requests jobs with workers while tasks wait. `fanmill up --scheduler` starts
+// it. It may be killed at any time: the scheduler knows the jobs by their name.
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <bit>
+#include <csignal>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -13,15 +15,19 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/allocation.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
+#include "cli/fleet/record/record_file.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
@@ -33,27 +39,58 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kLookEvery = Seconds(5);
-constexpr Duration kLookEveryIfAwaited = Seconds(1);  // the user watches the report
-constexpr Duration kSlurmSilentPause = Seconds(30);
+constexpr Duration kLookEveryMin = Millis(500);
+constexpr Duration kLookPausePerRow = Millis(1);  // a long status costs the controller more
+constexpr Duration kSchedulerSilentPause = Seconds(30);
 constexpr Duration kListenEvery = Millis(500);
-constexpr int kBatchesOfQuickLookMax = 1000;  // a longer list costs the controller too much
 constexpr size_t kLogBytesShown = 300;
 constexpr size_t kJobLogLinesRead = 50;
 
-fleet::JobLog ReadJobLog(const fleet::JobPlan& plan, const std::string& job) {
-  const std::string path = plan.LogOf(job);
-  return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
-}
-
-std::string FixForRefusal(const fleet::JobShape& shape) {
+std::string FixForRefusal(const fleet::SchedulerKind& kind, const fleet::JobShape& shape) {
   if (shape.IsPlain()) {
-    return "if an option for sbatch is wrong, run fanmill up --slurm again with the right one";
+    return absl::StrCat("if an option", kind.IsSlurm() ? " for sbatch" : "", " is wrong, run ",
+                        kind.Up(), " again with the right one");
   }
+  const std::string start =
+      "submit the tasks with smaller needs, or run " + kind.Up() + " again with ";
+  if (!kind.IsSlurm()) return start + "options that allow such jobs";
   return absl::StrCat(
-      "submit the tasks with smaller needs, or run fanmill up --slurm again with a partition that "
-      "has such nodes; to see them: sinfo -o '%P %c %m %G'",
+      start, "a partition that has such nodes; to see them: sinfo -o '%P %c %m %G'",
       shape.memory_bytes == 0 ? "" : ". If it shows 1 as their memory, pass -- --mem=0");
 }
+
+// Keeps the shape of each job in a file, for the next process. A wrong shape costs only time.
+class ShapeRecord {
+ public:
+  explicit ShapeRecord(std::string file)
+      : file_(std::move(file)),
+        shapes_(fleet::ScriptAnswer::Parse({}, fleet::RecordText(file_)).shapes) {}
+
+  // Records the shape for these jobs, and for the jobs of a submission that gives no ids.
+  void Add(const fleet::JobShape& shape, const std::vector<std::string>& jobs) {
+    shapes_[kUnknownJob] = shape;
+    for (const std::string& id : jobs) shapes_[id] = shape;
+    std::vector<std::string> lines;
+    lines.reserve(shapes_.size());
+    for (const auto& [id, each] : shapes_) lines.push_back(each.Comment("shape " + id));
+    (void)fleet::WriteRecordLines(file_, lines);
+  }
+
+  // Sets the shapes of the listed jobs, and forgets all other jobs.
+  void Apply(fleet::ScriptAnswer& queue) {
+    shapes_.merge(queue.shapes);
+    std::map<std::string, fleet::JobShape> listed = {{kUnknownJob, shapes_[kUnknownJob]}};
+    for (fleet::Job& job : queue.jobs) {
+      listed[job.id] = job.shape = shapes_[shapes_.contains(job.id) ? job.id : kUnknownJob];
+    }
+    shapes_ = std::move(listed);
+  }
+
+ private:
+  static constexpr char kUnknownJob[] = "unknown";
+  const std::string file_;
+  std::map<std::string, fleet::JobShape> shapes_;
+};
 
 // Carries out what an Allocation decides.
 class Allocator {
@@ -62,46 +99,74 @@ class Allocator {
       : plan_(std::move(plan)),
         state_(std::move(state)),
         cluster_(std::move(cluster)),
-        slurm_(fleet::SlurmOf(plan_)),
+        scheduler_(plan_),
+        shapes_(plan_.FileIn(state_, fleet::kShapesEnding)),
         allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
-                     std::bind_front(ReadJobLog, plan_), plan_.worker.Tags()}) {}
+                     std::bind_front(&Allocator::ReadLog, this), plan_.worker.Tags(), plan_.kind}) {
+  }
 
   // Returns the time until the next look.
   Duration Look(client::Cluster& cluster) {
-    // Without a controller there is nothing to decide, so Slurm gets no request.
+    // Without a controller there is nothing to decide, so the scheduler gets no request.
     absl::StatusOr<pb::CommandReply> status = cluster.Status();
     if (!status.ok()) return kLookEvery;
     std::optional<std::vector<fleet::Job>> queue;
     if (allocation_.NeedsQueue(Now())) {
-      absl::StatusOr<std::vector<fleet::Job>> jobs = slurm_.Queue();
+      queue = ReadQueue();
       // Without the queue, it could request jobs that exist already.
-      if (!jobs.ok()) {
-        fleet::JobReport report = allocation_.Report(Now());
-        report.Add({"slurm_silent", std::string(jobs.status().message()),
-                    "check that squeue works on this machine; Fanmill retries every 30 s"},
-                   true);
-        Write(report);
-        return kSlurmSilentPause;
-      }
-      queue = *std::move(jobs);
+      if (!queue.has_value()) return kSchedulerSilentPause;
       status = cluster.Status();
-      if (!status.ok()) return kSlurmSilentPause;
+      if (!status.ok()) return kSchedulerSilentPause;
     }
     const fleet::Allocation::Step step =
         allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status);
     Cancel(step);
+    if (queue.has_value() && !plan_.kind.DropsEndedJobs()) RemoveEnded(*queue);
     if (!step.drain.empty()) Drain(cluster, status->members(), step.drain);
     // The queue shows whether the submission has really failed.
     if (step.submit > 0 && !Submit(step)) return Duration{0};
     const fleet::JobReport report = allocation_.Report(Now());
     Write(report);
-    const bool is_quick = report.is_awaited && status->batches_size() <= kBatchesOfQuickLookMax;
-    return is_quick ? kLookEveryIfAwaited : kLookEvery;
+    // The pause collects further needs for one request.
+    if ((step.submit > 0 || !step.cancel.empty()) && !report.is_awaited) return kLookEvery;
+    return std::clamp(kLookPausePerRow * (status->batches_size() + status->members_size()),
+                      kLookEveryMin, kLookEvery);
   }
 
-  void CancelWaiting() { LogCancel(slurm_.CancelAllWaiting()); }
+  void CancelWaiting() { LogCancel(scheduler_.CancelAllWaiting()); }
 
  private:
+  std::optional<std::vector<fleet::Job>> ReadQueue() {
+    absl::StatusOr<fleet::ScriptAnswer> queue = scheduler_.List();
+    if (queue.ok()) {
+      shapes_.Apply(*queue);
+      notices_ = queue->notices;
+      return std::move(queue->jobs);
+    }
+    fleet::JobReport report = allocation_.Report(Now());
+    report.Add(plan_.kind.ProblemOf(
+                   "silent", std::string(queue.status().message()),
+                   absl::StrCat("check that ", plan_.kind.IsSlurm() ? "squeue" : plan_.kind.Title(),
+                                " works on this machine; Fanmill retries every 30 s")),
+               true);
+    Write(report);
+    return std::nullopt;
+  }
+
+  fleet::JobLog ReadLog(const std::string& job) const {
+    const std::string path = scheduler_.FetchLog(job, state_ + "/log");
+    return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
+  }
+
+  // Ended pods would pile up.
+  void RemoveEnded(const std::vector<fleet::Job>& queue) {
+    std::vector<std::string> ended;
+    for (const fleet::Job& job : queue) {
+      if (job.phase == fleet::JobPhase::kEnded) ended.push_back(job.id);
+    }
+    LogCancel(scheduler_.Remove(ended, state_ + "/log"));
+  }
+
   static std::string Quote(absl::string_view text) {
     return absl::StrCat("\"", Printable(std::string(text), kLogBytesShown), "\"");
   }
@@ -114,9 +179,9 @@ class Allocator {
     for (const fleet::ReportedJob& job : step.failed) {
       spdlog::warn("event=failed text={}", Quote(job.Line()));
     }
-    LogCancel(slurm_.Cancel(step.abandon));
+    LogCancel(scheduler_.Cancel(step.abandon));
     if (!step.cancel.empty()) spdlog::info("event=cancel jobs={}", step.cancel.size());
-    LogCancel(slurm_.CancelWaiting(step.cancel));
+    LogCancel(scheduler_.Cancel(step.cancel, true));
   }
 
   // A later step repeats a request that fails.
@@ -131,13 +196,15 @@ class Allocator {
   }
 
   // The nodes may have CPUs for more tasks than they have GPUs or memory for.
-  fleet::SlurmJobs LargestJobs(const fleet::Allocation::Step& step,
+  fleet::JobRequest LargestJob(const fleet::Allocation::Step& step,
                                const std::string& program) const {
     const uint64_t tasks_max = step.shape.IsPlain() ? 1 : fleet::TasksPerJob(plan_, step.shape);
     for (auto tasks = static_cast<uint32_t>(std::clamp<uint64_t>(step.tasks, 1, tasks_max));;
          tasks = std::bit_floor(tasks - 1)) {
-      fleet::SlurmJobs jobs = fleet::JobsOf(plan_, cluster_.controller, program, step.shape, tasks);
-      if (tasks == 1 || !absl::IsFailedPrecondition(slurm_.Check(jobs))) return jobs;
+      fleet::JobRequest job =
+          fleet::RequestOf(plan_, cluster_.controller, program, step.shape, tasks);
+      fleet::ScriptAnswer ignored;
+      if (tasks == 1 || !absl::IsFailedPrecondition(scheduler_.Check(job, ignored))) return job;
     }
   }
 
@@ -146,40 +213,51 @@ class Allocator {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
     if (!program.ok()) {
-      Fail("slurm_not_shared", program.status(),
-           "name another directory for the jobs' files: fanmill up --slurm --shared DIR");
+      Fail("not_shared", program.status(),
+           "name another directory for the jobs' files: " + plan_.kind.Up() + " --shared DIR");
       return false;
     }
+    shapes_.Add(step.shape, {});
     const absl::StatusOr<std::vector<std::string>> jobs =
-        slurm_.Submit(LargestJobs(step, *program), step.submit);
+        scheduler_.Submit(LargestJob(step, *program), step.submit);
     if (!jobs.ok()) {
-      Fail("slurm_refused", jobs.status(), FixForRefusal(step.shape));
+      Fail("refused", jobs.status(), FixForRefusal(plan_.kind, step.shape));
       return false;
     }
     spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());
+    shapes_.Add(step.shape, *jobs);
     allocation_.OnSubmitted(*jobs);
     return true;
   }
 
   void Fail(const char* cause, const absl::Status& why, const std::string& fix) {
     spdlog::warn("event=failed text={}", Quote(why.message()));
-    allocation_.OnSubmitFailed(Now(), {cause, std::string(why.message()), fix});
+    allocation_.OnSubmitFailed(Now(), plan_.kind.ProblemOf(cause, std::string(why.message()), fix));
   }
 
-  // For `fanmill status`.
-  void Write(const fleet::JobReport& report) {
+  // The file serves `fanmill status`, and the log gets each new line of the summary.
+  void Write(fleet::JobReport report) {
+    report.summary.insert(report.summary.end(), notices_.begin(), notices_.end());
+    const std::set<std::string> before = std::exchange(logged_, {});
+    for (const std::string& line : report.summary) {
+      std::string words = line;
+      std::erase_if(words, absl::ascii_isdigit);  // counts and times change all the time
+      if (!before.contains(words)) spdlog::info("event=jobs text={}", Quote(line));
+      logged_.insert(words);
+    }
     const std::string text = report.Text();
     if (text == reported_) return;
-    const absl::Status written =
-        ReplaceFile(absl::StrCat(state_, "/", fleet::kJobStatusFile), text, false);
-    if (written.ok()) reported_ = text;
+    if (ReplaceFile(plan_.FileIn(state_, fleet::kReportEnding), text, false).ok()) reported_ = text;
   }
 
   const fleet::JobPlan plan_;
   const std::string state_;
   const ClusterOptions cluster_;
-  const fleet::Slurm slurm_;
+  const fleet::Scheduler scheduler_;
+  ShapeRecord shapes_;
   fleet::Allocation allocation_;
+  std::set<std::string> notices_;  // of the last list
+  std::set<std::string> logged_;
   std::string reported_;
 };
 
@@ -188,10 +266,10 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
   CommonFlags flags;
   flags.program = "fanmill-allocate";
   StartLogging(flags);
-  const std::optional<fleet::JobPlan> plan = RecordedJobs(state);
+  const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(state);
   if (!plan.has_value()) {
-    Say(absl::StrCat("no Slurm jobs are requested for the cluster in ", state,
-                     "; to request some: fanmill up --slurm --time 4h"));
+    Say(absl::StrCat("no jobs are requested for the cluster in ", state,
+                     "; to request some: fanmill up --slurm --time 4h, or pass --scheduler"));
     return kExitUsage;
   }
   const auto cluster = Connect(options);
@@ -212,20 +290,56 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
   }
 }
 
+struct AllocateOptions {
+  std::string state;
+  JobOptions jobs;
+  uint32_t slots = 0;
+};
+
+// Serves a cluster that `fanmill up` has not started. The open record excludes a second process.
+int AllocateAlone(const AllocateOptions& options, const ClusterOptions& cluster) {
+  // The first process of a container has no default actions.
+  std::signal(SIGTERM, [](int) { _exit(kExitOk); });
+  absl::StatusOr<std::optional<fleet::JobPlan>> plan = options.jobs.Read(options.slots, {});
+  if (!plan.ok()) return Complain(plan.status());
+  const absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, kLookEvery);
+  if (!record.ok()) return Complain(record.status());
+  if (cluster.controller.empty() || cluster.key.empty() || !record->processes().empty()) {
+    Say("--scheduler needs --controller, --key and a --state of its own here; for a cluster of "
+        "fanmill up, pass it to that command");
+    return kExitUsage;
+  }
+  absl::Status status = CheckScheduler(*record, **plan);
+  if (status.ok()) status = RecordJobs(*record, **plan, cluster.controller);
+  if (status.ok()) status = fleet::WriteRecordLines(record->AddressFile(), {cluster.controller});
+  record->AllowInterruption();
+  return status.ok() ? Allocate(options.state, cluster) : Complain(status);
+}
+
 }  // namespace
 
 void AddAllocate(CommandSpec& app, CommandLine& line) {
-  auto state = std::make_shared<std::string>();
+  auto options = std::make_shared<AllocateOptions>();
   CommandSpec* allocate =
       app.AddSubcommand("allocate",
-                        "Request Slurm jobs for workers while tasks wait.\n\n"
-                        "fanmill up --slurm starts this command and records its options.");
+                        "Request jobs for workers while tasks wait.\n\n"
+                        "fanmill up --scheduler starts this command and records its options. For "
+                        "servers that were started in another way, "
+                        "run it with --scheduler, --controller, --key and a --state that lasts.");
   allocate->heading = kUnlisted;
   allocate->option_group = kExecutionOptions;
-  allocate->Add("--slurm", Option::Takes::kNothing, "use Slurm")->Required();
+  options->jobs.AddTo(*allocate);
+  allocate->AddOption("--slots", options->slots, "run N tasks at once in each job")
+      ->Range(1, kSlotsPerWorkerMax)
+      ->ValueName("N");
   allocate->option_group = kGeneralOptions;
-  AddStateOption(*allocate, *state);
-  allocate->run = [&line, state] { return Allocate(*state, line.cluster); };
+  AddStateOption(*allocate, options->state);
+  allocate->run = [&line, options] {
+    options->jobs.passed_on = line.command;
+    const bool is_recorded = options->jobs.scheduler.empty() && options->jobs.job_time.empty();
+    return is_recorded ? Allocate(options->state, line.cluster)
+                       : AllocateAlone(*options, line.cluster);
+  };
 }
 
 }  // namespace fanmill::cli

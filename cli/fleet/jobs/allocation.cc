@@ -26,7 +26,7 @@ bool Allocation::NeedsQueue(Instant now) const {
   if (!queue_read_.has_value()) return true;
   const bool has_doubt = std::ranges::any_of(
       requests_, [](const auto& entry) { return entry.second.before_doubt.has_value(); });
-  return (!jobs_.empty() || has_doubt) && now - *queue_read_ >= queue_after_;
+  return (!jobs_.empty() || has_doubt || has_cancelled_) && now - *queue_read_ >= queue_after_;
 }
 
 Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
@@ -36,7 +36,7 @@ Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
   last_ = now;
   if (queue != nullptr) SeeQueue(now, *queue);
   std::map<std::string, JobShape> shapes;
-  for (const auto& [id, known] : jobs_) shapes[WorkerNameOf(id)] = known.job.shape;
+  for (const auto& [id, known] : jobs_) shapes[options_.kind.WorkerOf(id)] = known.job.shape;
   demands_ = counter_.Count(status, shapes, passed);
   SeeWorkers(now, passed, status);
   SeeCallingWorkers(passed, queue != nullptr);
@@ -53,14 +53,16 @@ Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
 void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
   queue_read_ = now;
   queue_after_ = kQueueEvery;
-  // These states hold for the jobs that Slurm does not list. It lists ended jobs for some minutes,
-  // but forgets a waiting job of an array as soon as it is cancelled.
+  has_cancelled_ = false;
+  // These states hold for the jobs that the scheduler does not list.
   for (auto& [id, known] : jobs_) {
-    known.job.state = known.job.phase() == JobPhase::kWaiting ? "CANCELLED" : "COMPLETED";
+    Job& job = known.job;
+    job = {id, JobPhase::kEnded, job.node, job.phase == JobPhase::kWaiting ? kCancelledReason : "",
+           job.shape};
   }
   for (const Job& job : queue) {
     if (!jobs_.contains(job.id)) {
-      if (job.phase() == JobPhase::kEnding || job.phase() == JobPhase::kEnded) continue;
+      if (job.phase == JobPhase::kEnding || job.phase == JobPhase::kEnded) continue;
       Request& request = requests_[job.shape];
       // The submission has worked.
       if (request.before_doubt.has_value()) request.record = *request.before_doubt;
@@ -69,12 +71,12 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
     }
     KnownJob& known = jobs_[job.id];
     // The site or the user may have replaced the comment, so the first shape stays.
-    known.job = {job.id, job.state, job.node, job.reason, known.job.shape};
-    if (job.phase() == JobPhase::kEnding && !std::exchange(known.was_ending, true)) {
+    known.job = {job.id, job.phase, job.node, job.reason, known.job.shape, job.problem};
+    if (job.phase == JobPhase::kEnding && !std::exchange(known.was_ending, true)) {
       queue_after_ = kQueueAfterChange;
     }
-    if (job.phase() != JobPhase::kWaiting) continue;
-    // Slurm may stop a job and put it back in the queue.
+    if (job.phase != JobPhase::kWaiting) continue;
+    // A scheduler may stop a job and put it back in the queue.
     if (known.joined) known = {.job = known.job, .requeued = true};
     known.is_new = true;
   }
@@ -86,7 +88,7 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
 void Allocation::SeeWorkers(Instant now, Duration passed, const pb::CommandReply& status) {
   std::set<std::string> alive;  // jobs
   std::map<std::string, KnownJob*> by_worker;
-  for (auto& [id, job] : jobs_) by_worker[WorkerNameOf(id)] = &job;
+  for (auto& [id, job] : jobs_) by_worker[options_.kind.WorkerOf(id)] = &job;
   has_ready_worker_ = std::ranges::any_of(status.members(), client::IsReadyWorker);
   for (const pb::Member& member : status.members()) {
     const auto found = by_worker.find(member.name());
@@ -98,8 +100,8 @@ void Allocation::SeeWorkers(Instant now, Duration passed, const pb::CommandReply
       known.is_draining = member.draining();
       known.running = member.running();
     }
-    if (!std::exchange(known.joined, true) && known.job.phase() == JobPhase::kWaiting) {
-      known.job = {known.job.id, "RUNNING", member.host(), "", known.job.shape};
+    if (!std::exchange(known.joined, true) && known.job.phase == JobPhase::kWaiting) {
+      known.job = {known.job.id, JobPhase::kRunning, member.host(), "", known.job.shape};
     }
     if (!known.is_judged) Judge(now, passed, member, known);
   }
@@ -131,18 +133,21 @@ void Allocation::Judge(Instant now, Duration passed, const pb::Member& worker, K
   }
   if (!is_leaving && known.unused < kUsePatience) return;
   known.is_judged = true;
-  OnFailure(now, shape,
-            {"slurm_job_unfit",
-             absl::StrCat("job ", known.job.id, " cannot run the tasks of batch ",
-                          found->second.batch, ": ", known.why_unused),
-             "run fanmill up --slurm again with options that fit these tasks; options for sbatch "
-             "replace the CPUs, the memory and the GPUs that Fanmill would request"});
+  OnFailure(
+      now, shape,
+      options_.kind.ProblemOf(
+          "job_unfit",
+          absl::StrCat("job ", known.job.id, " cannot run the tasks of batch ", found->second.batch,
+                       ": ", known.why_unused),
+          absl::StrCat("run ", options_.kind.Up(), " again with options that fit these tasks; ",
+                       options_.kind.OptionsText(),
+                       " replace the CPUs, the memory and the GPUs that Fanmill would request")));
 }
 
 // The setup commands before a worker may take any time, so its patience begins with its log.
 void Allocation::SeeCallingWorkers(Duration passed, bool reads_logs) {
   for (auto& [id, known] : jobs_) {
-    if (known.joined || known.job.phase() != JobPhase::kRunning) {
+    if (known.joined || known.job.phase != JobPhase::kRunning) {
       known.calling.reset();
     } else if (known.calling.has_value()) {
       known.calling = passed > kLookGapMax ? Duration{0} : *known.calling + passed;
@@ -157,18 +162,22 @@ void Allocation::DropEnded(Instant now, Step& step) {
   for (auto each = jobs_.begin(); each != jobs_.end();) {
     const KnownJob& known = each->second;
     const Job& job = known.job;
-    const bool is_stuck = job.IsHeldAfterFailure() || known.calling >= kJoinPatience;
-    if (!is_stuck && job.phase() != JobPhase::kEnded) {
+    const bool is_stuck = job.phase == JobPhase::kFailed || known.calling >= kJoinPatience;
+    if (!is_stuck && job.phase != JobPhase::kEnded) {
       ++each;
       continue;
     }
     if (is_stuck) step.abandon.push_back(job.id);
-    if (!known.joined) {
-      Problem problem = FailureOf(job, options_.read_log(job.id), options_.controller);
+    has_cancelled_ = has_cancelled_ || is_stuck;
+    if (!known.joined || is_stuck) {
+      Problem problem =
+          FailureOf(options_.kind, job, options_.read_log(job.id), options_.controller);
       step.failed.push_back({job.id, "failed", job.node, problem.text});
       problem.text =
           absl::StrCat("job ", job.id, " failed before its worker joined: ", problem.text);
-      if (paused.insert(job.shape).second) OnFailure(now, job.shape, std::move(problem));
+      if (!known.joined && paused.insert(job.shape).second) {
+        OnFailure(now, job.shape, std::move(problem));
+      }
     }
     each = jobs_.erase(each);
   }
@@ -253,9 +262,10 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
 void Allocation::CancelWaiting(Step& step) {
   for (const auto& [id, known] : jobs_) {
     Request& request = requests_[known.job.shape];
-    if (known.job.phase() != JobPhase::kWaiting || request.jobs() <= request.share) continue;
+    if (known.job.phase != JobPhase::kWaiting || request.jobs() <= request.share) continue;
     --request.coming;
     step.cancel.push_back(id);
+    has_cancelled_ = true;
   }
   for (const std::string& id : step.cancel) jobs_.erase(id);
 }
@@ -291,7 +301,7 @@ std::string Allocation::WorkerToDrain() const {
     if (!known.is_alive || request.jobs() <= request.share) continue;
     if (chosen == nullptr || known.running < chosen->running) chosen = &known;
   }
-  return chosen == nullptr ? "" : WorkerNameOf(chosen->job.id);
+  return chosen == nullptr ? "" : options_.kind.WorkerOf(chosen->job.id);
 }
 
 void Allocation::OnSubmitted(const std::vector<std::string>& jobs) {

@@ -1,4 +1,4 @@
-// Allocation: how many jobs of each shape a cluster requests from Slurm, and when. Each job runs
+// Allocation: how many jobs of each shape a cluster requests, and when. Each job runs
 // one worker. Pure: the caller passes the time, the jobs in the queue, their logs and the cluster's
 // status.
 //
@@ -35,20 +35,21 @@ inline constexpr size_t kShapesAtOnceMax = 4;
 
 struct AllocationOptions {
   uint32_t workers_max = 1;
-  Duration job_time{0};    // a job ends after this time
+  Duration job_time{0};    // a job ends after this time; 0: never
   std::string controller;  // the address that the jobs get
   std::function<JobLog(const std::string& job)> read_log;
   std::set<std::string> tags = {};  // of each job's worker
+  SchedulerKind kind = {};
 };
 
 class Allocation {
  public:
   explicit Allocation(AllocationOptions options)
-      : options_(std::move(options)), counter_(options_.job_time, options_.tags) {}
+      : options_(std::move(options)), counter_(options_.kind, options_.job_time, options_.tags) {}
 
   // The next actions of the caller, which reports their results with the functions below.
   struct Step {
-    std::vector<ReportedJob> failed;   // jobs whose workers never joined
+    std::vector<ReportedJob> failed;   // jobs that have failed, or whose workers never joined
     std::vector<std::string> abandon;  // failed jobs that are still in the queue: cancel them
     std::vector<std::string> cancel;   // jobs that are not needed: cancel them if they still wait
     std::string drain;                 // the name of a worker that has to leave; empty: none
@@ -58,7 +59,7 @@ class Allocation {
   };
   // `queue`: all jobs of the cluster, seen before `status`; null: as before.
   Step Next(Instant now, const std::vector<Job>* queue, const pb::CommandReply& status);
-  // Whether the next call needs the queue. Slurm's controller serves many users.
+  // Whether the next call needs the queue. A scheduler serves many users.
   bool NeedsQueue(Instant now) const;
 
   // These two report the submission of the last step.
@@ -131,8 +132,9 @@ class Allocation {
   std::map<std::string, KnownJob> jobs_;
   std::vector<ReportedJob> failed_;  // the last ones
   std::optional<Instant> queue_read_;
-  Duration queue_after_{0};  // from queue_read_ to the next read
-  Instant last_;             // the last call of Next
+  Duration queue_after_{0};     // from queue_read_ to the next read
+  Instant last_;                // the last call of Next
+  bool has_cancelled_ = false;  // since queue_read_; those jobs may have started nevertheless
   bool has_ready_worker_ = false;
   std::string why_enough_;  // why no more jobs are requested; empty: more are
 };

@@ -13,9 +13,9 @@ namespace fanmill::fleet {
 namespace {
 
 const char* ReportedStateOf(const Job& job, bool joined, bool is_alive) {
-  if (job.phase() == JobPhase::kWaiting) return "waiting";
-  if (job.phase() == JobPhase::kSuspended) return "suspended";
-  if (job.phase() != JobPhase::kRunning) return "ending";
+  if (job.phase == JobPhase::kWaiting) return "waiting";
+  if (job.phase == JobPhase::kSuspended) return "suspended";
+  if (job.phase != JobPhase::kRunning) return "ending";
   if (!joined) return "starting";
   return is_alive ? "running" : "silent";
 }
@@ -52,9 +52,9 @@ JobReport Allocation::Report(Instant now) const {
   for (const auto& [id, known] : jobs_) {
     const Job& job = known.job;
     report.jobs.push_back({id, ReportedStateOf(job, known.joined, known.is_alive), job.node,
-                           job.phase() == JobPhase::kWaiting ? job.reason : ""});
+                           job.phase == JobPhase::kWaiting ? job.reason : ""});
     jobs[job.shape].push_back(report.jobs.back());
-    if (const auto obstacle = ObstacleOf(job)) {
+    if (const auto obstacle = ObstacleOf(options_.kind, job)) {
       obstacles[job.shape].emplace(obstacle->cause, *obstacle);
     }
   }

@@ -198,7 +198,7 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
     Needs needs = NeedsOf(batch);
     needs.handler.clear();
     const bool has_waiting = StartableOf(batch, has_counts) > 0;
-    std::optional<Problem> problem = WhyNoJobSuits(batch, tags_);
+    std::optional<Problem> problem = WhyNoJobSuits(kind_, batch, tags_);
     const bool blocks = !problem.has_value() || PlacesMaxOf(batch, has_counts) == 0;
     if (problem.has_value() && !has_waiting) continue;
     if (!problem.has_value()) problem = WhyTooLong(batch, has_waiting, pace);
@@ -218,6 +218,7 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
 // Without a known run time, two whole jobs without the end of a task show it.
 std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
                                                  const Pace& pace) const {
+  if (job_time_ == Duration{0}) return std::nullopt;
   const auto wanted = static_cast<int64_t>(std::min<uint64_t>(batch.time_wanted_us(), INT64_MAX));
   const Duration cost = wanted > 0 ? Micros(wanted) : client::CostOf(batch);
   const std::string end = ", and a job ends after " + AboutText(job_time_);
@@ -230,12 +231,12 @@ std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch,
   } else {
     return std::nullopt;
   }
-  return Problem{"slurm_job_too_short",
-                 absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why),
-                 "run fanmill up --slurm again with a longer --time"};
+  return kind_.ProblemOf("job_too_short",
+                         absl::StrCat("batch ", batch.batch(), " gets no jobs: ", why),
+                         "run " + kind_.Up() + " again with a longer --time");
 }
 
-std::optional<Problem> WhyNoJobSuits(const pb::BatchProgress& batch,
+std::optional<Problem> WhyNoJobSuits(const SchedulerKind& kind, const pb::BatchProgress& batch,
                                      const std::set<std::string>& tags) {
   const Needs needs = NeedsOf(batch);
   const Offer job{{needs.handler}, needs.revision, JobShape::Of(needs.amounts).ToAmounts(), tags};
@@ -243,14 +244,13 @@ std::optional<Problem> WhyNoJobSuits(const pb::BatchProgress& batch,
   if (suitability) return std::nullopt;
   const std::string start = absl::StrCat("batch ", batch.batch(), " gets no jobs: ");
   if (suitability.lack == Suitability::Lack::kTags) {
-    return Problem{"slurm_needs", start + "jobs do not match its --on or --not-on",
-                   "add a worker that matches, or pass --tag to fanmill up --slurm"};
+    return kind.ProblemOf("needs", start + "jobs do not match its --on or --not-on",
+                          "add a worker that matches, or pass --tag to " + kind.Up());
   }
   const std::string name = Printable(Scarce(job.amounts, needs.amounts), kResourceNameBytesMax);
-  return Problem{
-      "slurm_needs",
-      absl::StrCat(start, "it needs ", name, ", and jobs have only CPUs, memory and GPUs"),
-      absl::StrCat("add a worker that has it: fanmill up --workers 1 --offer ", name, "=ITEMS")};
+  return kind.ProblemOf(
+      "needs", absl::StrCat(start, "it needs ", name, ", and jobs have only CPUs, memory and GPUs"),
+      absl::StrCat("add a worker that has it: fanmill up --workers 1 --offer ", name, "=ITEMS"));
 }
 
 }  // namespace fanmill::fleet

@@ -1,5 +1,5 @@
 // DemandCounter: decides for each shape how many more tasks should run at once, and which batches
-// get no Slurm jobs. It does not consider --max-workers, nor the jobs in the queue. Pure.
+// get no jobs. It does not consider --max-workers, nor the jobs in the queue. Pure.
 #ifndef FANMILL_CLI_FLEET_JOBS_DEMAND_H_
 #define FANMILL_CLI_FLEET_JOBS_DEMAND_H_
 
@@ -12,15 +12,15 @@
 #include <utility>
 #include <vector>
 
-#include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/job_shape.h"
+#include "cli/fleet/jobs/scheduler_kind.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 #include "lib/core/suits.h"
 
 namespace fanmill::fleet {
 
-inline constexpr Duration kMinute = Seconds(60);  // the unit of Slurm's time limits
+inline constexpr Duration kMinute = Seconds(60);
 // A worker takes no new tasks in the last minutes of its job. A task must be shorter than the job
 // by this time, so that the worker of a new job gets it (R168).
 inline constexpr Duration kLastMinutes = 2 * kMinute;
@@ -51,7 +51,7 @@ struct Demand {
 uint32_t PlacesOn(const pb::Member& worker, const JobShape& shape);
 
 // Returns a problem if the batch needs items or tags that no job has. Each job has the `tags`.
-std::optional<Problem> WhyNoJobSuits(const pb::BatchProgress& batch,
+std::optional<Problem> WhyNoJobSuits(const SchedulerKind& kind, const pb::BatchProgress& batch,
                                      const std::set<std::string>& tags);
 
 struct Demands {
@@ -63,9 +63,9 @@ struct Demands {
 
 class DemandCounter {
  public:
-  // The worker of each job has the `tags`.
-  DemandCounter(Duration job_time, std::set<std::string> tags)
-      : job_time_(job_time), tags_(std::move(tags)) {}
+  // The worker of each job has the `tags`. A `job_time` of 0 is no limit.
+  DemandCounter(SchedulerKind kind, Duration job_time, std::set<std::string> tags)
+      : kind_(std::move(kind)), job_time_(job_time), tags_(std::move(tags)) {}
 
   // `passed`: since the last call. `shapes`: of the jobs, by the name of their worker.
   Demands Count(const pb::CommandReply& status, const std::map<std::string, JobShape>& shapes,
@@ -82,6 +82,7 @@ class DemandCounter {
   std::optional<Problem> WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
                                     const Pace& pace) const;
 
+  const SchedulerKind kind_;
   const Duration job_time_;
   const std::set<std::string> tags_;
   std::map<uint32_t, Pace> paces_;  // by batch

@@ -1,31 +1,31 @@
-// Job: one job as Slurm lists it, and what its state, reason and log mean for the user. Pure.
+// Job: one job as its scheduler lists it, and what its state, reason and log mean for the user.
+// Pure.
 #ifndef FANMILL_CLI_FLEET_JOBS_JOB_H_
 #define FANMILL_CLI_FLEET_JOBS_JOB_H_
 
 #include <optional>
 #include <string>
 
-#include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/job_shape.h"
+#include "cli/fleet/jobs/scheduler_kind.h"
 
 namespace fanmill::fleet {
 
-enum class JobPhase { kWaiting, kRunning, kSuspended, kEnding, kEnded };
+// A failed job stays in the queue until it is cancelled, but never runs again.
+enum class JobPhase { kWaiting, kRunning, kSuspended, kEnding, kEnded, kFailed };
+
+inline constexpr char kCancelledReason[] = "CANCELLED";
 
 struct Job {
-  std::string id;  // "1234_5", or "1234" outside an array
-  std::string state = "PENDING";
+  std::string id;
+  JobPhase phase = JobPhase::kWaiting;
   std::string node = {};
-  std::string reason = {};  // why it waits, in Slurm's words
+  std::string reason = {};  // why it waits, or why it has not ended well
   JobShape shape = {};
+  std::optional<Problem> problem = {};  // the script's explanation of the reason
 
-  JobPhase phase() const;
-  // Returns true if Slurm has put the job back after a failure, and will not start it again.
-  bool IsHeldAfterFailure() const;
+  bool IsOver() const { return phase == JobPhase::kEnded || phase == JobPhase::kFailed; }
 };
-
-// The name of the worker that the job runs.
-std::string WorkerNameOf(const std::string& job);
 
 struct JobLog {
   std::string path;
@@ -37,11 +37,12 @@ struct JobLog {
 };
 
 // Returns why a job of the queue does not run. Returns nothing if it runs, or only waits its turn.
-std::optional<Problem> ObstacleOf(const Job& job);
+std::optional<Problem> ObstacleOf(const SchedulerKind& kind, const Job& job);
 
 // Returns why the worker of a job never joined the cluster at `controller`. The text does not name
-// the job. REQUIRES: the job has ended, is held after a failure, or has a worker that is overdue.
-Problem FailureOf(const Job& job, const JobLog& log, const std::string& controller);
+// the job. REQUIRES: the job is over, or has a worker that is overdue.
+Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,
+                  const std::string& controller);
 
 }  // namespace fanmill::fleet
 

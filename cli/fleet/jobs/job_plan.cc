@@ -1,5 +1,6 @@
 #include "cli/fleet/jobs/job_plan.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,12 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/hosts/program_folder.h"
-#include "cli/fleet/jobs/demand.h"
-#include "cli/fleet/jobs/slurm_options.h"
 #include "cli/fleet/record/record_file.h"
-#include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
-#include "lib/core/limits.h"
 #include "lib/os/file.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -27,10 +24,7 @@
 namespace fanmill::fleet {
 namespace {
 
-constexpr uint64_t kWorkerMemoryMib = 256;  // for the worker itself and its spool
-constexpr Duration kUnpackTimeMax = 10 * kMinute;
-constexpr char kControllerTimeout[] = "10m";
-constexpr char kDrainTimeout[] = "10s";  // Slurm waits 30 s between SIGTERM and SIGKILL
+constexpr Duration kUnpackTimeMax = Seconds(600);
 
 absl::Status CannotWrite(const std::string& path, const std::string& why) {
   return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", why));
@@ -76,54 +70,32 @@ std::string Unescaped(const std::string& text) {
   return absl::CUnescape(text, &plain) ? plain : text;
 }
 
-// Returns the CPUs that Fanmill requests for a job, or 0 if it leaves them to the user or to Slurm.
-uint32_t CpusToRequest(const JobPlan& plan, const SbatchChoices& choices, const JobShape& shape,
-                       uint32_t tasks) {
-  const bool has_gpus = shape.gpus > 0 || choices.has_gpus;
-  if (choices.has_cpus_per_gpu && has_gpus) return 0;
-  if (shape.IsPlain()) return plan.slots;
-  return choices.has_cpus ? 0 : shape.cpus * tasks;
-}
-
-std::vector<std::string> SbatchOptionsOf(const JobPlan& plan, const SbatchChoices& choices,
-                                         const JobShape& shape, uint32_t tasks) {
-  std::vector<std::string> options;
-  if (const uint32_t cpus = CpusToRequest(plan, choices, shape, tasks); cpus > 0) {
-    options.push_back(absl::StrCat("--cpus-per-task=", cpus));
-  }
-  if (shape.memory_bytes > 0 && !choices.has_memory) {
-    const uint64_t mib = (shape.memory_bytes * tasks + (1 << 20) - 1) >> 20;
-    options.push_back(absl::StrCat("--mem=", mib + kWorkerMemoryMib, "M"));
-  }
-  if (shape.gpus > 0 && !choices.has_gpus) {
-    options.push_back(absl::StrCat("--gpus-per-node=", shape.gpus * tasks));
-  }
-  options.insert(options.end(), plan.options.begin(), plan.options.end());
-  if (!shape.IsPlain()) options.push_back("--comment=" + shape.Comment(choices.comment));
-  return options;
-}
-
 }  // namespace
 
 std::string JobPlan::Text() const {
   std::string text = absl::StrCat("cluster ", cluster, "\nshared ", shared, "\ntime ",
                                   FormatDuration(job_time), "\nidle ", FormatDuration(idle_time),
                                   "\nworkers ", workers_max, "\nslots ", slots, "\n");
-  for (const std::string& option : options) absl::StrAppend(&text, "sbatch ", option, "\n");
+  for (const std::string& option : options) {
+    absl::StrAppend(&text, kind.IsSlurm() ? "sbatch " : "option ", option, "\n");
+  }
   const auto add = [&text](const char* name, const std::string& value) {
     if (!value.empty()) absl::StrAppend(&text, name, " ", absl::Utf8SafeCEscape(value), "\n");
   };
   for (const std::string& variable : variables) add("variable", variable);
+  for (const auto& [name, value] : place) add("place", absl::StrCat(name, "=", value));
+  if (!kind.IsSlurm()) add("scheduler", kind.name);
   add("directory", directory);
   worker.WriteLines("worker", add);
   return text;
 }
 
 JobPlan JobPlan::Parse(const std::string& text) {
+  using Pair = std::pair<std::string, std::string>;
   JobPlan plan;
   const std::vector<std::string> lines = absl::StrSplit(text, '\n');
   for (const std::string& line : lines) {
-    const std::pair<std::string, std::string> words = absl::StrSplit(line, absl::MaxSplits(' ', 1));
+    const Pair words = absl::StrSplit(line, absl::MaxSplits(' ', 1));
     const auto& [name, value] = words;
     if (name == "cluster") plan.cluster = value;
     if (name == "shared") plan.shared = value;
@@ -131,7 +103,10 @@ JobPlan JobPlan::Parse(const std::string& text) {
     if (name == "idle") plan.idle_time = ParseDuration(value).value_or(plan.idle_time);
     if (name == "workers") (void)absl::SimpleAtoi(value, &plan.workers_max);
     if (name == "slots") (void)absl::SimpleAtoi(value, &plan.slots);
-    if (name == "sbatch") plan.options.push_back(value);
+    if (name == "scheduler") plan.kind.name = Unescaped(value);
+    if (name == "place")
+      plan.place.insert(Pair(absl::StrSplit(Unescaped(value), absl::MaxSplits('=', 1))));
+    if (name == "sbatch" || name == "option") plan.options.push_back(value);
     if (name == "variable") plan.variables.push_back(Unescaped(value));
     if (name == "directory") plan.directory = Unescaped(value);
     plan.worker.ReadLine("worker", name, Unescaped(value));
@@ -139,51 +114,25 @@ JobPlan JobPlan::Parse(const std::string& text) {
   return plan;
 }
 
-Slurm SlurmOf(const JobPlan& plan) {
-  return {plan.JobName(), plan.variables, {plan.directory, plan.shared}};
+std::optional<JobPlan> RecordedJobs(const std::string& state) {
+  for (const char* file : {"/slurm", "/scheduler"}) {
+    const std::string text = RecordText(state + file);
+    if (text.empty()) continue;
+    JobPlan plan = JobPlan::Parse(text);
+    std::error_code ignored;
+    plan.script_file = std::filesystem::absolute(plan.FileIn(state, kScriptEnding), ignored);
+    return plan;
+  }
+  return std::nullopt;
 }
 
-uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape) {
-  const uint32_t slots =
-      plan.slots > 0 ? plan.slots : SbatchChoicesIn(plan.options, plan.variables).cpus;
-  return std::max(std::min(slots, kSlotsPerWorkerMax) / shape.cpus, 1u);
-}
-
-// The worker takes the place of the shell, so that it receives Slurm's SIGTERM.
-SlurmJobs JobsOf(const JobPlan& plan, const std::string& controller, const std::string& program,
-                 const JobShape& shape, uint32_t tasks) {
-  std::vector<std::string> worker = {program,
-                                     "--controller",
-                                     controller,
-                                     "--idle-timeout",
-                                     FormatDuration(plan.idle_time),
-                                     "--controller-timeout",
-                                     kControllerTimeout,
-                                     "--drain-timeout",
-                                     kDrainTimeout,
-                                     "--lifetime",
-                                     FormatDuration(plan.job_time - kLastMinutes),
-                                     "--time-limit",
-                                     FormatDuration(plan.job_time),
-                                     "--key",
-                                     plan.KeyFile()};
-  const SbatchChoices choices = SbatchChoicesIn(plan.options, plan.variables);
-  // Slurm may give a job more processors than it requested, such as whole cores.
-  const uint32_t cpus = CpusToRequest(plan, choices, shape, tasks);
-  const std::string slots =
-      plan.slots > 0 ? absl::StrCat(cpus > 0 ? cpus : plan.slots) : "\"$SLURM_CPUS_ON_NODE\"";
-  SlurmJobs jobs;
-  // The setup uses up time too, and Slurm sets the end of the job only from version 23.02 on.
-  jobs.script = absl::StrCat(
-      "#!/bin/sh\njob=${SLURM_ARRAY_JOB_ID:+${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID}\n"
-      "export SLURM_JOB_END_TIME=\"${SLURM_JOB_END_TIME:-$(($(date +%s) + ",
-      plan.job_time / Seconds(1), "))}\"\nexec ", ShellQuote(WithSettings(worker, plan.worker)),
-      " --slots ", slots, " --name \"", WorkerNameOf("${job:-$SLURM_JOB_ID}"), "\"\n");
-  jobs.log_folder = plan.JobFolder();
-  jobs.options = SbatchOptionsOf(plan, choices, shape, tasks);
-  // Slurm counts in minutes.
-  jobs.options.push_back(absl::StrCat("--time=", (plan.job_time + kMinute - Micros(1)) / kMinute));
-  return jobs;
+absl::Status WriteExecutable(const std::string& path, const std::string& text) {
+  if (access(path.c_str(), X_OK) == 0 && RecordText(path) == text) return absl::OkStatus();
+  const std::string fresh = path + ".next";
+  if (absl::Status written = ReplaceFile(fresh, text, false); !written.ok()) return written;
+  if (chmod(fresh.c_str(), S_IRWXU) == 0 && rename(fresh.c_str(), path.c_str()) == 0)
+    return absl::OkStatus();
+  return CannotWrite(path, ErrorText(errno));
 }
 
 absl::Status MakeSharedDirectory(const std::string& path) {

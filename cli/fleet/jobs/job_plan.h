@@ -1,61 +1,63 @@
-// JobPlan: the request of `fanmill up --slurm`, and the jobs that follow from it. The cluster's
-// directory keeps it, so that `fanmill allocate` can start again at any time.
-//
-// Slurm stores the scripts and environments of jobs. They contain the path of the cluster's key,
-// never the key. Key, worker program and logs lie in a folder that the compute nodes share with
-// this machine.
+// JobPlan: the request of `fanmill up --scheduler`, and the folder of its jobs. The cluster's
+// directory keeps the plan, so that `fanmill allocate` can start again at any time.
 #ifndef FANMILL_CLI_FLEET_JOBS_JOB_PLAN_H_
 #define FANMILL_CLI_FLEET_JOBS_JOB_PLAN_H_
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/fleet/jobs/job_shape.h"
-#include "cli/fleet/jobs/scheduler.h"
+#include "cli/fleet/jobs/scheduler_kind.h"
 #include "cli/fleet/record/worker_settings.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::fleet {
 
 struct JobPlan {
+  SchedulerKind kind;
   std::string cluster;    // ClusterRecord::Id
-  std::string shared;     // a folder that all nodes see
-  Duration job_time{0};   // the time limit of a job
+  std::string shared;     // a folder that all nodes see, unless the scheduler copies its files
+  Duration job_time{0};   // the time limit of a job; 0: none
   Duration idle_time{0};  // a worker leaves after this time without a task
   uint32_t workers_max = 1;
-  uint32_t slots = 0;                  // of each worker; 0: as the options for sbatch say
-  std::vector<std::string> options;    // for sbatch
-  std::vector<std::string> variables;  // the user's settings for Slurm's commands, as NAME=VALUE
-  std::string directory;               // of `fanmill up`; relative paths begin there
+  uint32_t slots = 0;                        // of each worker; 0: not given
+  std::vector<std::string> options;          // the words behind --
+  std::vector<std::string> variables;        // the user's settings for the script, as NAME=VALUE
+  std::map<std::string, std::string> place;  // the script's own variables that locate the jobs
+  std::string directory;                     // of `fanmill up`; relative paths begin there
   WorkerSettings worker;
+
+  // The record omits these two.
+  std::string script_file;         // a site's script, or its copy
+  std::vector<std::string> nodes;  // from the script's check
 
   // A line for each value. REQUIRES: `shared` and `options` contain no line break.
   std::string Text() const;
   static JobPlan Parse(const std::string& text);
 
   std::string JobName() const { return "fanmill-" + cluster; }
-  // Holds the key and the logs.
-  std::string JobFolder() const { return shared + "/slurm-" + cluster; }
+  // Holds the key, the scripts of the jobs and their logs.
+  std::string JobFolder() const { return shared + "/" + kind.Key() + "-" + cluster; }
   std::string KeyFile() const { return JobFolder() + "/key"; }
   std::string LogOf(const std::string& job) const { return JobFolder() + "/" + job + ".log"; }
+  // Returns the plan's file in the cluster's directory, or the file with one of the endings below.
+  std::string FileIn(const std::string& state, const char* ending = "") const {
+    return state + "/" + kind.Key() + ending;
+  }
 };
 
-// In the cluster's directory.
-inline constexpr char kJobPlanFile[] = "slurm";
-inline constexpr char kJobStatusFile[] = "slurm.status";
+inline constexpr char kReportEnding[] = ".status";
+inline constexpr char kShapesEnding[] = ".shapes";
+inline constexpr char kScriptEnding[] = ".script";
 
-Slurm SlurmOf(const JobPlan& plan);
+// Returns the last plan of the cluster, also after `fanmill down`, or nullopt if it has none.
+std::optional<JobPlan> RecordedJobs(const std::string& state);
 
-// Returns the number of tasks of this shape that fit into the slots of a job, at least 1.
-uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape);
-
-// `program`: the worker as the nodes see it. Each job has room for `tasks` of the shape. A job of
-// the plain shape always has the slots of the plan.
-SlurmJobs JobsOf(const JobPlan& plan, const std::string& controller, const std::string& program,
-                 const JobShape& shape = {}, uint32_t tasks = 1);
+// Replaces the file in one step, unless it has this text.
+absl::Status WriteExecutable(const std::string& path, const std::string& text);
 
 // Works like MakeOwnDirectory, but its errors name --shared.
 absl::Status MakeSharedDirectory(const std::string& path);

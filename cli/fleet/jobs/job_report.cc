@@ -30,6 +30,13 @@ void JobReport::Add(const Problem& problem, bool blocks) {
   problems.push_back(problem);
 }
 
+std::string JobReport::Lines() const {
+  std::string text;
+  for (const std::string& line : summary) absl::StrAppend(&text, line, "\n");
+  for (const ReportedJob& job : jobs) absl::StrAppend(&text, job.Line(), "\n");
+  return text;
+}
+
 std::string JobReport::Text() const {
   std::string text;
   for (const std::string& line : summary) text += ReportLine({line});

@@ -1,12 +1,12 @@
 // JobReport: what `fanmill allocate` knows about the cluster's jobs. It keeps the report in a
-// file, so that other commands show it without a request to Slurm.
+// file, so that other commands show it without a request to the scheduler.
 #ifndef FANMILL_CLI_FLEET_JOBS_JOB_REPORT_H_
 #define FANMILL_CLI_FLEET_JOBS_JOB_REPORT_H_
 
 #include <string>
 #include <vector>
 
-#include "lib/client/problem.h"
+#include "cli/fleet/jobs/scheduler_kind.h"
 
 namespace fanmill::fleet {
 
@@ -23,13 +23,17 @@ struct ReportedJob {
 };
 
 struct JobReport {
+  SchedulerKind kind;                // the file omits it
   std::vector<std::string> summary;  // lines: the number of jobs, and why there are no more
-  std::vector<ReportedJob> jobs;     // those in Slurm's queue, then the last ones that failed
+  std::vector<ReportedJob> jobs;     // those in the queue, then the last ones that failed
   bool is_awaited = false;           // a batch cannot go on without a further job
   std::vector<Problem> problems;     // why that job does not come
 
   // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.
   void Add(const Problem& problem, bool blocks);
+
+  // Returns the summary and a line for each job.
+  std::string Lines() const;
 
   // The file has the lines of the summary, and other lines whose fields are separated by tabs.
   std::string Text() const;

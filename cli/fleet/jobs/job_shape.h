@@ -1,5 +1,5 @@
 // JobShape: the CPUs, the memory and the GPUs of one task. The jobs for such tasks request a
-// multiple of them, and their comment records the shape. Pure.
+// multiple of them. Pure.
 #ifndef FANMILL_CLI_FLEET_JOBS_JOB_SHAPE_H_
 #define FANMILL_CLI_FLEET_JOBS_JOB_SHAPE_H_
 

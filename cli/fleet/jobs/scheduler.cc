@@ -3,159 +3,183 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <map>
-#include <string_view>
+#include <span>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/jobs/slurm_options.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
+#include "lib/journal/crc32c.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 #include "lib/os/subprocess.h"
 
 namespace fanmill::fleet {
 namespace {
 
-constexpr size_t kErrorBytesMax = 340;
-constexpr size_t kErrorLinesMax = 4;  // remarks on the configuration come before the error
-constexpr Duration kSlurmCommandTimeMax = Seconds(60);
-constexpr uint32_t kSingleJobsAtOnceMax = 10;  // each one is a message to Slurm
-constexpr size_t kNodesResolvedMax = 8;        // a name that is unknown may take seconds
+constexpr size_t kErrorBytesMax = 360;
+constexpr size_t kErrorLinesMax = 4;     // remarks on the configuration come before the error
+constexpr size_t kIdsAtOnceMax = 500;    // Linux limits a variable to 128 KiB
+constexpr size_t kNodesResolvedMax = 8;  // a name that is unknown may take seconds
+constexpr Duration kLogFetchesTimeMax = Seconds(10);
+constexpr int kExitWrongOptions = 2;
+constexpr int kExitNotExecutable = 126;
+// The script's programs end with Fanmill. Otherwise they could submit jobs after `fanmill down`.
+constexpr char kEndWithCaller[] = R"(trap 'kill -9 0' USR1; "$@" & wait $!)";
 
-std::vector<std::string> LinesOf(const std::string& text) {
-  return absl::StrSplit(text, '\n', absl::SkipWhitespace());
-}
-
-// "sbatch: error: invalid partition specified: x" without the names of program and level.
 std::string ErrorIn(const std::string& output) {
-  std::vector<std::string> lines = LinesOf(output);
-  if (lines.size() > kErrorLinesMax) lines.erase(lines.begin(), lines.end() - kErrorLinesMax);
-  for (std::string& line : lines) {
-    for (const char* prefix : {"sbatch: ", "squeue: ", "scancel: ", "sinfo: ", "error: "}) {
-      if (line.starts_with(prefix)) line.erase(0, std::string_view(prefix).size());
-    }
-  }
-  while (lines.size() > 1 && absl::StrJoin(lines, "; ").size() > kErrorBytesMax) {
+  const size_t start = output.size() - std::min(output.size(), 10 * kErrorBytesMax);
+  std::vector<std::string> lines =
+      absl::StrSplit(output.substr(start), '\n', absl::SkipWhitespace());
+  while (lines.size() > kErrorLinesMax ||
+         (lines.size() > 1 && absl::StrJoin(lines, "; ").size() > kErrorBytesMax)) {
     lines.erase(lines.begin());
   }
   return Printable(absl::StrJoin(lines, "; "), kErrorBytesMax);
 }
 
-// With numbers instead of names, no user database is asked.
-std::string OwnUser() { return absl::StrCat("--user=", geteuid()); }
-
 }  // namespace
 
-absl::Status Slurm::Check(const SlurmJobs& jobs) const {
-  Words command = {"sbatch", "--test-only", "--nodes=1"};
-  command.insert(command.end(), jobs.options.begin(), jobs.options.end());
-  return Run(command, jobs.script).status();
+absl::Status Scheduler::Check(const JobRequest& job, ScriptAnswer& answer) const {
+  const Outcome outcome = Run("check", {.job = job, .count = 1});
+  answer = ScriptAnswer::Parse(plan_.kind, outcome.output);
+  return outcome.status;
 }
 
-absl::StatusOr<std::vector<std::string>> Slurm::Submit(const SlurmJobs& jobs,
-                                                       uint32_t count) const {
-  Words ids;
-  const absl::StatusOr<std::string> array = Sbatch(jobs, count);
-  if (array.ok()) {
-    for (uint32_t task = 1; task <= count; ++task) ids.push_back(absl::StrCat(*array, "_", task));
-    return ids;
-  }
-  // MaxArraySize is 0, or below the count.
-  if (!absl::StrContains(array.status().message(), "Invalid job array")) return array.status();
-  while (ids.size() < std::min(count, kSingleJobsAtOnceMax)) {
-    const absl::StatusOr<std::string> job = Sbatch(jobs, 0);
-    if (!job.ok()) return job.status();
-    ids.push_back(*job);
-  }
-  return ids;
+// The script's name follows from its text, so the scripts of waiting jobs never change.
+absl::StatusOr<Scheduler::Words> Scheduler::Submit(const JobRequest& job, uint32_t count) const {
+  const std::string script =
+      absl::StrCat(plan_.JobFolder(), "/job-", absl::Hex(Crc32c(job.script)), ".sh");
+  if (absl::Status written = WriteExecutable(script, job.script); !written.ok()) return written;
+  const absl::StatusOr<ScriptAnswer> answer = Ask("submit", {job, script, count});
+  if (!answer.ok()) return answer.status();
+  if (!answer->submitted.empty()) return answer->submitted;
+  return absl::UnavailableError("submit printed no job id (expected the line: job ID)");
 }
 
-// Our options stand at both ends, because an earlier version may have recorded any words. The last
-// options win over the user's. If a word is no option, sbatch reads only what is in front of it.
-absl::StatusOr<std::string> Slurm::Sbatch(const SlurmJobs& jobs, uint32_t array_size) const {
-  const std::string folder = absl::StrReplaceAll(jobs.log_folder, {{"%", "%%"}});
-  Words own = {"--parsable", "--nodes=1", "--job-name=" + job_name_,
-               absl::StrCat("--output=", folder, array_size > 0 ? "/%A_%a.log" : "/%j.log")};
-  if (array_size > 0) own.push_back(absl::StrCat("--array=1-", array_size));
-  Words command = {"sbatch"};
-  for (const Words& words : {own, jobs.options, own}) {
-    command.insert(command.end(), words.begin(), words.end());
+absl::StatusOr<ScriptAnswer> Scheduler::List() const { return Ask("list", {}); }
+
+absl::Status Scheduler::Cancel(const Words& jobs, bool only_waiting) const {
+  absl::Status status;
+  for (size_t at = 0; at < jobs.size(); at += kIdsAtOnceMax) {
+    const auto some = std::span(jobs).subspan(at, std::min(jobs.size() - at, kIdsAtOnceMax));
+    status.Update(
+        Run("cancel", {.ids = absl::StrJoin(some, " "), .only_waiting = only_waiting}).status);
   }
-  const absl::StatusOr<Words> lines = Run(command, jobs.script);
-  if (!lines.ok()) return lines.status();
-  for (const std::string& line : *lines) {  // a site's wrapper may print more than "ID[;CLUSTER]"
-    std::string id = line.substr(0, line.find(';'));
-    if (!id.empty() && id.find_first_not_of("0123456789") == std::string::npos) return id;
-  }
-  return absl::UnavailableError("sbatch printed no job id");
+  return status;
 }
 
-// Without --all, squeue omits the jobs in hidden partitions.
-absl::StatusOr<std::vector<Job>> Slurm::Queue() const {
-  const absl::StatusOr<Words> lines =
-      Run({"squeue", "--noheader", "--all", "--array", "--states=all", "--name=" + job_name_,
-           OwnUser(), "--format=%i|%T|%N|%r\t%k"});
-  if (!lines.ok()) return lines.status();
-  std::vector<Job> jobs;
-  for (const std::string& line : *lines) {
-    const size_t tab = std::min(line.find('\t'), line.size());
-    const Words fields = absl::StrSplit(line.substr(0, tab), absl::MaxSplits('|', 3));
-    if (fields.size() != 4) continue;  // "CLUSTER: NAME"
-    jobs.push_back({fields[0], fields[1], fields[2], fields[3] == "None" ? "" : fields[3],
-                    JobShape::InComment(line.substr(tab))});
+absl::Status Scheduler::CancelAllWaiting() const {
+  const absl::StatusOr<ScriptAnswer> queue = List();
+  if (!queue.ok()) return queue.status();
+  Words waiting;
+  for (const Job& job : queue->jobs) {
+    if (job.phase == JobPhase::kWaiting) waiting.push_back(job.id);
   }
-  return jobs;
+  return Cancel(waiting, true);
 }
 
-absl::Status Slurm::Cancel(const Words& jobs) const {
-  return jobs.empty() ? absl::OkStatus() : Scancel(jobs, false);
+std::string Scheduler::FetchLog(const std::string& job, const std::string& log_folder) const {
+  const std::string own = plan_.LogOf(job);
+  const std::string kept = absl::StrCat(log_folder, "/job-", job, ".log");
+  if (access(own.c_str(), F_OK) == 0) return plan_.LogOf(job);
+  const Outcome log = Run("log", {.ids = job});
+  if (log.status.ok() && !log.output.empty()) (void)ReplaceFile(kept, log.output, false);
+  return access(kept.c_str(), F_OK) == 0 ? kept : own;
 }
 
-absl::Status Slurm::CancelWaiting(const Words& jobs) const {
-  return jobs.empty() ? absl::OkStatus() : Scancel(jobs, true);
+absl::Status Scheduler::Remove(const Words& jobs, const std::string& log_folder) const {
+  const Instant deadline = Now() + kLogFetchesTimeMax;
+  for (size_t i = 0; i < jobs.size() && Now() < deadline; ++i) FetchLog(jobs[i], log_folder);
+  return Cancel(jobs);
 }
 
-absl::Status Slurm::CancelAllWaiting() const { return Scancel({}, true); }
+absl::StatusOr<ScriptAnswer> Scheduler::Ask(const char* verb, const Call& call) const {
+  const Outcome outcome = Run(verb, call);
+  if (!outcome.status.ok()) return outcome.status;
+  ScriptAnswer answer = ScriptAnswer::Parse(plan_.kind, outcome.output);
+  if (!answer.invalid_id.has_value()) return answer;
+  return absl::UnavailableError(
+      absl::StrCat(verb, " printed the invalid job id '", *answer.invalid_id,
+                   "' (expected a letter or a digit, and up to 199 of these or of . _ -)"));
+}
 
-absl::Status Slurm::CancelAll() const { return Scancel({}, false); }
+Scheduler::Outcome Scheduler::Run(const char* verb, const Call& call) const {
+  const char* const text = plan_.kind.Script();
+  const Words script =
+      text == nullptr ? Words{plan_.script_file} : Words{"/bin/sh", "-c", text, plan_.kind.name};
+  ProgramCall program{.argv = {"/bin/sh", "-c", kEndWithCaller, "sh"},
+                      .variables = VariablesOf(call)};
+  for (const Words& words : {script, Words{verb}, plan_.options, call.job.options}) {
+    program.argv.insert(program.argv.end(), words.begin(), words.end());
+  }
+  // The last directory that exists wins, because sbatch fails in a deleted one.
+  for (const std::string& path : {std::string("/"), plan_.shared, plan_.directory}) {
+    if (access(path.c_str(), X_OK) == 0) program.directory = path;
+  }
+  const absl::StatusOr<Subprocess> process = Subprocess::Start(program, SIGUSR1);
+  if (!process.ok()) return {process.status(), ""};
+  const absl::StatusOr<int> code = process->WaitWithin(verb_time_max_, verb);
+  if (code.ok() && *code == 0) return {absl::OkStatus(), process->Output()};
+  std::string error = ErrorIn(process->Errors());
+  if (error.empty()) error = ErrorIn(process->Output());
+  if (!code.ok()) {
+    return {absl::DeadlineExceededError(
+                absl::StrCat(code.status().message(), error.empty() ? "" : ": ", error)),
+            process->Output()};
+  }
+  if (error.empty()) error = absl::StrCat("exit code ", *code);
+  if (!plan_.kind.IsSlurm())
+    error = absl::StrCat(verb, " failed: ", error);  // Slurm's script names the command
+  const bool is_missing = *code == kExitNotInPath || *code == kExitNotExecutable;
+  return {*code == kExitWrongOptions ? absl::InvalidArgumentError(error)
+          : is_missing               ? absl::UnavailableError(error)
+                                     : absl::FailedPreconditionError(error),
+          process->Output()};
+}
 
-// One id for each array, "1234_[1,2]": scancel sends a message for each id.
-absl::Status Slurm::Scancel(const Words& jobs, bool only_waiting) const {
-  Words command = {"scancel", "--name=" + job_name_, OwnUser()};
-  if (only_waiting) command.emplace_back("--state=PENDING");
-  std::map<std::string, Words> tasks;  // by array
-  for (const std::string& job : jobs) {
-    const size_t end = job.find('_');
-    if (end == std::string::npos) {
-      command.push_back(job);
-    } else {
-      tasks[job.substr(0, end)].push_back(job.substr(end + 1));
-    }
+Scheduler::Words Scheduler::VariablesOf(const Call& call) const {
+  std::map<std::string, std::string> values = {
+      {"FANMILL_FLEET", plan_.JobName()},
+      {"FANMILL_FLEET_FOLDER", plan_.JobFolder()},
+      {"FANMILL_JOB_COUNT", absl::StrCat(call.count)},
+      {"FANMILL_JOB_CPUS", absl::StrCat(call.job.cpus)},
+      {"FANMILL_JOB_MIB", absl::StrCat(call.job.memory_mib)},
+      {"FANMILL_JOB_GPUS", absl::StrCat(call.job.gpus)},
+      {"FANMILL_JOB_SECONDS", absl::StrCat(plan_.job_time / Seconds(1))},
+      {"FANMILL_JOB_PROGRAM", call.job.program.substr(0, call.job.program.rfind('/'))},
+      {"FANMILL_JOB_SCRIPT", call.script},
+      {"FANMILL_JOB_IDS", call.ids},
+      {"FANMILL_ONLY_WAITING", call.only_waiting ? "1" : ""}};
+  // The first value of a name wins.
+  values.insert(plan_.place.begin(), plan_.place.end());
+  const auto split = [](const std::string& variable) -> std::pair<std::string, std::string> {
+    return absl::StrSplit(variable, absl::MaxSplits('=', 1));
+  };
+  for (const std::string& variable : plan_.variables) values.insert(split(variable));
+  for (const std::string& variable : ProcessVariables()) {
+    const auto [name, value] = split(variable);
+    if (!(plan_.kind.IsSlurm() ? IsWithheldFromSlurm(name) : IsGpuVariable(name)))
+      values.emplace(name, value);
   }
-  for (const auto& [array, numbers] : tasks) {
-    command.push_back(absl::StrCat(array, "_[", absl::StrJoin(numbers, ","), "]"));
-  }
-  return Run(command).status();
+  Words variables;
+  for (const auto& [name, value] : values) variables.push_back(absl::StrCat(name, "=", value));
+  return variables;
 }
 
 // This machine may be a node too, and /etc/hosts may map its name to a loopback address. Its own
 // addresses count only if there is no other node.
-absl::StatusOr<std::string> Slurm::AddressSeenByNodes() const {
-  absl::StatusOr<Words> nodes = Run({"sinfo", "--noheader", "--all", "--format=%o"});
-  if (!nodes.ok()) return nodes.status();
-  std::erase_if(*nodes, [](const std::string& line) { return line.starts_with("CLUSTER: "); });
-  if (nodes->empty()) return absl::UnavailableError("sinfo lists no nodes");
-  nodes->resize(std::min(nodes->size(), kNodesResolvedMax));
-  absl::Status failure;
+absl::StatusOr<std::string> AddressSeenByNodes(const JobPlan& plan) {
+  absl::Status failure =
+      plan.nodes.empty() ? absl::UnavailableError("it lists no nodes") : absl::OkStatus();
   std::string own;
-  for (const std::string& node : *nodes) {
-    const absl::StatusOr<std::string> host =
-        ResolveHost(std::string(absl::StripAsciiWhitespace(node)));
+  for (size_t i = 0; i < std::min(plan.nodes.size(), kNodesResolvedMax); ++i) {
+    const absl::StatusOr<std::string> host = ResolveHost(plan.nodes[i]);
     const Address address{host.value_or(""), kControlPort, ""};
     absl::StatusOr<std::string> seen = host.ok() ? OwnHostTowards(address) : host;
     failure.Update(seen.status());
@@ -165,30 +189,8 @@ absl::StatusOr<std::string> Slurm::AddressSeenByNodes() const {
   }
   if (failure.ok()) return own;
   return absl::UnavailableError(
-      absl::StrCat("could not determine the address of this machine that Slurm's nodes see (",
-                   failure.message(), "); pass it with --address HOST"));
-}
-
-absl::StatusOr<Slurm::Words> Slurm::Run(const Words& command, const std::string& input) const {
-  ProgramCall call{command, input};
-  std::erase_if(call.variables, [](const std::string& variable) {
-    return IsWithheldFromSlurm(variable.substr(0, variable.find('=')));
-  });
-  call.variables.insert(call.variables.end(), variables_.begin(), variables_.end());
-  // sbatch fails in a directory that was deleted.
-  const auto found = std::ranges::find_if(
-      directories_, [](const std::string& path) { return access(path.c_str(), X_OK) == 0; });
-  call.directory = found == directories_.end() ? "/" : *found;
-  const absl::StatusOr<ProgramResult> result = RunProgram(call, kSlurmCommandTimeMax);
-  if (!result.ok()) return result.status();
-  if (result->code == 0) return LinesOf(result->output);
-  if (result->code == kExitNotInPath) {
-    return absl::UnavailableError(absl::StrCat(
-        "cannot find Slurm's command ", command[0],
-        "; run Fanmill on a login node of the Slurm cluster, or add the command to PATH"));
-  }
-  return absl::FailedPreconditionError(
-      absl::StrCat(command[0], " failed: ", ErrorIn(result->output + "\n" + result->errors)));
+      absl::StrCat("could not determine the address of this machine that ", plan.kind.Title(),
+                   "'s nodes see (", failure.message(), "); pass it with --address HOST"));
 }
 
 }  // namespace fanmill::fleet

@@ -1,5 +1,5 @@
-// Slurm: the jobs of one cluster, through the commands sbatch, squeue and scancel. All jobs of the
-// cluster have the same name, so that no record of them is needed.
+// Scheduler: the jobs of one cluster, through the verbs of its scheduler script. All these jobs
+// have the same name, so the scheduler is the only record of them.
 #ifndef FANMILL_CLI_FLEET_JOBS_SCHEDULER_H_
 #define FANMILL_CLI_FLEET_JOBS_SCHEDULER_H_
 
@@ -8,57 +8,63 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/fleet/jobs/job.h"
+#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/job_request.h"
+#include "cli/fleet/jobs/script_answer.h"
 
 namespace fanmill::fleet {
 
-struct SlurmJobs {
-  std::vector<std::string> options;  // for sbatch
-  std::string script;
-  std::string log_folder;  // each job writes ID.log there
-};
-
-class Slurm {
+class Scheduler {
  public:
-  // The commands get `variables` (NAME=VALUE), and run in the first of `directories` that exists.
-  Slurm(std::string job_name, std::vector<std::string> variables,
-        std::vector<std::string> directories)
-      : job_name_(std::move(job_name)),
-        variables_(std::move(variables)),
-        directories_(std::move(directories)) {}
-
-  // Asks Slurm whether it would accept such a job. Submits none.
-  absl::Status Check(const SlurmJobs& jobs) const;
-  // Returns the ids of the new jobs: fewer than `count` if that many need an array, and Slurm
-  // refuses it. After an error, jobs may exist nevertheless.
-  absl::StatusOr<std::vector<std::string>> Submit(const SlurmJobs& jobs, uint32_t count) const;
-  // Includes the jobs that have ended in the last minutes.
-  absl::StatusOr<std::vector<Job>> Queue() const;
-  absl::Status Cancel(const std::vector<std::string>& jobs) const;
-  // Cancels these jobs, unless they have started.
-  absl::Status CancelWaiting(const std::vector<std::string>& jobs) const;
-  absl::Status CancelAllWaiting() const;
-  absl::Status CancelAll() const;
-
-  // Returns the address of this machine that the compute nodes see.
-  absl::StatusOr<std::string> AddressSeenByNodes() const;
-
- private:
   using Words = std::vector<std::string>;
 
-  // Returns the id of the job or array. `array_size`: 0 for a single job.
-  absl::StatusOr<std::string> Sbatch(const SlurmJobs& jobs, uint32_t array_size) const;
-  // No `jobs`: all jobs of the cluster.
-  absl::Status Scancel(const Words& jobs, bool only_waiting) const;
-  // Returns the lines of the command's stdout. Warnings go to its stderr.
-  absl::StatusOr<Words> Run(const Words& command, const std::string& input = "") const;
+  explicit Scheduler(JobPlan plan, Duration verb_time_max = Seconds(60))
+      : plan_(std::move(plan)), verb_time_max_(verb_time_max) {}
 
-  std::string job_name_;
-  Words variables_;
-  Words directories_;
+  // Tests whether the scheduler would accept such a job. Fills `answer` also after a failure.
+  // kInvalidArgument: the options are wrong; kUnavailable: a program is missing;
+  // kFailedPrecondition: the job is refused; kDeadlineExceeded: the script had to be stopped.
+  absl::Status Check(const JobRequest& job, ScriptAnswer& answer) const;
+  // Returns the ids of 1 to `count` new jobs. After an error, jobs may exist nevertheless.
+  // REQUIRES: the plan's job folder exists.
+  absl::StatusOr<Words> Submit(const JobRequest& job, uint32_t count) const;
+  // The answer may include jobs that have ended.
+  absl::StatusOr<ScriptAnswer> List() const;
+  absl::Status Cancel(const Words& jobs, bool only_waiting = false) const;
+  absl::Status CancelAllWaiting() const;
+  // Deletes what the submissions have made besides the jobs.
+  absl::Status Close() const { return Run("close", {}).status; }
+
+  // Returns the file with the job's log, which may not exist. If the job writes no file, the script
+  // fetches the log into `log_folder`.
+  std::string FetchLog(const std::string& job, const std::string& log_folder) const;
+  // Fetches the logs of as many jobs as a few seconds allow, and then cancels all of the jobs.
+  absl::Status Remove(const Words& jobs, const std::string& log_folder) const;
+
+ private:
+  struct Call {
+    JobRequest job = {};
+    std::string script = "/dev/null";
+    uint32_t count = 0;
+    std::string ids = {};
+    bool only_waiting = false;
+  };
+  struct Outcome {
+    absl::Status status;
+    std::string output;
+  };
+
+  absl::StatusOr<ScriptAnswer> Ask(const char* verb, const Call& call) const;
+  Outcome Run(const char* verb, const Call& call) const;
+  Words VariablesOf(const Call& call) const;
+
+  JobPlan plan_;
+  Duration verb_time_max_;
 };
+
+// Returns the address of this machine that the nodes of the plan see.
+absl::StatusOr<std::string> AddressSeenByNodes(const JobPlan& plan);
 
 }  // namespace fanmill::fleet
 

@@ -135,7 +135,7 @@ absl::Status Launch::Run(Duration patience) {
       wanted.push_back(WorkerOf(plan_, controller_, number));
       if (!runs(wanted.back().name)) ++workers;
     }
-    if (plan_.allocates) wanted.push_back(AllocateOf(plan_, controller_));
+    if (plan_.scheduler.has_value()) wanted.push_back(AllocateOf(plan_, controller_));
     std::ranges::copy_if(wanted, std::back_inserter(missing),
                          [&](const Part& part) { return !runs(part.name); });
     status = Start(missing);

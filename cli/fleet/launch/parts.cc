@@ -99,9 +99,11 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
 }
 
 Part AllocateOf(const Plan& plan, const std::string& controller) {
-  return {kAllocate,
-          {plan.programs + "/fanmill", kAllocate, "--slurm", "--state", plan.state, "--controller",
-           controller, "--key", plan.key_file}};
+  Part part{kAllocate, {plan.programs + "/fanmill", kAllocate}};
+  if (plan.scheduler.has_value() && plan.scheduler->IsSlurm()) part.argv.emplace_back("--slurm");
+  part.argv.insert(part.argv.end(),
+                   {"--state", plan.state, "--controller", controller, "--key", plan.key_file});
+  return part;
 }
 
 std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {

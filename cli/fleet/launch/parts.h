@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/fleet/hosts/host.h"
+#include "cli/fleet/jobs/scheduler_kind.h"
 #include "cli/fleet/record/worker_settings.h"
 
 namespace fanmill::fleet {
@@ -23,8 +24,8 @@ struct Plan {
   std::string key_file;                    // empty: no key
   std::string durability = "full";
   uint32_t workers = 1;
-  uint32_t slots = 0;      // of each worker; 0: one per usable CPU
-  bool allocates = false;  // workers run as Slurm jobs too
+  uint32_t slots = 0;                      // of each worker; 0: one per usable CPU
+  std::optional<SchedulerKind> scheduler;  // set if workers run as jobs too
   WorkerSettings worker = {};
   std::string journals = {};  // the directory of the servers' journals; empty: `state`
   bool is_temporary = false;  // as in client::Options
@@ -44,7 +45,7 @@ std::vector<Part> RolesOf(const Plan& plan, const std::string& controller);
 // `number`: from 1.
 Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number);
 
-// Requests Slurm jobs with workers.
+// Requests jobs with workers.
 inline constexpr char kAllocate[] = "allocate";
 Part AllocateOf(const Plan& plan, const std::string& controller);
 

@@ -175,8 +175,11 @@ std::string Describe(const Request& request, bool is_remote) {
   if (settings.workers == DefaultWorkers(is_remote)) settings.workers.reset();
   words = WordsOf(settings);
   if (const std::optional<JobPlan>& jobs = request.jobs; jobs.has_value()) {
-    words.insert(words.end(), {"--slurm", "--time", FormatDuration(jobs->job_time), "--max-workers",
-                               absl::StrCat(jobs->workers_max)});
+    for (const std::string& word : jobs->kind.Flag()) words.push_back(word);
+    if (jobs->job_time > Duration{0}) {
+      words.insert(words.end(), {"--time", FormatDuration(jobs->job_time)});
+    }
+    words.insert(words.end(), {"--max-workers", absl::StrCat(jobs->workers_max)});
     if (!jobs->options.empty()) words.emplace_back("--");
     words.insert(words.end(), jobs->options.begin(), jobs->options.end());
   }

@@ -1,5 +1,5 @@
 // Keeps the options of `fanmill up`, also after `fanmill down`, and combines them with the options
-// of the next command. Hosts and Slurm jobs have their settings in their own files.
+// of the next command. Hosts and jobs have their settings in their own files.
 #ifndef FANMILL_CLI_FLEET_RECORD_CLUSTER_SETTINGS_H_
 #define FANMILL_CLI_FLEET_RECORD_CLUSTER_SETTINGS_H_
 
@@ -55,7 +55,7 @@ struct Request {
   std::vector<Host> hosts = {};
   std::optional<JobPlan> jobs = {};
 
-  bool IsRemote() const { return !hosts.empty() || slurm.has_value(); }
+  bool IsRemote() const { return !hosts.empty() || jobs.has_value(); }
 };
 
 enum class ClusterState {
@@ -66,7 +66,7 @@ enum class ClusterState {
 ClusterState StateOfCluster(const std::string& state);
 
 // Returns the part of `remembered` that still applies beside `typed`. For a new cluster, typed
-// hosts or Slurm options replace all earlier ones. Otherwise they are added.
+// hosts or jobs replace all earlier ones. Otherwise they are added.
 Request StillApplying(Request remembered, const Request& typed, ClusterState state);
 // Returns both in one, with the number of workers. If `typed` has neither hosts, jobs nor a number
 // of workers, its slots and worker settings apply to all workers. REQUIRES: `kept` is from

@@ -10,7 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/output/failures.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"

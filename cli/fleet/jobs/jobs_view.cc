@@ -1,0 +1,70 @@
+#include "cli/fleet/jobs/jobs_view.h"
+
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "cli/base/command.h"
+#include "cli/fleet/launch/launch.h"
+#include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/record_file.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr Duration kJobNoticeEvery = Seconds(1);
+
+}  // namespace
+
+std::optional<fleet::JobPlan> JobPlanOf(const std::string& controller) {
+  const std::string state = OwnState();
+  std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(state);
+  if (plan.has_value() && !fleet::IsRecordedController(state, controller)) return std::nullopt;
+  return plan;
+}
+
+fleet::JobReport JobReportOf(const std::string& controller) {
+  const std::optional<fleet::JobPlan> plan = JobPlanOf(controller);
+  if (!plan.has_value()) return {};
+  const std::string state = OwnState();
+  fleet::JobReport report;
+  // Another login node sees the report, but none of the processes.
+  const std::vector<fleet::RecordedProcess> processes = fleet::RecordedProcesses(state);
+  if (fleet::IsRunning(processes, "controller") && !fleet::IsRunning(processes, fleet::kAllocate)) {
+    report.Add(plan->kind.ProblemOf("allocate_ended",
+                                    "no jobs are requested, because fanmill allocate has ended",
+                                    "start it again: fanmill up"),
+               true);
+  } else {
+    report = fleet::JobReport::Parse(fleet::RecordText(plan->FileIn(state, fleet::kReportEnding)));
+  }
+  if (report.summary.empty()) report.summary = {"starting"};
+  report.kind = plan->kind;
+  return report;
+}
+
+std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch) {
+  const std::string& waiting = batch.waiting();
+  if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
+  if (const auto plan = JobPlanOf(controller)) {
+    return waiting + "; workers run as " + plan->kind.Title() + " jobs";
+  }
+  const std::string state = OwnState();
+  if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {
+    return waiting;
+  }
+  return waiting + "; to find the cause: fanmill doctor";
+}
+
+void JobNotices::Update() {
+  const Instant now = Now();
+  if (due_.has_value() && now < *due_) return;
+  // The first call only starts the clock, so that a short batch reads no file.
+  if (!std::exchange(due_, After(now, kJobNoticeEvery)).has_value()) return;
+  const fleet::JobReport report = JobReportOf(controller_);
+  if (!report.is_awaited || !printed_.IsNew(absl::StrJoin(report.summary, "\n"))) return;
+  for (const std::string& line : report.summary) Say(report.kind.Title() + ": " + line);
+}
+
+}  // namespace fanmill::cli

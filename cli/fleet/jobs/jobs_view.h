@@ -1,0 +1,43 @@
+// The jobs of the user's own cluster, as `status`, `doctor` and waiting commands show them.
+#ifndef FANMILL_CLI_FLEET_JOBS_JOBS_VIEW_H_
+#define FANMILL_CLI_FLEET_JOBS_JOBS_VIEW_H_
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "lib/client/status.h"
+#include "lib/core/instant.h"
+
+namespace fanmill::cli {
+
+// In the following, `controller` is the address as typed. The results are empty if that cluster
+// uses no jobs, or is not the user's own. They are a few seconds old, and the jobs' states up
+// to 30 s.
+
+std::optional<fleet::JobPlan> JobPlanOf(const std::string& controller);
+fleet::JobReport JobReportOf(const std::string& controller);
+
+// Returns the reason why a batch waits. If Fanmill itself starts the workers, as jobs or on
+// hosts, a lack of workers gets the advice for that kind of cluster.
+std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
+
+// Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
+class JobNotices {
+ public:
+  explicit JobNotices(std::string controller) : controller_(std::move(controller)) {}
+
+  // Reads the report at most once a second, so the caller may call it for each result.
+  void Update();
+
+ private:
+  std::string controller_;
+  std::optional<Instant> due_;
+  client::WaitingReasons printed_;
+};
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_FLEET_JOBS_JOBS_VIEW_H_
