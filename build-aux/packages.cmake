@@ -7,6 +7,7 @@ install(TARGETS fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmi
 install(FILES $<TARGET_FILE_DIR:fanmill>/fanmill-cancel TYPE BIN)  # a link to fanmill
 install(PROGRAMS deploy/local.sh deploy/ssh.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/fanmill/deploy)
 install(FILES deploy/common.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/fanmill/deploy)
+install(DIRECTORY deploy/kubernetes DESTINATION ${CMAKE_INSTALL_DATADIR}/fanmill/deploy)
 install(DIRECTORY ${PROJECT_BINARY_DIR}/share/systemd DESTINATION lib)
 
 install(DIRECTORY ${PROJECT_BINARY_DIR}/share/man/ DESTINATION ${CMAKE_INSTALL_MANDIR})
