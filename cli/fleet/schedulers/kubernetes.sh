@@ -112,9 +112,9 @@ case $verb in
         print "job", $2, state, $4 (why == "" || $3 ~ /Succeeded|Deleted/ ? "" : " " why)
         if (state == "failed") problem("job_failed", why, reason ~ /Image/ ? "check image= and container=; a private registry needs imagePullSecrets in patch=FILE" : \
           reason == "OOMKilled" ? "give the tasks more with --memory" : "see kubectl get events; the image of container= needs /bin/sh")
-        # If the end of other pods would help on no node, the pod does not just wait its turn.
-        if (state == "waiting" && message ~ /no nodes available|Preemption is not helpful/ && message !~ /preemption: .*(victims|Insufficient)/)
-          problem("request", why, "request less, add nodes, or correct the tolerations and selectors with patch=FILE")
+        # A pod only waits its turn if the scheduler has looked for other pods to preempt.
+        if (state == "waiting" && reason == "Unschedulable" && message !~ /preemption: .*(victims|Insufficient|not eligible)/)
+          problem("request", why, "request less, add nodes, or correct the tolerations, selectors and volumes with patch=FILE")
         reason = message = why = "" }' ;;
   cancel)
     ids=$FANMILL_JOB_IDS
@@ -122,8 +122,8 @@ case $verb in
       waiting=$("$@" get pods -l "fanmill-fleet=$FANMILL_FLEET" --field-selector status.phase=Pending -o name)
       ids=$(printf '%s\n' "$waiting" | awk -F / 'NF == 2 && index(" " ENVIRON["FANMILL_JOB_IDS"] " ", " " $2 " ") { print $2 }')
     fi
-    # shellcheck disable=SC2086  # the words are ids
-    [ -z "$ids" ] || "$@" delete pod --wait=false --ignore-not-found $ids ;;
+    # After ten pods, one kubectl deletes only five per second.
+    [ -z "$ids" ] || echo "$ids" | xargs -n 10 -P 4 "$@" delete pod --wait=false --ignore-not-found ;;
   log) "$@" logs --all-containers --ignore-errors --tail=1000 "$FANMILL_JOB_IDS" ;;
   close) [ -n "$secret" ] || "$@" delete secret --wait=false --ignore-not-found "$FANMILL_FLEET" ;;
 esac
