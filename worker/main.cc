@@ -61,9 +61,9 @@ constexpr char kAbout[] =
     "time. Tasks run with the rights and the environment of this process. They also get the "
     "variables FANMILL_BATCH_ID, FANMILL_TASK_ID (from 1, as {#}), FANMILL_ATTEMPT and "
     "FANMILL_SLOT (from 1, as {%}).\n\n"
-    "When the worker ends, even by SIGKILL, all processes of its tasks end too, unless all three "
-    "processes of the worker are killed at the same instant. If a successful task leaves a process "
-    "in a session of its own, that process may run until the worker ends.";
+    "When the worker ends, even by SIGKILL to its process group, all processes of its tasks end "
+    "too, unless all three processes of the worker are killed at the same instant. If a successful "
+    "task leaves a process in a session of its own, that process may run until the worker ends.";
 
 constexpr char kExamples[] =
     "  fanmill-worker                         # one slot per CPU\n"
@@ -72,7 +72,9 @@ constexpr char kExamples[] =
     "  fanmill-worker --tool resize='python3 resize.py'\n"
     "  fanmill-worker --offer gpu=0,1 --memory 60G --tag ssd\n\n"
     "Ctrl-C or SIGTERM lets the running tasks finish, and returns the others. A second one kills "
-    "them.\n\n"
+    "them. SIGUSR2 and SIGXCPU, the warnings of schedulers, act as SIGTERM, and SIGUSR1 is "
+    "ignored. If a scheduler stops the tasks together with the worker, they run again, whatever "
+    "their exit codes.\n\n"
     "Exit codes: 0 stopped on request or by a time limit, 2 wrong usage, 5 Fanmill itself failed "
     "(also after --controller-timeout), 128+N stopped by a second signal N.";
 
@@ -111,7 +113,7 @@ void AddTimeFlags(CommandSpec& app, worker::DepartureOptions& times) {
       ->Default("never");
   AddDuration(app, "--lifetime", times.lifetime, Millis(1),
               "after this time, take no more tasks, and leave when the running ones have ended; in "
-              "a Slurm job, at the latest a minute before the job ends")
+              "a scheduler's job, at the latest a minute before the job ends")
       ->Default("no limit");
   AddDuration(app, "--drain-timeout", times.drain_timeout, Duration{0},
               "after Ctrl-C or SIGTERM, give the running tasks this time. Then stop them; other "
@@ -162,13 +164,13 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
   AddDuration(app, "--time-limit", flags.time_limit, Seconds(1),
               "expect to be killed after this time, as at the end of a job, and take only tasks "
               "that can end before. This option does not stop the worker; --lifetime does")
-      ->Default("the end of the Slurm job, or no limit");
+      ->Default("until $FANMILL_JOB_END_TIME or $SLURM_JOB_END_TIME, or no limit");
   AddCommonFlags(app, flags.common);
 }
 
-// Slurm kills what still runs at the end of a job.
+// A scheduler kills what still runs at the end of a job.
 Duration LifetimeOf(const worker::DepartureOptions& departure) {
-  const std::optional<Duration> job = SlurmTimeLeft(OwnEnvironment(), std::time(nullptr));
+  const std::optional<Duration> job = JobTimeLeft(OwnEnvironment(), std::time(nullptr));
   const bool is_limited = departure.lifetime != worker::DepartureOptions::kForever;
   if (!is_limited || !job.has_value()) return departure.lifetime;
   return worker::LifetimeInJob(departure.lifetime, *job / Seconds(1));
@@ -179,7 +181,7 @@ Instant EndOfTasks(const WorkerFlags& flags) {
   const Instant now = Now();
   Instant killed = After(flags.started, flags.time_limit);
   // An end in the past belongs to another job, or the job was given more time.
-  const std::optional<Duration> job = SlurmTimeLeft(OwnEnvironment(), std::time(nullptr));
+  const std::optional<Duration> job = JobTimeLeft(OwnEnvironment(), std::time(nullptr));
   if (job > Duration{0}) killed = std::min(killed, After(now, *job));
   if (killed == kNever) return kNever;
   return killed - std::min(kLastResultsTime, (killed - now) / kLastResultsPart);
@@ -213,6 +215,7 @@ ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
   options.environment = OwnEnvironment();
   options.host = HostName();
   options.memory_bytes = flags.resources.memory_bytes;
+  options.expects_scheduler = true;
   return options;
 }
 
@@ -372,6 +375,7 @@ int Main(int argc, char** argv) {
   if (!status.ok()) return Complain(flags.common, status);
   SlotTable table(flags.slots);
   GuardianHooks hooks;
+  hooks.expects_scheduler = true;
   hooks.on_child_death = [&](const Death& death) { OnDeath(flags, table, death); };
   if (!flags.common.log_file.empty()) hooks.on_hangup = [&flags] { OnHangup(flags); };
   return RunGuarded([&](int signals_fd) { return WorkOrComplain(flags, table, signals_fd); },

@@ -31,7 +31,7 @@ TEST(Detection, OffersOnlyTheAssignedGpus) {  // R164
   EXPECT_EQ(OfferedGpus({"CUDA_VISIBLE_DEVICES=GPU-8f-1,MIG-4a"}),
             GpuNames({"GPU-8f-1", "MIG-4a"}));
   EXPECT_EQ(OfferedGpus({"CUDA_VISIBLE_DEVICES=0,-1,1"}), GpuNames({"0"}));
-  for (const std::string none : {"", "-1", "NoDevFiles", ",", "0-3"}) {
+  for (const std::string none : {"", "-1", "NoDevFiles", "10000", ",", "0-3"}) {
     EXPECT_EQ(OfferedGpus({"CUDA_VISIBLE_DEVICES=" + none}), GpuNames()) << none;
   }
   EXPECT_EQ(OfferedGpus({"CUDA_VISIBLE_DEVICES=0"}, "gpu=none"), GpuNames());
@@ -83,10 +83,21 @@ TEST(Detection, CountsTheProcessesOfSrunOnThisHost) {  // R164
 }
 
 TEST(Detection, ReadsTheEndOfTheJob) {  // R168
-  EXPECT_EQ(SlurmTimeLeft({"SLURM_JOB_END_TIME=1600"}, 1000), Seconds(600));
-  EXPECT_EQ(SlurmTimeLeft({"SLURM_JOB_END_TIME=900"}, 1000), Seconds(0));
-  EXPECT_GT(SlurmTimeLeft({"SLURM_JOB_END_TIME=9223372036854775807"}, 1000), Seconds(1 << 28));
-  EXPECT_EQ(SlurmTimeLeft({"SLURM_JOB_END_TIME=soon"}, 1000), std::nullopt);
+  EXPECT_EQ(JobTimeLeft({"SLURM_JOB_END_TIME=1600"}, 1000), Seconds(600));
+  EXPECT_EQ(JobTimeLeft({"SLURM_JOB_END_TIME=900"}, 1000), Seconds(0));
+  EXPECT_GT(JobTimeLeft({"SLURM_JOB_END_TIME=9223372036854775807"}, 1000), Seconds(1 << 28));
+  EXPECT_EQ(JobTimeLeft({"SLURM_JOB_END_TIME=soon"}, 1000), std::nullopt);
+  EXPECT_EQ(JobTimeLeft({"FANMILL_JOB_END_TIME=1600"}, 1000), Seconds(600));
+}
+
+TEST(Detection, TakesTheEarlierEndOfAJobUnlessItHasPassed) {  // R168
+  for (const Variables& both :
+       {Variables{"FANMILL_JOB_END_TIME=1600", "SLURM_JOB_END_TIME=1200"},
+        Variables{"FANMILL_JOB_END_TIME=1200", "SLURM_JOB_END_TIME=1600"}}) {
+    EXPECT_EQ(JobTimeLeft(both, 1000), Seconds(200));
+    EXPECT_EQ(JobTimeLeft(both, 1300), Seconds(300));
+    EXPECT_EQ(JobTimeLeft(both, 1700), Seconds(0));
+  }
 }
 
 TEST(Detection, TakesTheLowestLimitOfTheCgroups) {  // R164

@@ -139,6 +139,7 @@ void ExecLoop::OnOrder(Order& order) {
 }
 
 void ExecLoop::OnRun(RunTasks& work) {
+  shared_term_.NoteSignals();
   if (IsTool(work.spec->handler())) return tool_slots_.Run(std::move(work));
   const uint32_t slot_number = work.slot;
   Slot& slot = slots_[slot_number];

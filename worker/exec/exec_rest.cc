@@ -96,7 +96,7 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   OnEnded(slot_number, slot.rest.first);
 }
 
-// Notes whether the task that has ended received a SIGTERM together with its worker. Returns true
+// Notes whether the task that has ended received a signal together with its worker. Returns true
 // if it is too early to know.
 bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
   const EndsWithWorker verdict = shared_term_.Judge(AttemptIn(slot), closed_, now);

@@ -43,6 +43,8 @@ struct ExecutorOptions {
   ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
   // The memory that the worker offers. Idle tools end if they hold so much that a grant lacks room.
   uint64_t memory_bytes = 0;
+  // The process blocks the signals of lib/os/scheduler_signals.h, and the executor takes them.
+  bool expects_scheduler = false;
 };
 
 // What a handler works with. All of it outlives the handler.

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <ctime>
-#include <string>
 
+#include "lib/os/clock.h"
+#include "lib/os/scheduler_signals.h"
 #include "lib/os/stop_signals.h"
+#include "worker/process/variables.h"
 
 namespace fanmill {
 namespace {
@@ -21,26 +23,58 @@ constexpr Duration kPatienceAfterTerm = Millis(10);
 constexpr Duration kLookForTermEvery = Millis(10);
 constexpr size_t kBatchesKnownMax = 64;
 
-void TakeTerm() {
-  sigset_t term;
-  sigemptyset(&term);
-  sigaddset(&term, SIGTERM);
+// Takes in a pending signal. Returns true if a process has sent it. The kernel's own signals, for
+// Ctrl-C and for this process's CPU limit, reach no task.
+bool TakeSentSignal(int number) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, number);
+  siginfo_t taken;
   const timespec at_once = {};
-  sigtimedwait(&term, nullptr, &at_once);
+  return sigtimedwait(&set, &taken, &at_once) == number && taken.si_code != SI_KERNEL;
+}
+
+bool IgnoresInterrupts() {
+  const sigset_t stop = StopSignals();
+  return sigismember(&stop, SIGINT) == 0;
+}
+
+// Some programs, such as java, catch the signal and exit with the code that a shell reports.
+bool IsBySharedSignal(const Ending& ending) {
+  const int number = ending.signaled ? ending.code : ending.code - 128;
+  return number == SIGTERM || std::ranges::count(kSchedulerSignals, number) > 0;
 }
 
 }  // namespace
 
 SharedTerm::SharedTerm(const HandlerTools& tools)
-    : is_in_slurm_(std::ranges::any_of(tools.environment, [](const std::string& entry) {
-        return entry.starts_with("SLURM_JOB_ID=");
-      })) {}
+    : is_in_job_(FindVariable(tools.environment, "FANMILL_JOB_ID").has_value() ||
+                 FindVariable(tools.environment, "SLURM_JOB_ID").has_value()),
+      expects_scheduler_(tools.expects_scheduler) {}
+
+void SharedTerm::NoteSignals() {
+  sigset_t pending;
+  sigpending(&pending);
+  // SIGTERM stays pending, because `fanmill run` also looks for it.
+  if (sigismember(&pending, SIGTERM) == 1) awaits_drain_ = true;
+  if (!expects_scheduler_) return;
+  for (const int number : kSchedulerSignals) {
+    if (sigismember(&pending, number) != 1 || !TakeSentSignal(number)) continue;
+    if (number == SIGUSR1 || (number == SIGINT && IgnoresInterrupts())) {
+      taken_ = Now();  // The worker ignores the signal, but its tasks do not.
+    } else {
+      awaits_drain_ = true;
+    }
+  }
+}
 
 EndsWithWorker SharedTerm::Judge(const Attempt& attempt, bool worker_drains, Instant now) {
-  if (SignalWaits(SIGTERM)) {
+  NoteSignals();
+  if (awaits_drain_) {
     if (worker_drains) return EndsWithWorker::kYes;
     if (now < attempt.ended + kDrainPatience) return EndsWithWorker::kNotKnownYet;
-    TakeTerm();
+    TakeSentSignal(SIGTERM);
+    awaits_drain_ = false;
     taken_ = now;
   }
   if (attempt.began < taken_ && attempt.number <= kVoidAttemptsMax) return EndsWithWorker::kYes;
@@ -59,20 +93,17 @@ Instant SharedTerm::NextLook(const Attempt& attempt, Instant now) const {
 
 // The slot is idle meanwhile, so the patience is a small part of the batch's usual run time. A
 // signalled attempt ends early, and its own run time says little. Slurm signals children before
-// their parents, so a worker in a job waits longer.
+// their parents, and other schedulers may, so a worker in a job waits longer.
 Duration SharedTerm::PatienceFor(const Attempt& attempt) const {
   const Duration run = attempt.ended - attempt.began;
   const auto runs = runs_.find(attempt.batch);
-  Duration patience = is_in_slurm_ ? 2 * run : run / 50;
+  Duration patience = is_in_job_ ? 2 * run : run / 50;
   if (run >= 2 * kFirstPatienceMin) patience = std::max(patience, kFirstPatienceMin);
   if (runs != runs_.end()) {
-    patience = std::max(run, runs->second.sum / runs->second.count) / (is_in_slurm_ ? 40 : 200);
+    patience = std::max(run, runs->second.sum / runs->second.count) / (is_in_job_ ? 40 : 200);
   }
   patience = std::min(Millis(patience / Millis(1)), kTermPatienceMax);
-  // Some programs, such as java, catch the signal and exit with the code that a shell reports.
-  const bool is_by_term =
-      attempt.ending.code == (attempt.ending.signaled ? SIGTERM : 128 + SIGTERM);
-  return is_by_term ? std::max(patience, kPatienceAfterTerm) : patience;
+  return IsBySharedSignal(attempt.ending) ? std::max(patience, kPatienceAfterTerm) : patience;
 }
 
 }  // namespace fanmill

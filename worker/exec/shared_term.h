@@ -4,6 +4,8 @@
 //
 // The working child blocks SIGTERM, so the signal stays pending there. It may arrive after the end
 // of the task, because the sender reaches the processes one after the other.
+//
+// In fanmill-worker, the same holds for the signals of lib/os/scheduler_signals.h.
 #ifndef FANMILL_WORKER_EXEC_SHARED_TERM_H_
 #define FANMILL_WORKER_EXEC_SHARED_TERM_H_
 
@@ -30,6 +32,9 @@ class SharedTerm {
 
   explicit SharedTerm(const HandlerTools& tools);
 
+  // Call it before tasks start, so that an earlier ignored signal voids none of them.
+  void NoteSignals();
+
   // Call it again at NextLook while the result is kNotKnownYet.
   EndsWithWorker Judge(const Attempt& attempt, bool worker_drains, Instant now);
   Instant NextLook(const Attempt& attempt, Instant now) const;
@@ -42,9 +47,11 @@ class SharedTerm {
 
   Duration PatienceFor(const Attempt& attempt) const;
 
-  const bool is_in_slurm_;
+  const bool is_in_job_;
+  const bool expects_scheduler_;
+  bool awaits_drain_ = false;       // A stop signal has arrived.
   std::map<uint32_t, Runs> runs_;   // by batch: the attempts that have received no signal
-  Instant taken_ = Instant::min();  // when the last SIGTERM without a drain was taken in
+  Instant taken_ = Instant::min();  // when the last signal without a drain was taken in
 };
 
 }  // namespace fanmill

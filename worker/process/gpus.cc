@@ -22,6 +22,7 @@ namespace fanmill {
 namespace {
 
 constexpr char kGpuOrderVariable[] = "CUDA_DEVICE_ORDER";
+constexpr char kNoGpuOfHtcondor[] = "10000";
 constexpr char kGpuLister[] = "nvidia-smi";
 constexpr Duration kGpuListerTimeMax = Seconds(60);  // It hangs if the driver does.
 constexpr size_t kGpuListerBytesShown = 200;
@@ -31,7 +32,7 @@ std::vector<std::string> GpusIn(const std::string& list, char separator) {
   std::vector<std::string> gpus;
   for (const auto entry : absl::StrSplit(list, separator)) {
     std::string name(absl::StripAsciiWhitespace(entry));
-    if (!IsGpuName(name) || gpus.size() == kItemsMax) break;
+    if (!IsGpuName(name) || name == kNoGpuOfHtcondor || gpus.size() == kItemsMax) break;
     if (std::ranges::count(gpus, name) == 0) gpus.push_back(std::move(name));
   }
   return gpus;

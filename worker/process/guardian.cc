@@ -21,6 +21,7 @@
 #include "lib/os/held_process.h"
 #include "lib/os/pause_hook.h"
 #include "lib/os/process_stat.h"
+#include "lib/os/scheduler_signals.h"
 #include "lib/os/stop_signals.h"
 #include "worker/process/descendants.h"
 #include "worker/process/pause_relay.h"
@@ -349,6 +350,8 @@ int Guard(const std::function<int(Above guardian)>& body, const Guarded& guarded
     close(down.write_end);
     return kCannotGuardCode;
   }
+  // With only a new group, the kernel would take this parent for a shell with job control.
+  if (guarded.hooks.expects_scheduler && !signals.is_kernel) setsid();
   return BeGuardian({child, down.write_end, up.read_end}, guarded, signals,
                     PauseRelay(child, down.write_end, up_fd), returned);
 }
@@ -359,7 +362,8 @@ int RunGuarded(const std::function<int(int)>& child_main, const GuardianHooks& h
   OccupyStandardDescriptors();
   signal(SIGCHLD, SIG_DFL);  // where it was ignored, nobody could wait for a child
   signal(SIGXFSZ, SIG_IGN);  // a file above ulimit -f is an error of who writes it, not the end
-  const sigset_t stop = BlockStopSignals({SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
+  sigset_t stop = BlockStopSignals({SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT});
+  if (hooks.expects_scheduler) BlockSchedulerSignals(stop);
   const int signal_fd = signalfd(-1, &stop, SFD_CLOEXEC | SFD_NONBLOCK);
   FANMILL_CHECK(signal_fd >= 0);
   const Guarded guarded{hooks, MakeShared<bool>(), MakeShared<pid_t>(), MakeShared<uint64_t>(),

@@ -10,8 +10,9 @@
 // signals, so that one Ctrl-C (which goes to the whole foreground group) or one `pkill` or one
 // systemd stop (which goes to all) counts once. SIGHUP stays ignored where it was (nohup).
 //
-// All stay in one process group, so that Ctrl-Z, fg and reading from the terminal work as for any
-// command. Ctrl-Z stops the working child's tasks first, which are in groups of their own: whatever
+// The outer guardian and the working child stay in one process group, so that Ctrl-Z, fg and
+// reading from the terminal work as for any command.
+// Ctrl-Z stops the working child's tasks first, which are in groups of their own: whatever
 // has a PauseHook is told, and pause_relay.h says in which order the guarded stop. `kill -STOP`
 // stops whom it is sent to and nobody else, and a SIGTSTP counts in the outer guardian alone.
 //
@@ -49,6 +50,9 @@ struct GuardianHooks {
   // Without it, SIGHUP asks to stop. With it, SIGHUP calls it in each of the three processes, and
   // does nothing else. The working child calls it in a thread beside its own.
   std::function<void()> on_hangup = {};
+  // If true, SIGUSR2 and SIGXCPU also ask to stop, and SIGUSR1 has no effect. The inner guardian
+  // leaves the process group, so that it can end the tasks after a SIGKILL to that group.
+  bool expects_scheduler = false;
 };
 
 // To be called first thing in main, before any thread or socket exists and before anything that

@@ -11,12 +11,16 @@
 
 namespace fanmill {
 
-std::optional<Duration> SlurmTimeLeft(const Variables& environment, int64_t unix_s) {
+std::optional<Duration> JobTimeLeft(const Variables& environment, int64_t unix_s) {
   constexpr int64_t kSecondsMax = int64_t{10} * 366 * 24 * 3600;
-  int64_t end = 0;
-  const std::string text = FindVariable(environment, "SLURM_JOB_END_TIME").value_or("");
-  if (!absl::SimpleAtoi(text, &end) || end <= 0) return std::nullopt;
-  return Seconds(std::clamp<int64_t>(end - unix_s, 0, kSecondsMax));
+  std::optional<Duration> least;
+  for (const char* name : {"FANMILL_JOB_END_TIME", "SLURM_JOB_END_TIME"}) {
+    int64_t end = 0;
+    if (!absl::SimpleAtoi(FindVariable(environment, name).value_or(""), &end) || end <= 0) continue;
+    const Duration left = Seconds(std::clamp<int64_t>(end - unix_s, 0, kSecondsMax));
+    if (least <= Duration{0} || (left > Duration{0} && left < least)) least = left;
+  }
+  return least;
 }
 
 // The list "2(x3),1" means that three hosts have two processes each, and the fourth has one.

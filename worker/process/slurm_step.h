@@ -1,4 +1,4 @@
-// Reads from Slurm's variables when the job ends, and how the processes that one srun has started
+// Reads from a job's variables when the job ends, and how the processes that one srun has started
 // on this host share its resources. A variable that is not valid counts as not set.
 #ifndef FANMILL_WORKER_PROCESS_SLURM_STEP_H_
 #define FANMILL_WORKER_PROCESS_SLURM_STEP_H_
@@ -11,9 +11,9 @@
 
 namespace fanmill {
 
-// Returns the time from `unix_s` until the end of the job, or 0 if the end has passed. Older
-// versions of Slurm do not provide the end.
-std::optional<Duration> SlurmTimeLeft(const Variables& environment, int64_t unix_s);
+// Returns the time from `unix_s` until the end of the job, or 0 if the end has passed. The end
+// comes from Fanmill's job script or from Slurm. If both state one, the next one to come counts.
+std::optional<Duration> JobTimeLeft(const Variables& environment, int64_t unix_s);
 
 // Returns the number of processes that srun has started on this host, or 1 without srun.
 uint32_t SlurmTasksOnHost(const Variables& environment);

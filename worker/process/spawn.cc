@@ -62,10 +62,11 @@ struct Plan {
 
 constexpr uint64_t BitOf(int signal) { return uint64_t{1} << (signal - 1); }
 
-// What a terminal sent to our group, before the child had left it, was not meant for the task.
-constexpr uint64_t kOfTheTerminal = BitOf(SIGHUP) | BitOf(SIGINT) | BitOf(SIGQUIT) |
-                                    BitOf(SIGTERM) | BitOf(SIGTSTP) | BitOf(SIGTTIN) |
-                                    BitOf(SIGTTOU);
+// A terminal or a scheduler may signal our group before the child has left it. Such a signal is
+// not meant for the task.
+constexpr uint64_t kSentToGroups = BitOf(SIGHUP) | BitOf(SIGINT) | BitOf(SIGQUIT) | BitOf(SIGTERM) |
+                                   BitOf(SIGTSTP) | BitOf(SIGTTIN) | BitOf(SIGTTOU) |
+                                   BitOf(SIGUSR1) | BitOf(SIGUSR2) | BitOf(SIGXCPU);
 
 // Raw system calls only: it shares memory with a parent that other threads go on using, so no lock
 // may be taken and no libc state touched. The kernel's sigaction begins with the handler; all zero,
@@ -83,7 +84,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) void ResetSignals
   constexpr unsigned long kDefault = 0, kIgnore = 1;
   uint64_t pending = 0;
   syscall(SYS_rt_sigpending, &pending, _NSIG / 8);
-  pending &= kOfTheTerminal;
+  pending &= kSentToGroups;
   SetAll(pending, kIgnore);  // which forgets them
   SetAll(pending | changed, kDefault);
   // A task is in no terminal's foreground: reading from one would stop it, for ever and without a

@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+"""A worker receives the signals of schedulers and of a terminal."""
+import contextlib
+import os
+import pathlib
+import unittest
+from signal import SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU
+
+import rig
+
+# The first attempt of a task waits until the test opens the pipe `go`. Each prints its number.
+WAIT = "[ $FANMILL_ATTEMPT != 1 ] || { echo $$ >pid; true <go; }; echo $FANMILL_ATTEMPT # {}"
+TRAP = "trap 'exit 0' INT USR1 USR2 XCPU; "
+TOOL = """echo ready 1; read -r _ id _
+trap 'printf "ok $id 1\\n1"' INT
+[ -e pid ] && printf "ok $id 1\\n2" || { echo $$ >pid; true <go; }
+cat >/dev/null"""
+
+
+def state_of(pid):
+    """Returns the letter that ps shows, or Z if the process is gone."""
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
+    except (FileNotFoundError, ProcessLookupError):
+        return "Z"
+
+
+def child_of(pid):
+    return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text())
+
+
+def send(number, *pids):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+class WorkerSignals(rig.ClusterTest):
+    slots = 0
+
+    def start_job(self, *task, prefix=(), **options):
+        """Starts the cluster's only worker in a new session, and waits until it runs the task."""
+        for name in {"job", "spare"} & set(self.parts):
+            self.kill(name)
+        for name in ("pid", "go", "job.log"):
+            (self.folder / name).unlink(missing_ok=True)
+        os.mkfifo(self.folder / "go")
+        self.tag = os.urandom(4).hex()
+        self.job = self.start("job", "setsid", *(["--ctty"] if options else []), "prlimit",
+                              "--core=0", "env", "--default-signal", "FANMILL_JOB_ID=1", *prefix,
+                              "fanmill-worker", "--slots", "1", "--tag", self.tag, **options)
+        self.batch = self.submit("--on", self.tag, "--array", "1", *task)
+        pid = self.folder / "pid"
+        self.task = int(self.until(lambda: pid.exists() and pid.read_text()))
+        self.until(lambda: state_of(self.task) == "S")
+        inner = child_of(self.job.pid)
+        self.worker = (self.job.pid, inner, child_of(inner))
+
+    def await_drain(self):
+        self.until(lambda: "taking no more tasks" in (self.folder / "job.log").read_text())
+
+    def let_task_end(self):
+        (self.folder / "go").write_text("")
+
+    def assert_result_of(self, attempt):
+        self.assertEqual(self.fanmill("results", self.batch).stdout.strip(), str(attempt))
+
+    def assert_rerun(self, *worker_codes):
+        self.start_worker("spare", 1, "--tag", self.tag)
+        self.assert_result_of(2)
+        self.assertIn(self.job.wait(rig.PATIENCE_S), worker_codes)
+
+    def test_a_stop_signal_to_all_processes_voids_the_attempt(self):  # R66, R103
+        for number, *task in ((SIGINT, "--shell", TRAP + WAIT), (SIGXCPU, "--shell", WAIT),
+                              (SIGINT, "--tool", "sh", "tool"), (SIGUSR2, "--tool", "sh", "tool")):
+            with self.subTest(number=number, task=task):
+                (self.folder / "tool").write_text(TOOL)
+                self.start_job(*task)
+                send(number, *self.worker, self.task)
+                self.assert_rerun(0)
+
+    def test_the_signal_may_reach_the_task_first(self):  # R66
+        # The run time gives the worker its longest patience.
+        self.start_job("--shell", "[ -e pid ] || sleep 0.25; " + TRAP + WAIT)
+        send(SIGINT, self.task)
+        self.until(lambda: state_of(self.task) == "Z")
+        send(SIGINT, *reversed(self.worker))
+        self.assert_rerun(0)
+
+    def test_a_task_that_survives_sigint_runs_again_after_sigterm(self):  # R103
+        self.start_job("--shell", "trap '' INT; trap 'exit 0' TERM; " + WAIT)
+        send(SIGINT, *self.worker, self.task)
+        self.await_drain()
+        send(SIGTERM, *self.worker, self.task)
+        self.assert_rerun(0, 128 + SIGTERM)  # The drain may end before the signal counts.
+
+    def test_a_task_runs_again_after_a_signal_that_only_its_worker_ignores(self):  # R66
+        for number in (SIGUSR1, SIGINT):
+            self.start_job("--shell", TRAP + WAIT, prefix=("env", "--ignore-signal=INT"))
+            send(number, *self.worker, self.task)
+            self.assert_result_of(2)
+        send(SIGINT, *self.worker)  # It does not concern a later task.
+        self.batch = self.submit("--array", "1", "--shell", "echo $FANMILL_ATTEMPT # {}")
+        self.assert_result_of(1)
+
+    def test_a_task_keeps_its_result_through_a_suspension_and_a_warning(self):  # R103
+        self.start_job("--shell", WAIT)
+        send(SIGUSR1, self.job.pid)
+        send(SIGSTOP, -self.job.pid)
+        self.until(lambda: state_of(self.worker[2]) == "T")
+        send(SIGCONT, -self.job.pid)
+        send(SIGUSR2, self.job.pid)
+        self.await_drain()
+        self.let_task_end()
+        self.assert_result_of(1)
+        self.assertEqual(self.job.wait(rig.PATIENCE_S), 0)
+
+    def test_a_task_keeps_its_result_after_ctrl_c(self):  # R66
+        keyboard, terminal = (self.enterContext(open(fd, "wb", 0)) for fd in os.openpty())
+        self.start_job("--shell", WAIT, stdin=terminal)
+        keyboard.write(b"\x03")
+        self.await_drain()
+        self.let_task_end()
+        self.start_worker("spare", 1, "--tag", self.tag)
+        self.assert_result_of(1)
+
+    def test_a_task_that_signals_only_itself_fails(self):  # R66
+        self.start_worker("spare", 4)
+        batch = self.submit("--shell", "ulimit -c 0; echo $FANMILL_ATTEMPT; kill -s {} $$; echo on",
+                            ":::", "INT", "USR1", "USR2", "XCPU")
+        self.assertEqual(self.fanmill("results", batch, code=1).stdout, "1\n" * 4)
+
+    def test_sigkill_to_the_process_group_leaves_no_process(self):  # R104
+        self.start_job("--shell", "[ -e pid ] || { sleep 999 & }; " + WAIT)
+        processes = (*self.worker, self.task, child_of(self.task))
+        send(SIGKILL, -self.job.pid)
+        self.until(lambda: all(state_of(pid) == "Z" for pid in processes))
+        self.assert_rerun(-SIGKILL)
+
+
+if __name__ == "__main__":
+    unittest.main()
