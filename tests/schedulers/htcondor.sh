@@ -13,7 +13,7 @@ if [ ! -d "$1/condor" ]; then
   rm -rf "$1/condor.new"
   mkdir -p "$1"
   # With --download-only, no script of a package runs.
-  debootstrap --download-only --variant=minbase --include=condor,procps trixie "$1/condor.new" "$mirror" >/dev/null
+  debootstrap --download-only --variant=minbase --include=condor,libzmq5,procps trixie "$1/condor.new" "$mirror" >/dev/null
   for deb in "$1"/condor.new/var/cache/apt/archives/*.deb; do
     dpkg -x "$deb" "$1/condor.new"
     rm "$deb"

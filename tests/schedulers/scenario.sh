@@ -18,7 +18,7 @@ shift
 . "$(dirname "$0")/${name}_jobs.sh"
 export FANMILL_STATE=$HOME/scenario
 unset FANMILL_CONTROLLER FANMILL_KEY
-trap '[ $? = 0 ] || { tail -n 20 "$FANMILL_STATE"/log/{allocate,job-}*; fanmill down --now; }' EXIT
+trap '[ $? = 0 ] || { set +e; fanmill down --now; tail -n 20 "$FANMILL_STATE"/log/{allocate,job-}*; }' EXIT
 
 count_jobs() { all_jobs | wc -l; }
 processes() { pgrep -af "$1" || [ $? = 1 ]; }

@@ -111,7 +111,7 @@ test_pbs() {
   replies qselect ""
   check "check accepts usual options" verb check -q long -l place=excl -V
   check "an empty queue is no failure" prints "" verb list
-  replies qselect "$(seq -f %g.s 7)"
+  replies qselect "$(printf '%s.s\n' {1..7})"
   replies qstat "$(printf 'Job Id: %s\n    job_state = %s\n    %s\n\n' 1.s R 'exec_host = n1/0*2' \
     2.s Q 'comment = Can Never Run: Insufficient amount of resource: ncpus' 3.s H 'Hold_Types = u' \
     4.s H 'comment = job held, too many failed attempts to run' 5.s S 'exec_host = n2/1' 6.s E 'exec_host = n2/0')" \
