@@ -26,6 +26,10 @@ set_tests_properties(offers_test PROPERTIES TIMEOUT 240 LABELS cluster)
 add_test(NAME slurm_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/slurm_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(slurm_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 400 LABELS cluster)
 
+# A site's scheduler script.
+add_test(NAME scheduler_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scheduler_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(scheduler_test PROPERTIES TIMEOUT 300 LABELS cluster)
+
 # The systemd units: as systemd reads them, and a cluster that runs from them.
 add_test(NAME units_verify COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_verify.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(units_verify PROPERTIES SKIP_RETURN_CODE 77)

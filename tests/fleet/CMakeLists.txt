@@ -1,6 +1,6 @@
 # targets of this folder
 add_executable(fleet_test allocation_test.cc cluster_record_test.cc host_test.cc parts_test.cc
-  slurm_job_test.cc slurm_options_test.cc slurm_test.cc
+  scheduler_test.cc slurm_job_test.cc slurm_options_test.cc slurm_test.cc
   program_folder_test.cc remote_test.cc job_plan_test.cc start_free_test.cc)
 target_link_libraries(fleet_test PRIVATE fanmill_fleet GTest::gmock GTest::gtest_main)
 add_dependencies(fleet_test fanmill-worker)

@@ -39,7 +39,7 @@ class AllocationTest : public ::testing::Test {
     if (step.submit > 0) ++arrays_;
     for (uint32_t task = 1; task <= step.submit; ++task) {
       jobs.push_back(absl::StrCat(arrays_, "_", task));
-      queue_.push_back({jobs.back(), "PENDING", "", "Priority", step.shape});
+      queue_.push_back({jobs.back(), JobPhase::kWaiting, "", "Priority", step.shape});
     }
     allocation_.OnSubmitted(jobs);
     return step;
@@ -59,9 +59,9 @@ class AllocationTest : public ::testing::Test {
   // All jobs start, and their workers join.
   void StartJobs() {
     for (Job& job : queue_) {
-      if (std::exchange(job.state, "RUNNING") != "PENDING") continue;
+      if (std::exchange(job.phase, JobPhase::kRunning) != JobPhase::kWaiting) continue;
       job.node = "n1";
-      pb::Member& worker = AddWorker(WorkerNameOf(job.id));
+      pb::Member& worker = AddWorker(SchedulerKind().WorkerOf(job.id));
       if (job.shape.IsPlain()) continue;
       worker.set_slots(job.shape.cpus);
       Resources resources{job.shape.memory_bytes, {}, {}};

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/fleet/allocation_rig.h"
+#include "tests/fleet/slurm_rig.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -160,12 +161,12 @@ TEST_F(AllocationTest, PausesLongerAfterEachJobWhoseWorkerNeverJoined) {
 
 TEST_F(AllocationTest, KnowsTheJobsOfAnEarlierProcess) {
   AddBatch(1000, kMinute);
-  queue_ = {{"6_1", "FAILED"},
-            {"7_1", "RUNNING"},
-            {"7_2", "RUNNING"},
-            {"7_3", "PENDING", "", "Resources"}};
-  AddWorker(WorkerNameOf("7_1"));
-  AddWorker(WorkerNameOf("7_2"));
+  queue_ = {{"6_1", JobPhase::kEnded},
+            {"7_1", JobPhase::kRunning},
+            {"7_2", JobPhase::kRunning},
+            {"7_3", JobPhase::kWaiting, "", "Resources"}};
+  AddWorker(SchedulerKind().WorkerOf("7_1"));
+  AddWorker(SchedulerKind().WorkerOf("7_2"));
   EXPECT_EQ(Look().submit, 1u) << "2 workers have joined, and 1 job waits";
   EXPECT_THAT(Summary(), HasSubstr("2 workers, 2 jobs in the queue (Resources)"));
 }
@@ -186,7 +187,7 @@ TEST_F(AllocationTest, AJobThatSlurmPutBackIntoTheQueueIsNoFailure) {
   Look();
   status_.mutable_members()->rbegin()->set_gone(true);
   status_.mutable_members()->rbegin()->set_ready(false);
-  for (Job& job : queue_) job.state = "PENDING";
+  for (Job& job : queue_) job.phase = JobPhase::kWaiting;
   EXPECT_THAT(LookAtQueue().failed, IsEmpty());
   EXPECT_THAT(Summary(), HasSubstr("0 workers"));
 }
@@ -218,10 +219,33 @@ TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
 TEST_F(AllocationTest, ReplacesAJobThatSlurmHoldsAfterAFailure) {
   AddBatch(1000, kMinute);
   Look();
-  queue_[0].reason = "launch failed requeued held";
+  queue_[0] = SlurmJobOf("1_1", "PENDING", "launch failed requeued held");
   EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_failed"));
   EXPECT_EQ(LookAtQueue().submit, 1u);
+}
+
+TEST_F(AllocationTest, ReportsAJobThatFailsLaterAndReplacesItWithoutAPause) {
+  AddBatch(1, kMinute);
+  Look();
+  StartJobs();
+  Look();
+  status_.clear_members();
+  queue_[0] = {"1_1", JobPhase::kFailed, "n1", "OOMKilled"};
+  const Allocation::Step step = LookAtQueue();
+  EXPECT_THAT(step.abandon, ElementsAre("1_1"));
+  EXPECT_EQ(step.submit, 1u);
+  EXPECT_THAT(JobLines(), ::testing::Contains("job 1_1 on n1: failed (OOMKilled)"));
+}
+
+TEST_F(AllocationTest, FindsAJobThatHasStartedJustBeforeItsCancel) {
+  pb::BatchProgress& batch = AddBatch(1, kMinute);
+  Look();
+  batch.set_ok(1);
+  EXPECT_THAT(Look().cancel, ElementsAre("1_1"));
+  queue_ = {{"1_1", JobPhase::kRunning}};
+  LookAtQueue();
+  EXPECT_THAT(JobLines(), ElementsAre("job 1_1: starting"));
 }
 
 TEST_F(AllocationTest, AWaitingJobThatVanishesWasCancelled) {
@@ -257,7 +281,7 @@ TEST_F(AllocationTest, RepeatsASubmissionThatMadeNoJob) {
 TEST_F(AllocationTest, WaitsForALongSetupButNotForAWorkerWithoutAReply) {
   AddBatch(1000, kMinute);
   Look();
-  queue_[0] = {"1_1", "RUNNING", "n2"};
+  queue_[0] = {"1_1", JobPhase::kRunning, "n2"};
   for (int round = 0; round < 20; ++round) EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
   EXPECT_THAT(JobLines(), ElementsAre("job 1_1 on n2: starting"));
   logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
@@ -271,7 +295,7 @@ TEST_F(AllocationTest, WaitsForALongSetupButNotForAWorkerWithoutAReply) {
 TEST_F(AllocationTest, DoesNotBlameAWorkerForAnOutageOfTheController) {
   AddBatch(1000, kMinute);
   Look();
-  queue_[0].state = "RUNNING";
+  queue_[0].phase = JobPhase::kRunning;
   logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
   Look();
   now_ += 5 * kMinute;
@@ -284,7 +308,7 @@ TEST_F(AllocationTest, ReportsASuspendedJobSoonAfterItsWorkerFallsSilent) {
   StartJobs();
   Look();
   EXPECT_THAT(JobLines(), ElementsAre("job 7_1 on n1: running"));
-  queue_[0].state = "SUSPENDED";
+  queue_[0].phase = JobPhase::kSuspended;
   status_.mutable_members()->rbegin()->set_gone(true);
   Look();
   EXPECT_THAT(Summary(), HasSubstr("0 workers, 1 job silent"));
@@ -296,7 +320,7 @@ TEST_F(AllocationTest, ReportsASuspendedJobSoonAfterItsWorkerFallsSilent) {
 TEST_F(AllocationTest, AJobThatCannotStartIsAProblemOnlyWithoutWorkers) {
   AddBatch(1000, kMinute);
   Look();
-  queue_[0].reason = "PartitionTimeLimit";
+  queue_[0] = SlurmJobOf("1_1", "PENDING", "PartitionTimeLimit");
   Look();
   EXPECT_THAT(Causes(), ElementsAre("slurm_time_limit"));
   EXPECT_TRUE(allocation_.Report(now_).is_awaited);
@@ -318,10 +342,10 @@ TEST_F(AllocationTest, ReadsTheQueueTwiceAMinuteWhileNothingChanges) {
 TEST_F(AllocationTest, ReportsOnlyTheLastJobsThatFailed) {
   AddBatch(1000, kMinute);
   for (size_t task = 0; task <= kFailedJobsReportedMax; ++task) {
-    queue_.push_back({absl::StrCat("7_", task), "RUNNING"});
+    queue_.push_back({absl::StrCat("7_", task), JobPhase::kRunning});
   }
   Look();
-  for (Job& job : queue_) job.state = "NODE_FAIL";
+  for (Job& job : queue_) job.phase = JobPhase::kEnded;
   EXPECT_THAT(LookAtQueue().failed, SizeIs(kFailedJobsReportedMax + 1));
   EXPECT_THAT(JobLines(), SizeIs(kFailedJobsReportedMax));
   EXPECT_THAT(Summary(), HasSubstr("next attempt in 1 min"));

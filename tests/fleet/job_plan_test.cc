@@ -8,7 +8,9 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "cli/fleet/record/record_file.h"
 #include "lib/command/shell_quote.h"
+#include "tests/fleet/slurm_rig.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fleet {
@@ -30,6 +32,20 @@ JobPlan MakePlan(const std::string& shared) {
   plan.slots = 8;
   plan.options = {"--partition=p1", "--comment=a  b"};
   return plan;
+}
+
+struct SlurmJobs {
+  std::vector<std::string> options;  // without those that name the job and its log
+  std::string script;
+};
+
+// Returns what sbatch gets.
+SlurmJobs JobsOf(const JobPlan& plan, const std::string& controller, const std::string& program,
+                 const JobShape& shape = {}, uint32_t tasks = 1) {
+  const SlurmRig rig;
+  rig.Mock("sbatch", "cat >script; shift 5; printf '%s\\n' \"$@\" | head -n -5 >options; echo 7");
+  EXPECT_TRUE(rig.Slurm(plan).Submit(RequestOf(plan, controller, program, shape, tasks), 1).ok());
+  return {RecordLines(rig.dir / "options"), ReadFile(rig.dir / "script")};
 }
 
 TEST(JobPlan, IsTheSameAfterItWasRead) {

@@ -49,7 +49,8 @@ class JobShapes : public AllocationTest {
     }
   }
   void Leave(const std::string& name) {
-    std::erase_if(queue_, [&name](const Job& job) { return WorkerNameOf(job.id) == name; });
+    std::erase_if(queue_,
+                  [&name](const Job& job) { return SchedulerKind().WorkerOf(job.id) == name; });
     for (pb::Member& member : *status_.mutable_members()) {
       if (member.name() == name) member.set_gone(true);
     }
@@ -80,7 +81,7 @@ TEST_F(JobShapes, AGpuBatchGetsItsPartOfTheWorkersFromACpuBatch) {
 
 TEST_F(JobShapes, AShapeWhoseJobWaitsHoldsOnlyOneWorker) {
   AddShaped(1000, {}).set_places(4);
-  queue_ = {{"99_1", "CONFIGURING", "", "", kOneGpu}};  // from an earlier process
+  queue_ = {{"99_1", JobPhase::kRunning, "", "", kOneGpu}};  // from an earlier process
   AddShaped(1000, kOneGpu);
   Settle();
   EXPECT_EQ(JobsFor({}), 5);
@@ -94,7 +95,7 @@ TEST_F(OneJob, ShapesTakeTurnsWithTheOnlyJob) {
     Settle();
     ASSERT_THAT(queue_, SizeIs(1));
     EXPECT_EQ(queue_[0].shape, shape);
-    Leave(WorkerNameOf(queue_[0].id));
+    Leave(SchedulerKind().WorkerOf(queue_[0].id));
   }
   EXPECT_EQ(arrays_, 3u);
 }
@@ -176,8 +177,8 @@ TEST_F(JobShapes, NamesTheBatchesThatNoJobSuits) {  // R164
 
 TEST_F(JobShapes, ReplacesAWorkerWithTooLittleTimeLeft) {  // R168
   pb::BatchProgress& batch = AddShaped(1, {});
-  queue_ = {{"7_1", "RUNNING"}};
-  AddWorker(WorkerNameOf("7_1"));
+  queue_ = {{"7_1", JobPhase::kRunning}};
+  AddWorker(SchedulerKind().WorkerOf("7_1"));
   batch.set_time_wanted_us((240 * kMinute).count());  // the mean is an hour
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/fleet/jobs/job.h"
+#include "cli/fleet/jobs/job_report.h"
+#include "tests/fleet/slurm_rig.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -26,18 +28,19 @@ TEST(SlurmJob, SeparatesObstaclesFromWaitingItsTurn) {
       {"Resources", ""},
       {"", ""}};
   for (const auto& [reason, cause] : cases) {
-    EXPECT_EQ(ObstacleOf({"7", "PENDING", "", reason}).value_or(Problem()).cause, cause) << reason;
+    EXPECT_EQ(ObstacleOf({}, SlurmJobOf("7", "PENDING", reason)).value_or(Problem()).cause, cause)
+        << reason;
   }
 }
 
 TEST(SlurmJob, AHoldByAPersonIsNoFailure) {
-  EXPECT_FALSE((Job{"7", "PENDING", "", "JobHeldAdmin"}).IsHeldAfterFailure());
-  EXPECT_TRUE((Job{"7", "REQUEUE_HOLD", "", "JobHoldMaxRequeue"}).IsHeldAfterFailure());
+  EXPECT_EQ(SlurmJobOf("7", "PENDING", "JobHeldAdmin").phase, JobPhase::kWaiting);
+  EXPECT_EQ(SlurmJobOf("7", "REQUEUE_HOLD", "JobHoldMaxRequeue").phase, JobPhase::kFailed);
 }
 
 TEST(SlurmJob, FindsWhyItsWorkerNeverJoined) {
   const auto failure = [](const char* state, const JobLog& log) {
-    return FailureOf({"7", state}, log, "head:21000");
+    return FailureOf({}, SlurmJobOf("7", state), log, "head:21000");
   };
   EXPECT_EQ(failure("FAILED", {"/l", true, "a\nno module x\n--setup failed\n"}).text,
             "no module x | --setup failed");

@@ -23,11 +23,11 @@ struct ReportedJob {
 };
 
 struct JobReport {
-  SchedulerKind kind;                // the file omits it
   std::vector<std::string> summary;  // lines: the number of jobs, and why there are no more
   std::vector<ReportedJob> jobs;     // those in the queue, then the last ones that failed
   bool is_awaited = false;           // a batch cannot go on without a further job
   std::vector<Problem> problems;     // why that job does not come
+  SchedulerKind kind = {};           // the file omits it
 
   // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.
   void Add(const Problem& problem, bool blocks);

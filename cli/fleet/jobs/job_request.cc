@@ -70,7 +70,7 @@ std::string WorkerOptionsOf(const JobPlan& plan, const JobRequest& job, uint64_t
     text += " " + ShellQuote(std::vector{name, value});
   // Only under Slurm does the worker find the resources of its job by itself.
   if (!is_slurm) {
-    absl::StrAppend(&text, " --memory ", FormatSize(memory_bytes),
+    absl::StrAppend(&text, " --memory ", memory_bytes == 0 ? "0" : FormatSize(memory_bytes),
                     job.gpus > 0 ? " --offer gpu=auto" : "",
                     plan.worker.ValuesOf("--spill-dir").empty()
                         ? " ${fanmill_own:+\"--spill-dir=$fanmill_own\"}"

@@ -1,0 +1,93 @@
+#!/bin/bash
+# fanmill up --scheduler with a site's script, whose jobs are processes of this machine.
+#   scheduler_test.sh BUILD_DIR
+# shellcheck disable=SC2317,SC2016  # "check" and "within" call the functions; inner shells expand variables
+set -euo pipefail
+work=$(mktemp -d)
+PATH=$(cd "$1/bin" && pwd):$PATH
+export HOME=$work FANMILL_STATE=$work/cluster
+unset FANMILL_CONTROLLER FANMILL_KEY
+cp "$(dirname "$0")/scheduler-mock.sh" "$work/site"
+cd "$work"
+queue="$work/it's a \$(queue)"
+mkdir "$queue"
+trap 'rm -f "$queue"/before-*; fanmill down --now 2>/dev/null || :; cd /; rm -rf "$work"' EXIT
+
+failed=0
+check() { if "${@:2}"; then echo "ok: $1"; else echo "FAILED: $1" && cat said && failed=1; fi; }
+within() {
+  local end=$((SECONDS + 60))
+  until "$@"; do [ $SECONDS -lt $end ] && sleep 0.05 || return 1; done
+}
+# gives CODE PATTERN COMMAND...
+gives() {
+  local code=0
+  "${@:3}" >said 2>&1 || code=$?
+  [ "$code" = "$1" ] && grep -q -- "$2" said
+}
+up() { fanmill up --scheduler ./site --time 1h --port 0 --durability os "$@" -- "$queue"; }
+status_has() { gives 0 "$1" fanmill status; }
+submissions_are() { [ "$(grep -c submit "$queue/calls")" = "$1" ]; }
+has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; }
+kill_allocator() { kill -9 "$(awk '$3 == "allocate" {print $1}' "$FANMILL_STATE/pids")"; }
+
+check "an unknown name is refused" gives 2 "unknown scheduler 'site'.*htcondor" fanmill up --scheduler site --time 1h
+check "so is a missing file" gives 2 "No such file" fanmill up --scheduler ./none --time 1h
+fanmill up --print-scheduler pbs >printed
+check "and one that is not executable" gives 2 chmod fanmill up --scheduler ./printed --time 1h
+chmod +x printed && sed -i 's/$/\r/' printed
+check "and one from Windows" gives 2 "Windows line ends" fanmill up --scheduler ./printed --time 1h
+check "and two schedulers" gives 2 "one scheduler" up --slurm
+check "and a missing time" gives 2 "needs the time limit" fanmill up --scheduler ./site -- "$queue"
+check "and Kubernetes without an image" gives 2 image= fanmill up --scheduler kubernetes
+echo 'echo no such queue >&2; exit 2' >"$queue/before-check"
+check "the check can refuse the options" gives 2 "no such queue" up
+echo 'exec no-qsub' >"$queue/before-check"
+check "or find no program" gives 5 "no-qsub" up
+check "nothing has started" test ! -s "$FANMILL_STATE/pids"
+rm "$queue/before-check"
+echo 'echo nodes are down >&2; exit 1' >"$queue/after-check"
+check "another failure is a notice" gives 0 "would refuse a job now: .*nodes are down" up
+rm "$queue/after-check"
+check "a running cluster keeps its scheduler" gives 2 "fanmill down" fanmill up --slurm --time 1h
+check "and its place" gives 2 "QUEUE=.*fanmill down" fanmill up --scheduler ./site --time 1h -- "$work"
+
+mv site edited
+check "a job comes from the copy of the script" gives 0 "^task in 1.1" \
+  timeout 60 fanmill submit --wait --shell 'echo {} in $FANMILL_JOB_ID' ::: task
+check "the JSON lists it" within gives 0 '"scheduler_jobs":.{"job":"1.1"' fanmill status --json
+check "the script fetches its log" gives 0 event=started fanmill logs job-1.1
+check "a task wins over a job of the same name" gives 0 "^task in" fanmill logs 1.1
+
+# The allocator dies during a submission, which has made a job.
+echo 'sleep 600 & echo $! >submitting; wait' >"$queue/after-submit"
+busy=$(fanmill submit --cpus 2 --memory 100M --shell 'echo $$ >$FANMILL_JOB_ID.task; exec sleep' ::: 600)
+within test -s submitting -a -s 1.2.task
+rm "$queue/after-submit"
+kill_allocator
+check "the script ends with the allocator" within has_ended "$(cat submitting)"
+check "the next one knows the job and its shape" within status_has "for tasks with 2 CPUs.*: 1 worker"
+check "and submits no second one" submissions_are 2
+
+sed '2i [ "$1" != list ] || { echo master is down >&2; exit 1; }' edited >site && chmod +x site
+check "a plain up takes over an edit" gives 0 "apply to new jobs" fanmill up
+kill -9 -- "-$(cat "$queue/1.2.job")"
+check "a killed job leaves no task" within has_ended "$(cat 1.2.task)"
+check "status shows a failed list" within status_has "list failed: master is down"
+check "so does the doctor" gives 1 '"scheduler_silent"' fanmill doctor --json
+check "it causes no job" submissions_are 2
+mv edited site
+fanmill up 2>/dev/null
+check "the task runs again in a new job" within test -s 1.3.task
+check "the ended job is removed" test ! -e "$queue/1.2.job"
+check "and its log stays" gives 0 event=started fanmill logs --host 1.2
+fanmill cancel "$busy" &>/dev/null || :
+
+# All processes of a worker die at once, so that it sends no receipt.
+pkill -STOP -s "$(cat "$queue/1.3.job")"
+pkill -KILL -s "$(cat "$queue/1.3.job")"
+check "a job that has left the queue counts as stopped" gives 0 "remembers: .*--scheduler $work/site --time 1h" fanmill down --now
+check "no job and no key remain" test -z "$(find . -name '*.job' -o -name '*key')"
+check "the script has closed the fleet" test "$(tail -n 1 "$queue/calls")" = close
+check "the logs remain" gives 0 event=started fanmill logs --host 1.1
+exit $failed
