@@ -17,7 +17,7 @@ ROWS = 24
 GROUPS = ["Input", "Execution", "Files", "Resources", "Order", "Output", "Failures", "Time",
           "Cluster", "General"]
 OPTION = re.compile(r" {2,6}((?:-\S+, )*-\S+)(?: (\S+))?(?: {2,}(.*))?$")  # names, value, text
-ENDS_AT_ONCE = {"-h", "--help", "--version", "--completion"}
+ENDS_AT_ONCE = {"-h", "--help", "--version", "--completion", "--print-scheduler"}
 UNKNOWN = "--no-such-option"
 
 # No command here is to contact a cluster. If one does by mistake, it finds none.

@@ -84,8 +84,9 @@ check "and its log stays" gives 0 event=started fanmill logs --host 1.2
 fanmill cancel "$busy" &>/dev/null || :
 
 # All processes of a worker die at once, so that it sends no receipt.
-pkill -STOP -s "$(cat "$queue/1.3.job")"
-pkill -KILL -s "$(cat "$queue/1.3.job")"
+outer=$(cat "$queue/1.3.job") && inner=$(pgrep -P "$outer") && working=$(pgrep -P "$inner")
+kill -STOP "$outer" "$inner"
+kill -KILL "$working" "$inner" "$outer"
 check "a job that has left the queue counts as stopped" gives 0 "remembers: .*--scheduler $work/site --time 1h" fanmill down --now
 check "no job and no key remain" test -z "$(find . -name '*.job' -o -name '*key')"
 check "the script has closed the fleet" test "$(tail -n 1 "$queue/calls")" = close
