@@ -55,16 +55,15 @@ within 60 prints "" qstat
 fanmill submit --memory 100M -- sh -c 'echo "$JOB_ID" >~/job; sleep 5802 & sleep 5802' ::: 1
 sleeps() { pgrep -cf '^sleep 5802' || :; }
 within 90 prints 2 sleeps
-check "the worker offers only the job's share" shows '--slots 1 .*--memory|--memory .*--slots 1' pgrep -af fanmill-worker
 job=$(cat job)
+check "the worker offers only the job's share" shows 'slots=1 .*memory="100 MiB"' fanmill logs --host "$job"
 qdel "$job"
 check "the worker leaves in order at the warning of qdel" within 60 shows event=left fanmill logs --host "$job"
 within 90 grep -vx "$job" job
 fanmill down --now
 sed -i 's/ -notify / /' site
 fanmill up --scheduler ./site --time 20m
-fanmill submit -- sh -c 'sleep 5802 & sleep 5802' ::: 1
-within 90 pgrep -f '^sleep 5802'
+within 90 prints 2 sleeps
 qmod -d all.q
 qdel -u alice
 check "a qdel without a warning leaves no task" within 30 prints 0 sleeps

@@ -49,7 +49,9 @@ fanmill up --scheduler htcondor --time 20m --slots 3 --max-workers 2 --idle-time
 run() { timeout 90 fanmill submit --wait "${@:2}" -- sh -c "$1" ::: 1; }
 check "the node shares no folder" prints "" run "ls -A '$HOME'"
 check "a task has PATH, HOME and one thread" prints 3 run 'env | grep -Ec "^(PATH=.|HOME=/|OMP_NUM_THREADS=1$)"'
-check "a task with a GPU gets a job with one" prints 0 run 'echo "$CUDA_VISIBLE_DEVICES"' --need gpu=1
+check "its worker offers only the job's share" \
+  shows 'slots=3 .*memory="0 bytes" items=none' fanmill logs --host "$(run 'echo "$FANMILL_JOB_ID"')"
+check "a task with a GPU gets a job with one" prints GPU-1a2b3c4d run 'echo "$CUDA_VISIBLE_DEVICES"' --need gpu=1
 echo text >sent
 check "sent files arrive in the job's directory" exits 0 "^$W/node/execute/" run 'cat sent && pwd -P' --send sent
 within 60 prints "" condor_q -af ClusterId

@@ -23,12 +23,12 @@ trap '[ $? = 0 ] || { set +e; fanmill down --now; tail -n 20 "$FANMILL_STATE"/lo
 count_jobs() { all_jobs | wc -l; }
 processes() { pgrep -af "$1" || [ $? = 1 ]; }
 allocator() { awk '$3 == "allocate" {pid = $1} END {print pid}' "$FANMILL_STATE/pids"; }
-results_of() { fanmill wait "$1" --timeout 120s >&2 && fanmill results "$1" 2>/dev/null | sort -n; }
+results_of() { timeout 120 fanmill results "$1" 2>/dev/null | sort -n; }
 # lacks_key COMMAND...: the command prints some text, but not the key.
 lacks_key() {
   local text
   text=$("$@" | tr '\0' ' ')
-  [[ -n $text && $text != *"$key"* ]]
+  [ -n "$text" ] && ! grep -aqFf <(printf %s "$key") <<<"$text"
 }
 command_lines() { cat /proc/[0-9]*/{cmdline,environ} 2>/dev/null; }
 own_files() { find "$FANMILL_STATE" "$HOME/.cache/fanmill" -type f ! -name key ! -name '*.key' -exec grep -Ih '' {} +; }
@@ -41,7 +41,7 @@ submit() {
 busy_job() { fanmill logs "$1.20" 2>&1 | sed -En 's/.* --name (job|slurm)-([^ ]*).*/\2/p' | grep .; }
 
 fanmill up --scheduler "$name" --time 20m --max-workers 4 --slots 1 --idle-timeout 3s -- "$@"
-key=$(tail -n 1 "$FANMILL_STATE/cluster.key")
+key=$(tail -n 1 "$FANMILL_STATE/cluster.key" | tr ' ' '\n') # each half is a pattern
 check "the fleet waits for tasks" within 20 shows "no tasks are waiting" fanmill status
 check "it has no job" prints "" all_jobs
 
