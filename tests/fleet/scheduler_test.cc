@@ -43,7 +43,7 @@ class SiteScript : public ::testing::Test {
                        .variables = variables},
                       Seconds(60))
         .value()
-        .output;
+        .errors;
   }
 
   const TempDir dir_;
@@ -92,7 +92,7 @@ printf 'job 2 odd n2\njob 3 odd\n')")
 
 TEST_F(SiteScript, GivesItsLastLinesAfterAFailureOrAFlood) {
   EXPECT_EQ(ListError("echo job 1 running; seq 9 >&2; exit 1"), "list failed: 6; 7; 8; 9");
-  EXPECT_EQ(ListError("exit 3"), "list failed: exit code 3");
+  EXPECT_EQ(ListError("exit 3"), "the script's list exited with 3, and printed no cause");
   EXPECT_EQ(ListError("echo why >&2; yes"), "list wrote more than 16 MiB: why");
 }
 

@@ -18,7 +18,7 @@ constexpr uint64_t kWorkerMemoryMib = 256;  // for the worker itself and its spo
 
 // A job may lack PATH and HOME. HTCondor sets thread counts for the whole job, and the worker sets
 // OMP_NUM_THREADS for a task with --cpus; the libraries of the unset variables follow that one.
-// A container may have no other program than the shell.
+// A container may have no other program than the shell. The log is stderr.
 constexpr char kPrepareJob[] = R"sh(export FANMILL_JOB_ID="$1"
 fanmill_worker=${2:-$fanmill_worker} fanmill_key=${3:-$fanmill_key}
 case $fanmill_key in [!/]*) fanmill_key=$PWD/$fanmill_key ;; esac
@@ -36,6 +36,7 @@ fi
 [ "$fanmill_seconds" != 0 ] && fanmill_now=$(date +%s 2>/dev/null) &&
   export FANMILL_JOB_END_TIME=$((fanmill_now + fanmill_seconds))
 cd "$fanmill_directory" 2>/dev/null
+exec >&2
 )sh";
 // The setup uses up time too, and Slurm sets the end of the job only from version 23.02 on.
 constexpr char kPrepareSlurmJob[] =

@@ -133,9 +133,11 @@ Scheduler::Outcome Scheduler::Run(const char* verb, const Call& call) const {
                 absl::StrCat(code.status().message(), error.empty() ? "" : ": ", error)),
             process->Output()};
   }
-  if (error.empty()) error = absl::StrCat("exit code ", *code);
-  if (!plan_.kind.IsSlurm())
-    error = absl::StrCat(verb, " failed: ", error);  // Slurm's script names the command
+  if (error.empty()) {
+    error = absl::StrCat("the script's ", verb, " exited with ", *code, ", and printed no cause");
+  } else if (!plan_.kind.IsSlurm() && verb != std::string("check")) {
+    error = absl::StrCat(verb, " failed: ", error);  // Slurm's script names its command itself.
+  }
   const bool is_missing = *code == kExitNotInPath || *code == kExitNotExecutable;
   return {*code == kExitWrongOptions ? absl::InvalidArgumentError(error)
           : is_missing               ? absl::UnavailableError(error)
