@@ -3,14 +3,14 @@
 #   kubectl create secret generic fanmill --from-file key=cluster.key
 #   sed "s|localhost/fanmill:local|$IMAGE|" fanmill.yaml | kubectl apply -f -
 ---
-# Workers learn the pod's own address from the controller, and use it for all other ports.
+# Only the controller is behind the Service. It sends workers the pod's own address for the ventilator and the sink.
 # The Service must not be headless: its address has to outlast the pod.
 apiVersion: v1
 kind: Service
 metadata: {name: fanmill}
 spec:
   selector: {app: fanmill}
-  ports: [{name: controller, port: 21000}]
+  ports: [{name: controller, port: 21000}, {name: signals, port: 21001}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -57,7 +57,7 @@ spec:
       # The pod is ready when the three servers listen. Each has 10 minutes to read its state.
       containers:
       - name: controller
-        command: [fanmill-controller, --listen, $(FANMILL_CONTROLLER)]
+        command: [fanmill-controller, --listen, $(FANMILL_CONTROLLER), --advertise, fanmill]
         startupProbe: {tcpSocket: {port: 21000}, periodSeconds: 1, failureThreshold: 600}
         livenessProbe: {tcpSocket: {port: 21000}}
         <<: *common

@@ -62,7 +62,7 @@ check "a task in a folder that pods lack names the cure" exits 1 --cwd run echo 
 echo content >input
 run --send {} --return {}.copy cp {} {}.copy ::: input
 check "files travel from and to that folder" prints content cat input.copy
-fanmill submit --cwd / sleep ::: 600 600 600
+fanmill submit --cwd / --expect 10m sleep ::: 600 600 600
 check "status names the quota" within 60 shows 'exceeded quota: small' fanmill status
 check "the cluster stops" fanmill down --now
 check "no pod remains" within 60 prints "" all_jobs

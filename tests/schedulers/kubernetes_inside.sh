@@ -9,11 +9,14 @@ cd
 trap '[ $? = 0 ] || { kubectl get pods; kubectl logs -l app --all-containers --prefix; }' EXIT
 
 pods() { kubectl get pods -l "$1" -o 'jsonpath={range .items[*]}{.metadata.name}{"\n"}{end}'; }
+count_workers() { fanmill status | grep -c '^worker .* ready '; }
 in_allocator() { kubectl exec fanmill-allocator-0 -- fanmill "$@"; }
 results_of() { within 180 fanmill wait "$1" --timeout 20s >&2 && fanmill results "$1" 2>/dev/null | sort -n; }
 has_started() { within 90 shows ^started fanmill logs "$1"; }
 # held_tasks VALUE...: submits tasks that wait for `release POD`, and then print their attempt.
-held_tasks() { fanmill submit --cwd / sh -c 'echo started >&2; until rm ~/go 2>&-; do sleep 0.1; done; echo $FANMILL_ATTEMPT' ::: "$@"; }
+held_tasks() {
+  fanmill submit --cwd / --expect 10m sh -c 'echo started >&2; until rm ~/go 2>&-; do sleep 0.1; done; echo $FANMILL_ATTEMPT' ::: "$@"
+}
 release() { kubectl exec "$1" -- touch go; }
 
 fanmill keygen cluster.key
@@ -22,7 +25,7 @@ kubectl apply -f "$manifests/fanmill.yaml"
 kubectl rollout status statefulset/fanmill --timeout 120s
 while sleep 1; do kubectl port-forward fanmill-0 {22000..22006} || :; done >forward.log 2>&1 &
 export FANMILL_CONTROLLER=127.0.0.1:22000 FANMILL_KEY=$PWD/cluster.key
-check "a client outside sees the worker" within 90 shows ' 1 worker' fanmill status
+check "a client outside sees the worker" within 90 prints 1 count_workers
 echo content >input
 timeout 90 fanmill submit --wait --send {} --return {}.back cp {} {}.back ::: input
 check "files pass the port-forward" prints content cat input.back
@@ -39,7 +42,7 @@ check "its task ends in the first attempt" prints 1 results_of "$batch"
 check "its pod ends" kubectl wait --for delete "pod/$worker" --timeout 40s
 
 kubectl scale deployment/fanmill-worker --replicas 3
-check "the Deployment grows" within 90 shows ' 3 workers' fanmill status
+check "the Deployment grows" within 90 prints 3 count_workers
 seq 1000 | timeout 300 fanmill submit --wait --cwd / sh -c 'sleep 0.05; echo $0' >followed &
 client=$!
 within 90 awk 'END { exit NR < 100 }' followed
@@ -62,7 +65,7 @@ batch=$(held_tasks 1 2)
 for task in 1 2; do check "a pod comes for task $task" has_started "$batch.$task"; done
 workers=$(pods fanmill-fleet)
 kubectl delete pod fanmill-allocator-0
-check "the next allocator knows the pods" within 120 shows ': 2 workers' kubectl logs fanmill-allocator-0
+check "the next allocator knows the pods" within 120 shows '"2 workers' kubectl logs fanmill-allocator-0
 check "they stay" prints "$workers" pods fanmill-fleet
 for worker in $workers; do release "$worker"; done
 check "their tasks end in the first attempt" prints $'1\n1' results_of "$batch"
