@@ -27,15 +27,16 @@ inline sigset_t StopSignals(std::initializer_list<int> more = {}) {
   return set;
 }
 
+inline bool HasControllingTerminal() {
+  const int terminal = open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
+  if (terminal >= 0) close(terminal);
+  return terminal >= 0;
+}
+
 // Without a terminal, a hangup does not mean that the user has left: it comes from a script such as
 // logrotate's. To be called before the functions here.
 inline void IgnoreHangupWithoutTerminal() {
-  const int terminal = open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
-  if (terminal >= 0) {
-    close(terminal);
-  } else {
-    std::signal(SIGHUP, SIG_IGN);
-  }
+  if (!HasControllingTerminal()) std::signal(SIGHUP, SIG_IGN);
 }
 
 // Whether one of them was sent to this process, which holds them back and never takes them in:

@@ -55,6 +55,7 @@ class WorkerSignals(rig.ClusterTest):
         self.until(lambda: state_of(self.task) == "S")
         inner = child_of(self.job.pid)
         self.worker = (self.job.pid, inner, child_of(inner))
+        self.until(lambda: os.getpgid(inner) == inner)
 
     def await_drain(self):
         self.until(lambda: "taking no more tasks" in (self.folder / "job.log").read_text())
@@ -76,7 +77,8 @@ class WorkerSignals(rig.ClusterTest):
             with self.subTest(number=number, task=task):
                 (self.folder / "tool").write_text(TOOL)
                 self.start_job(*task)
-                send(number, *self.worker, self.task)
+                session = [pid for pid in self.worker if os.getsid(pid) == self.job.pid]
+                send(number, *session, self.task)
                 self.assert_rerun(0)
 
     def test_the_signal_may_reach_the_task_first(self):  # R66
@@ -105,11 +107,11 @@ class WorkerSignals(rig.ClusterTest):
 
     def test_a_task_keeps_its_result_through_a_suspension_and_a_warning(self):  # R103
         self.start_job("--shell", WAIT)
-        send(SIGUSR1, self.job.pid)
+        send(SIGUSR1, -self.job.pid)
         send(SIGSTOP, -self.job.pid)
         self.until(lambda: state_of(self.worker[2]) == "T")
         send(SIGCONT, -self.job.pid)
-        send(SIGUSR2, self.job.pid)
+        send(SIGUSR2, -self.job.pid)
         self.await_drain()
         self.let_task_end()
         self.assert_result_of(1)

@@ -1,9 +1,12 @@
 #include "worker/exec/shared_term.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <ctime>
+#include <fstream>
+#include <string>
 
 #include "lib/os/clock.h"
 #include "lib/os/scheduler_signals.h"
@@ -23,15 +26,24 @@ constexpr Duration kPatienceAfterTerm = Millis(10);
 constexpr Duration kLookForTermEvery = Millis(10);
 constexpr size_t kBatchesKnownMax = 64;
 
-// Takes in a pending signal. Returns true if a process has sent it. The kernel's own signals, for
-// Ctrl-C and for this process's CPU limit, reach no task.
-bool TakeSentSignal(int number) {
+void TakeSignal(int number) {
   sigset_t set;
   sigemptyset(&set);
   sigaddset(&set, number);
-  siginfo_t taken;
   const timespec at_once = {};
-  return sigtimedwait(&set, &taken, &at_once) == number && taken.si_code != SI_KERNEL;
+  sigtimedwait(&set, nullptr, &at_once);
+}
+
+// Returns true if the inner guardian has ever received the signal, or if that is unknown. Like the
+// tasks, it is outside our process group, so Ctrl-C and other signals to that group miss it.
+bool HasReachedGuardian(int number) {
+  std::ifstream status("/proc/" + std::to_string(getppid()) + "/status");
+  uint64_t pending = 0;
+  for (std::string word; status >> word;) {
+    if (word == "ShdPnd:" && status >> std::hex >> pending)
+      return (pending >> (number - 1) & 1) != 0;
+  }
+  return true;
 }
 
 bool IgnoresInterrupts() {
@@ -59,7 +71,8 @@ void SharedTerm::NoteSignals() {
   if (sigismember(&pending, SIGTERM) == 1) awaits_drain_ = true;
   if (!expects_scheduler_) return;
   for (const int number : kSchedulerSignals) {
-    if (sigismember(&pending, number) != 1 || !TakeSentSignal(number)) continue;
+    if (sigismember(&pending, number) != 1 || !HasReachedGuardian(number)) continue;
+    TakeSignal(number);
     if (number == SIGUSR1 || (number == SIGINT && IgnoresInterrupts())) {
       taken_ = Now();  // The worker ignores the signal, but its tasks do not.
     } else {
@@ -73,7 +86,7 @@ EndsWithWorker SharedTerm::Judge(const Attempt& attempt, bool worker_drains, Ins
   if (awaits_drain_) {
     if (worker_drains) return EndsWithWorker::kYes;
     if (now < attempt.ended + kDrainPatience) return EndsWithWorker::kNotKnownYet;
-    TakeSentSignal(SIGTERM);
+    TakeSignal(SIGTERM);
     awaits_drain_ = false;
     taken_ = now;
   }

@@ -350,8 +350,11 @@ int Guard(const std::function<int(Above guardian)>& body, const Guarded& guarded
     close(down.write_end);
     return kCannotGuardCode;
   }
-  // With only a new group, the kernel would take this parent for a shell with job control.
-  if (guarded.hooks.expects_scheduler && !signals.is_kernel) setsid();
+  // In a job, it stays in the session of the tasks, and receives their signals. In a terminal, the
+  // kernel would take a parent in another group of the session for a shell with job control.
+  if (guarded.hooks.expects_scheduler && !signals.is_kernel) {
+    HasControllingTerminal() ? setsid() : setpgid(0, 0);
+  }
   return BeGuardian({child, down.write_end, up.read_end}, guarded, signals,
                     PauseRelay(child, down.write_end, up_fd), returned);
 }
