@@ -257,7 +257,8 @@ std::string JobLines(const std::string& scheduler, const std::string& text) {
   if (text.empty()) return "";
   std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
   for (std::string& line : lines) line = Printable(line, kReasonShownMax);
-  return absl::StrCat(scheduler, ": ", absl::StrJoin(lines, "\n        "), "\n");
+  return absl::StrCat(scheduler, ": ",
+                      absl::StrJoin(lines, "\n" + std::string(scheduler.size() + 3, ' ')), "\n");
 }
 
 }  // namespace fanmill::cli

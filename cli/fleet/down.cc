@@ -118,19 +118,6 @@ absl::Status StopThere(fleet::ClusterRecord& record, const fleet::SshOptions& ss
   return stopped;
 }
 
-// The worker of a job that has left the queue has ended, and so have its tasks.
-absl::Status StopJobs(const fleet::ClusterRecord& record, Ends& ends) {
-  const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(record.state());
-  const auto left = EndJobs(record);
-  if (!plan.has_value() || !left.ok()) return left.status();
-  for (const pb::Member& member : ends.silent) {
-    const std::string& name = member.name();
-    if (name.starts_with(plan->kind.WorkerOf("")) && !left->contains(name))
-      ends.known.push_back(name);
-  }
-  return absl::OkStatus();
-}
-
 // Names those that did not confirm and are not known to have ended. Returns the exit code.
 int ShowSilent(const Ends& ends) {
   client::Members unknown;
@@ -186,7 +173,7 @@ int Down(const DownOptions& options) {
   code = std::max(code, AwaitEndsHere(*record));  // the controller has ended during the logins
   record->Clear();
   fleet::ForgetRestarts(*record);
-  const absl::Status jobs = StopJobs(*record, ends);
+  const absl::Status jobs = EndJobs(*record, ends.silent, &ends.known);
   if (!jobs.ok()) Complain(jobs);
   code = std::max(code, ShowSilent(ends));
   if (ends.is_complete) ends.known.clear();  // the next controller begins afresh
@@ -197,7 +184,8 @@ int Down(const DownOptions& options) {
     SayLeft(*record);
     return kExitNoReceipt;
   }
-  return jobs.ok() ? code : kExitNoReceipt;
+  if (jobs.ok()) return code;
+  return SignalSeen() != 0 ? kExitSignalBase + SignalSeen() : kExitNoReceipt;
 }
 
 }  // namespace

@@ -21,7 +21,6 @@
 #include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/record/record_file.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 
@@ -32,8 +31,7 @@ constexpr size_t kLogBytesAtOnce = 1 << 16;
 
 // Returns the jobs that have started. Their logs may exist only in the scheduler.
 std::set<std::string> StartedJobs(const std::string& state, const fleet::JobPlan& plan) {
-  const auto report =
-      fleet::JobReport::Parse(fleet::RecordText(plan.FileIn(state, fleet::kReportEnding)));
+  const auto report = fleet::ReportIn(state, plan);
   std::set<std::string> jobs;
   for (const fleet::ReportedJob& job : report.jobs) {
     if (job.state != "waiting" && job.state != "failed") jobs.insert(job.id);

@@ -165,7 +165,7 @@ absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& req
   if (!requests.all.jobs.has_value()) return absl::OkStatus();
   const bool has_moved = !record.address().empty() && record.address() != listen;
   if (has_moved) {
-    if (absl::Status ended = EndJobs(record).status(); !ended.ok()) return ended;
+    if (absl::Status ended = EndJobs(record); !ended.ok()) return ended;
   }
   absl::Status recorded = checked.ok() ? RecordJobs(record, *requests.all.jobs, listen) : checked;
   const bool is_unchanged = requests.state != fleet::ClusterState::kNone && !has_moved &&
@@ -185,7 +185,7 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   if (requests.all.jobs.has_value()) checked = CheckScheduler(record, *requests.all.jobs);
   const bool is_new =
       requests.typed.jobs.has_value() || requests.state == fleet::ClusterState::kNone;
-  if (!checked.ok() && is_new) return checked;
+  if (!checked.ok() && (is_new || absl::IsCancelled(checked))) return checked;
   absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh);
   if (!listen.ok()) return listen.status();
   plan.listen = *std::move(listen);

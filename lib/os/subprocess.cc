@@ -129,7 +129,8 @@ int Subprocess::Wait() const {
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-absl::StatusOr<int> Subprocess::WaitWithin(Duration time_limit, const std::string& name) const {
+absl::StatusOr<int> Subprocess::WaitWithin(Duration time_limit, const std::string& name,
+                                           bool (*is_interrupted)()) const {
   std::vector<pollfd> end = {{ended(), POLLIN, 0}};
   const auto stop = [&](const std::string& why) {
     SignalGroup(SIGKILL);
@@ -144,6 +145,7 @@ absl::StatusOr<int> Subprocess::WaitWithin(Duration time_limit, const std::strin
       return stop(absl::StrCat(" wrote more than ", kSubprocessOutputBytesMax >> 20, " MiB"));
     }
     if (has_ended) return Wait();
+    if (is_interrupted != nullptr && is_interrupted()) return stop(" was interrupted");
     if (Now() >= deadline) return stop(" did not end within " + FormatDuration(time_limit));
   }
 }

@@ -52,8 +52,10 @@ class Subprocess {
   void SignalGroup(int number) const;
   // Returns the exit code.
   int Wait() const;
-  // Takes the place of Wait, with the limits of RunProgram. An error starts with `name`.
-  absl::StatusOr<int> WaitWithin(Duration time_limit, const std::string& name) const;
+  // Takes the place of Wait, with the limits of RunProgram. An error starts with `name`. It also
+  // stops the program when `is_interrupted` returns true.
+  absl::StatusOr<int> WaitWithin(Duration time_limit, const std::string& name,
+                                 bool (*is_interrupted)() = nullptr) const;
 
   bool HasReadInput() const;
   bool HasWrittenTooMuch() const;

@@ -37,7 +37,9 @@ fanmill up --print-scheduler pbs >printed
 check "and one that is not executable" gives 2 chmod fanmill up --scheduler ./printed --time 1h
 chmod +x printed && sed -i 's/$/\r/' printed
 check "and one from Windows" gives 2 "Windows line ends" fanmill up --scheduler ./printed --time 1h
-check "and two schedulers" gives 2 "one scheduler" up --slurm
+fanmill up --print-scheduler slurm >printed
+check "a copy of Slurm's script has its checks" gives 2 "to sbatch" fanmill up --scheduler ./printed --time 1h -- --array=1-5
+check "two schedulers are refused" gives 2 "one scheduler" up --slurm
 check "and a missing time" gives 2 "needs the time limit" fanmill up --scheduler ./site -- "$queue"
 check "and Kubernetes without an image" gives 2 image= fanmill up --scheduler kubernetes
 echo 'echo no such queue >&2; exit 2' >"$queue/before-check"
@@ -87,8 +89,16 @@ fanmill cancel "$busy" &>/dev/null || :
 outer=$(cat "$queue/1.3.job") && inner=$(pgrep -P "$outer") && working=$(pgrep -P "$inner")
 kill -STOP "$outer" "$inner"
 kill -KILL "$working" "$inner" "$outer"
+echo 'rm "$queue/before-cancel"; exit 1' >"$queue/before-cancel"
 check "a job that has left the queue counts as stopped" gives 0 "remembers: .*--scheduler $work/site --time 1h" fanmill down --now
 check "no job and no key remain" test -z "$(find . -name '*.job' -o -name '*key')"
 check "the script has closed the fleet" test "$(tail -n 1 "$queue/calls")" = close
 check "the logs remain" gives 0 event=started fanmill logs --host 1.1
+
+fanmill up 2>/dev/null
+check "a plain up uses the script again" gives 0 ^again timeout 60 fanmill submit --wait echo ::: again
+within status_has "job 1.4"
+echo 'exit 1' >"$queue/before-list"
+check "down reports a failed list" gives 6 "may still be running" fanmill down
+check "and cancels the jobs that it knows" test ! -e "$queue/1.4.job"
 exit $failed

@@ -19,12 +19,13 @@ namespace fanmill::fleet {
 
 class AllocationTest : public ::testing::Test {
  protected:
-  explicit AllocationTest(uint32_t workers_max = 100)
+  explicit AllocationTest(uint32_t workers_max = 100, const SchedulerKind& kind = {})
       : allocation_({workers_max,
                      240 * kMinute,
                      "10.0.0.1:21000",
                      [this](const std::string& job) { return logs_[job]; },
-                     {"lab"}}) {}
+                     {"lab"},
+                     kind}) {}
 
   // The caller's part: a look every 5 s, with the queue where it is needed.
   Allocation::Step Look() {

@@ -238,6 +238,41 @@ TEST_F(AllocationTest, ReportsAJobThatFailsLaterAndReplacesItWithoutAPause) {
   EXPECT_THAT(JobLines(), ::testing::Contains("job 1_1 on n1: failed (OOMKilled)"));
 }
 
+TEST_F(AllocationTest, KeepsAnUnlistedJobWhileItsWorkerReplies) {
+  AddBatch(1, kMinute);
+  Look();
+  StartJobs();
+  queue_.clear();
+  LookAtQueue();
+  EXPECT_THAT(JobLines(), SizeIs(1));
+  status_.mutable_members(0)->set_gone(true);
+  Look();
+  EXPECT_THAT(JobLines(), ElementsAre("job 2_1: waiting"));
+}
+
+TEST_F(AllocationTest, UsesAJobAgainWhoseCancelHasFailed) {
+  pb::BatchProgress& batch = AddBatch(1, kMinute);
+  LookAtQueue();
+  batch.set_paused(true);
+  EXPECT_THAT(allocation_.Next(now_, &queue_, status_).cancel, SizeIs(1));
+  allocation_.OnCancelFailed();
+  batch.set_paused(false);
+  EXPECT_EQ(Look().submit, 0u);
+}
+
+struct LaggingList : AllocationTest {
+  LaggingList() : AllocationTest(1, {"lsf"}) {}
+};
+
+TEST_F(LaggingList, ANewJobHasTimeToAppear) {
+  AddBatch(1, kMinute);
+  Look();
+  queue_.clear();
+  EXPECT_THAT(Look().failed, IsEmpty());
+  EXPECT_THAT(Look().failed, IsEmpty());
+  EXPECT_THAT(Look().failed, SizeIs(1));
+}
+
 TEST_F(AllocationTest, FindsAJobThatHasStartedJustBeforeItsCancel) {
   pb::BatchProgress& batch = AddBatch(1, kMinute);
   Look();

@@ -28,7 +28,7 @@ class SiteScript : public ::testing::Test {
 
   Scheduler With(const std::string& script, Duration time_max = Seconds(60)) {
     EXPECT_TRUE(WriteExecutable(plan_.script_file, "#!/bin/sh\n" + script + "\n").ok());
-    return Scheduler(plan_, time_max);
+    return Scheduler(plan_, nullptr, time_max);
   }
   std::string ListError(const std::string& script) {
     return std::string(With(script).List().status().message());
@@ -99,6 +99,12 @@ TEST_F(SiteScript, GivesItsLastLinesAfterAFailureOrAFlood) {
 TEST_F(SiteScript, IsStoppedAtItsTimeLimit) {
   EXPECT_EQ(With("sleep 600", Millis(50)).List().status().message(),
             "list did not end within 50ms");
+}
+
+TEST_F(SiteScript, IsStoppedAtAnInterruption) {
+  With("sleep 600");
+  EXPECT_EQ(Scheduler(plan_, [] { return true; }).List().status().message(),
+            "list was interrupted");
 }
 
 TEST_F(SiteScript, CancelsMoreJobsThanFitIntoAVariable) {

@@ -34,7 +34,7 @@ class SlurmCommands : public ::testing::Test, public SlurmRig {
 };
 
 TEST_F(SlurmCommands, SubmitsAnArray) {
-  Mock("sbatch", "echo 'Your budget: 5 h'; echo '12;cluster'");
+  Mock("sbatch", "printf '5000\\nwait' >&2; echo 'Your budget: 5 h'; echo '12;cluster'");
   EXPECT_THAT(slurm_.Submit(jobs_, 2).value(), ElementsAre("12_1", "12_2"));
   EXPECT_THAT(ReadFile(dir / "calls"),
               EndsWith("--partition=p1 --time=5 --parsable --nodes=1 --job-name=fanmill-c "
@@ -91,6 +91,12 @@ TEST_F(SlurmCommands, CancelsOnlyTheNamedJobs) {
   EXPECT_FALSE(std::filesystem::exists(dir / "calls"));
   EXPECT_TRUE(slurm_.Cancel({"7_1", "7_2", "8"}, true).ok());
   EXPECT_THAT(ReadFile(dir / "calls"), EndsWith(" --state=PENDING 8 7_[1,2]\n"));
+}
+
+TEST_F(SlurmCommands, CancelsAllJobsWithoutAList) {
+  Mock("scancel", "");
+  EXPECT_TRUE(slurm_.CancelAll({"7"}, false).ok());
+  EXPECT_THAT(ReadFile(dir / "calls"), ::testing::MatchesRegex("--name=fanmill-c --user=[0-9]+\n"));
 }
 
 TEST_F(SlurmCommands, TakesNoWarningForTheAddressOfANode) {

@@ -7,7 +7,6 @@
 #include <bit>
 #include <csignal>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -24,6 +23,7 @@
 #include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/jobs/scheduler.h"
+#include "cli/fleet/jobs/shape_record.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/record_file.h"
@@ -48,8 +48,8 @@ constexpr size_t kJobLogLinesRead = 50;
 
 std::string FixForRefusal(const fleet::SchedulerKind& kind, const fleet::JobShape& shape) {
   if (shape.IsPlain()) {
-    return absl::StrCat("if an option", kind.IsSlurm() ? " for sbatch" : "", " is wrong, run ",
-                        kind.Up(), " again with the right one");
+    return absl::StrCat("if an option", kind.IsSlurm() ? " for sbatch" : " or the script",
+                        " is wrong, run ", kind.Up(), " again with the right one");
   }
   const std::string start =
       "submit the tasks with smaller needs, or run " + kind.Up() + " again with ";
@@ -58,39 +58,6 @@ std::string FixForRefusal(const fleet::SchedulerKind& kind, const fleet::JobShap
       start, "a partition that has such nodes; to see them: sinfo -o '%P %c %m %G'",
       shape.memory_bytes == 0 ? "" : ". If it shows 1 as their memory, pass -- --mem=0");
 }
-
-// Keeps the shape of each job in a file, for the next process. A wrong shape costs only time.
-class ShapeRecord {
- public:
-  explicit ShapeRecord(std::string file)
-      : file_(std::move(file)),
-        shapes_(fleet::ScriptAnswer::Parse({}, fleet::RecordText(file_)).shapes) {}
-
-  // Records the shape for these jobs, and for the jobs of a submission that gives no ids.
-  void Add(const fleet::JobShape& shape, const std::vector<std::string>& jobs) {
-    shapes_[kUnknownJob] = shape;
-    for (const std::string& id : jobs) shapes_[id] = shape;
-    std::vector<std::string> lines;
-    lines.reserve(shapes_.size());
-    for (const auto& [id, each] : shapes_) lines.push_back(each.Comment("shape " + id));
-    (void)fleet::WriteRecordLines(file_, lines);
-  }
-
-  // Sets the shapes of the listed jobs, and forgets all other jobs.
-  void Apply(fleet::ScriptAnswer& queue) {
-    shapes_.merge(queue.shapes);
-    std::map<std::string, fleet::JobShape> listed = {{kUnknownJob, shapes_[kUnknownJob]}};
-    for (fleet::Job& job : queue.jobs) {
-      listed[job.id] = job.shape = shapes_[shapes_.contains(job.id) ? job.id : kUnknownJob];
-    }
-    shapes_ = std::move(listed);
-  }
-
- private:
-  static constexpr char kUnknownJob[] = "unknown";
-  const std::string file_;
-  std::map<std::string, fleet::JobShape> shapes_;
-};
 
 // Carries out what an Allocation decides.
 class Allocator {
@@ -120,8 +87,12 @@ class Allocator {
     }
     const fleet::Allocation::Step step =
         allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status);
-    Cancel(step);
-    if (queue.has_value() && !plan_.kind.DropsEndedJobs()) RemoveEnded(*queue);
+    if (!Cancel(step)) {
+      allocation_.OnCancelFailed();
+      Write(allocation_.Report(Now()));
+      return kLookEvery;
+    }
+    if (queue.has_value() && !plan_.kind.IsSlurm()) RemoveEnded(*queue);
     if (!step.drain.empty()) Drain(cluster, status->members(), step.drain);
     // The queue shows whether the submission has really failed.
     if (step.submit > 0 && !Submit(step)) return Duration{0};
@@ -133,7 +104,9 @@ class Allocator {
                       kLookEveryMin, kLookEvery);
   }
 
-  void CancelWaiting() { LogCancel(scheduler_.CancelAllWaiting()); }
+  void CancelWaiting() {
+    NoteCancel(scheduler_.CancelAll(allocation_.Report(Now()).WaitingJobs(), true));
+  }
 
  private:
   std::optional<std::vector<fleet::Job>> ReadQueue() {
@@ -158,30 +131,35 @@ class Allocator {
     return {path, access(path.c_str(), F_OK) == 0, fleet::LastLines(path, kJobLogLinesRead)};
   }
 
-  // Ended pods would pile up.
+  // Ended pods would pile up. Slurm drops its ended jobs by itself.
   void RemoveEnded(const std::vector<fleet::Job>& queue) {
     std::vector<std::string> ended;
     for (const fleet::Job& job : queue) {
       if (job.phase == fleet::JobPhase::kEnded) ended.push_back(job.id);
     }
-    LogCancel(scheduler_.Remove(ended, state_ + "/log"));
+    NoteCancel(scheduler_.Remove(ended, state_ + "/log"));
   }
 
   static std::string Quote(absl::string_view text) {
     return absl::StrCat("\"", Printable(std::string(text), kLogBytesShown), "\"");
   }
 
-  static void LogCancel(const absl::Status& status) {
-    if (!status.ok()) spdlog::warn("event=cancel_failed text={}", Quote(status.message()));
+  // The report shows a failure until the next list, which brings the jobs back.
+  bool NoteCancel(const absl::Status& status) {
+    if (status.ok()) return true;
+    spdlog::warn("event=cancel_failed text={}", Quote(status.message()));
+    notices_.insert(absl::StrCat("further jobs may be in the queue: ", status.message()));
+    return false;
   }
 
-  void Cancel(const fleet::Allocation::Step& step) {
+  // Returns false if jobs that are not needed may still wait.
+  bool Cancel(const fleet::Allocation::Step& step) {
     for (const fleet::ReportedJob& job : step.failed) {
       spdlog::warn("event=failed text={}", Quote(job.Line()));
     }
-    LogCancel(scheduler_.Cancel(step.abandon));
+    NoteCancel(scheduler_.Cancel(step.abandon));
     if (!step.cancel.empty()) spdlog::info("event=cancel jobs={}", step.cancel.size());
-    LogCancel(scheduler_.Cancel(step.cancel, true));
+    return NoteCancel(scheduler_.Cancel(step.cancel, true));
   }
 
   // A later step repeats a request that fails.
@@ -254,9 +232,9 @@ class Allocator {
   const std::string state_;
   const ClusterOptions cluster_;
   const fleet::Scheduler scheduler_;
-  ShapeRecord shapes_;
+  fleet::ShapeRecord shapes_;
   fleet::Allocation allocation_;
-  std::set<std::string> notices_;  // of the last list
+  std::set<std::string> notices_;  // since the last list
   std::set<std::string> logged_;
   std::string reported_;
 };
@@ -296,7 +274,8 @@ struct AllocateOptions {
   uint32_t slots = 0;
 };
 
-// Serves a cluster that `fanmill up` has not started. The open record excludes a second process.
+// Serves a cluster that `fanmill up` has not started. A second process, or `fanmill down`, ends
+// this one.
 int AllocateAlone(const AllocateOptions& options, const ClusterOptions& cluster) {
   // The first process of a container has no default actions.
   std::signal(SIGTERM, [](int) { _exit(kExitOk); });
@@ -304,9 +283,10 @@ int AllocateAlone(const AllocateOptions& options, const ClusterOptions& cluster)
   if (!plan.ok()) return Complain(plan.status());
   const absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, kLookEvery);
   if (!record.ok()) return Complain(record.status());
-  if (cluster.controller.empty() || cluster.key.empty() || !record->processes().empty()) {
-    Say("--scheduler needs --controller, --key and a --state of its own here; for a cluster of "
-        "fanmill up, pass it to that command");
+  const bool is_of_up = !record->processes().empty();
+  if (is_of_up || cluster.controller.empty() || cluster.key.empty()) {
+    Say(is_of_up ? "fanmill up uses this --state; name another one, or run fanmill up --scheduler"
+                 : "fanmill allocate --scheduler needs --controller and --key");
     return kExitUsage;
   }
   absl::Status status = CheckScheduler(*record, **plan);

@@ -13,7 +13,8 @@ namespace {
 constexpr Duration kQueueEvery = Seconds(30);
 constexpr Duration kQueueAfterChange = Seconds(5);  // a job is new or ends, or a worker has gone
 constexpr Duration kJoinPatience = Seconds(30);     // from the start of a worker
-constexpr Duration kLookGapMax = Seconds(10);       // after a longer one, workers reconnect first
+constexpr Duration kListLagMax = Seconds(15);
+constexpr Duration kLookGapMax = Seconds(10);  // after a longer one, workers reconnect first
 constexpr Duration kPauseMax = 60 * kMinute;
 constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001
 
@@ -56,6 +57,12 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
   has_cancelled_ = false;
   // These states hold for the jobs that the scheduler does not list.
   for (auto& [id, known] : jobs_) {
+    if (now < known.listed_by && std::ranges::count(queue, id, &Job::id) == 0 &&
+        !options_.read_log(id).exists) {
+      queue_after_ = kQueueAfterChange;
+      continue;
+    }
+    known.listed_by = {};
     Job& job = known.job;
     job = {id, JobPhase::kEnded, job.node, job.phase == JobPhase::kWaiting ? kCancelledReason : "",
            job.shape};
@@ -76,6 +83,8 @@ void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
       queue_after_ = kQueueAfterChange;
     }
     if (job.phase != JobPhase::kWaiting) continue;
+    if (!job.node.empty())
+      queue_after_ = kQueueAfterChange;  // a pod fetches its image, or fails to
     // A scheduler may stop a job and put it back in the queue.
     if (known.joined) known = {.job = known.job, .requeued = true};
     known.is_new = true;
@@ -163,7 +172,8 @@ void Allocation::DropEnded(Instant now, Step& step) {
     const KnownJob& known = each->second;
     const Job& job = known.job;
     const bool is_stuck = job.phase == JobPhase::kFailed || known.calling >= kJoinPatience;
-    if (!is_stuck && job.phase != JobPhase::kEnded) {
+    // A worker that replies proves that its job runs, whatever the queue shows.
+    if (!is_stuck && (job.phase != JobPhase::kEnded || known.is_alive)) {
       ++each;
       continue;
     }
@@ -307,6 +317,7 @@ std::string Allocation::WorkerToDrain() const {
 void Allocation::OnSubmitted(const std::vector<std::string>& jobs) {
   for (const std::string& id : jobs) {
     jobs_[id] = {.job = {.id = id, .shape = submitting_}, .is_new = true};
+    if (!options_.kind.IsSlurm()) jobs_[id].listed_by = After(last_, kListLagMax);
   }
   // The user waits for the first job, or for the reason why it does not start.
   if (!jobs.empty() && requests_[submitting_].IsAwaited()) queue_after_ = kQueueAfterChange;

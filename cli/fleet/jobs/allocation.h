@@ -68,6 +68,9 @@ class Allocation {
   // at the queue.
   void OnSubmitFailed(Instant now, Problem problem);
 
+  // The jobs that the last step has cancelled may still wait, so the next step needs the queue.
+  void OnCancelFailed() { queue_read_.reset(); }
+
   JobReport Report(Instant now) const;
 
  private:
@@ -80,6 +83,7 @@ class Allocation {
     bool is_judged = false;  // it has passed the test, or has failed it
     bool requeued = false;
     bool was_ending = false;
+    Instant listed_by = {};                // until then, a new job may be missing from the queue
     uint32_t running = 0;                  // tasks
     std::optional<Duration> calling = {};  // how long its worker has run without joining
     std::optional<Duration> unused = {};   // how long its ready worker could get no task

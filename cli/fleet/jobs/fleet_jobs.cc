@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,6 +13,7 @@
 #include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/scheduler.h"
+#include "cli/fleet/jobs/shape_record.h"
 #include "cli/fleet/jobs/slurm_options.h"
 #include "cli/fleet/record/cluster_settings.h"
 #include "cli/fleet/record/record_file.h"
@@ -26,6 +28,10 @@ namespace {
 
 constexpr Duration kAllocateEndPatience = Seconds(5);
 constexpr Duration kJobsEndPatience = Seconds(10);
+
+fleet::Scheduler SchedulerOf(const fleet::JobPlan& plan) {
+  return fleet::Scheduler(plan, [] { return SignalSeen() != 0; });
+}
 
 absl::Status CheckNodesReach(const fleet::JobPlan& plan, const std::string& controller) {
   const absl::StatusOr<Address> address = ParseAddress(controller, kControlPort);
@@ -67,34 +73,38 @@ void StopAllocate(const fleet::ClusterRecord& record, const fleet::JobPlan& plan
   unlink(plan.FileIn(record.state(), fleet::kReportEnding).c_str());
 }
 
-// A cancel fails for a job that has just ended, so only the next list shows a real failure.
-absl::StatusOr<std::set<std::string>> RemoveAllJobs(const fleet::JobPlan& plan,
-                                                    const std::string& log_folder) {
-  const fleet::Scheduler scheduler(plan);
-  std::set<std::string> seen;
-  absl::Status cancelled;
-  for (Duration waited{0};;) {
+// Returns the workers of the jobs that are still ending. A cancel fails for a job that has just
+// ended, so only the next list shows a real failure.
+absl::StatusOr<std::set<std::string>> RemoveListedJobs(const fleet::JobPlan& plan,
+                                                       const std::string& log_folder) {
+  const fleet::Scheduler scheduler = SchedulerOf(plan);
+  std::set<std::string> cancelled;
+  absl::Status failure = absl::UnavailableError("they are still listed after their cancel");
+  const Instant began = Now();
+  for (int round = 0;; ++round) {
     const absl::StatusOr<fleet::ScriptAnswer> queue = scheduler.List();
     if (!queue.ok()) return queue.status();
     std::set<std::string> workers;
-    std::vector<std::string> unseen;
+    std::vector<std::string> jobs;  // to cancel
+    bool are_ending = true;
     for (const fleet::Job& job : queue->jobs) {
-      if (job.phase != fleet::JobPhase::kEnded) workers.insert(plan.kind.WorkerOf(job.id));
-      if (job.phase == fleet::JobPhase::kEnded && plan.kind.DropsEndedJobs()) continue;
-      if (seen.insert(job.id).second) unseen.push_back(job.id);
+      if (!plan.kind.IsSlurm() && !cancelled.contains(job.id)) jobs.push_back(job.id);
+      if (job.phase == fleet::JobPhase::kEnded) continue;
+      workers.insert(plan.kind.WorkerOf(job.id));
+      are_ending = are_ending && job.phase == fleet::JobPhase::kEnding;
     }
-    if (workers.empty() && unseen.empty()) return workers;
-    if (waited >= kJobsEndPatience || (waited > Duration{0} && SignalSeen() != 0)) {
-      if (!cancelled.ok()) return cancelled;
-      Say(absl::StrCat(plan.kind.Title(), " still lists ",
-                       CountText(workers.size(), "cancelled job"), " with the name ",
-                       plan.JobName()));
+    if (workers.empty() && (jobs.empty() || round > 1)) return workers;
+    if (round > 1 && Now() - began >= kJobsEndPatience) {
+      if (!are_ending) return failure;
+      Say(absl::StrCat(plan.kind.Title(), " is still ending ", CountText(workers.size(), "job")));
       return workers;
     }
-    cancelled.Update(scheduler.Remove(unseen, log_folder));
-    const Duration pause = std::clamp(waited, Millis(100), Seconds(2));
-    WaitFor(pause);
-    waited += pause;
+    if (const absl::Status removed = scheduler.Remove(jobs, log_folder); removed.ok()) {
+      cancelled.insert(jobs.begin(), jobs.end());
+    } else {
+      failure = removed;
+    }
+    WaitFor(std::clamp(Now() - began, Millis(100), Seconds(2)));
   }
 }
 
@@ -120,14 +130,18 @@ absl::Status CheckScheduler(const fleet::ClusterRecord& record, fleet::JobPlan& 
   plan.cluster = *id;
   if (plan.kind.IsSlurm()) SayUnusedVariables(plan);
   fleet::ScriptAnswer answer;
-  absl::Status accepted = fleet::Scheduler(plan).Check(fleet::RequestOf(plan, "", ""), answer);
+  absl::Status accepted = SchedulerOf(plan).Check(fleet::RequestOf(plan, "", ""), answer);
+  if (SignalSeen() != 0) return absl::CancelledError();
   for (const std::string& notice : answer.notices) Say(notice);
   if (absl::IsInvalidArgument(accepted)) return accepted;
   if (plan.job_time == Duration{0} && !answer.is_untimed) return TimeNeededBy(plan.kind);
   if (absl::IsUnavailable(accepted)) return accepted;
   // Where nodes are down for a while, a scheduler refuses this test, and accepts the job itself.
   if (!accepted.ok())
-    Say(absl::StrCat(plan.kind.Title(), " would refuse a job now: ", accepted.message()));
+    Say(absl::StrCat(
+        plan.kind.Title(),
+        absl::IsDeadlineExceeded(accepted) ? " does not reply: " : " would refuse a job now: ",
+        accepted.message()));
   plan.nodes = answer.nodes;
   if (old.has_value()) plan.place = old->place;
   for (const auto& [name, value] : answer.place) {
@@ -147,8 +161,7 @@ absl::Status RecordJobs(const fleet::ClusterRecord& record, const fleet::JobPlan
   if (std::optional<fleet::JobPlan> old = fleet::RecordedJobs(state)) {
     const bool has_moved = std::exchange(old->directory, plan.directory) != plan.directory;
     // After a failure, a new process retries at once.
-    const auto report =
-        fleet::JobReport::Parse(fleet::RecordText(old->FileIn(state, fleet::kReportEnding)));
+    const fleet::JobReport report = fleet::ReportIn(state, *old);
     const bool has_failed =
         !report.problems.empty() ||
         std::ranges::count(report.jobs, "failed", &fleet::ReportedJob::state) > 0;
@@ -174,31 +187,53 @@ absl::Status RecordJobs(const fleet::ClusterRecord& record, const fleet::JobPlan
 void StopJobRequests(const fleet::ClusterRecord& record) {
   const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(record.state());
   if (!plan.has_value()) return;
+  const fleet::JobReport report = fleet::ReportIn(record.state(), *plan);
   StopAllocate(record, *plan);
-  const absl::Status cancelled = fleet::Scheduler(*plan).CancelAllWaiting();
+  const absl::Status cancelled = SchedulerOf(*plan).CancelAll(report.WaitingJobs(), true);
   if (!cancelled.ok()) Complain(cancelled);
 }
 
-absl::StatusOr<std::set<std::string>> EndJobs(const fleet::ClusterRecord& record) {
+absl::Status EndJobs(const fleet::ClusterRecord& record, const client::Members& silent,
+                     std::vector<std::string>* ended) {
   const std::optional<fleet::JobPlan> plan = fleet::RecordedJobs(record.state());
-  if (!plan.has_value()) return std::set<std::string>();
-  absl::StatusOr<std::set<std::string>> left = RemoveAllJobs(*plan, record.LogFolder());
-  const absl::Status closed = fleet::Scheduler(*plan).Close();
-  fleet::CloseJobFolder(*plan, record.LogFolder());
-  if (!left.ok()) {
-    return absl::UnavailableError(absl::StrCat(
-        plan->kind.Title(), " jobs of this cluster may still be running: ", left.status().message(),
-        ". To cancel them later: fanmill down, or ",
-        plan->kind.IsSlurm() ? "scancel --name=" : "remove the jobs named ", plan->JobName()));
+  if (!plan.has_value()) return absl::OkStatus();
+  const fleet::SchedulerKind& kind = plan->kind;
+  const fleet::Scheduler scheduler = SchedulerOf(*plan);
+  const std::string shapes = plan->FileIn(record.state(), fleet::kShapesEnding);
+  absl::Status status = kind.IsSlurm() ? scheduler.CancelAll({}, false) : absl::OkStatus();
+  if (!kind.IsSlurm() || (status.ok() && !silent.empty())) {
+    const auto left = RemoveListedJobs(*plan, record.LogFolder());
+    status = left.status();
+    if (!left.ok()) (void)scheduler.CancelAll(fleet::ShapeRecord(shapes).Ids(), false);
+    for (const pb::Member& member : silent) {
+      const std::string& name = member.name();
+      if (left.ok() && name.starts_with(kind.WorkerOf("")) && !left->contains(name))
+        ended->push_back(name);
+    }
   }
-  if (closed.ok()) return left;
+  const absl::Status closed = scheduler.Close();
+  fleet::CloseJobFolder(*plan, record.LogFolder());
+  if (!status.ok()) {
+    return absl::UnavailableError(absl::StrCat(
+        kind.Title(), " jobs of this cluster may still be running: ", status.message(),
+        ". To cancel them later: fanmill down, or ",
+        kind.IsSlurm() ? "scancel --name=" : "remove the jobs named ", plan->JobName(),
+        kind.Script() == nullptr ? ". After an edit of the script, run fanmill up first" : ""));
+  }
+  unlink(shapes.c_str());
+  if (closed.ok()) return absl::OkStatus();
   return absl::UnavailableError(
-      absl::StrCat(plan->kind.Title(), " may still have the cluster's key: ", closed.message(),
+      absl::StrCat(kind.Title(), " may still have the cluster's key: ", closed.message(),
                    ". To delete it later: fanmill down"));
 }
 
 void ForgetJobs(const fleet::ClusterRecord& record) {
   const fleet::JobPlan plan = fleet::RecordedJobs(record.state()).value_or(fleet::JobPlan());
+  if (!fleet::ShapeRecord(plan.FileIn(record.state(), fleet::kShapesEnding)).Ids().empty()) {
+    Say(absl::StrCat(plan.kind.Title(),
+                     " may still have jobs of the last cluster; remove the jobs named ",
+                     plan.JobName()));
+  }
   for (const char* ending :
        {"", fleet::kReportEnding, fleet::kShapesEnding, fleet::kScriptEnding}) {
     unlink(plan.FileIn(record.state(), ending).c_str());

@@ -3,12 +3,13 @@
 #ifndef FANMILL_CLI_FLEET_JOBS_FLEET_JOBS_H_
 #define FANMILL_CLI_FLEET_JOBS_FLEET_JOBS_H_
 
-#include <set>
 #include <string>
+#include <vector>
 
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/record/cluster_record.h"
+#include "lib/client/status.h"
 
 namespace fanmill::cli {
 
@@ -25,10 +26,11 @@ absl::Status RecordJobs(const fleet::ClusterRecord& record, const fleet::JobPlan
 // Requests no more jobs, and cancels those that wait.
 void StopJobRequests(const fleet::ClusterRecord& record);
 // Cancels all jobs of the cluster, moves their logs into its log folder, and deletes their copies
-// of the key. Returns the workers of the jobs that have not ended after some seconds. The plan
-// stays on record. An error says what may be left.
-absl::StatusOr<std::set<std::string>> EndJobs(const fleet::ClusterRecord& record);
-// Deletes the plan. REQUIRES: EndJobs has succeeded.
+// of the key. `ended` receives the names of the `silent` workers whose jobs have left the queue.
+// The plan stays on record. An error says what may be left.
+absl::Status EndJobs(const fleet::ClusterRecord& record, const client::Members& silent = {},
+                     std::vector<std::string>* ended = nullptr);
+// Deletes the plan. Prints a notice if EndJobs has failed.
 void ForgetJobs(const fleet::ClusterRecord& record);
 
 }  // namespace fanmill::cli

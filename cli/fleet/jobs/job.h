@@ -23,8 +23,6 @@ struct Job {
   std::string reason = {};  // why it waits, or why it has not ended well
   JobShape shape = {};
   std::optional<Problem> problem = {};  // the script's explanation of the reason
-
-  bool IsOver() const { return phase == JobPhase::kEnded || phase == JobPhase::kFailed; }
 };
 
 struct JobLog {
@@ -40,7 +38,7 @@ struct JobLog {
 std::optional<Problem> ObstacleOf(const SchedulerKind& kind, const Job& job);
 
 // Returns why the worker of a job never joined the cluster at `controller`. The text does not name
-// the job. REQUIRES: the job is over, or has a worker that is overdue.
+// the job. REQUIRES: the job has ended, has failed, or has a worker that is overdue.
 Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,
                   const std::string& controller);
 

@@ -72,7 +72,10 @@ absl::Status ReadScheduler(const std::string& typed, fleet::JobPlan& plan) {
   const std::filesystem::path path(typed);
   plan.script_file = plan.kind.name =
       std::filesystem::weakly_canonical(path.parent_path(), ignored) / path.filename();
-  return CheckScriptFile(typed);
+  if (absl::Status usable = CheckScriptFile(typed); !usable.ok()) return usable;
+  plan.kind.is_slurm_copy =
+      fleet::RecordText(typed).find("\n# fanmill: slurm\n") != std::string::npos;
+  return absl::OkStatus();
 }
 
 // The jobs must not depend on the shell that runs a later command.

@@ -84,7 +84,7 @@ std::string JobPlan::Text() const {
   };
   for (const std::string& variable : variables) add("variable", variable);
   for (const auto& [name, value] : place) add("place", absl::StrCat(name, "=", value));
-  if (!kind.IsSlurm()) add("scheduler", kind.name);
+  if (kind.name != "slurm") add(kind.is_slurm_copy ? "slurm_copy" : "scheduler", kind.name);
   add("directory", directory);
   worker.WriteLines("worker", add);
   return text;
@@ -103,7 +103,8 @@ JobPlan JobPlan::Parse(const std::string& text) {
     if (name == "idle") plan.idle_time = ParseDuration(value).value_or(plan.idle_time);
     if (name == "workers") (void)absl::SimpleAtoi(value, &plan.workers_max);
     if (name == "slots") (void)absl::SimpleAtoi(value, &plan.slots);
-    if (name == "scheduler") plan.kind.name = Unescaped(value);
+    if (name == "scheduler") plan.kind = {Unescaped(value)};
+    if (name == "slurm_copy") plan.kind = {Unescaped(value), true};
     if (name == "place")
       plan.place.insert(Pair(absl::StrSplit(Unescaped(value), absl::MaxSplits('=', 1))));
     if (name == "sbatch" || name == "option") plan.options.push_back(value);
@@ -124,6 +125,10 @@ std::optional<JobPlan> RecordedJobs(const std::string& state) {
     return plan;
   }
   return std::nullopt;
+}
+
+JobReport ReportIn(const std::string& state, const JobPlan& plan) {
+  return JobReport::Parse(RecordText(plan.FileIn(state, kReportEnding)));
 }
 
 absl::Status WriteExecutable(const std::string& path, const std::string& text) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/scheduler_kind.h"
 #include "cli/fleet/record/worker_settings.h"
 #include "lib/core/instant.h"
@@ -55,6 +56,8 @@ inline constexpr char kScriptEnding[] = ".script";
 
 // Returns the last plan of the cluster, also after `fanmill down`, or nullopt if it has none.
 std::optional<JobPlan> RecordedJobs(const std::string& state);
+// Returns the last report of `fanmill allocate`.
+JobReport ReportIn(const std::string& state, const JobPlan& plan);
 
 // Replaces the file in one step, unless it has this text.
 absl::Status WriteExecutable(const std::string& path, const std::string& text);

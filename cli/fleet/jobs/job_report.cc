@@ -30,6 +30,14 @@ void JobReport::Add(const Problem& problem, bool blocks) {
   problems.push_back(problem);
 }
 
+std::vector<std::string> JobReport::WaitingJobs() const {
+  std::vector<std::string> ids;
+  for (const ReportedJob& job : jobs) {
+    if (job.state == "waiting") ids.push_back(job.id);
+  }
+  return ids;
+}
+
 std::string JobReport::Lines() const {
   std::string text;
   for (const std::string& line : summary) absl::StrAppend(&text, line, "\n");

@@ -32,6 +32,7 @@ struct JobReport {
   // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.
   void Add(const Problem& problem, bool blocks);
 
+  std::vector<std::string> WaitingJobs() const;
   // Returns the summary and a line for each job.
   std::string Lines() const;
 

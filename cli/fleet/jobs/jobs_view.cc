@@ -6,7 +6,6 @@
 #include "cli/base/command.h"
 #include "cli/fleet/launch/launch.h"
 #include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/record/record_file.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 
@@ -37,7 +36,7 @@ fleet::JobReport JobReportOf(const std::string& controller) {
                                     "start it again: fanmill up"),
                true);
   } else {
-    report = fleet::JobReport::Parse(fleet::RecordText(plan->FileIn(state, fleet::kReportEnding)));
+    report = fleet::ReportIn(state, *plan);
   }
   if (report.summary.empty()) report.summary = {"starting"};
   report.kind = plan->kind;

@@ -30,7 +30,10 @@ constexpr Duration kLogFetchesTimeMax = Seconds(10);
 constexpr int kExitWrongOptions = 2;
 constexpr int kExitNotExecutable = 126;
 // The script's programs end with Fanmill. Otherwise they could submit jobs after `fanmill down`.
-constexpr char kEndWithCaller[] = R"(trap 'kill -9 0' USR1; "$@" & wait $!)";
+// A shell's & ignores SIGINT, which a newer env can undo.
+constexpr char kEndWithCaller[] = R"(trap 'kill -9 0' USR1
+env --default-signal true 2>/dev/null && set -- env --default-signal /bin/sh -c 'exec "$@"' sh "$@"
+"$@" & wait $!)";
 
 std::string ErrorIn(const std::string& output) {
   const size_t start = output.size() - std::min(output.size(), 10 * kErrorBytesMax);
@@ -74,14 +77,9 @@ absl::Status Scheduler::Cancel(const Words& jobs, bool only_waiting) const {
   return status;
 }
 
-absl::Status Scheduler::CancelAllWaiting() const {
-  const absl::StatusOr<ScriptAnswer> queue = List();
-  if (!queue.ok()) return queue.status();
-  Words waiting;
-  for (const Job& job : queue->jobs) {
-    if (job.phase == JobPhase::kWaiting) waiting.push_back(job.id);
-  }
-  return Cancel(waiting, true);
+absl::Status Scheduler::CancelAll(const Words& known, bool only_waiting) const {
+  if (!plan_.kind.IsSlurm()) return Cancel(known, only_waiting);
+  return Run("cancel", {.only_waiting = only_waiting}).status;
 }
 
 std::string Scheduler::FetchLog(const std::string& job, const std::string& log_folder) const {
@@ -124,7 +122,7 @@ Scheduler::Outcome Scheduler::Run(const char* verb, const Call& call) const {
   }
   const absl::StatusOr<Subprocess> process = Subprocess::Start(program, SIGUSR1);
   if (!process.ok()) return {process.status(), ""};
-  const absl::StatusOr<int> code = process->WaitWithin(verb_time_max_, verb);
+  const absl::StatusOr<int> code = process->WaitWithin(verb_time_max_, verb, is_interrupted_);
   if (code.ok() && *code == 0) return {absl::OkStatus(), process->Output()};
   std::string error = ErrorIn(process->Errors());
   if (error.empty()) error = ErrorIn(process->Output());

@@ -19,8 +19,9 @@ class Scheduler {
  public:
   using Words = std::vector<std::string>;
 
-  explicit Scheduler(JobPlan plan, Duration verb_time_max = Seconds(60))
-      : plan_(std::move(plan)), verb_time_max_(verb_time_max) {}
+  explicit Scheduler(JobPlan plan, bool (*is_interrupted)() = nullptr,
+                     Duration verb_time_max = Seconds(60))
+      : plan_(std::move(plan)), is_interrupted_(is_interrupted), verb_time_max_(verb_time_max) {}
 
   // Tests whether the scheduler would accept such a job. Fills `answer` also after a failure.
   // kInvalidArgument: the options are wrong; kUnavailable: a program is missing;
@@ -32,7 +33,8 @@ class Scheduler {
   // The answer may include jobs that have ended.
   absl::StatusOr<ScriptAnswer> List() const;
   absl::Status Cancel(const Words& jobs, bool only_waiting = false) const;
-  absl::Status CancelAllWaiting() const;
+  // Cancels Slurm's jobs by their name. Another script needs ids, and gets the `known` ones.
+  absl::Status CancelAll(const Words& known, bool only_waiting) const;
   // Deletes what the submissions have made besides the jobs.
   absl::Status Close() const { return Run("close", {}).status; }
 
@@ -60,6 +62,7 @@ class Scheduler {
   Words VariablesOf(const Call& call) const;
 
   JobPlan plan_;
+  bool (*is_interrupted_)();
   Duration verb_time_max_;
 };
 

@@ -22,11 +22,11 @@ const char* SchedulerKind::Script() const {
 std::string SchedulerKind::Title() const {
   const ShippedScript* const found = std::ranges::find(kShippedScripts, name, &ShippedScript::name);
   if (found != std::end(kShippedScripts)) return found->title;
-  return Printable(name.substr(name.rfind('/') + 1), kTypedBytesShown);
+  return IsSlurm() ? "Slurm" : Printable(name.substr(name.rfind('/') + 1), kTypedBytesShown);
 }
 
 std::vector<std::string> SchedulerKind::Flag() const {
-  if (IsSlurm()) return {"--slurm"};
+  if (name == "slurm") return {"--slurm"};
   return {"--scheduler", name};
 }
 

@@ -15,10 +15,9 @@ std::vector<std::string> ShippedSchedulers();
 
 struct SchedulerKind {
   std::string name = "slurm";  // of a shipped script, or the full path of a site's script
+  bool is_slurm_copy = false;
 
-  bool IsSlurm() const { return name == "slurm"; }
-  // Returns true if ended jobs leave the list without a cancel.
-  bool DropsEndedJobs() const { return IsSlurm(); }
+  bool IsSlurm() const { return name == "slurm" || is_slurm_copy; }
   // Returns the text of the shipped script, or null for a site's script.
   const char* Script() const;
   std::string Title() const;  // "Grid Engine", or the name of the site's file

@@ -1,15 +1,18 @@
 #!/bin/sh
 # Fanmill's scheduler script for Slurm. The options go to sbatch. To use an edited copy: fanmill up --scheduler ./FILE
+# The next line makes Fanmill treat a copy like --slurm. It then checks the options, and calls cancel without ids for all jobs.
+# fanmill: slurm
 set -euf
+if [ "$0" = slurm ]; then flag=--slurm; else flag='--scheduler ./FILE'; fi
 verb=$1 && shift
 
-# run COMMAND...: puts the output into $out. Remarks on the configuration come before an error, so only the last lines count.
+# run COMMAND...: puts its stdout into $out. Remarks on the configuration come before an error, so only the last lines count.
 run() {
-  if ! command -v "$1" >/dev/null; then
+  out=$({ errors=$("$@" 2>&1 >&3 3>&-) || { code=$? && printf '\n%s' "$errors" && exit "$code"; }; } 3>&1) && return
+  if [ $? = 127 ]; then
     echo "cannot find Slurm's command $1; run Fanmill on a login node of the Slurm cluster, or add the command to PATH" >&2
     return 127
   fi
-  out=$("$@" 2>&1) && return
   printf '%s\n' "$out" | grep . | tail -n 4 | awk -v name="$1" '{ sub("^" name ": ", ""); sub(/^error: /, ""); line[NR] = $0 }
     END { text = line[NR]; for (i = NR - 1; i > 0 && length(line[i] text) < 320; i--) text = line[i] "; " text
           print name " failed: " text }' >&2
@@ -21,7 +24,8 @@ with_script() {
 #!/bin/sh
 job=\${SLURM_ARRAY_JOB_ID:+\${SLURM_ARRAY_JOB_ID}_\$SLURM_ARRAY_TASK_ID}
 set -- "\${job:-\$SLURM_JOB_ID}"
-$(cat "$FANMILL_JOB_SCRIPT")
+unset FANMILL_FLEET FANMILL_FLEET_FOLDER FANMILL_ONLY_WAITING $(printf 'FANMILL_JOB_%s ' COUNT CPUS MIB GPUS SECONDS PROGRAM SCRIPT IDS)
+$([ ! -s "$FANMILL_JOB_SCRIPT" ] || sed 1d "$FANMILL_JOB_SCRIPT")
 END
 }
 
@@ -43,8 +47,11 @@ set -- "$@" "--time=$(((FANMILL_JOB_SECONDS + 59) / 60))"
 
 case $verb in
   check)
-    nodes=$(sinfo --noheader --all --format=%o 2>/dev/null) || :
-    printf '%s\n' "$nodes" | awk 'NF == 1 { print "node", $1 }'
+    if answer=$(run sinfo --noheader --all --format=%o 2>&1 && echo "$out"); then
+      echo "$answer" | awk 'NF == 1 { print "node", $1 }'
+    elif command -v sbatch >/dev/null; then
+      printf 'notice %s\n' "$answer"
+    fi
     with_script --test-only --nodes=1 "$@" ;;
   submit)
     if answer=$(submit %A_%a "$FANMILL_JOB_COUNT" "$@" 2>&1 && echo "$id"); then
@@ -64,7 +71,7 @@ case $verb in
     run scancel "--name=$FANMILL_FLEET" "--user=$(id -u)" ${FANMILL_ONLY_WAITING:+--state=PENDING} $ids ;;
   list) # See JOB STATE CODES and JOB REASON CODES in squeue(1). Without --all, squeue omits hidden partitions.
     run squeue --noheader --all --array --states=all "--name=$FANMILL_FLEET" "--user=$(id -u)" "--format=%i|%T|%N|%r$(printf '\t')%k"
-    printf '%s\n' "$out" | awk -F '|' -v slurms="Slurm's" -v again='run fanmill up --slurm again with ' \
+    printf '%s\n' "$out" | awk -F '|' -v slurms="Slurm's" -v again="run fanmill up $flag again with " \
       -v avoid="if this happens again, avoid the node with sbatch's --exclude, or ask Slurm's administrator" '
       function job(state, why) { print "job", $1, state, ($3 == "" ? "-" : $3), why; print "shape", $1, comment }
       function problem(cause, text, fix) { print "problem", $1, cause, text "\t" fix }
