@@ -175,8 +175,11 @@ Scheduler::Words Scheduler::VariablesOf(const Call& call) const {
 // This machine may be a node too, and /etc/hosts may map its name to a loopback address. Its own
 // addresses count only if there is no other node.
 absl::StatusOr<std::string> AddressSeenByNodes(const JobPlan& plan) {
-  absl::Status failure =
-      plan.nodes.empty() ? absl::UnavailableError("it lists no nodes") : absl::OkStatus();
+  if (plan.nodes.empty()) {
+    return absl::UnavailableError(plan.kind.IsSlurm() ? "sinfo lists no nodes"
+                                                      : "the script names no nodes");
+  }
+  absl::Status failure;
   std::string own;
   for (size_t i = 0; i < std::min(plan.nodes.size(), kNodesResolvedMax); ++i) {
     const absl::StatusOr<std::string> host = ResolveHost(plan.nodes[i]);
