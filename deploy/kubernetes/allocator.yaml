@@ -38,7 +38,6 @@ spec:
       annotations: {kubectl.kubernetes.io/default-container: allocator}
     spec:
       serviceAccountName: fanmill-allocator
-      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -84,5 +83,5 @@ spec:
           metadata:
             ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: ${HOSTNAME%-*}, uid: $owner}]
           END
-          exec fanmill allocate --scheduler kubernetes --controller fanmill --key /key/key --state /state/fanmill \
+          exec fanmill allocate --scheduler kubernetes --controller "${FANMILL_SERVICE_HOST:-fanmill}" --key /key/key --state /state/fanmill \
             --max-workers 10 --slots 1 --idle-timeout 60s -- image=localhost/fanmill:local secret=fanmill patch=patch.yaml

@@ -5,6 +5,7 @@
 ---
 # Only the controller is behind the Service. It sends workers the pod's own address for the ventilator and the sink.
 # The Service must not be headless: its address has to outlast the pod.
+# Kubernetes passes that address to later pods as FANMILL_SERVICE_HOST, so their start does not depend on DNS.
 apiVersion: v1
 kind: Service
 metadata: {name: fanmill}
@@ -29,7 +30,6 @@ spec:
       annotations: {kubectl.kubernetes.io/default-container: controller}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         fsGroup: 65532
@@ -57,7 +57,7 @@ spec:
       # The pod is ready when the three servers listen. Each has 10 minutes to read its state.
       containers:
       - name: controller
-        command: [fanmill-controller, --listen, $(FANMILL_CONTROLLER), --advertise, fanmill]
+        command: [sh, -c, 'exec fanmill-controller --listen "$FANMILL_CONTROLLER" --advertise "${FANMILL_SERVICE_HOST:-fanmill}"']
         startupProbe: {tcpSocket: {port: 21000}, periodSeconds: 1, failureThreshold: 600}
         livenessProbe: {tcpSocket: {port: 21000}}
         <<: *common
@@ -86,7 +86,6 @@ spec:
     metadata: {labels: {app: fanmill-worker}}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 75 # It has to exceed --drain-timeout.
       securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
       volumes:
@@ -101,7 +100,7 @@ spec:
         - -ec
         - |
           (umask 077; cat /secret/key >/key/key)
-          exec fanmill-worker --controller fanmill --key /key/key --name "$HOSTNAME" --drain-timeout 60s
+          exec fanmill-worker --controller "${FANMILL_SERVICE_HOST:-fanmill}" --key /key/key --name "$HOSTNAME" --drain-timeout 60s
         resources: {limits: {cpu: 1, memory: 1Gi}} # The worker has one slot for each CPU.
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
         volumeMounts:
