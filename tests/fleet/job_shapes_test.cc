@@ -88,6 +88,18 @@ TEST_F(JobShapes, AShapeWhoseJobWaitsHoldsOnlyOneWorker) {
   EXPECT_EQ(JobsFor(kOneGpu), 1);
 }
 
+TEST_F(OneJob, OnlyAnIdleWorkerMakesRoomForAnotherShape) {
+  AddShaped(1, {}).set_places(4);
+  Settle();
+  status_.mutable_batches(0)->set_startable(0);
+  EXPECT_EQ(Look().drain, "");
+  AddShaped(1, kOneGpu);
+  status_.mutable_members(0)->set_running(1);
+  EXPECT_EQ(Look().drain, "");
+  status_.mutable_members(0)->set_running(0);
+  EXPECT_EQ(Look().drain, "slurm-1_1");
+}
+
 TEST_F(OneJob, ShapesTakeTurnsWithTheOnlyJob) {
   AddShaped(1000, {}).set_places(4);
   AddShaped(1000, kOneGpu).set_places(1);

@@ -108,6 +108,10 @@ void Allocation::SeeWorkers(Instant now, Duration passed, const pb::CommandReply
       alive.insert(known.job.id);
       known.is_draining = member.draining();
       known.running = member.running();
+      known.is_idle =
+          known.running == 0 && std::ranges::none_of(demands_.shapes, [&](const auto& each) {
+            return each.first == known.job.shape || each.second.IsServedBy(member);
+          });
     }
     if (!std::exchange(known.joined, true) && known.job.phase == JobPhase::kWaiting) {
       known.job = {known.job.id, JobPhase::kRunning, member.host(), "", known.job.shape};
@@ -201,12 +205,13 @@ void Allocation::DropEnded(Instant now, Step& step) {
 std::vector<JobShape> Allocation::CountJobs() {
   for (auto& [shape, request] : requests_) {
     request.demand = nullptr;
-    request.judged = request.coming = request.share = 0;
+    request.judged = request.idle = request.coming = request.share = 0;
   }
   for (const auto& [shape, demand] : demands_.shapes) requests_[shape].demand = &demand;
   for (const auto& [id, known] : jobs_) {
     Request& request = requests_[known.job.shape];
     ++(known.is_judged ? request.judged : request.coming);
+    if (known.is_judged && known.is_alive && known.is_idle) ++request.idle;
   }
   std::erase_if(requests_, [](const auto& entry) {
     return !entry.first.IsPlain() && entry.second.demand == nullptr && entry.second.jobs() == 0;
@@ -228,7 +233,7 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
   why_enough_.clear();
   for (const JobShape& shape : order) {
     Request& request = requests_[shape];
-    request.wanted = request.judged;
+    request.wanted = request.judged - request.idle;
     needed += request.judged;
     if (request.demand == nullptr) continue;
     const uint64_t more = std::max<uint64_t>(

@@ -79,6 +79,7 @@ class Allocation {
     bool joined = false;    // its worker has been a member of the cluster
     bool is_alive = false;  // its worker is one now
     bool is_draining = false;
+    bool is_idle = false;    // its worker runs no task, and can get none
     bool is_new = false;     // this process has seen it wait
     bool is_judged = false;  // it has passed the test, or has failed it
     bool requeued = false;
@@ -106,7 +107,8 @@ class Allocation {
     // Each call of Next sets these again.
     const Demand* demand = nullptr;
     uint64_t judged = 0;  // jobs
-    uint64_t coming = 0;  // the other jobs
+    uint64_t idle = 0;    // those of them whose workers are idle
+    uint64_t coming = 0;  // the jobs that are not judged
     uint64_t wanted = 0;  // the number of jobs that it should have in all
     uint64_t share = 0;   // as many of those as --max-workers allows
 
