@@ -20,6 +20,7 @@ keyed=$(job 'cat "$3"; exit 3' submit $image)
 queued=$(job "$endless" GPUS=1 submit $image)
 timed=$(job "$endless" SECONDS=2 submit $image)
 greedy=$(job 'sleep 1; exec tail /dev/zero' MIB=40 submit $image)
+modest=$(job 'dd if=/dev/zero of=/dev/null bs=500M count=1' MIB=306 submit $image)
 shellless=$(job true submit $image container=localhost/kubectl:local)
 check "an ended pod shows its exit code" is_listed "^job $keyed ended head exit code 3$"
 check "a stale Secret is replaced" prints new verb "IDS=$keyed" log
@@ -27,6 +28,7 @@ check "the Secret has no annotation" prints "" kubectl get secrets -o 'jsonpath=
 check "the time limit ends a pod" is_listed "^job $timed ended head DeadlineExceeded"
 check "a pod fails without enough memory" is_listed "^job $greedy failed head OOMKilled"
 check "a pod fails without a shell" is_listed "^job $shellless failed head StartError.*/bin/sh"
+check "a small pod has room for a task that declares no memory" is_listed "^job $modest ended head$"
 check "a pod waits for the GPU" is_listed "^job $queued waiting - .*Insufficient nvidia.com/gpu$"
 check "that is no problem" prints "" sed -n "/^problem $queued/p" <(verb list)
 cancel_waiting "$running" "$queued"

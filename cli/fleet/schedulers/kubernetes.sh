@@ -6,7 +6,8 @@
 #   secret=NAME      an existing Secret whose entry "key" is the cluster's key
 set -eu
 gpu=nvidia.com/gpu
-mib=$((FANMILL_JOB_MIB > 0 ? FANMILL_JOB_MIB : 1024 * FANMILL_JOB_CPUS))
+usual_mib=$((1024 * FANMILL_JOB_CPUS)) # for tasks that declare no memory; they may also run in a pod that has requested less
+mib=$((FANMILL_JOB_MIB > 0 ? FANMILL_JOB_MIB : usual_mib))
 
 refuse() { printf '%s\n' "$1" >&2 && exit "${2:-2}"; }
 verb=$1 image='' container='' patch='' secret='' && shift
@@ -26,10 +27,11 @@ set -- kubectl ${FANMILL_KUBE_CONTEXT:+"--context=$FANMILL_KUBE_CONTEXT"} ${FANM
 # Prints a pod. It copies the key, because Fanmill refuses the file of a Secret, which belongs to root.
 plain_pod() {
   prepare="(umask 077; cat /fanmill/secret/key >/fanmill/job/key); echo $(base64 <"$FANMILL_JOB_SCRIPT" | tr -d '\n') | base64 -d >/fanmill/job/script"
-  limits="cpu: $FANMILL_JOB_CPUS, memory: ${mib}Mi" deadline=null init=''
+  limits="cpu: $FANMILL_JOB_CPUS, memory: $((mib > usual_mib ? mib : usual_mib))Mi" deadline=null init=''
   [ "$FANMILL_JOB_GPUS" = 0 ] || limits="$limits, $gpu: $FANMILL_JOB_GPUS"
   [ "$FANMILL_JOB_SECONDS" = 0 ] || deadline=$FANMILL_JOB_SECONDS
-  common="resources: {limits: {$limits}}, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}"
+  common="resources: {requests: {memory: ${mib}Mi}, limits: {$limits}},
+    securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}"
   mounts='{name: fanmill-secret, mountPath: /fanmill/secret}, {name: fanmill-job, mountPath: /fanmill/job}'
   if [ -n "$container" ]; then
     init="{name: copy, image: '$image', $common, volumeMounts: [$mounts, {name: fanmill-program, mountPath: /to}],
