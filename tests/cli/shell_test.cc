@@ -40,8 +40,9 @@ TEST_F(Shells, SetsidIsATaskLikeAnyOther) {
   }
 }
 
-// Waits until the shell's last background process has become a sleep.
-const std::string kUntilItSleeps = "until grep -q ^sleep /proc/$!/cmdline; do :; done; ";
+// Waits until the shell's last background process has become a sleep. Without -a, grep takes each
+// argument for a line.
+const std::string kUntilItSleeps = "until grep -aq ^sleep /proc/$!/cmdline; do :; done; ";
 
 TEST_F(Shells, NamesWhatItKillsAtItsEnd) {
   const Finished run =
