@@ -7,6 +7,7 @@ add_subdirectory(os)
 add_subdirectory(net)
 add_subdirectory(report)
 add_subdirectory(transfer)
+add_subdirectory(software)
 add_subdirectory(client)
 add_subdirectory(api)
 

@@ -58,7 +58,7 @@ set_property(DIRECTORY PROPERTY FANMILL_HEAT test)
 add_parts(sim command controller core daemon details flags fleet fuzz journal net process report sink
           ventilator worker)
 if(NOT FANMILL_SANITIZE)
-  add_parts(api chaos deploy manual schedulers stories NEEDS ${programs})
+  add_parts(api chaos containers deploy manual schedulers stories NEEDS ${programs})
   if(TARGET fanmill_archive)
     add_dependencies(part-deploy fanmill_archive)
   endif()
@@ -66,7 +66,7 @@ endif()
 if(real_clusters)
   add_parts(cluster files operate python NEEDS ${programs})
 endif()
-add_parts(cli dashboard doctor os page pipeline relay tools verify NEEDS ${programs})
+add_parts(cli dashboard doctor os page pipeline relay software tools verify NEEDS ${programs})
 
 if(NOT real_clusters)
   # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.

@@ -1,5 +1,6 @@
 add_subdirectory(process)
 add_subdirectory(tool)
+add_subdirectory(software)
 add_subdirectory(exec)
 add_subdirectory(files)
 

@@ -1,12 +1,15 @@
 // The settings of a batch, in the order in which the help and `fanmill status` list them.
 #include <algorithm>
+#include <climits>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/term_writer.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/core/size_text.h"
 #include "lib/flags/command_spec.h"
@@ -74,6 +77,8 @@ std::string TypedOn(const pb::Spec& spec) {
     text->append(absl::StrJoin(tags.any(), ","));
   });
 }
+
+std::string TypedPath(const std::string& path) { return Printable(ShellQuote(path), PATH_MAX); }
 
 constexpr Term kTerms[] = {
     {.name = "--timeout",
@@ -176,6 +181,23 @@ constexpr Term kTerms[] = {
      .help = "set a variable for the tasks; NAME alone copies its current value",
      .is_list = true,
      .write = [](auto& in, auto& spec) { in.WriteVariables(spec); }},
+    {.name = "--software",
+     .value_name = "DIR",
+     .group = kExecutionOptions,
+     .help = "run the tasks in this conda environment or venv; it travels to the hosts, with its "
+             "interpreter",
+     .revision = kRevisionSoftware,
+     .write = [](auto& in, auto& spec) { in.WriteEnvironment(spec); },
+     .print = [](auto& spec) { return TypedPath(spec.software().folder()); }},
+    {.name = "--container",
+     .value_name = "IMAGE",
+     .group = kExecutionOptions,
+     .help =
+         "run each task in this image, under Apptainer or podman; a .sif file travels to the hosts",
+     .excludes = "--software",
+     .revision = kRevisionSoftware,
+     .write = [](auto& in, auto& spec) { in.WriteImage(spec); },
+     .print = [](auto& spec) { return TypedPath(spec.software().image()); }},
     {.name = "--hold",
      .group = kExecutionOptions,
      .help = "do not start the batch before: fanmill start BATCH",

@@ -1,6 +1,10 @@
 #include "lib/client/term_writer.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <climits>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
@@ -20,11 +24,22 @@
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/core/size_text.h"
+#include "lib/os/process.h"
+#include "lib/software/environment.h"
 
 namespace fanmill::client {
 namespace {
 
 std::vector<std::string> AtCommas(const std::string& text) { return absl::StrSplit(text, ','); }
+
+// The kernel resolves "..", because a link may precede it.
+std::string AbsolutePathOf(const std::string& typed) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(typed, error);
+  if (std::count(path.begin(), path.end(), "..") > 0)
+    path = std::filesystem::weakly_canonical(path, error);
+  return (path / "").lexically_normal().parent_path();
+}
 
 }  // namespace
 
@@ -139,6 +154,37 @@ void TermWriter::WriteDirectory(pb::Spec& spec) {
   std::error_code error;
   spec.set_cwd(std::filesystem::absolute(value(), error).lexically_normal().string());
   if (error) spec.clear_cwd();  // The current directory is gone, and the caller reports that.
+}
+
+void TermWriter::WriteEnvironment(pb::Spec& spec) {
+  ReplaceSoftware(spec).set_folder(AbsolutePathOf(value()));
+  const std::string why = WhyNoEnvironment(spec.software().folder());
+  if (!why.empty()) Fail(Shown(value()), ": ", why);
+}
+
+// An absolute path that is missing here may be a folder of the hosts.
+void TermWriter::WriteImage(pb::Spec& spec) {
+  const std::string& word = value();
+  const bool is_file = word.ends_with(".sif") && word.find("://") == word.npos;
+  const bool is_path = is_file || word.starts_with('/') || word.starts_with('.') ||
+                       word.ends_with('/') || access((word + "/.singularity.d").c_str(), F_OK) == 0;
+  ReplaceSoftware(spec).set_image(is_path ? AbsolutePathOf(word) : word);
+  if (word.empty() || word.starts_with('-') || word.size() >= PATH_MAX ||
+      std::ranges::any_of(word, absl::ascii_iscntrl)) {
+    Fail(Shown(word), " is not an image (expected a name such as lab:7, a .sif file or a folder)");
+  } else if (is_path && (is_file || !word.starts_with('/')) && access(word.c_str(), R_OK) != 0) {
+    const std::string why = ErrorText(errno);
+    Fail(Shown(word), ": ", why, "; check the path of the image");
+  }
+}
+
+pb::Software& TermWriter::ReplaceSoftware(pb::Spec& spec) {
+  if (!HasCommand(spec.handler())) {
+    Fail(name_(term_.name), " needs a command or a tool; it does not work with ",
+         name_("--handler"));
+  }
+  spec.clear_software();
+  return *spec.mutable_software();
 }
 
 // The spec keeps its variables with other names.

@@ -29,6 +29,8 @@ class TermWriter {
   void WriteHalt(pb::Spec& spec);
   void WriteDirectory(pb::Spec& spec);
   void WriteVariables(pb::Spec& spec);
+  void WriteEnvironment(pb::Spec& spec);
+  void WriteImage(pb::Spec& spec);
   void WriteName(pb::Spec& spec);
   void WriteMemory(pb::Needs& needs);
   void WriteItems(pb::Needs& needs);
@@ -38,6 +40,7 @@ class TermWriter {
  private:
   std::string AddItem(const std::string& text, pb::Needs& needs) const;
   std::string WhyNoResource(const std::string& name) const;
+  pb::Software& ReplaceSoftware(pb::Spec& spec);
   void AddTags(const std::string& list, google::protobuf::RepeatedPtrField<std::string>& tags);
   const std::string& value() const { return values_.front(); }
   std::string Shown(const std::string& text) const;

@@ -174,11 +174,13 @@ struct Grant {
 
   bool operator==(const Grant&) const = default;
 };
+struct Activation;  // of a batch's software; only the executor reads it
 // The place that the worker has prepared for tasks with files. R181
 struct Workplace {
-  std::string cwd;               // empty: that of the spec
-  std::vector<std::string> env;  // "NAME=value"; these entries win
-  int stdin_fd = -1;             // -1: /dev/null
+  std::string cwd;                                  // empty: that of the spec
+  std::vector<std::string> env;                     // "NAME=value"; these entries win
+  int stdin_fd = -1;                                // -1: /dev/null
+  std::shared_ptr<const Activation> software = {};  // null: the batch has none. R209
 };
 // Session -> executor: run these in this slot, one after the other. `owner` keeps payloads alive.
 struct RunTasks {
@@ -248,6 +250,7 @@ struct TasksRan {
   uint64_t fetched_bytes = 0;  // This field and the next two are as in FileBytes.
   uint64_t cached_bytes = 0;
   uint64_t in_place_bytes = 0;
+  Duration software_wait{0};  // a part of files_wait. R209
 };
 // Executor -> session, after the task's outcome: its files are durable, or cannot be returned.
 // OutputDone with the handle stops the upload instead. R183

@@ -92,8 +92,9 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
-  if (spec.has_ok_exit()) return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());  // R196
-  if (spec.files().returned_failed_size() + spec.files().return_excluded_size() > 0) {     // R184
+  if (spec.has_software()) return NeedsIn(spec.handler(), kRevisionSoftware, spec.needs());  // R209
+  if (spec.has_ok_exit()) return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());    // R196
+  if (spec.files().returned_failed_size() + spec.files().return_excluded_size() > 0) {       // R184
     return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());
   }
   if (spec.has_files()) return NeedsIn(spec.handler(), kRevisionFiles, spec.needs());

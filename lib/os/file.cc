@@ -50,6 +50,14 @@ std::string TemporaryDirectory() {
   return folders[0];
 }
 
+std::string UsersFolder() { return absl::StrCat(TemporaryDirectory(), "/fanmill-", geteuid()); }
+
+std::string DefaultCache() {
+  const char* const named = std::getenv("FANMILL_CACHE");
+  if (named != nullptr && named[0] != '\0') return named;
+  return UsersFolder();
+}
+
 bool WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = write(fd, bytes.data(), bytes.size());

@@ -37,6 +37,10 @@ int64_t ModifiedNs(const struct stat& status);
 // Returns /var/tmp if it is writable, or else $TMPDIR, /tmp or the home. /var/tmp comes first,
 // because /tmp is memory on many hosts. A container or a diskless node may have it read-only.
 std::string TemporaryDirectory();
+// Returns fanmill-UID in the temporary directory.
+std::string UsersFolder();
+// Returns $FANMILL_CACHE, or else UsersFolder.
+std::string DefaultCache();
 
 // False with errno set when not all of it could be written.
 bool WriteAll(int fd, std::string_view bytes);

@@ -77,10 +77,11 @@ std::string TextOfStream(const FileDescriptor& file) {
 
 }  // namespace
 
-absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit) {
+absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit,
+                                         const std::function<bool()>& is_interrupted) {
   const absl::StatusOr<Subprocess> process = Subprocess::Start(call, SIGKILL);
   if (!process.ok()) return process.status();
-  const absl::StatusOr<int> code = process->WaitWithin(time_limit, call.argv[0]);
+  const absl::StatusOr<int> code = process->WaitWithin(time_limit, call.argv[0], is_interrupted);
   if (!code.ok()) return code.status();
   return ProgramResult{*code, process->Output(), process->Errors()};
 }
@@ -130,7 +131,7 @@ int Subprocess::Wait() const {
 }
 
 absl::StatusOr<int> Subprocess::WaitWithin(Duration time_limit, const std::string& name,
-                                           bool (*is_interrupted)()) const {
+                                           const std::function<bool()>& is_interrupted) const {
   std::vector<pollfd> end = {{ended(), POLLIN, 0}};
   const auto stop = [&](const std::string& why) {
     SignalGroup(SIGKILL);

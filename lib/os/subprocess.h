@@ -6,6 +6,7 @@
 #ifndef FANMILL_LIB_OS_SUBPROCESS_H_
 #define FANMILL_LIB_OS_SUBPROCESS_H_
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +39,8 @@ struct ProgramResult {
 
 // Waits for the program's end. Fails if it cannot start, takes too long or writes too much, and
 // then kills its process group. The program does not outlive the caller.
-absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit);
+absl::StatusOr<ProgramResult> RunProgram(const ProgramCall& call, Duration time_limit,
+                                         const std::function<bool()>& is_interrupted = nullptr);
 
 // A started program, for a caller that runs several at a time. The caller must call Wait once.
 class Subprocess {
@@ -55,7 +57,7 @@ class Subprocess {
   // Takes the place of Wait, with the limits of RunProgram. An error starts with `name`. It also
   // stops the program when `is_interrupted` returns true.
   absl::StatusOr<int> WaitWithin(Duration time_limit, const std::string& name,
-                                 bool (*is_interrupted)() = nullptr) const;
+                                 const std::function<bool()>& is_interrupted = nullptr) const;
 
   bool HasReadInput() const;
   bool HasWrittenTooMuch() const;

@@ -38,8 +38,6 @@ bool IsOfThisHost(const std::string& name) {
   return name.starts_with(OwnPrefix()) || name.starts_with(HostName() + "@");
 }
 
-std::string UsersFolder() { return absl::StrCat(TemporaryDirectory(), "/fanmill-", geteuid()); }
-
 std::string ShortcutOf(const fs::path& root) { return UsersFolder() / root.filename(); }
 
 void RemoveRoot(const std::string& root) {
@@ -59,12 +57,6 @@ void AllowAll(const fs::path& path) {
 }
 
 }  // namespace
-
-std::string DefaultCache() {
-  const char* const named = std::getenv("FANMILL_CACHE");
-  if (named != nullptr && named[0] != '\0') return named;
-  return UsersFolder();
-}
 
 void RemoveTree(const std::string& path) {
   if (rmdir(path.c_str()) == 0 || errno == ENOENT) return;

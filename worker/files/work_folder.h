@@ -14,9 +14,6 @@
 
 namespace fanmill {
 
-// Returns $FANMILL_CACHE, or fanmill-UID in the temporary directory.
-std::string DefaultCache();
-
 // Deletes the file or folder, also if a task has taken the permissions from its folders.
 void RemoveTree(const std::string& path);
 

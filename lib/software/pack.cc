@@ -1,0 +1,9 @@
+#include "lib/software/pack.h"
+
+namespace fanmill {
+
+absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatch& watch) {
+  return absl::OkStatus();
+}
+
+}  // namespace fanmill

@@ -1,0 +1,30 @@
+// Turns the software of a batch into files for the store. The archives and their hashes stay in
+// the user's cache, so unchanged files are not read again. R209
+#ifndef FANMILL_LIB_SOFTWARE_PACK_H_
+#define FANMILL_LIB_SOFTWARE_PACK_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "lib/transfer/parcel.h"
+
+namespace fanmill {
+
+// Only the caller's thread calls these functions.
+struct PackWatch {
+  // It gets the number of bytes to read, before the first news of them.
+  std::function<void(uint64_t bytes)> on_start = [](uint64_t) {};
+  TransferWatch on_news = [](const TransferNews&) { return absl::OkStatus(); };
+  std::function<void(const std::string&)> on_notice = [](const std::string&) {};
+};
+
+// Adds the environment or the SIF file to the parcel, and sets `files` and `aliases`. The same
+// content gives the same `files`, whatever its times are. Another image stays as it is.
+// kInvalidArgument: the user has to change the software or the option.
+absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatch& watch = {});
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_SOFTWARE_PACK_H_

@@ -1,0 +1,4 @@
+# Finds the variables and the words with which a task starts in the software of its batch.
+add_library(worker_software STATIC container.cc)
+target_link_libraries(worker_software PUBLIC fanmill_software worker_process)
+fanmill_cold(worker_software)

@@ -1,0 +1,26 @@
+// Prepares the image of a batch on this host. R209
+#ifndef FANMILL_WORKER_SOFTWARE_CONTAINER_H_
+#define FANMILL_WORKER_SOFTWARE_CONTAINER_H_
+
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "lib/files/content.h"
+#include "lib/transfer/watch.h"
+#include "worker/process/activation.h"
+
+namespace fanmill {
+
+// Returns the image's folder in the cache, which stays as long as the batch. If the host has no
+// intact one, `fill` first creates it at the given path, under a lock.
+using UseImageTree = absl::FunctionRef<absl::StatusOr<std::string>(
+    absl::FunctionRef<absl::Status(const std::string& path)> fill)>;
+
+// `image` is a name, or an absolute path on this host. It may take long.
+absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::string& image,
+                                            UseImageTree use_tree, const TransferWatch& watch);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_SOFTWARE_CONTAINER_H_
