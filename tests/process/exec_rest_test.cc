@@ -40,7 +40,7 @@ TEST(ExecRest, IsKilledAfterTheGraceAndTheTaskSaysSo) {
   Rig rig;
   const Mark mark;
   const TaskOutcome outcome =
-      rig.RunOne(Graced(Marked(ScriptSpec("sleep 1000 & until grep -q ^sleep /proc/$!/cmdline; do "
+      rig.RunOne(Graced(Marked(ScriptSpec("sleep 1000 & until grep -aq ^sleep /proc/$!/cmdline; do "
                                           ":; done; echo first"),
                                mark),
                         50'000));

@@ -133,7 +133,8 @@ TEST(Exec, AProgramThatIsMissingOrMayNotRunIsNamed) {
   EXPECT_EQ(missing.code, WithHostError(0, ENOENT));  // R114
   EXPECT_EQ(missing.err,
             "h3: no-such-program: command not found; install it there or give its path, or send "
-            "your PATH with --env PATH; the worker's PATH is /usr/bin:/bin");
+            "your PATH with --env PATH, or use --software or --container; the worker's PATH is "
+            "/usr/bin:/bin");
   const std::string path = TempDir() + "/plain." + std::to_string(getpid());
   std::ofstream(path) << "text";
   const TaskOutcome plain = rig.RunOne(ExecSpec({path}));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -121,7 +122,6 @@ CommandMaker::CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
       spec_(std::move(spec)),
       template_(RecipeOf(*spec_)),
       is_remote_(is_remote),
-      search_path_(kDefaultSearchPath),
       spec_error_(CheckSpec()) {
   command_.cwd = spec_->cwd();
   command_.file_limit = OriginalFileLimit();
@@ -158,16 +158,27 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
     entries.erase(ours);
   }
   if (batch_ != 0) entries.emplace("FANMILL_BATCH_ID", absl::StrCat("FANMILL_BATCH_ID=", batch_));
-  for (auto& [name, entry] : entries) {
-    if (name == "PATH") search_path_ = entry.substr(sizeof("PATH=") - 1);
-    command_.env.push_back(std::move(entry));
+  for (auto& [name, entry] : entries) environment_.push_back(std::move(entry));
+  Activate(nullptr);
+}
+
+void CommandMaker::Activate(std::shared_ptr<const Activation> software) {
+  software_ = std::move(software);
+  command_.env = environment_;
+  for (const std::string& entry : software_ != nullptr ? software_->env : Variables()) {
+    EraseVariable(command_.env, NameOf(entry));
+    if (IsEntry(entry)) command_.env.push_back(entry);
   }
+  search_path_ = FindVariable(command_.env, "PATH").value_or(kDefaultSearchPath);
+  found_name_.clear();
   task_variables_ = command_.env.size();
   command_.env.resize(task_variables_ + 4);
 }
 
 void CommandMaker::MoveTo(const Workplace* workplace) {
-  if (workplace == nullptr || workplace->cwd.empty() || workplace->cwd == command_.cwd) return;
+  if (workplace == nullptr) return;
+  if (workplace->software != software_) Activate(workplace->software);
+  if (workplace->cwd.empty() || workplace->cwd == command_.cwd) return;
   command_.cwd = workplace->cwd;
   found_name_.clear();
 }
@@ -176,6 +187,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   if (!spec_error_.empty()) return {EINVAL, spec_error_};
   Expanded expanded = Expand(task, slot);
   if (!expanded.error.empty()) return {EINVAL, "cannot start the task: " + expanded.error};
+  MoveIntoSoftware(expanded.argv[0]);
   const std::string name = spec_->shell() ? "/bin/sh" : expanded.argv[0];
   if (SpawnFailure failure = FindProgram(name); failure.error != 0) return failure;
   command_.argv = std::move(expanded.argv);
@@ -199,6 +211,7 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   command_.env.insert(command_.env.end(), {"FANMILL_TOOL=1", "FANMILL_TOOL_OUTPUT=1", mark,
                                            SlotVariable(slot), BatchMark(batch_)});
   command_.tag = TagOf(mark);
+  MoveIntoSoftware(command_.argv[0]);
   return FindProgram(command_.argv[0]);
 }
 
@@ -214,6 +227,17 @@ bool CommandMaker::LacksProgram(const TaskToRun& task, uint32_t slot,
   // One line, and nothing else.
   if (!may_lack || outcome.err.find('\n') + 1 != outcome.err.size()) return false;
   return NamesFirstProgram(outcome.err, Expand(task, slot).argv);
+}
+
+// A program in the client's folder, such as .venv/bin/python, becomes its copy on this host.
+void CommandMaker::MoveIntoSoftware(std::string& program) const {
+  if (software_ == nullptr || program.find('/') == std::string::npos) return;
+  const std::optional<std::string> tree = FindVariable(software_->env, "FANMILL_SOFTWARE");
+  const std::string folder = std::filesystem::path(spec_->software().folder()) / "";
+  const std::string path = (std::filesystem::path(spec_->cwd()) / program).lexically_normal();
+  if (tree.has_value() && path.starts_with(folder)) {
+    program = *tree + "/" + path.substr(folder.size());
+  }
 }
 
 // What was not found is looked for again with the next task: it may have been installed since.
@@ -233,12 +257,19 @@ SpawnFailure CommandMaker::FindProgram(const std::string& name) {
 std::string CommandMaker::HowToFind(const std::string& name) const {
   const std::string advice = BashFunctionAdvice(name, command_.env);
   if (!advice.empty()) return "; " + advice;
-  if (!is_remote_ || name.find('/') != std::string::npos) return "";
+  if (name.find('/') != std::string::npos) return "";
+  if (const std::string& folder = spec_->software().folder(); !folder.empty()) {
+    return "; the environment " + Printable(folder, kPathBytesShown) +
+           " lacks it; install it there and start the batch again";
+  }
+  if (!is_remote_) return "";
   const std::string how = "; install it there or give its path";
   const bool sent = std::ranges::any_of(
       spec_->env(), [](const std::string& entry) { return NameOf(entry) == "PATH"; });
   if (sent) return how + "; the batch's PATH is " + Shortened(search_path_);
-  return how + ", or send your PATH with --env PATH; the worker's PATH is " +
+  return how +
+         ", or send your PATH with --env PATH, or use --software or --container; the worker's PATH "
+         "is " +
          Shortened(search_path_);
 }
 

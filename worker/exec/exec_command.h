@@ -10,6 +10,7 @@
 
 #include "lib/command/template.h"
 #include "lib/core/local.h"
+#include "worker/process/activation.h"
 #include "worker/process/spawn.h"
 
 namespace fanmill {
@@ -28,7 +29,7 @@ class CommandMaker {
 
   const std::shared_ptr<const pb::Spec>& spec() const { return spec_; }
 
-  // The next commands run in the folder of the workplace, if it has one.
+  // The next commands run in the folder and the software of the workplace, if it has them.
   void MoveTo(const Workplace* workplace);
   // Makes command() the one of this task in this slot.
   SpawnFailure Make(const TaskToRun& task, uint32_t slot);
@@ -42,19 +43,23 @@ class CommandMaker {
  private:
   std::string CheckSpec() const;
   Expanded Expand(const TaskToRun& task, uint32_t slot) const;
+  void MoveIntoSoftware(std::string& program) const;
   SpawnFailure FindProgram(const std::string& name);
   std::string HowToFind(const std::string& name) const;
   void MakeEnvironment(const std::vector<std::string>& worker_environment);
+  void Activate(std::shared_ptr<const Activation> software);
 
   const uint32_t batch_;
   std::shared_ptr<const pb::Spec> spec_;
   Template template_;
   const bool is_remote_;
+  Variables environment_;  // without the software and the variables of a task
+  std::shared_ptr<const Activation> software_;
   std::string search_path_;
   std::string spec_error_;
   std::string found_name_;  // whose path is in command_.program; empty: of none
   Command command_;
-  size_t task_variables_;  // index of FANMILL_TASK_ID in command_.env; the others follow
+  size_t task_variables_ = 0;  // index of FANMILL_TASK_ID in command_.env; the others follow
 };
 
 }  // namespace fanmill
