@@ -5,13 +5,14 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME libfanmill-dev)
 # libfanmill.a is one object file with all the code that the client needs, except libzmq and nettle. Only the
 # namespace fanmill::api stays global, so a program can have its own Abseil, protobuf, spdlog or zstd.
 set(parts fanmill_client fanmill_report fanmill_net fanmill_address fanmill_os fanmill_command fanmill_core
-    fanmill_transfer fanmill_files fanmill_nettle_on_demand
+    fanmill_software fanmill_transfer fanmill_files fanmill_nettle_on_demand
     fanmill_details fanmill_details_proto fanmill_proto fanmill_spdlog protobuf::libprotobuf-lite)
 list(TRANSFORM parts REPLACE ".+" "$<TARGET_FILE:\\0>")
 add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   # The final link must not replace inline functions by the program's copies, so their groups end here.
   COMMAND ${CMAKE_LINKER} -r --force-group-allocation -o all.o --whole-archive $<TARGET_FILE:fanmill_api>
-          --no-whole-archive --start-group ${parts} ${absl_archives} ${fanmill_zstd_library} --end-group
+          --no-whole-archive --start-group ${parts} ${absl_archives} ${fanmill_zstd_library}
+          ${fanmill_libarchive_library} --end-group
   # objcopy hides GCC's "unique" symbols only after they have become weak.
   COMMAND sh -c "'${CMAKE_NM}' -P all.o | sed -n 's/^/-W/; s/ u .*//p' >unique"
   COMMAND ${CMAKE_OBJCOPY} @unique all.o

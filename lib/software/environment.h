@@ -1,10 +1,19 @@
-// Recognises conda environments and venvs.
+// Recognises conda environments and venvs, and names the parts in which they travel. R209
 #ifndef FANMILL_LIB_SOFTWARE_ENVIRONMENT_H_
 #define FANMILL_LIB_SOFTWARE_ENVIRONMENT_H_
 
 #include <string>
 
 namespace fanmill {
+
+// In Software.files, the folder of an archive names the variable that gets the path of its tree.
+inline constexpr char kSoftwareVariable[] = "FANMILL_SOFTWARE";
+inline constexpr char kEditableVariable[] = "FANMILL_EDITABLE_";  // with a number
+
+// These folders exist in the tree of a venv.
+inline constexpr char kBaseFolder[] = ".base";         // the interpreter and its standard library
+inline constexpr char kLibraryFolder[] = ".libs";      // in the tasks' LD_LIBRARY_PATH
+inline constexpr char kSpareFolder[] = ".libs/spare";  // libraries that a host may have itself
 
 bool IsVenv(const std::string& folder);
 bool IsEnvironment(const std::string& folder);

@@ -18,6 +18,8 @@ struct PackWatch {
   std::function<void(uint64_t bytes)> on_start = [](uint64_t) {};
   TransferWatch on_news = [](const TransferNews&) { return absl::OkStatus(); };
   std::function<void(const std::string&)> on_notice = [](const std::string&) {};
+  // It gets the folder of a .pth file's line, or the package or module of a finder.
+  std::function<void(const std::string& path)> on_editable = [](const std::string&) {};
 };
 
 // Adds the environment or the SIF file to the parcel, and sets `files` and `aliases`. The same

@@ -31,6 +31,8 @@ class Parcel {
   absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);
   // Adds each file of the list, whose paths are relative to `folder`.
   absl::Status AddFiles(const std::string& folder, pb::FileList& list, const TransferWatch& watch);
+  // Adds a file that has been hashed before. An inline one has its bytes as the text.
+  pb::Content Add(Item item);
   // Adds pieces that the store should have already. ReadPiece fails for them.
   void AddNames(std::string names) { items_.push_back({0, std::move(names), "", ""}); }
 
@@ -43,8 +45,6 @@ class Parcel {
   uint64_t bytes() const { return bytes_; }  // of all items
 
  private:
-  pb::Content Add(Item item);
-
   std::vector<Item> items_;
   uint64_t bytes_ = 0;
 };

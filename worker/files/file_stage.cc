@@ -39,7 +39,8 @@ FileStage::~FileStage() {
 }
 
 bool FileStage::Deliver(Message message) {
-  if (auto* work = std::get_if<RunTasks>(&message); work != nullptr && work->spec->has_files()) {
+  if (auto* work = std::get_if<RunTasks>(&message);
+      work != nullptr && (work->spec->has_files() || work->spec->has_software())) {
     return OnRun(std::move(*work));
   }
   if (auto* ahead = std::get_if<FetchAhead>(&message)) {
@@ -77,7 +78,8 @@ bool FileStage::OnRun(RunTasks work) {
   const std::string_view attachment = work.tasks.front().attachment;
   const bool has_process = work.spec->handler() == "exec" || IsTool(work.spec->handler());
   const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
-                          !attachment.empty() || batch.files->uploads >= tools_.uploads_max;
+                          work.spec->has_software() || !attachment.empty() ||
+                          batch.files->uploads >= tools_.uploads_max;
   if (!has_process || !needs_work) return executor_.Deliver(std::move(work));
   const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
   if (hint != hints_.end()) hints_.erase(hint);

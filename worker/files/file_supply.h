@@ -86,6 +86,15 @@ class FileSupply {
   virtual absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) = 0;
   virtual absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) = 0;
   virtual void FetchAhead(const Errand& errand, const std::string& attachment) {}
+  // An empty list lets the tasks use their software in place. R209
+  virtual absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) { return pb::FileList(); }
+  // `files` is a part of that list.
+  virtual absl::StatusOr<std::shared_ptr<const Furnishing>> FetchSoftware(
+      const Errand& errand, const pb::FileList& files) {
+    return absl::InternalError("the software has no files");
+  }
+  // Counts the cache again, and applies its limit. Returns false if the supply has no cache.
+  virtual bool TrimCache() { return false; }
   // No task of a batch starts while so many calls of Return for each slot are unfinished. R183
   virtual uint32_t UploadsPerSlotMax() const { return 2; }
   // Frees as much of the cache's disk as it can.

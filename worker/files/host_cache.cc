@@ -18,6 +18,7 @@
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
+#include "worker/files/cached_trees.h"
 
 namespace fanmill {
 namespace {
@@ -220,6 +221,11 @@ void HostCache::Trim(bool deletes_all) {
     unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, status.st_size,
                           next->path());
   }
+  for (const auto& [seal, size] : ListTrees(root_.cache())) {
+    const Stamp stamp = Stamp::Of(seal);
+    bytes += size;
+    if (stamp.links == 1) unpinned.emplace_back(stamp.changed_s, stamp.changed_ns, size, seal);
+  }
   std::ranges::sort(unpinned);
   const uint64_t aim = bytes > most ? most - most / 8 : most;
   for (const auto& [seconds, nanoseconds, size, path] : unpinned) {
@@ -227,11 +233,20 @@ void HostCache::Trim(bool deletes_all) {
     // The new file replaces a partial one whose writer is dead, and is deleted at once.
     const bool is_gone = path.ends_with(kPartSuffix)
                              ? PartialFile::TryCreate(AT_FDCWD, path, S_IRUSR | S_IWUSR) != nullptr
-                             : unlink(path.c_str()) == 0;
+                         : path.ends_with(kSealSuffix) ? EvictTree(path)
+                                                       : unlink(path.c_str()) == 0;
     if (is_gone) bytes -= size;
   }
   const std::lock_guard lock(mutex_);
   counted_bytes_ = bytes;
+}
+
+void HostCache::Recount() {
+  {
+    const std::lock_guard lock(mutex_);
+    counted_bytes_.reset();
+  }
+  Trim();
 }
 
 void HostCache::Remove(const pb::Content& content) {

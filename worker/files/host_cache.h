@@ -29,6 +29,8 @@ class HostCache {
                       const Errand& errand, bool is_ahead, Furnishing& found);
   // Deletes the least recently used entries without a pin, down to the limit or to nothing.
   void Trim(bool deletes_all = false);
+  // Trims it after a change of the trees, which also count as entries.
+  void Recount();
   void Remove(const pb::Content& content);
   // Returns true if so many bytes may be fetched before a task needs them.
   bool HasRoomAhead(uint64_t bytes);

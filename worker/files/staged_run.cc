@@ -9,6 +9,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "worker/exec/tally.h"
+#include "worker/files/batch_software.h"
 #include "worker/tool/slot_codes.h"
 
 namespace fanmill {
@@ -105,11 +106,28 @@ absl::Status StagedRun::ExpandPatterns() {
   return absl::OkStatus();
 }
 
+absl::Status StagedRun::AwaitSoftware(const Errand& errand) {
+  if (!errand.spec.has_software()) return absl::OkStatus();
+  const Instant began = Now();
+  std::unique_lock lock(batch_->software_mutex, std::defer_lock);
+  // ThreadSanitizer knows timed locks only with the system's clock.
+  while (!lock.try_lock_until(std::chrono::system_clock::now() + kStagedWait)) {
+    if (is_stopped_) return watch_({});
+  }
+  if (batch_->software == nullptr)
+    batch_->software = std::make_shared<BatchSoftware>(tools_.supply, tools_.root);
+  const auto software = batch_->software->Get(errand);
+  software_ = software.value_or(nullptr);
+  software_wait_ += Now() - began;
+  return software.status();
+}
+
 absl::Status StagedRun::Gather(const Errand& errand) {
   files_ = {};
   absl::StatusOr<TaskFiles> files = tools_.supply.FilesOf(errand, work_.tasks.front());
   if (!files.ok()) return files.status();
   files_ = *std::move(files);
+  if (absl::Status prepared = AwaitSoftware(errand); !prepared.ok()) return prepared;
   if (HasFolder() && !IsWorkersTool(errand.spec.handler())) return Furnish(errand);
   if (!HasFolder() && files_.own == nullptr && patterns_.after_success.empty())
     return absl::OkStatus();
@@ -157,6 +175,7 @@ absl::Status StagedRun::OpenFeed() {
 
 RunTasks StagedRun::WorkInPlace() {
   auto place = std::make_shared<Workplace>();
+  place->software = software_;
   if (HasFolder()) place->env.push_back("FANMILL_FILES=" + folder_->path());
   if (work_.spec->files().scratch()) {
     place->cwd = folder_->path();
@@ -177,6 +196,7 @@ RunTasks StagedRun::WorkInPlace() {
 
 void StagedRun::AddWait(TasksRan& ran) {
   ran.files_wait = std::exchange(waited_, Duration{0});
+  ran.software_wait = std::exchange(software_wait_, Duration{0});
   ran.fetched_bytes = bytes_.fetched();
   ran.cached_bytes = bytes_.cached();
   ran.in_place_bytes = bytes_.in_place();

@@ -22,11 +22,15 @@
 
 namespace fanmill {
 
+class BatchSoftware;
+
 // What the slots of a worker share in one batch.
 struct BatchFiles {
   std::mutex mutex;                          // One slot fetches the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
-  std::atomic<bool> has_warned{false};       // of a part file with another size or time. R197
+  std::timed_mutex software_mutex;
+  std::shared_ptr<BatchSoftware> software;
+  std::atomic<bool> has_warned{false};  // of a part file with another size or time. R197
   std::atomic<uint32_t> uploads{0};
   std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
@@ -70,6 +74,7 @@ class StagedRun {
  private:
   absl::Status AwaitUploads();
   absl::Status ExpandPatterns();
+  absl::Status AwaitSoftware(const Errand& errand);
   absl::Status Gather(const Errand& errand);
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
@@ -91,7 +96,9 @@ class StagedRun {
   TaskFiles files_;
   ReturnPatterns patterns_;
   std::optional<Feed> feed_;
+  std::shared_ptr<const Activation> software_;
   Duration waited_{0};
+  Duration software_wait_{0};
   pb::FileBytes bytes_;
 
   std::mutex mutex_;

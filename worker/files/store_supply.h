@@ -22,6 +22,17 @@ class StoreSupply final : public FileSupply {
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override;
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
   void FetchAhead(const Errand& errand, const std::string& attachment) override;
+  absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) override {
+    return Downloader(link_, errand.batch, errand.watch).List(errand.spec.software().files());
+  }
+  absl::StatusOr<std::shared_ptr<const Furnishing>> FetchSoftware(
+      const Errand& errand, const pb::FileList& files) override {
+    return Locate(errand, files, "", false);
+  }
+  bool TrimCache() override {
+    cache_.Recount();
+    return true;
+  }
   void MakeRoom() override { cache_.Trim(true); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
 

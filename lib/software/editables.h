@@ -1,0 +1,22 @@
+// Finds the editable packages of an environment, which lie outside its folder. Each one travels
+// apart, and the environment finds it through a variable. An edit thus leaves the environment's
+// tree as it is.
+#ifndef FANMILL_LIB_SOFTWARE_EDITABLES_H_
+#define FANMILL_LIB_SOFTWARE_EDITABLES_H_
+
+#include <string>
+#include <vector>
+
+#include "lib/software/members.h"
+#include "lib/software/pack.h"
+
+namespace fanmill {
+
+// Returns the members of each package, and rewrites the .pth files and finders that name them.
+// `folder` is the environment's real path.
+absl::StatusOr<std::vector<Members>> TakeEditables(const std::string& folder, Members& environment,
+                                                   const PackWatch& watch);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_SOFTWARE_EDITABLES_H_

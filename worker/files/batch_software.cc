@@ -1,0 +1,127 @@
+#include "worker/files/batch_software.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
+#include "lib/os/clock.h"
+#include "lib/software/archive.h"
+#include "lib/software/environment.h"
+#include "worker/files/host_cache.h"
+#include "worker/software/container.h"
+#include "worker/software/environment_setup.h"
+
+namespace fanmill {
+
+BatchSoftware::~BatchSoftware() {
+  if (pins_.path().empty()) return;
+  pins_.Remove();
+  if (!supply_.TrimCache()) HostCache(pins_.root(), 0).Trim();
+}
+
+absl::StatusOr<std::shared_ptr<const Activation>> BatchSoftware::Get(const Errand& errand) {
+  const auto exists = [](const std::string& path) { return access(path.c_str(), F_OK) == 0; };
+  const Instant began = Now();
+  if (prepared_.ok() ? std::ranges::all_of(needed_, exists) : began < retry_at_) return prepared_;
+  absl::StatusOr<Activation> activation = Prepare(errand);
+  const bool is_full = absl::IsResourceExhausted(activation.status());
+  if (is_full) supply_.MakeRoom();
+  if (is_full || (!pins_.path().empty() && !exists(pins_.path()))) activation = Prepare(errand);
+  if (!activation.ok() || errand.spec.software().image().empty()) fetched_.reset();
+  if (activation.ok())
+    return prepared_ = std::make_shared<const Activation>(*std::move(activation));
+  if (is_full) supply_.MakeRoom();  // The archives would fill the disk for other batches.
+  if (!absl::IsCancelled(activation.status()))
+    retry_at_ = Now() + std::max(Seconds(1), 4 * (Now() - began));
+  return prepared_ = activation.status();
+}
+
+absl::StatusOr<Activation> BatchSoftware::Prepare(const Errand& errand) {
+  needed_.clear();
+  if (access(pins_.path().c_str(), F_OK) != 0) pins_.Remove();
+  const absl::StatusOr<pb::FileList> files = supply_.ListSoftware(errand);
+  if (!files.ok()) return files.status();
+  const std::string& folder = errand.spec.software().folder();
+  if (folder.empty()) return PrepareImage(errand, *files);
+  if (!files->files().empty()) return PrepareEnvironment(errand, *files);
+  needed_.push_back(folder);
+  const std::string why = WhyNoEnvironment(folder);
+  if (why.empty()) return ActivateEnvironment(errand.spec, folder, {}, errand.watch);
+  return absl::UnavailableError(absl::StrCat("--software ", PathText(folder), ": ", why));
+}
+
+absl::StatusOr<Activation> BatchSoftware::PrepareEnvironment(const Errand& errand,
+                                                             const pb::FileList& files) {
+  std::map<std::string, pb::FileList> parts = {{kSoftwareVariable, {}}};
+  for (const pb::FileEntry& file : files.files())
+    *parts[std::string(FolderOf(file.path()))].add_files() = file;
+  pb::Software paths = errand.spec.software();
+  paths.clear_files();
+  Variables trees;
+  for (const auto& part : parts) {
+    bool is_cached = true;
+    const auto tree = Use(errand, paths.SerializeAsString() + part.second.SerializeAsString(),
+                          [&](const std::string& path) {
+                            is_cached = false;
+                            const absl::StatusOr<std::vector<std::string>> archives =
+                                Fetch(errand, part.second);
+                            if (!archives.ok()) return archives.status();
+                            return part.first == kSoftwareVariable
+                                       ? InstallEnvironment(paths, *archives, path, errand.watch)
+                                       : Unpack(*archives, path, {}, errand.watch);
+                          });
+    if (!tree.ok()) return tree.status();
+    if (is_cached) errand.bytes.set_cached(errand.bytes.cached() + BytesOf(part.second));
+    trees.push_back(part.first + "=" + *tree);
+  }
+  const std::string tree = FindVariable(trees, kSoftwareVariable).value_or("");
+  absl::StatusOr<Activation> activation =
+      ActivateEnvironment(errand.spec, tree, trees, errand.watch);
+  // Some scripts write into their environment, such as that of R.
+  if (activation.ok() && !ActivationScripts(tree).empty()) SealTree(tree);
+  return activation;
+}
+
+absl::StatusOr<Activation> BatchSoftware::PrepareImage(const Errand& errand,
+                                                       const pb::FileList& files) {
+  std::string image = errand.spec.software().image();
+  std::string key = files.SerializeAsString();
+  if (files.files().empty()) {
+    const Stamp stamp = image.starts_with('/') ? Stamp::Of(image) : Stamp();
+    key = absl::StrCat(image, " ", stamp.inode, " ", stamp.size, " ", stamp.changed_s, " ",
+                       stamp.changed_ns);
+  } else {
+    const absl::StatusOr<std::vector<std::string>> paths = Fetch(errand, files);
+    if (!paths.ok()) return paths.status();
+    image = needed_.emplace_back(paths->front());
+  }
+  return PrepareContainer(
+      errand.spec, image, [&](FillTree fill) { return Use(errand, key, fill); }, errand.watch);
+}
+
+absl::StatusOr<std::vector<std::string>> BatchSoftware::Fetch(const Errand& errand,
+                                                              const pb::FileList& files) {
+  if (absl::Status made = pins_.Make(); !made.ok()) return made;
+  auto fetched = supply_.FetchSoftware(errand, files);
+  if (!fetched.ok()) return fetched.status();
+  fetched_ = *std::move(fetched);
+  std::vector<std::string> paths;
+  for (const Source& source : fetched_->sources) {
+    const bool is_inline = source.kind == Source::Kind::kInEntry;
+    paths.push_back(is_inline ? absl::StrCat(pins_.path(), "/", paths.size()) : source.path);
+    if (is_inline && !ReplaceFile(paths.back(), source.entry.content().name(), false).ok())
+      return pins_.root().Error(ENOSPC);
+  }
+  return paths;
+}
+
+absl::StatusOr<std::string> BatchSoftware::Use(const Errand& errand, const std::string& key,
+                                               FillTree fill) {
+  if (absl::Status made = pins_.Make(); !made.ok()) return made;
+  absl::StatusOr<std::string> tree = UseTree(key, pins_, errand.watch, fill);
+  if (tree.ok()) needed_.insert(needed_.end(), {pins_.path(), *tree, *tree + kSealSuffix});
+  return tree;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,45 @@
+// BatchSoftware: prepares the software of one batch once for all slots of a worker, and pins it in
+// the cache. One thread at a time may use it. R209
+#ifndef FANMILL_WORKER_FILES_BATCH_SOFTWARE_H_
+#define FANMILL_WORKER_FILES_BATCH_SOFTWARE_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "worker/files/cached_trees.h"
+#include "worker/files/file_supply.h"
+#include "worker/process/activation.h"
+
+namespace fanmill {
+
+class BatchSoftware {
+ public:
+  // The supply and the root outlive it.
+  BatchSoftware(FileSupply& supply, WorkRoot& root) : supply_(supply), pins_(root) {}
+  ~BatchSoftware();
+
+  // It prepares again if the cache was deleted. After a failure, it returns the same error for a
+  // while, so that thousands of tasks do not each repeat the work.
+  absl::StatusOr<std::shared_ptr<const Activation>> Get(const Errand& errand);
+
+ private:
+  absl::StatusOr<Activation> Prepare(const Errand& errand);
+  absl::StatusOr<Activation> PrepareEnvironment(const Errand& errand, const pb::FileList& files);
+  absl::StatusOr<Activation> PrepareImage(const Errand& errand, const pb::FileList& files);
+  // Returns the paths of the files, which stay until the next call.
+  absl::StatusOr<std::vector<std::string>> Fetch(const Errand& errand, const pb::FileList& files);
+  absl::StatusOr<std::string> Use(const Errand& errand, const std::string& key, FillTree fill);
+
+  FileSupply& supply_;
+  WorkFolder pins_;
+  std::shared_ptr<const Furnishing> fetched_;
+  std::vector<std::string> needed_;  // paths that exist while the activation is valid
+  absl::StatusOr<std::shared_ptr<const Activation>> prepared_;
+  Instant retry_at_{};
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_WORKER_FILES_BATCH_SOFTWARE_H_
