@@ -354,6 +354,7 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   account.set_tail_us(static_cast<uint64_t>(parts[kTail]));
   account.set_draining_us(static_cast<uint64_t>(parts[kDraining]));
   account.set_files_us(static_cast<uint64_t>(std::min(batch.files_us, parts[kTransferring])));
+  account.set_software_us(std::min<uint64_t>(batch.software_us, account.files_us()));
   if (batch.file_bytes.ByteSizeLong() > 0) *account.mutable_file_bytes() = batch.file_bytes;
   if (parts[kUnfit] > 0) account.set_scarce(ScarceUntil(end, batch));
   if (parts[kOther] > 0) AddOthers(end, batch, account);

@@ -127,7 +127,8 @@ class SlotAccounts {
     std::optional<Instant> origin;
     std::optional<Instant> start;  // of the account
     Parts at_start{};
-    int64_t files_us = 0;  // a part of kTransferring
+    int64_t files_us = 0;     // a part of kTransferring
+    int64_t software_us = 0;  // a part of files_us
     pb::FileBytes file_bytes;
     std::optional<pb::SlotAccount> final;
   };

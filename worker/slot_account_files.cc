@@ -11,6 +11,8 @@ void SlotAccounts::AddFiles(const TasksRan& ran) {
   if (known == batches_.end()) return;
   const Duration wait = std::min(ran.files_wait, ran.began - slot.since);
   known->second.files_us += std::max<int64_t>(0, wait.count()) * slot.cpus;
+  known->second.software_us +=
+      std::max<int64_t>(0, std::min(wait, ran.software_wait).count()) * slot.cpus;  // R209
   pb::FileBytes& bytes = known->second.file_bytes;
   bytes.set_fetched(bytes.fetched() + ran.fetched_bytes);
   bytes.set_cached(bytes.cached() + ran.cached_bytes);

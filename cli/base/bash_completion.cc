@@ -114,6 +114,7 @@ complete -F _fanmill fanmill
 // What of a value is known before it is typed: its few words, or that it is a file.
 std::string ValueWords(const Option& option) {
   const std::string value = option.IsPositional() ? option.Name() : option.value_name;
+  if (value == "IMAGE") return "FILE";
   if (value == "FILE" || value == "DIR" || value == kCommandName) return value;
   return absl::StrJoin(ChoicesOf(option), " ");
 }

@@ -10,6 +10,7 @@
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
 #include "cli/base/shell_script.h"
+#include "cli/base/software.h"
 #include "cli/base/value_lists.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/duration_text.h"
@@ -89,6 +90,8 @@ void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spe
   } else {
     spec.mutable_argv()->Assign(command.begin(), command.end());
     spec.set_shell(options.shell);
+    if (options.shell)
+      MoveProgramToHost(spec.software().folder(), spec.cwd(), *spec.mutable_argv(0));
   }
 }
 

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "lib/core/gpu_names.h"
 
 namespace fanmill::cli {
@@ -12,6 +14,21 @@ namespace {
 
 constexpr std::string_view kLocalPrefixes[] = {
     "HOME=", "HOSTNAME=", "DISPLAY=", "TMPDIR=", "PWD=", "SSH_", "XDG_", "FANMILL_"};
+// An activation sets these, or they replace a part of an interpreter.
+constexpr std::string_view kActivationPrefixes[] = {
+    "CONDA_",  "_CONDA_",    "VIRTUAL_ENV",      "PYTHONHOME=", "PYTHONNOUSERSITE=",
+    "R_HOME=", "JAVA_HOME=", "LD_LIBRARY_PATH=", "LD_PRELOAD="};
+// Their absolute entries would hide the modules of the software.
+constexpr std::string_view kModulePathPrefixes[] = {"PYTHONPATH=", "PERL5LIB=", "R_LIBS"};
+
+bool NamesOtherEnvironment(const std::string& text, const std::string& own,
+                           const std::vector<std::string>& all) {
+  return std::ranges::any_of(all, [&](const std::string& entry) {
+    if (!entry.starts_with("CONDA_PREFIX=/") && !entry.starts_with("VIRTUAL_ENV=/")) return false;
+    const std::string folder = entry.substr(entry.find('/'));
+    return folder != own && absl::StrContains(text + "/", folder + "/");
+  });
+}
 
 // Splits at each space, except behind a backslash. The words keep their backslashes.
 std::vector<std::string> MakeFlagsOf(std::string_view text) {
@@ -59,6 +76,26 @@ std::optional<std::string> VariableForTask(std::string_view entry) {
   }
   if (!starts("MAKEFLAGS=") && !starts("MFLAGS=")) return std::string(entry);
   return std::string(entry.substr(0, equals + 1)) + MakeFlagsForTask(entry.substr(equals + 1));
+}
+
+std::optional<std::string> VariableWithSoftware(const std::string& entry,
+                                                const v1::Software& software,
+                                                const std::vector<std::string>& all) {
+  if (software.folder().empty() && software.image().empty()) return entry;
+  const auto starts = [&entry](std::string_view prefix) { return entry.starts_with(prefix); };
+  if (std::ranges::any_of(kActivationPrefixes, starts) ||
+      (starts("PATH=") && !software.image().empty()))
+    return std::nullopt;
+  const std::string name = entry.substr(0, entry.find('=') + 1);
+  const bool names_modules = std::ranges::any_of(kModulePathPrefixes, starts);
+  std::vector<std::string> parts = absl::StrSplit(entry.substr(name.size()), ':');
+  const size_t erased = std::erase_if(parts, [&](const std::string& part) {
+    return (names_modules && part.starts_with('/')) ||
+           NamesOtherEnvironment(part, software.folder(), all);
+  });
+  if (parts.empty() || (erased > 0 && !names_modules && !name.ends_with("PATH=")))
+    return std::nullopt;
+  return name + absl::StrJoin(parts, ":");
 }
 
 bool IsSetByWorker(std::string_view entry, const v1::Needs& needs) {

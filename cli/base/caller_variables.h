@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/fanmill.pb.h"
 
@@ -13,6 +14,12 @@ namespace fanmill::cli {
 
 // Returns the entry NAME=VALUE as the task gets it, or nullopt if the task does not get it.
 std::optional<std::string> VariableForTask(std::string_view entry);
+
+// Returns the entry without the parts that would defeat the software, or nullopt if none is left.
+// `all` has the caller's variables, which name its activated environments.
+std::optional<std::string> VariableWithSoftware(const std::string& entry,
+                                                const v1::Software& software,
+                                                const std::vector<std::string>& all);
 
 // Returns true if the worker sets this variable for a task with these needs. The caller's value
 // would replace the worker's, so the task must not get it.

@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/base/software.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
@@ -151,6 +152,7 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
   files.set_scratch(true);
   files.mutable_sent()->Assign(paths.begin(), paths.end());
   files.mutable_excluded()->Assign(excluded.begin(), excluded.end());
+  ExcludeSoftware(spec);
   files.mutable_return_excluded()->Assign(return_excluded.begin(), return_excluded.end());
   for (const auto* patterns : {&returned, &returned_with_value_, &returned_failed}) {
     auto* const list =
@@ -184,7 +186,7 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
         "a tool takes neither --return nor a placeholder in --send; pass its data as values");
   }
   const std::vector<std::string> words = WordsOfCommand(spec);
-  const std::string program = words.empty() ? "" : ProgramToSend(words[0]);
+  const std::string program = words.empty() ? "" : ProgramToSend(words[0], spec);
   if (!program.empty() && !HasPlaceholder(program, recipe) &&
       (!spec.shell() || IsHere(spec, program))) {
     if (absl::Status runs = CheckSentProgram(spec, program); !runs.ok() && !spec.shell())
@@ -194,7 +196,8 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
   return common;
 }
 
-std::string ProgramToSend(const std::string& word) {
+std::string ProgramToSend(const std::string& word, const v1::Spec& spec) {
+  if (IsInSoftware(spec.software().folder(), spec.cwd(), word)) return "";
   return word.find('/') != std::string::npos && !word.starts_with('/') ? word : "";
 }
 
@@ -232,6 +235,7 @@ std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
     const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
     const auto is_here = [&spec](const std::string& path) { return IsHere(spec, path); };
     const bool is_own = HasPlaceholder(words[i], recipe);
+    if (IsInSoftware(spec.software().folder(), spec.cwd(), words[i])) continue;
     if ((i == 0 && !is_own) || paths.empty() || !std::ranges::all_of(paths, is_here)) continue;
     const bool is_plain =
         is_own && words[i].find_first_of(" \t\n\"$&'()*,;<>?[\\`|") == std::string::npos;

@@ -37,8 +37,10 @@ class FileOptions {
 // with the program. REQUIRES: the spec has the names of the values.
 absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec);
 
-// Returns the path if the first word of the command is a relative path, or else "".
-std::string ProgramToSend(const std::string& word);
+// Returns the path if the first word of the command is a relative path outside the software, or
+// else "".
+std::string ProgramToSend(const std::string& word,
+                          const v1::Spec& spec = v1::Spec::default_instance());
 // Returns an error if the program exists, but no host could run its copy.
 absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program);
 

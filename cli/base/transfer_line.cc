@@ -29,11 +29,12 @@ void TransferLine::Add(const TransferNews& news) {
   const Instant now = Now();
   if (now < next_) return;
   next_ = now + kShowTransferEvery;
-  const char* const verbs[] = {"reading", "sending", "receiving"};
+  const char* const verbs[] = {"reading files", "sending files", "receiving files",
+                               "packing the software", "sending the software"};
   const auto rate = static_cast<uint64_t>(static_cast<double>(moved_) / InSeconds(now - began_));
-  ShowTransfer(PlaceOf(work_), absl::StrCat(verbs[static_cast<int>(work_)],
-                                            " files: ", SizeText(std::min(done_, total_)), " of ",
-                                            SizeText(total_), ", ", SizeText(rate), "/s"));
+  ShowTransfer(PlaceOf(work_),
+               absl::StrCat(verbs[static_cast<int>(work_)], ": ", SizeText(std::min(done_, total_)),
+                            " of ", SizeText(total_), ", ", SizeText(rate), "/s"));
 }
 
 }  // namespace fanmill::cli

@@ -11,7 +11,7 @@ namespace fanmill::cli {
 
 class TransferLine {
  public:
-  enum class Work { kReading, kSending, kReceiving };
+  enum class Work { kReading, kSending, kReceiving, kPacking, kSendingSoftware };
 
   // `total` counts plain bytes.
   TransferLine(Work work, uint64_t total);

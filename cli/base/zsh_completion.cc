@@ -22,7 +22,7 @@ std::string Escaped(const std::string& text) {
 std::string Value(const Option& option) {
   const std::string value = option.IsPositional() ? option.Name() : option.value_name;
   std::string how;
-  if (value == "FILE") how = "_files";
+  if (value == "FILE" || value == "IMAGE") how = "_files";
   if (value == "DIR") how = "_files -/";
   if (const auto choices = ChoicesOf(option); !choices.empty()) {
     how = absl::StrCat("(", absl::StrJoin(choices, " "), ")");

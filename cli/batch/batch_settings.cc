@@ -42,11 +42,12 @@ std::string TypedCommand(const pb::Spec& spec) {
   return absl::StrJoin(words, " ");
 }
 
-// The terms of sharing have lines of their own.
+// The terms of sharing and of software have lines of their own.
 std::string TypedLimits(const pb::Spec& spec) {
   std::vector<std::string> options;
   for (const client::Term& term : client::AllTerms()) {
-    if (term.revision != kRevisionSharing) options.push_back(client::TypedTerm(term, spec));
+    if (term.revision != kRevisionSharing && term.revision != kRevisionSoftware)
+      options.push_back(client::TypedTerm(term, spec));
   }
   std::erase(options, "");
   return absl::StrJoin(options, " ");
@@ -65,6 +66,8 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   std::string directory = spec.argv().empty() ? "" : spec.cwd();
   if (directory.size() > 1 && directory.back() == '/') directory.pop_back();
   add("directory:", directory);
+  add("software:", spec.software().folder());
+  add("container:", spec.software().image());
   if (!spec.handler().empty()) add("limits:", TypedLimits(spec));
   return lines;
 }

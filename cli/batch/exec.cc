@@ -54,8 +54,8 @@ constexpr char kAboutExec[] =
     "directory and "
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
     "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
-    "worker's own Slurm job and GPUs replace those of the caller. The "
-    "output appears when it has ended.\n\n"
+    "worker's own Slurm job and GPUs replace those of the caller. With --software or --container, "
+    "it lacks the variables that select other software. The output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
 
@@ -129,8 +129,11 @@ absl::Status RefuseLargeVariables(const pb::Spec& spec) {
 // The variables of --env come last, so that they win.
 void AddCallerVariables(pb::Spec& spec) {
   const auto typed = std::exchange(*spec.mutable_env(), {});
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::optional<std::string> sent = VariableForTask(*entry);
+  std::vector<std::string> all;
+  for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
+  for (const std::string& entry : all) {
+    std::optional<std::string> sent = VariableForTask(entry);
+    if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);
     if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
     spec.add_env(*sent);
     if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
@@ -233,7 +236,8 @@ class Execution {
     WarnOfLargestSize(*cluster_, spec_);
     (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
     FileSender sender(**writer, spec_);
-    absl::Status added = spec_.has_files() ? sender.SendCommon(files.common) : absl::OkStatus();
+    absl::Status added = sender.SendSoftware(std::move(files.software));
+    if (added.ok() && spec_.has_files()) added = sender.SendCommon(files.common);
     if (added.ok()) added = sender.Add({.payload = payload, .block = std::move(files.block)});
     if (added.ok()) added = sender.Flush();
     if (added.ok()) added = (*writer)->Seal();
@@ -265,6 +269,7 @@ class Execution {
           followed->failures.AdviceAboutUser(cluster_->Status(batch_).value_or(pb::CommandReply()));
       if (!advice.empty()) Say(advice);
     }
+    if (followed->failures.lacked_module() && !spec_.has_software()) Say(kModuleAdvice);
     if (result_.has_value() && followed->missing == 0) {
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }
@@ -358,7 +363,7 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   std::vector<std::string> paths = options.batch.files.sent;
   if (options.files.script) {
     paths.push_back(client::RealPath(".", line.command[0]));
-  } else if (spec.has_files() && !ProgramToSend(line.command[0]).empty()) {
+  } else if (spec.has_files() && !ProgramToSend(line.command[0], spec).empty()) {
     paths.push_back(line.command[0]);
   }
   const InputUse use{
@@ -371,6 +376,7 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   if (!check.ok()) return check.status();
   absl::Status fresh = spec.has_files() ? absl::OkStatus() : check->CheckTask(spec, payload, 1);
   for (const std::string& path : paths) fresh.Update(check->CheckSent(spec, spec.cwd(), path));
+  fresh.Update(check->CheckSoftware(spec));
   if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
   spec.clear_files();  // ReadExecFiles writes them.
   return fresh;

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/os/process.h"
 
@@ -58,7 +59,7 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
     spec.mutable_files()->clear_sent();  // All of them are common, also those with braces.
     if (absl::Status fits = TakeCommonPaths(spec).status(); !fits.ok()) return fits;
     common = std::move(paths.sent);
-    if (!options.script && !ProgramToSend(words[0]).empty()) {
+    if (!options.script && !ProgramToSend(words[0], spec).empty()) {
       if (absl::Status runs = CheckSentProgram(spec, words[0]); !runs.ok()) return runs;
       common.push_back(words[0]);
     }
@@ -79,6 +80,7 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
   const absl::Status hashed =
       HashCommonFiles(common, spec, files.common, options.script ? &script : nullptr);
   if (!hashed.ok()) return hashed;
+  if (absl::Status packed = PackWithProgress(spec, files.software); !packed.ok()) return packed;
   if (!options.sends_stdin) return files;
   absl::StatusOr<std::string> block = ReadWholeStdin();
   if (!block.ok()) return block.status();

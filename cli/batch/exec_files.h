@@ -24,6 +24,7 @@ struct ExecFileOptions {
 
 struct ExecFiles {
   Parcel common;
+  Parcel software;
   std::optional<std::string> block;
 };
 

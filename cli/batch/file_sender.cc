@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
+#include "cli/base/software.h"
 #include "cli/output/follow.h"
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
@@ -90,6 +91,18 @@ FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
       store_(writer.cluster(), writer.batch(), std::bind_front(&FileSender::OnNews, this),
              std::bind_front(SayOutage, writer.batch(), "the sink")),
       group_bytes_(kFirstGroupBytes) {}
+
+absl::Status FileSender::SendSoftware(Parcel software) {
+  if (!spec_.software().has_files()) return absl::OkStatus();
+  absl::Status sent = store_.Connect();
+  if (sent.ok() && software.items().empty()) sent = NameList(spec_.software().files(), software);
+  const Shipment shipment{pb::Hold::COMMON, 0, &software};
+  if (sent.ok()) sent = Upload({&shipment, 1}, TransferLine::Work::kSendingSoftware);
+  if (absl::IsAborted(sent)) return absl::InvalidArgumentError(sent.message());
+  if (!absl::IsResourceExhausted(sent)) return sent;
+  return {sent.code(), absl::StrCat("cannot send the software ", PathText(SoftwareOf(spec_)), ": ",
+                                    sent.message())};
+}
 
 absl::Status FileSender::SendCommon(const Parcel& common) {
   const Shipment shipment{pb::Hold::COMMON, 0, &common};
@@ -233,10 +246,10 @@ absl::Status FileSender::Send(std::span<const Waiting> tasks) {
   return Upload(shipments);
 }
 
-absl::Status FileSender::Upload(std::span<const Shipment> shipments) {
+absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLine::Work work) {
   uint64_t bytes = 0;
   for (const Shipment& shipment : shipments) bytes += shipment.parcel->bytes();
-  line_.emplace(TransferLine::Work::kSending, bytes);
+  line_.emplace(work, bytes);
   const absl::StatusOr<uint64_t> room = store_.Upload(shipments);
   line_.reset();
   full_since_.reset();
@@ -262,7 +275,8 @@ absl::Status FileSender::Name(const pb::Content& content, Parcel& parcel) {
 }
 
 absl::Status FileSender::FilesAreGone() const {
-  const bool can_resend = spec_.files().scratch() && !spec_.files().has_blocks();
+  const bool can_resend =
+      (spec_.files().scratch() || spec_.software().has_files()) && !spec_.files().has_blocks();
   return absl::InvalidArgumentError(
       absl::StrCat("the sink has deleted the files of batch ", spec_.retry_of(), " to make room; ",
                    can_resend ? "to send them again, add --resend" : "submit the tasks again"));

@@ -36,7 +36,10 @@ class FileSender {
   // The writer and the spec outlive it.
   FileSender(client::BatchWriter& writer, const pb::Spec& spec);
 
-  // Call one of these two first. The second one is for the spec of an earlier batch.
+  // Sends the spec's software, if it has any. The parcel is empty for that of an earlier batch.
+  absl::Status SendSoftware(Parcel software);
+  // Call one of these two before the first task. The second one is for the spec of an earlier
+  // batch.
   absl::Status SendCommon(const Parcel& common);
   absl::Status HoldCommonAgain();
 
@@ -71,7 +74,8 @@ class FileSender {
   absl::Status Enqueue(Waiting waiting);
   absl::Status SendAlone(Waiting& waiting, bool may_have_changed);
   absl::Status Send(std::span<const Waiting> tasks);
-  absl::Status Upload(std::span<const Shipment> shipments);
+  absl::Status Upload(std::span<const Shipment> shipments,
+                      TransferLine::Work work = TransferLine::Work::kSending);
   absl::Status NameList(const pb::Content& list, Parcel& parcel);
   absl::Status Name(const pb::Content& content, Parcel& parcel);
   absl::Status FilesAreGone() const;

@@ -64,7 +64,8 @@ std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
 void NoteOtherProgram(client::Cluster& cluster, const pb::Spec& spec) {
   const char* own_path = std::getenv("PATH");
   const auto is_path = [](const std::string& entry) { return entry.starts_with("PATH="); };
-  if (own_path == nullptr || std::ranges::any_of(spec.env(), is_path)) return;
+  if (own_path == nullptr || spec.has_software() || std::ranges::any_of(spec.env(), is_path))
+    return;
   std::map<std::string, std::string> folders;  // by the name of the program
   for (const std::string& name : PossiblePrograms(spec)) {
     const std::string folder = FolderOfProgram(name, own_path);

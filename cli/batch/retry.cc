@@ -19,6 +19,7 @@
 #include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
+#include "cli/base/software.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/earlier_batch.h"
 #include "cli/batch/file_sender.h"
@@ -185,15 +186,21 @@ int AwaitLeftOut(client::Cluster& cluster, const client::Family& before, uint32_
 }
 
 // The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
-// values that the worker sets for a new need.
+// values that the worker sets for a new need, or defeat new software.
 //
 // The Python package ties a batch to one version of its function's file. A retry often follows a
 // correction of that file.
-void DropStaleVariables(const pb::Needs& before, pb::Spec& spec) {
+void DropStaleVariables(const pb::Spec& before, pb::Spec& spec) {
   const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
-  for (const std::string& each : std::exchange(*spec.mutable_env(), {})) {
-    if (is_exec && IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before)) continue;
-    if (!each.starts_with("FANMILL_FUNCTION_FILE=")) spec.add_env(each);
+  const bool has_new_software = SoftwareOf(spec) != SoftwareOf(before);
+  const std::vector<std::string> all(spec.env().begin(), spec.env().end());
+  spec.clear_env();
+  for (const std::string& each : all) {
+    if (is_exec && IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before.needs()))
+      continue;
+    const std::optional<std::string> kept =
+        is_exec && has_new_software ? VariableWithSoftware(each, spec.software(), all) : each;
+    if (kept.has_value() && !each.starts_with("FANMILL_FUNCTION_FILE=")) spec.add_env(*kept);
   }
 }
 
@@ -205,7 +212,7 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   }
   spec.clear_hold();
   if (settings.terms.contains("--name")) spec.clear_name();  // The new one may be empty.
-  const pb::Needs before = spec.needs();
+  const pb::Spec before = spec;
   const uint32_t limit = spec.max_running();
   client::BatchTerms variables;  // They come last, so that none of them is dropped.
   variables.insert(settings.terms.extract("--env"));
@@ -218,6 +225,7 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   if (spec.limit_of() == 0) spec.set_limit_of(spec.retry_of());  // R163
   if (limit == 0 || spec.max_running() != limit) spec.clear_limit_of();
   DropStaleVariables(before, spec);
+  if (SoftwareOf(spec) != SoftwareOf(before)) ExcludeSoftware(spec);
   if (absl::Status fits = client::WriteTerms(variables, spec); !fits.ok()) return fits;
   return settings.terms.contains("--cwd") ? CheckDirectory(spec) : absl::OkStatus();
 }
@@ -295,11 +303,14 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
       KeepOrder(cluster, family.batches.at(earlier.batch), inherited, numbers, spec);
   if (!stages.ok()) return Complain(stages.status());
   const RangeSet chosen = earlier.numbers.PositionsOf(numbers);
-  Parcel common;
+  RetryParcels parcels;
   absl::Status prepared = AddNumbers(numbers, options, spec);
   if (prepared.ok()) prepared = CheckRetryInputs(cluster, earlier, chosen, *stages, spec);
   if (prepared.ok())
-    prepared = PrepareFiles(cluster, earlier, chosen, *stages, options.resend, spec, common);
+    prepared = PrepareFiles(cluster, earlier, chosen, *stages, options.resend, spec, parcels);
+  const client::BatchTerms& typed = options.settings.terms;
+  if (prepared.ok() && (typed.contains("--software") || typed.contains("--container")))
+    prepared = PackWithProgress(spec, parcels.software);
   if (!prepared.ok()) return Complain(prepared);
   client::ValueReader values(cluster, earlier.batch);
   if (options.settings.dry_run) return PrintRetryCommands(earlier, chosen, values);
@@ -320,9 +331,9 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
       return sender.AddAgain({payload, cost, earlier.numbers.NumberOf(task)},
                              values.AttachmentOf(task), options.resend);
     };
-    absl::Status added;
-    if (spec.has_files())
-      added = options.resend ? sender.SendCommon(common) : sender.HoldCommonAgain();
+    absl::Status added = sender.SendSoftware(parcels.software);
+    if (added.ok() && spec.has_files())
+      added = options.resend ? sender.SendCommon(parcels.common) : sender.HoldCommonAgain();
     if (added.ok()) added = ForEachPayload(chosen, values, add);
     return added.ok() ? sender.Flush() : added;
   };
@@ -411,7 +422,8 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
                  "drop the --after, --after-any and --after-each of the old batch");
   retry->option_group = kFileOptions;
   retry->AddFlag("--resend", options->resend,
-                 "send the files as they are now, instead of using those that the old batch sent");
+                 "send the files and the software as they are now, instead of using those that the "
+                 "old batch sent");
   options->waiting.AddTo(*retry);
   retry->run = [&line, options] { return Retry(line.cluster, *options); };
 }

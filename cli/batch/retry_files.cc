@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/software.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/input_check.h"
@@ -50,10 +51,12 @@ class RetryFiles {
   // Hashes the common files as they are now, and names them in the spec.
   absl::Status ReadCommon(Parcel& parcel);
 
+  // Unchanged software goes into the parcel, because the sink may have deleted it.
+  void CompareSoftware(Parcel& parcel);
   absl::Status CompareCommon();
   absl::Status CompareTask(const std::string& payload, uint64_t number,
                            const std::string& attachment);
-  // Names the paths that those two have found changed, deleted or new.
+  // Names the paths that those three have found changed, deleted or new.
   // Returns an error instead if a later retry of an earlier stage may have made the change.
   absl::Status ReportChanges(uint32_t earlier_retry) const;
 
@@ -107,6 +110,16 @@ absl::Status RetryFiles::ReadCommon(Parcel& parcel) {
     parcel.AddNames(*std::move(names));
   }
   return HashCommonFiles(paths, spec_, parcel, &script);
+}
+
+void RetryFiles::CompareSoftware(Parcel& parcel) {
+  if (!spec_.software().has_files() || access(spec_.cwd().c_str(), X_OK) != 0) return;
+  pb::Spec now = spec_;
+  if (PackWithProgress(now, parcel).ok() &&
+      AreEqual(now.software().files(), spec_.software().files()))
+    return;
+  parcel = {};
+  changed_.push_back(SoftwareOf(spec_));
 }
 
 absl::Status RetryFiles::CompareCommon() {
@@ -203,7 +216,7 @@ absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earl
       !files.sent().empty() || !files.common_paths().empty() || !files.piped_file().empty();
   absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
   if (!check.ok()) return check.status();
-  absl::Status fresh;
+  absl::Status fresh = check->CheckSoftware(spec);
   for (const std::string& path : {files.piped_file(), files.part_file(), files.script_path()}) {
     fresh.Update(check->CheckSent(spec, ".", path));
   }
@@ -222,13 +235,19 @@ absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earl
 
 absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
                           const RangeSet& chosen, const EarlierStages& stages, bool resends,
-                          pb::Spec& spec, Parcel& common) {
-  if (!spec.has_files()) return absl::OkStatus();
+                          pb::Spec& spec, RetryParcels& parcels) {
+  if (!spec.has_files() && !spec.software().has_files()) return absl::OkStatus();
   RetryFiles files(cluster, spec);
   if (absl::Status opened = files.Open(); !opened.ok()) return opened;
   absl::Status piped = CheckPipedFile(spec, resends || stages.newest_retry > earlier.batch);
   if (!piped.ok()) return piped;
-  if (resends) return files.ReadCommon(common);
+  if (resends) {
+    const absl::Status read =
+        spec.has_files() ? files.ReadCommon(parcels.common) : absl::OkStatus();
+    return read.ok() && spec.software().has_files() ? PackWithProgress(spec, parcels.software)
+                                                    : read;
+  }
+  files.CompareSoftware(parcels.software);
   absl::Status compared = files.CompareCommon();
   if (compared.ok() && !spec.files().sent().empty()) {
     client::ValueReader values(cluster, earlier.batch);

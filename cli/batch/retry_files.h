@@ -13,10 +13,16 @@ namespace fanmill::cli {
 absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earlier,
                               const RangeSet& chosen, const EarlierStages& stages, pb::Spec spec);
 
-// Reads the common files for --resend. Without that option, it names the files that have changed.
+struct RetryParcels {
+  Parcel common;
+  Parcel software;  // empty: only the store has it
+};
+
+// Reads the common files and the old batch's software for --resend. Without that option, it names
+// the files that have changed.
 absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
                           const RangeSet& chosen, const EarlierStages& stages, bool resends,
-                          pb::Spec& spec, Parcel& common);
+                          pb::Spec& spec, RetryParcels& parcels);
 
 }  // namespace fanmill::cli
 

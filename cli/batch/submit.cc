@@ -14,6 +14,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
+#include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/measured_times.h"
@@ -111,7 +112,7 @@ absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
 // leaves no batch behind.
 absl::Status CheckInputs(const BatchOptions& batch, pb::Spec spec,
                          const std::vector<std::string>& common, client::InputCheck& check) {
-  absl::Status fresh;
+  absl::Status fresh = check.CheckSoftware(spec);
   for (const std::string& path : common) fresh.Update(check.CheckSent(spec, spec.cwd(), path));
   if (!check.ChecksTasks(spec) || batch.ReadsStdin() || !HasValuesAtHand(batch)) return fresh;
   spec.clear_names();
@@ -143,6 +144,8 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   absl::Status read =
       paths.ok() ? CheckInputs(submit.batch, *spec, *paths, *check) : paths.status();
   if (read.ok()) read = HashCommonFiles(*paths, *spec, common);
+  Parcel software;
+  if (read.ok()) read = PackWithProgress(*spec, software);
   if (!read.ok()) return Complain(read);
   if (const std::string notice = check->Notice(*spec); !notice.empty()) Say(notice);
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
@@ -160,7 +163,8 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
       });
     }
     FileSender sender(writer, *spec);
-    absl::Status added = spec->has_files() ? sender.SendCommon(common) : absl::OkStatus();
+    absl::Status added = sender.SendSoftware(software);
+    if (added.ok() && spec->has_files()) added = sender.SendCommon(common);
     if (added.ok()) added = sender.AddAll(*source, interrupted, values);
     if (added.ok() && writer.added() == 0) PrintNoTasks(submit.batch, *source);
     return added;

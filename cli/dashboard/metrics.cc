@@ -100,7 +100,7 @@ void AddDetails(const View& view, std::string& text) {
     const std::string number = std::to_string(id);
     time.Add({{"batch", number}, {"cause", "run"}}, InSeconds(batch.report->run_us));
     for (size_t cause = 0; cause < kCauses; ++cause) {
-      if (static_cast<Cause>(cause) == Cause::kFiles && !batch.report->has_files) continue;
+      if (!batch.report->Lists(static_cast<Cause>(cause))) continue;
       time.Add({{"batch", number}, {"cause", CauseName(static_cast<Cause>(cause))}},
                InSeconds(batch.report->lost_us[cause]));
     }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/software.h"
 #include "cli/base/stdout.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
@@ -80,6 +81,11 @@ absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
 int DryRun(TaskSource& source, pb::Spec spec) {
   WatchSignals();
   absl::Status printed = PrintCommonFiles(spec);
+  if (printed.ok() && spec.has_software()) {
+    printed =
+        WriteStdout(absl::StrCat(spec.software().image().empty() ? "# software: " : "# container: ",
+                                 PathText(SoftwareOf(spec)), "\n"));
+  }
   if (printed.ok()) printed = PrintCommands(source, spec);
   if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;  // as quietly as any filter
   return printed.ok() ? kExitOk : Complain(printed);

@@ -1,6 +1,6 @@
 # `fanmill run` and `fanmill continue` on this machine: the nodes of all roles in one process.
 add_library(fanmill_run STATIC block_feeder.cc
-            continue.cc earlier_outputs.cc embedded_cluster.cc failed_tasks.cc
+            continue.cc earlier_outputs.cc embedded_cluster.cc failed_tasks.cc find_program.cc
             halt.cc kept_run.cc kept_values.cc local_worker.cc output_room.cc printed_outputs.cc
             reopened_batch.cc resume_hint.cc run.cc run_choice.cc run_facts.cc run_files.cc run_input.cc
             run_on_hosts.cc run_options.cc run_progress.cc run_state.cc

@@ -158,6 +158,7 @@ class LocalCarrier final : public Carrier {
   // The same file serves a cluster, so the choice among workers is no error here.
   void SetCommon(FileSets common, pb::Spec& spec) override {
     batch_.common = std::move(common);
+    if (spec.has_software()) spec.mutable_software()->clear_files();  // It serves in place.
     if (!spec.has_needs()) return;
     spec.mutable_needs()->clear_on();
     spec.mutable_needs()->clear_not_on();

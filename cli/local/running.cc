@@ -19,17 +19,16 @@
 #include "cli/base/progress.h"
 #include "cli/base/stdout.h"
 #include "cli/input/dry_run.h"
+#include "cli/local/find_program.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_choice.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
-#include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
-#include "worker/process/spawn.h"
 
 namespace fanmill::cli {
 namespace {
@@ -46,26 +45,6 @@ constexpr Duration kLastWordsMax = Seconds(2);
 // A stopped run whose tasks have all ended waits this long for the end of its batch.
 constexpr Duration kEndPatience = Seconds(10);
 constexpr size_t kPathShownBytes = 300;
-
-// Better now than once for each task.
-absl::Status FindProgram(const pb::Spec& spec) {
-  std::optional<std::string> program;
-  if (spec.handler() == "exec") program = Template(RecipeOf(spec)).program();
-  if (spec.handler() == kToolHandler && !spec.shell()) program = spec.argv(0);
-  if (!program.has_value()) return absl::OkStatus();
-  std::string search = std::getenv("PATH") == nullptr ? kDefaultSearchPath : std::getenv("PATH");
-  for (const std::string& variable : spec.env()) {
-    if (variable.starts_with("PATH=")) search = variable.substr(5);
-  }
-  const Resolved resolved = Resolve(*program, search, spec.cwd());
-  if (resolved.failure.error == ENOENT) {
-    const std::string advice = BashFunctionAdvice(*program, OwnEnvironment());
-    if (!advice.empty()) return absl::InvalidArgumentError(advice);
-  }
-  const SpawnFailure failure =
-      resolved.failure.error == 0 ? CheckInterpreter(resolved.path) : resolved.failure;
-  return failure.error == 0 ? absl::OkStatus() : absl::InvalidArgumentError(failure.text);
-}
 
 // What tasks write straight to a terminal is not kept apart from a line that is drawn there.
 Progress::Style StyleOf(const RunOptions& options) {

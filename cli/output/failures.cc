@@ -178,6 +178,11 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
                       WithItemsText(cause.Items()));
 }
 
+bool NamesMissingModule(const std::string& text) {
+  return text.find("ModuleNotFoundError") != text.npos ||
+         text.find(": No module named ") != text.npos;
+}
+
 bool Failures::Wants(const client::Result& result) const {
   return shown_ < kFailuresShownMax ||
          (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
@@ -193,6 +198,9 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
                    const std::string& host) {
   if (!Wants(result)) return;
   has_empty_search_ = has_empty_search_ || IsEmptySearch(result, command);
+  // pytest prints its errors to stdout.
+  lacked_module_ =
+      lacked_module_ || NamesMissingModule(result.error_line + result.err + result.out);
   if (LackedAccess(result)) denying_workers_.insert(result.worker);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);

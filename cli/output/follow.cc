@@ -21,6 +21,7 @@
 #include "lib/client/details_reader.h"
 #include "lib/client/outage.h"
 #include "lib/client/status.h"
+#include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
@@ -316,6 +317,10 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
+  if (!is_local && followed->failures.lacked_module() && followed->user_advice.empty()) {
+    const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
+    if (spec.ok() && !spec->has_software()) followed->user_advice = kModuleAdvice;
+  }
   if (followed->can_retry) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
     // A batch that has succeeded may lack tasks, but it has none to retry.

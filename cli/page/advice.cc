@@ -38,6 +38,7 @@ Html RemedyFor(const BatchView& batch, Cause cause) {
   if (cause == Cause::kWaiting) return "A faster supply of tasks would have helped";
   if (cause == Cause::kBackingOff) return "A shorter delay before retries would have helped";
   if (cause == Cause::kFiles) return "Smaller files or a faster network would have helped";
+  if (cause == Cause::kSoftware) return "Hosts with the software in their caches would have helped";
   if (cause == Cause::kPaused) return "A shorter pause would have helped";
   if (cause == Cause::kOtherBatch) return "Slots of its own would have helped";
   return batch.was_delayed ? "A shorter <code>--delay</code> would have helped"

@@ -178,8 +178,8 @@ double Work(const BatchView& batch, Change change) {
     double run_s = InSeconds(worker.timing.run_us);
     if (change != Change::kNoFailures) run_s += LostSeconds(lost, Cause::kRetrying);
     work_s += run_s / (change == Change::kEvenWorkers ? worker.slowness : 1);
-    for (const Cause gap :
-         {Cause::kTransferring, Cause::kHandling, Cause::kWaiting, Cause::kFiles}) {
+    for (const Cause gap : {Cause::kTransferring, Cause::kHandling, Cause::kWaiting, Cause::kFiles,
+                            Cause::kSoftware}) {
       work_s += LostSeconds(lost, gap);
     }
   }
@@ -241,7 +241,7 @@ std::optional<Starvation> StarvationOf(const BatchView& batch) {
   Starvation most{Cause::kTransferring, lost_us(Cause::kTransferring) + lost_us(Cause::kHandling)};
   for (const Cause cause :
        {Cause::kWaiting, Cause::kBackingOff, Cause::kPaused, Cause::kOtherBatch, Cause::kLimited,
-        Cause::kUnfit, Cause::kReserved, Cause::kBlocked, Cause::kFiles}) {
+        Cause::kUnfit, Cause::kReserved, Cause::kBlocked, Cause::kFiles, Cause::kSoftware}) {
     if (lost_us(cause) > most.lost_us) most = {cause, lost_us(cause)};
   }
   if (InSeconds(most.lost_us) <= kStarvedFrom * InSeconds(batch.timing.capacity_us))

@@ -8,7 +8,8 @@ target_include_directories(fanmill_pipeline_toml SYSTEM PRIVATE ${TOML_INCLUDE_D
 
 add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/file_version.cc graph/globs.cc
             graph/graph.cc graph/inputs.cc graph/linked_folders.cc graph/name_index.cc graph/project.cc
-            graph/record.cc graph/reuse.cc graph/row_log.cc graph/timing.cc graph/versions.cc)
+            graph/record.cc graph/reuse.cc graph/row_log.cc graph/software_versions.cc graph/timing.cc
+            graph/versions.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
 add_subdirectory(views)

@@ -93,6 +93,8 @@ std::string ReasonText(const Step& step, bool has_others) {
       Printable(step.reason.detail, kDetailBytesMax) + (has_others ? " and others" : "");
   if (word == "always") return "always, because it returns no file";
   if (word == "command") return "command changed";
+  if (word == "software")
+    return step.reason.detail.empty() ? "software removed" : "software changed: " + detail;
   if (step.reason.detail.empty()) return word;
   if (word == "after") return "after " + detail;
   if (word == "output") return "output changed or missing: " + detail;

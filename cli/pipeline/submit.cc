@@ -56,6 +56,10 @@ absl::Status PrepareRun(const Request& request) {
   if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
   const auto cluster = Reach(request.state, order, client::Options().patience);
   status = cluster.status();
+  for (const Settings& settings : (*project)->pipeline.settings) {
+    if (status.ok() && settings.spec.has_software())
+      status = (*cluster)->Require(kRevisionSoftware, "the keys 'software' and 'container'");
+  }
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))
     status = CancelLogged(**cluster, folder);
   if (!status.ok()) return status;

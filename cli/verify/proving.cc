@@ -29,8 +29,9 @@ void Proving::Take(File file, const Row& row) {
   }
   if (file == File::kManifest && !manifest_rows_.batches().contains(row.batch)) {
     pb::ManifestRecord first;
-    has_files_ |= first.ParseFromArray(row.bytes.data(), static_cast<int>(row.bytes.size())) &&
-                  first.opened().spec().has_files();
+    has_files_ |=
+        first.ParseFromArray(row.bytes.data(), static_cast<int>(row.bytes.size())) &&
+        (first.opened().spec().has_files() || first.opened().spec().software().has_files());
   }
   if (!RowsOf(file).Take(row, findings_)) return;
   switch (file) {

@@ -100,6 +100,13 @@ absl::Status InputCheck::CheckSent(const pb::Spec& spec, const std::string& fold
   return Check(spec, RealPath(folder, path), Use::kSent);
 }
 
+absl::Status InputCheck::CheckSoftware(const pb::Spec& spec) const {
+  const std::string& image = spec.software().image();
+  pb::Spec unfiltered;  // The spec excludes its software from the sent folders.
+  unfiltered.set_cwd(spec.cwd());
+  return CheckSent(unfiltered, "/", image.starts_with('/') ? image : spec.software().folder());
+}
+
 absl::Status InputCheck::CheckValues(const pb::Spec& spec, const std::string& path) const {
   return path.empty() ? absl::OkStatus() : Check(spec, RealPath(".", path), Use::kValues);
 }

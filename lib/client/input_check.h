@@ -31,6 +31,7 @@ class InputCheck {
   // Checks a file or a folder that the submitter reads.
   absl::Status CheckSent(const pb::Spec& spec, const std::string& folder,
                          const std::string& path) const;
+  absl::Status CheckSoftware(const pb::Spec& spec) const;
   // Checks the task's own paths of --send, or the files that it names in the shared folder.
   absl::Status CheckTask(const pb::Spec& spec, std::string_view payload, uint64_t number);
   bool ChecksTasks(const pb::Spec& spec) const;

@@ -43,6 +43,12 @@ std::string AbsolutePathOf(const std::string& typed) {
 
 }  // namespace
 
+bool IsImagePath(const std::string& word, const std::string& folder) {
+  return (word.ends_with(".sif") && word.find("://") == word.npos) || word.starts_with('/') ||
+         word.starts_with('.') || word.ends_with('/') ||
+         access(absl::StrCat(folder, "/", word, "/.singularity.d").c_str(), F_OK) == 0;
+}
+
 template <typename... Parts>
 void TermWriter::Fail(const Parts&... parts) {
   if (error_.empty()) error_ = absl::StrCat(parts...);
@@ -165,9 +171,8 @@ void TermWriter::WriteEnvironment(pb::Spec& spec) {
 // An absolute path that is missing here may be a folder of the hosts.
 void TermWriter::WriteImage(pb::Spec& spec) {
   const std::string& word = value();
-  const bool is_file = word.ends_with(".sif") && word.find("://") == word.npos;
-  const bool is_path = is_file || word.starts_with('/') || word.starts_with('.') ||
-                       word.ends_with('/') || access((word + "/.singularity.d").c_str(), F_OK) == 0;
+  const bool is_file = word.ends_with(".sif");
+  const bool is_path = IsImagePath(word, ".");
   ReplaceSoftware(spec).set_image(is_path ? AbsolutePathOf(word) : word);
   if (word.empty() || word.starts_with('-') || word.size() >= PATH_MAX ||
       std::ranges::any_of(word, absl::ascii_iscntrl)) {

@@ -11,6 +11,9 @@
 
 namespace fanmill::client {
 
+// Returns true if the value of --container is a path from `folder`, and false if it is a name.
+bool IsImagePath(const std::string& word, const std::string& folder);
+
 class TermWriter {
  public:
   TermWriter(const Term& term, const std::vector<std::string>& values, OptionName name)

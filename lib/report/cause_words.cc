@@ -33,6 +33,8 @@ constexpr CauseWords kCauseWords[kCauses] = {
      ""},
     {Cause::kFiles, "files", "waiting for files", "waiting for files", "files",
      "the files of a task had not arrived yet"},
+    {Cause::kSoftware, "software", "waiting for software", "waiting for software", "software",
+     "a host fetches and unpacks it once, and keeps it for later batches"},
 };
 static_assert(std::ranges::is_sorted(kCauseWords, {}, &CauseWords::cause),
               "Each cause needs a row, in the order of the enum.");

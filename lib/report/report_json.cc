@@ -25,7 +25,7 @@ Json SecondsOrNull(const std::optional<uint64_t>& us) {
 Json LostJson(const TimingReport& report, const LostTime& lost) {
   Json json = Json::object();
   for (size_t i = 0; i < kCauses; ++i) {
-    if (static_cast<Cause>(i) == Cause::kFiles && !report.has_files) continue;
+    if (!report.Lists(static_cast<Cause>(i))) continue;
     json[std::string(CauseName(static_cast<Cause>(i)))] = InSeconds(lost[i]);
   }
   return json;

@@ -76,7 +76,9 @@ void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources
     sources.other_owners[other.owner()] += other.us();
   Lost(sources.accounted_us, Cause::kBackingOff) += account.backing_off_us();
   const uint64_t files_us = std::min(account.files_us(), account.transferring_us());  // R182
-  Lost(sources.accounted_us, Cause::kFiles) += files_us;
+  const uint64_t software_us = std::min(account.software_us(), files_us);             // R209
+  Lost(sources.accounted_us, Cause::kSoftware) += software_us;
+  Lost(sources.accounted_us, Cause::kFiles) += files_us - software_us;
   Lost(sources.accounted_us, Cause::kTransferring) += account.transferring_us() - files_us;
   AddFileBytes(account.file_bytes(), sources.file_bytes);
   Lost(sources.accounted_us, Cause::kOtherBatch) += account.other_us();
@@ -120,10 +122,11 @@ uint64_t OfferedMost(const Sources& sources, const pb::BatchSummary& summary) {
 // Takes what is more than the slots had off what was lost, first where a batch's ends lie.
 void CutTo(uint64_t offered_us, WorkerTiming& timing) {
   uint64_t capacity_us = timing.run_us + Sum(timing.lost_us);
-  for (const Cause cause : {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring,
-                            Cause::kStarting, Cause::kDraining, Cause::kPaused, Cause::kBlocked,
-                            Cause::kReserved, Cause::kLimited, Cause::kUnfit, Cause::kOtherBatch,
-                            Cause::kFiles, Cause::kHandling, Cause::kStopped, Cause::kRetrying}) {
+  for (const Cause cause :
+       {Cause::kTail, Cause::kWaiting, Cause::kBackingOff, Cause::kTransferring, Cause::kStarting,
+        Cause::kDraining, Cause::kPaused, Cause::kBlocked, Cause::kReserved, Cause::kLimited,
+        Cause::kUnfit, Cause::kOtherBatch, Cause::kFiles, Cause::kSoftware, Cause::kHandling,
+        Cause::kStopped, Cause::kRetrying}) {
     if (capacity_us <= offered_us) return;
     const uint64_t cut = std::min(Lost(timing.lost_us, cause), capacity_us - offered_us);
     Lost(timing.lost_us, cause) -= cut;

@@ -48,8 +48,9 @@ enum class Cause {
   kReserved,    // the worker was being emptied for a wider task
   kBlocked,     // all waiting tasks waited for --after-each
   kFiles,       // a task had the slot, and waited for its files. R182
+  kSoftware,    // it waited for its environment or image. R209
 };
-inline constexpr size_t kCauses = 16;
+inline constexpr size_t kCauses = 17;
 using LostTime = std::array<uint64_t, kCauses>;  // microseconds, by cause
 
 // As in JSON: "starting", "waiting", ...
@@ -97,6 +98,12 @@ struct OrderAdvice {
 };
 
 struct TimingReport {
+  // Returns false for a cause that JSON and metrics leave out of this report.
+  bool Lists(Cause cause) const {
+    if (cause == Cause::kSoftware) return lost_us[static_cast<size_t>(cause)] > 0;
+    return cause != Cause::kFiles || has_files;
+  }
+
   uint32_t batch = 0;
   std::string name;
   std::string owner;                 // empty: unknown

@@ -7,9 +7,11 @@
 #include <optional>
 #include <vector>
 
+#include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/store.h"
 #include "lib/os/file_lock.h"
+#include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -28,10 +30,16 @@ class StoreCarrier final : public Carrier {
     const absl::StatusOr<pb::Content> list = site_.Pack(spec.cwd(), common, common_);
     common_fault_ = list.status();
     if (list.ok() && list->size() > 0) *spec.mutable_files()->mutable_common() = *list;
+    if (!spec.software().has_files()) return;
+    if (common_fault_.ok()) common_fault_ = PackAgain(spec);
+    if (common_fault_.ok()) return;
+    spec.clear_software();
+    spec.mutable_files();  // The workers then read the fault from each task.
   }
 
   absl::Status Begin(client::BatchWriter& writer) override {
-    absl::Status sent = sender_.emplace(writer, *spec_).SendCommon(std::exchange(common_, {}));
+    absl::Status sent = sender_.emplace(writer, *spec_).SendSoftware(std::exchange(software_, {}));
+    if (sent.ok()) sent = sender_->SendCommon(std::exchange(common_, {}));
     if (!absl::IsInvalidArgument(sent) && !absl::IsResourceExhausted(sent)) return sent;
     common_fault_.Update(sent);
     return absl::OkStatus();
@@ -82,10 +90,19 @@ class StoreCarrier final : public Carrier {
   }
 
  private:
+  // The cache may have lost the archives since the start of the run.
+  absl::Status PackAgain(const pb::Spec& spec) {
+    pb::Software now = spec.software();
+    absl::Status packed = PackSoftware(now, software_, {.on_news = site_.Watch()});
+    if (!packed.ok() || AreEqual(now.files(), spec.software().files())) return packed;
+    return InputHasChanged(cli::SoftwareOf(spec));
+  }
+
   ClusterSite& site_;
   Delivery& delivery_;
   const pb::Spec* spec_ = nullptr;
   Parcel common_;
+  Parcel software_;
   absl::Status common_fault_;
   std::optional<cli::FileSender> sender_;
   std::optional<client::Store> store_;
@@ -113,13 +130,17 @@ absl::Status ClusterSite::Print(bool is_stderr, const std::string& text) {
   return file.get() < 0 || WriteAll(file.get(), text) ? absl::OkStatus() : DiskError(path, errno);
 }
 
+TransferWatch ClusterSite::Watch() const {
+  return [this](const TransferNews&) {
+    return phase == Phase::kRunning ? absl::OkStatus() : absl::CancelledError("");
+  };
+}
+
 absl::StatusOr<pb::Content> ClusterSite::Pack(const std::string& folder, const FileSets& sets,
                                               Parcel& parcel) {
   const absl::StatusOr<std::vector<const FileAt*>> files = MergeSets(sets);
   if (!files.ok()) return files.status();
-  const TransferWatch watch = [this](const TransferNews&) {
-    return phase == Phase::kRunning ? absl::OkStatus() : absl::CancelledError("");
-  };
+  const TransferWatch watch = Watch();
   pb::FileList list;
   for (const FileAt* file : *files) {
     std::unique_lock lock(mutex_);

@@ -29,6 +29,8 @@ class ClusterSite final : public Site {
   void Stop() override { phase = Phase::kAborted; }
   void Cancel() override { phase = std::max(phase.load(), Phase::kCancelling); }
 
+  // Returns a watch that ends the work when the run stops.
+  TransferWatch Watch() const;
   // Hashes the files and their list into the parcel. Thread-safe.
   absl::StatusOr<pb::Content> Pack(const std::string& folder, const FileSets& sets, Parcel& parcel);
 

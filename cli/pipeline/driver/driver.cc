@@ -3,11 +3,13 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <thread>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/output/failures.h"
 #include "cli/pipeline/graph/timing.h"
 #include "lib/core/limits.h"
 #include "lib/os/await_events.h"
@@ -20,6 +22,7 @@ constexpr Duration kLookForCancelEvery = Millis(50);
 constexpr Duration kSummaryPauseMin = Millis(100);
 constexpr Duration kIdleSummaryPause = Seconds(1);
 constexpr int kSummaryPausePerCost = 30;
+constexpr int kSoftwarePausePerCost = 5;
 constexpr size_t kPathsInSummaryMax = 100;
 
 template <typename Item>
@@ -93,6 +96,7 @@ bool Driver::Turn() {
   }
   OnError(project_.record.log().Flush());
   batches_.Flush();
+  CheckSoftware();
   if (!why_stopped_.ok()) return !batches_.empty();
   if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && !is_cancelled_))
     return true;
@@ -122,6 +126,7 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
   const std::shared_ptr<Flight> flight = is_new ? std::make_shared<Flight>() : std::move(adopted);
   Fill(id, *flight);
   absl::Status status = site_.Refusal(flight->task->settings);
+  if (status.ok()) status = project_.software.Check(graph_.SettingsOf(id));
   if (status.ok() && !flight->products.empty()) status = Admit(*flight);
   if (status.ok() && is_new) status = DeleteOldProducts(project_.pipeline.folder, *flight);
   if (!status.ok() && is_new)
@@ -195,9 +200,32 @@ void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
   task.end = DriverTime();
   task.start = flight.start == Duration{0} ? task.end : flight.start;
   task.run = flight.run;
+  const pb::Spec& spec = graph_.SettingsOf(flight.node).spec;
+  lacked_module_ |= !spec.has_software() && cli::NamesMissingModule(flight.cause);
   if (flight.outcome != Flight::Outcome::kOk) return graph_.Fail(flight.node, flight.cause);
+  if (head_.is_local() && spec.software().has_files()) {
+    unchecked_[flight.node] = flight.products;
+    return;
+  }
   project_.reuse.Succeed(flight.node, flight.products,
                          site_.log() != nullptr && graph_.SettingsOf(flight.node).has_scratch());
+}
+
+// A local task uses its software in place, so its success counts only if that is still the same.
+// A check looks at each file, and therefore serves all tasks that have ended since the last one.
+void Driver::CheckSoftware() {
+  const Instant began = Now();
+  if (unchecked_.empty() ||
+      (began < check_software_at_ && backlog_.has_flights() && why_stopped_.ok()))
+    return;
+  project_.software.FindChanged();
+  check_software_at_ = Now() + (Now() - began) * kSoftwarePausePerCost;
+  for (const auto& [id, products] : std::exchange(unchecked_, {})) {
+    const absl::Status same = project_.software.Check(graph_.SettingsOf(id));
+    same.ok() ? project_.reuse.Succeed(id, products, false)
+              : graph_.Fail(id, std::string(same.message()));
+  }
+  OnError(project_.record.log().Flush());
 }
 
 void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
@@ -243,10 +271,17 @@ rows::Summary Driver::Summarise() {
 rows::Summary Driver::Finish() {
   const bool is_whole = why_stopped_.ok() && !is_cancelled_;
   Words changed = is_whole && has_sent_ ? project_.versions.FindChanged() : Words();
+  if (is_whole && has_sent_)
+    std::ranges::copy(project_.software.FindChanged(), std::back_inserter(changed));
   Words leftovers = graph_.Leftovers();
   rows::Summary summary = Summarise();
   if (is_whole) OnError(project_.record.Tidy());
   for (const std::string& notice : graph_.Notices()) summary.add_notices(notice);
+  if (lacked_module_ && !head_.is_local()) {
+    summary.add_notices(
+        "a host lacks a Python module; to send your conda environment or venv, as --software does, "
+        "add software = \"DIR\" to the stage");
+  }
   summary.set_leftover_count(leftovers.size());
   for (Words* paths : {&changed, &leftovers})
     paths->resize(std::min(paths->size(), kPathsInSummaryMax));

@@ -50,6 +50,7 @@ class Driver {
   Digest TicketOf(NodeId id, const Digest& key);
   absl::Status Admit(const Flight& flight);
   void OnOutcome(const StageBatch* batch, Flight& flight);
+  void CheckSoftware();
   void OnBatchEnd(const StageBatch* batch, bool is_over);
   void ReadLargeFiles();
   void OnError(const absl::Status& why);
@@ -71,6 +72,9 @@ class Driver {
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
   Backlog backlog_{graph_, site_};
+  std::map<NodeId, FileSet> unchecked_;  // successes with software in place, and their products
+  Instant check_software_at_{};
+  bool lacked_module_ = false;
   size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;

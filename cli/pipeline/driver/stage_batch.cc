@@ -196,9 +196,10 @@ class StageBatch::Reader {
 
   // A task may not have started because the sink has lost its inputs. A new run repeats failures.
   absl::Status FailureOf(const client::Result& result) const {
-    const bool repeats =
-        (result.status == pb::NOT_STARTED && site_.log() != nullptr && spec_.has_files()) ||
-        (result.status == pb::CANCELLED && is_cancel_ours_) || spec_.group() != batch_.context_.run;
+    const bool repeats = (result.status == pb::NOT_STARTED && site_.log() != nullptr &&
+                          (spec_.has_files() || spec_.software().has_files())) ||
+                         (result.status == pb::CANCELLED && is_cancel_ours_) ||
+                         spec_.group() != batch_.context_.run;
     return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
             absl::StrReplaceAll(cli::FailureText(result), {{"its --timeout", "its timeout"}}) +
                 (result.note == pb::LACKS_FILES && !spec_.has_files()

@@ -46,6 +46,7 @@ struct Settings {
   pb::Spec spec;
   std::vector<PathPattern> excluded;  // by `exclude`, and then by .fanmillignore
   size_t own_excluded = 0;            // the number of the former
+  std::string software = {};          // the environment or the image, as the file names it
 };
 
 struct Task {

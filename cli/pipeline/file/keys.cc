@@ -1,6 +1,9 @@
 #include "cli/pipeline/file/keys.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <optional>
 #include <set>
@@ -12,8 +15,10 @@
 #include "absl/strings/str_replace.h"
 #include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
+#include "cli/base/software.h"
 #include "cli/input/similar_names.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/term_writer.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/flags/command_spec.h"
@@ -61,6 +66,8 @@ constexpr KeyRule kKeyRules[] = {
     {"jsonl", Takes::kFlag, true, Form::kToml},
     {"exclude", Takes::kTexts},
     {"env", Takes::kTexts},
+    {"software", Takes::kText},
+    {"container", Takes::kText},
     {"timeout", Takes::kScalar},
     {"grace", Takes::kScalar},
     {"retries", Takes::kScalar},
@@ -181,6 +188,9 @@ absl::Status Keys::Add(Key key) {
   }
   keys_.reserve(kUsualKeys);
   keys_.push_back(std::move(key));
+  if (const auto run = std::ranges::find(keys_, "run", &Key::name);
+      run != keys_.end() && Find("software") != nullptr)
+    cli::MoveProgramToHost(Text("software"), pipeline_.folder, run->words[0]);
   return absl::OkStatus();
 }
 
@@ -289,6 +299,7 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
                     {},
                     batch.files.excluded.size()};
   pb::Spec& spec = settings.spec;
+  if (absl::Status named = WriteSoftware(batch, settings); !named.ok()) return named;
   batch.terms["--cwd"] = {pipeline_.folder};
   batch.files.sent = {"."};  // WriteTo then reads .fanmillignore.
   absl::Status written = batch.WriteSettings(spec, batch.ExpectColumn().has_value());
@@ -299,8 +310,9 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
   spec.clear_files();
   spec.mutable_files()->set_scratch(has_scratch());
   for (const std::string& marked : std::ranges::subrange(variables, options.end())) {
-    const std::string entry = marked.substr(1);
-    if (cli::IsSetByWorker(entry, spec.needs())) continue;
+    const std::string entry =
+        cli::VariableWithSoftware(marked.substr(1), spec.software(), {}).value_or("");
+    if (entry.empty() || cli::IsSetByWorker(entry, spec.needs())) continue;
     spec.add_env(entry);
     if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
@@ -308,6 +320,20 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
   spec.set_packed(true);
   for (const char* word : {"/bin/sh", "-c", "{2}"}) spec.add_argv(word);
   return settings;
+}
+
+// The options would resolve a path from the current directory, not from the pipeline's folder.
+absl::Status Keys::WriteSoftware(cli::BatchOptions& batch, Settings& settings) const {
+  const std::string key = Find("container") != nullptr ? "container" : "software";
+  const std::string& word = settings.software = Text(key);
+  if (word.empty() || word.starts_with('/')) return absl::OkStatus();
+  const std::string path = JoinPath(pipeline_.folder, word);
+  if (key == "container" && !client::IsImagePath(word, pipeline_.folder)) return absl::OkStatus();
+  batch.terms["--" + key] = {path};
+  if (access(path.c_str(), F_OK) == 0 || errno != ENOENT) return absl::OkStatus();
+  return Fault(key, absl::StrCat(key, ": ", PathText(word),
+                                 " does not exist; create it before the run, because a stage "
+                                 "cannot supply the software of its own pipeline"));
 }
 
 // The message names its option first.

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/base/software.h"
 #include "lib/os/process.h"
 #include "lib/transfer/listing.h"
 
@@ -358,6 +359,10 @@ class FileTree::Walk {
 FileTree::FileTree(const Definition& pipeline, const Record& record)
     : pipeline_(pipeline), record_(record) {
   At(PartOf(pipeline.shown, Placeholder::Part::kLast)).is_source = true;
+  for (const Settings& settings : pipeline.settings) {
+    for (const std::string& path : cli::SoftwareBelowDirectory(settings.spec))
+      software_.insert(path);
+  }
   for (const Stage& stage : pipeline.stages) {
     std::vector<StageGlob>& globs = returns_.emplace_back();
     for (const std::string& word : stage.ties.returned) {
@@ -394,6 +399,7 @@ Words FileTree::Leftovers(const Words& candidates) {
 }
 
 std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {
+  if (IsSoftware(path)) return kNoNode;
   Entry& entry = At(path, true);
   if (entry.is_source || (entry.task != kNoNode && entry.task != task)) return entry.task;
   entry.task = task;
@@ -417,6 +423,11 @@ std::optional<NodeId> FileTree::Add(NodeId task, uint32_t stage, const FileAt& p
   if (entry.type == Type::kLink)
     links_[&entry] = PathBehindLink(product.path, product.link).value_or(product.path);
   return std::nullopt;
+}
+
+bool FileTree::IsSoftware(const std::string& path) const {
+  return std::ranges::any_of(software_,
+                             [&](const std::string& each) { return IsWithin(path, each); });
 }
 
 // A folder gets an index when its globs have wasted about as much time as the index costs.

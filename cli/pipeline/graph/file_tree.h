@@ -69,6 +69,9 @@ class FileTree {
   std::optional<NodeId> Promise(NodeId task, uint32_t stage, const std::string& path);
   std::optional<NodeId> Add(NodeId task, uint32_t stage, const FileAt& product);
 
+  // Returns true if the path belongs to the software of a stage, which is an input of all stages.
+  bool IsSoftware(const std::string& path) const;
+
   const std::vector<StageGlob>& ReturnsOf(uint32_t stage) const { return returns_[stage]; }
 
  private:
@@ -109,6 +112,7 @@ class FileTree {
   std::map<const Entry*, std::string> links_;  // the paths behind the products that are links
   std::unordered_map<std::string, Entry*> products_;  // those whose path is also their pattern
   std::map<const Entry*, Search> searches_;
+  std::set<std::string> software_;
   std::set<std::string> leftovers_;
   std::string orphan_;
 };

@@ -149,7 +149,7 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
     if (auto real = tree_.folders().RealPattern(returned[i])) returned.push_back(*std::move(real));
   }
   for (const std::string& pattern : returned) {
-    if (IsOpen(pattern)) {
+    if (IsOpen(pattern) && !tree_.IsSoftware(WithoutEscapes(pattern))) {
       inputs_.AddOpen(id, pattern);
     } else if (const auto rival = tree_.Promise(id, stage, WithoutEscapes(pattern))) {
       return pipeline_.Fault(
@@ -380,6 +380,11 @@ std::string Graph::Conflict(NodeId id, NodeId rival, const std::string& path) co
   if (rival != kNoNode) {
     return absl::StrCat(NameOf(rival), " and ", NameOf(id), " both return ", PathText(path),
                         "; give each product a name of its own");
+  }
+  if (tree_.IsSoftware(path)) {
+    return absl::StrCat(
+        NameOf(id), " returns ", PathText(path),
+        ", which is software of this pipeline; build the software in a pipeline of its own");
   }
   if (path == PartOf(pipeline_.shown, Placeholder::Part::kLast))
     return absl::StrCat(NameOf(id), " would replace ", PathText(path),

@@ -24,6 +24,17 @@ absl::Status FindStages(const Definition& pipeline, const char* option, const au
   return absl::OkStatus();
 }
 
+absl::Status ReadSoftware(Project& project) {
+  for (Settings& settings : project.pipeline.settings) {
+    if (!project.graph.dag()[ValuesOf(settings.stage)].is_wanted) continue;
+    const absl::Status read = project.software.Read(settings);
+    if (absl::IsInvalidArgument(read))
+      return project.pipeline.Fault(settings.line, std::string(read.message()));
+    if (!read.ok()) return read;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::string PathOfOwnFile(const std::string& file, const char* suffix) {
@@ -76,6 +87,7 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   const std::future<void> looked = std::async(&Versions::LookAhead, &project->versions);
   status = project->graph.Begin(until);
   looked.wait();
+  if (status.ok()) status = ReadSoftware(*project);
   if (!status.ok()) return status;
   return project;
 }

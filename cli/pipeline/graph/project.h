@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/reuse.h"
+#include "cli/pipeline/graph/software_versions.h"
 
 namespace fanmill::pipeline {
 
@@ -18,8 +19,8 @@ std::string PathOfOwnFile(const std::string& file, const char* suffix);
 absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::string& shown);
 
 struct Project {
-  // Reads the pipeline of the order from `text`, which is its file or a copy. It writes nothing.
-  // The caller still has to check Graph::FirstFault.
+  // Reads the pipeline of the order from `text`, which is its file or a copy. It writes only to the
+  // cache. The caller still has to check Graph::FirstFault.
   static absl::StatusOr<std::unique_ptr<Project>> Load(const rows::Order& order,
                                                        const std::string& text,
                                                        const std::string& shown);
@@ -29,6 +30,7 @@ struct Project {
   Definition pipeline;
   Record record;
   Versions versions{pipeline.folder, record};
+  SoftwareVersions software;
   Graph graph{pipeline, record};
   Reuse reuse;
 };

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/software_versions.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
@@ -12,6 +13,7 @@ namespace {
 using HashedList = google::protobuf::RepeatedPtrField<rows::Hashed>;
 
 constexpr char kKeyFormat[] = "1";
+constexpr char kSoftwareInput[] = "";  // The software is the first input. No pattern has this name.
 
 void AddHashed(HashedList& list, const std::string& name, const Digest& digest) {
   rows::Hashed& added = *list.Add();
@@ -32,6 +34,12 @@ std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const Hashe
   return std::nullopt;
 }
 
+bool HasOtherSoftware(const rows::Success& last, const Settings& settings) {
+  const bool had_software = !last.inputs().empty() && last.inputs(0).name() == kSoftwareInput;
+  return had_software ? last.inputs(0).digest() != SoftwareDigest(settings).view()
+                      : settings.spec.has_software();
+}
+
 }  // namespace
 
 void Reuse::VoidForced() {
@@ -50,7 +58,7 @@ absl::StatusOr<std::optional<Reason>> Reuse::Decide(NodeId id, Digest& key) {
   // The task may have had another name.
   if (rows::Success other; !is_same) {
     if (!record_.FindByKey(now_.key(), other) || other.run() == run_)
-      return is_known ? Compare(last_, now_) : Reason{"new"};
+      return is_known ? Compare(id, last_, now_) : Reason{"new"};
     last_ = std::move(other);
   }
   FileSet products;
@@ -72,6 +80,8 @@ Reason Reuse::Foresee(NodeId id) {
   if (RunsAnyway(id)) return {forced_.contains(dag[id].stage) ? "forced" : "always"};
   if (!record_.FindById(graph_.task(id).id, last_)) return {"new"};
   if (last_.command() != graph_.task(id).command.view()) return {"command"};
+  if (HasOtherSoftware(last_, graph_.SettingsOf(id)))
+    return {"software", graph_.SettingsOf(id).software};
   for (const NodeId parent : dag[id].parents) {
     const Vertex& node = dag[parent];
     if (node.has_succeeded()) continue;
@@ -139,6 +149,8 @@ absl::Status Reuse::Describe(NodeId id, rows::Success& success) {
     variables[entry.substr(0, entry.find('='))] = entry;
   for (const auto& [name, entry] : variables)
     AddHashed(*success.mutable_variables(), name, Digest::Of({entry}));
+  if (const Settings& settings = graph_.SettingsOf(id); settings.spec.has_software())
+    AddHashed(*success.mutable_inputs(), kSoftwareInput, SoftwareDigest(settings));
   absl::Status status;
   for (const NodeId parent : dag[id].parents) {
     const Vertex& node = dag[parent];
@@ -219,8 +231,10 @@ absl::StatusOr<std::string> Reuse::FindChangedProduct(const rows::Success& succe
   return changed;
 }
 
-Reason Reuse::Compare(const rows::Success& last, const rows::Success& now) {
+Reason Reuse::Compare(NodeId id, const rows::Success& last, const rows::Success& now) {
   if (last.command() != now.command()) return {"command"};
+  if (HasOtherSoftware(last, graph_.SettingsOf(id)))
+    return {"software", graph_.SettingsOf(id).software};
   if (const auto pair = FirstDifference(last.variables(), now.variables()))
     return {"variable", pair->second.name()};
   if (const auto pair = FirstDifference(last.inputs(), now.inputs()))

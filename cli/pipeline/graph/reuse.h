@@ -20,7 +20,8 @@
 namespace fanmill::pipeline {
 
 struct Reason {
-  std::string_view word;  // new, command, variable, input, output, after, always or forced
+  std::string_view
+      word;  // new, command, variable, software, input, output, after, always or forced
   std::string detail = {};
 };
 
@@ -54,7 +55,7 @@ class Reuse {
   absl::Status Describe(NodeId id, rows::Success& success);
   absl::StatusOr<Digest> DigestOf(NodeId id);
   absl::StatusOr<std::string> FindChangedProduct(const rows::Success& success, FileSet& products);
-  Reason Compare(const rows::Success& last, const rows::Success& now);
+  Reason Compare(NodeId id, const rows::Success& last, const rows::Success& now);
   std::string ChangedFile(const rows::Hashed& last, const rows::Hashed& now);
   void End(NodeId id, const rows::Success& success);
 

@@ -1,0 +1,37 @@
+// SoftwareVersions: the environments and images of a pipeline. Each has one version in a run, which
+// it has at the start of the driver.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_SOFTWARE_VERSIONS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_SOFTWARE_VERSIONS_H_
+
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/file/definition.h"
+
+namespace fanmill::pipeline {
+
+class SoftwareVersions {
+ public:
+  // Packs the software of the settings, and names its files in their spec.
+  absl::Status Read(Settings& settings);
+  // Looks at the disk, and returns the software that has changed since Read.
+  Words FindChanged();
+  // Returns an error if FindChanged has found the software of the settings.
+  absl::Status Check(const Settings& settings) const;
+
+ private:
+  struct Version {
+    pb::Software software;
+    bool has_changed = false;
+  };
+
+  std::map<std::string, Version> versions_;  // by Settings::software
+};
+
+// Returns the software's part of a key. An image without files counts only by its name.
+Digest SoftwareDigest(const Settings& settings);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_SOFTWARE_VERSIONS_H_
