@@ -243,7 +243,9 @@ void CommandMaker::MoveIntoSoftware(std::string& program) const {
 // What was not found is looked for again with the next task: it may have been installed since.
 SpawnFailure CommandMaker::FindProgram(const std::string& name) {
   if (!found_name_.empty() && name == found_name_) return {};
-  Resolved resolved = Resolve(name, search_path_, command_.cwd);
+  const bool is_contained = software_ != nullptr && !software_->words.empty();
+  Resolved resolved =
+      Resolve(is_contained ? software_->words[0] : name, search_path_, command_.cwd);
   if (resolved.failure.error != 0) {
     if (resolved.failure.error == ENOENT) resolved.failure.text += HowToFind(name);
     if (resolved.failure.error == ENOTDIR && is_remote_) resolved.failure.text += ", or use --send";

@@ -43,7 +43,7 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
     NoteIfLast(outcome);
     return Hold(slot_number, std::move(outcome));
   }
-  if (is_timed_out) attempt_sweeps_.Add(SweepOfAttempt(slot));
+  if (is_timed_out) stops_.AddAttempt(SweepOfAttempt(slot));
   slot.rest = {};
   NoteEnd(slot_number, std::move(outcome), ended);
   Advance(slot_number);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <utility>
 
 #include "lib/core/check.h"
@@ -50,6 +51,8 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()),
+      stops_(tools.on_leftovers ? std::bind_front(&ExecLoop::ReportLeftovers, this)
+                                : TaskStops::OnLeftovers()),
       usage_(tools.table.slots(), memory_watch_) {
   FANMILL_CHECK(epoll_fd_ >= 0);
   Watch(0, orders_.event_fd(), kOrders);
@@ -65,7 +68,7 @@ ExecLoop::~ExecLoop() { close(epoll_fd_); }
 
 void ExecLoop::Run() {
   RunPromptly();
-  while (!quitting_ || !stops_.empty()) {
+  while (!quitting_ || stops_.HasBatches()) {
     epoll_event events[kEventsMax];
     const int n = epoll_wait(epoll_fd_, events, kEventsMax, WaitMillis());
     FANMILL_CHECK(n >= 0 || errno == EINTR);
@@ -84,7 +87,7 @@ void ExecLoop::Run() {
 
 int ExecLoop::WaitMillis() const {
   const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
-                                 reap_at_, sweep_at_, tell_at_, usage_.NextDeadline()});
+                                 reap_at_, stops_.NextDeadline(), tell_at_, usage_.NextDeadline()});
   if (next == kNever) return -1;
   const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
   return static_cast<int>((wait.count() + 999) / 1000);

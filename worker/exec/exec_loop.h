@@ -44,13 +44,13 @@
 
 #include "lib/core/instant.h"
 #include "lib/os/file.h"
-#include "worker/exec/attempt_sweeps.h"
 #include "worker/exec/exec_command.h"
 #include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
 #include "worker/exec/tally.h"
+#include "worker/exec/task_stops.h"
 #include "worker/exec/tool_slots.h"
 #include "worker/exec/usage_meter.h"
 #include "worker/exec/usual_times.h"
@@ -128,13 +128,6 @@ class ExecLoop {
     bool Runs() const { return child.pid > 0 || phase == Phase::kTrailing; }
   };
 
-  struct Stop {
-    explicit Stop(std::string mark) : sweep(std::move(mark)) {}
-    int asked = 0;  // how often: each is answered
-    bool has_begun = false;
-    Sweep sweep;
-  };
-
   void TakeOrders();
   void OnOrder(Order& order);
   void OnRun(RunTasks& work);
@@ -184,8 +177,8 @@ class ExecLoop {
   bool NothingRuns(uint32_t batch) const;
   static Sweep SweepOfAttempt(Slot& slot);
   void GoOnWithStops();
-  bool Pass(uint32_t batch, Stop& stop);
-  void TellStopped(uint32_t batch, const Stop& stop);
+  void ReportLeftovers(std::vector<Leftover> leftovers) const;
+  void TellStopped(const TaskStops::SweptBatch& swept);
   void SendHeldAnswer(uint32_t slot_number);
 
   void OnPause(Pause& pause);
@@ -207,10 +200,8 @@ class ExecLoop {
   SharedTerm shared_term_;
   ToolSlots tool_slots_;
   SlotTimers timers_;
-  SlotTimers watch_output_;         // when to begin, if the task still runs
-  std::map<uint32_t, Stop> stops_;  // batches that are being stopped; 0: all
-  AttemptSweeps attempt_sweeps_;
-  Instant sweep_at_ = kNever;
+  SlotTimers watch_output_;  // when to begin, if the task still runs
+  TaskStops stops_;
   std::map<uint32_t, std::shared_ptr<CommandMaker>> makers_;
   UsualTimes usual_times_;
   UsageMeter usage_;

@@ -40,8 +40,7 @@ void ExecLoop::CountNot(Duration pause) {
   }
   timers_.Postpone(pause);
   tool_slots_.Postpone(pause);
-  for (auto& [batch, stop] : stops_) stop.sweep.Excuse(pause);
-  attempt_sweeps_.ExtendDeadlines(pause);
+  stops_.ExtendDeadlines(pause);
 }
 
 }  // namespace fanmill

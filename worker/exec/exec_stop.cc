@@ -14,8 +14,6 @@
 namespace fanmill {
 namespace {
 
-constexpr Duration kSweepEvery = Millis(1);
-
 void WarnOfLeftBehind(uint32_t batch, int left) {
   spdlog::warn(
       "event=cannot_kill batch={} processes={} reason=\"they belong to another user or hang in "
@@ -26,9 +24,7 @@ void WarnOfLeftBehind(uint32_t batch, int left) {
 }  // namespace
 
 void ExecLoop::OnStop(const StopTasks& stop) {
-  // Also what ended well and left processes in other sessions: a killed batch leaves nothing.
-  const std::string mark = stop.batch == 0 ? "" : BatchMark(stop.batch);
-  ++stops_.try_emplace(stop.batch, mark).first->second.asked;
+  stops_.AddBatch(stop.batch);
   tool_slots_.Stop(stop);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
     if (Concerns(stop, slots_[i].work.batch)) StopSlot(i, stop.now);
@@ -110,7 +106,7 @@ void ExecLoop::StopGrantHolders() {  // R165, R166
 void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
   // While their parents live and tell of them. Where all is stopped, every descendant is ended.
-  if (!stops_.contains(0)) slot.kin.AddDescendants(slot.child.pid);
+  if (stops_.SweepOf(0) == nullptr) slot.kin.AddDescendants(slot.child.pid);
   const Duration grace = GraceOf(*slot.work.spec);
   if (now || grace == Duration{0}) {
     timers_.Set(slot_number, kNever);
@@ -128,14 +124,12 @@ void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
   slot.tally->Add(std::move(outcome), now);
   slot.tally->AddCancelled(slot.work, slot.next + 1, now);
   slot.answer = slot.tally->Take(true);
-  auto stop = stops_.find(slot.work.batch);
-  if (stop == stops_.end()) stop = stops_.find(0);
-  if (stop != stops_.end()) {
+  if (Sweep* const sweep = stops_.SweepOf(slot.work.batch)) {
     slot.phase = Phase::kStopped;
-    stop->second.sweep.Add(std::exchange(slot.kin, {}));
+    sweep->Add(std::exchange(slot.kin, {}));
   } else {  // R154
     slot.phase = Phase::kSweeping;
-    attempt_sweeps_.Add(SweepOfAttempt(slot), slot_number);
+    stops_.AddAttempt(SweepOfAttempt(slot), slot_number);
   }
 }
 
@@ -157,38 +151,19 @@ bool ExecLoop::NothingRuns(uint32_t batch) const {
 }
 
 void ExecLoop::GoOnWithStops() {
-  // Not with every event of other batches' tasks: a pass looks at all descendants.
-  if (sweep_at_ != kNever && Now() < sweep_at_) return;
-  sweep_at_ = kNever;
-  const std::vector<AttemptSweeps::Swept> swept = attempt_sweeps_.Pass();
-  if (!attempt_sweeps_.empty()) sweep_at_ = After(Now(), kSweepEvery);
+  if (stops_.IsResting()) return;
+  const std::vector<TaskStops::SweptSlot> swept = stops_.SweepAttempts();
   if (!swept.empty()) ReapAdoptedSometimes();  // so that not even a zombie is left
   for (const auto& [slot_number, left] : swept) {
     if (left > 0) WarnOfLeftBehind(slots_[slot_number].work.batch, left);
     SendHeldAnswer(slot_number);
   }
-  for (auto it = stops_.begin(); it != stops_.end();) {
-    auto& [batch, stop] = *it;
-    if (!NothingRuns(batch)) {  // its end will wake this thread
-      ++it;
-    } else if (!Pass(batch, stop)) {
-      sweep_at_ = After(Now(), kSweepEvery);
-      ++it;
-    } else {
-      if (stop.sweep.left() > 0) WarnOfLeftBehind(batch, stop.sweep.left());
-      TellStopped(batch, stop);
-      it = stops_.erase(it);
-    }
-  }
+  const auto has_ended = [this](uint32_t batch) { return NothingRuns(batch); };
+  for (const TaskStops::SweptBatch& batch : stops_.SweepBatches(has_ended)) TellStopped(batch);
 }
 
-// Kills what is left. True: nothing is. The first time for all batches, it also reports what ended
-// tasks had left running: after the kill, so that the guardian does not report it again.
-bool ExecLoop::Pass(uint32_t batch, Stop& stop) {
-  std::vector<Leftover> leftovers;
-  const bool is_first = !std::exchange(stop.has_begun, true);
-  if (is_first && batch == 0 && tools_.on_leftovers) leftovers = FindLeftovers();
-  const bool over = stop.sweep.Pass();
+// Reports only the processes of tasks that had ended before the stop.
+void ExecLoop::ReportLeftovers(std::vector<Leftover> leftovers) const {
   for (const Slot& slot : slots_) {
     if (slot.phase != Phase::kStopped) continue;
     const uint64_t stopped = slot.work.tasks[slot.next].number;
@@ -197,17 +172,18 @@ bool ExecLoop::Pass(uint32_t batch, Stop& stop) {
     });
   }
   if (!leftovers.empty()) tools_.on_leftovers(leftovers);
-  return over;
 }
 
-void ExecLoop::TellStopped(uint32_t batch, const Stop& stop) {
+void ExecLoop::TellStopped(const TaskStops::SweptBatch& swept) {
+  const uint32_t batch = swept.batch;
+  if (swept.left > 0) WarnOfLeftBehind(batch, swept.left);
   for (uint32_t i = 0; i < slots_.size(); ++i) {
     const Slot& slot = slots_[i];
     if (slot.phase == Phase::kStopped && Concerns({batch, true}, slot.work.batch))
       SendHeldAnswer(i);
   }
-  const auto left = static_cast<uint32_t>(stop.sweep.left() + tool_slots_.TakeUnkillable());
-  for (int i = 0; i < stop.asked; ++i) tools_.answers.Put(TasksStopped{batch, left});
+  const auto left = static_cast<uint32_t>(swept.left + tool_slots_.TakeUnkillable());
+  for (int i = 0; i < swept.requests; ++i) tools_.answers.Put(TasksStopped{batch, left});
 }
 
 void ExecLoop::SendHeldAnswer(uint32_t slot_number) {

@@ -1,14 +1,19 @@
 #include "worker/exec/grant.h"
 
+#include <utility>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
+#include "worker/process/activation.h"
 #include "worker/process/gpus.h"
 
 namespace fanmill {
+namespace {
 
-Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment) {
+Command WithTaskVariables(Command command, const RunTasks& work,
+                          const Variables& worker_environment) {
   if (work.workplace != nullptr) {
     command.stdin_fd = work.workplace->stdin_fd;
     for (const std::string& entry : work.workplace->env) {
@@ -34,6 +39,19 @@ Command WithGrant(Command command, const RunTasks& work, const Variables& worker
     if (resource == kGpuResource) SelectGpus(list, worker_environment, command.env);
   }
   return command;
+}
+
+}  // namespace
+
+Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment) {
+  command = WithTaskVariables(std::move(command), work, worker_environment);
+  if (!NeedsContainer(work)) return command;
+  return InContainer(std::move(command), *work.workplace->software, worker_environment);
+}
+
+bool NeedsContainer(const RunTasks& work) {
+  return work.workplace != nullptr && work.workplace->software != nullptr &&
+         !work.workplace->software->words.empty();
 }
 
 std::string MemoryExcessText(const Grant& grant) {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lib/os/clock.h"
+#include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
@@ -82,13 +83,14 @@ void MemoryWatch::SampleAll(std::map<uint64_t, Watched>& all) {
   const pid_t self = getpid();
   std::map<pid_t, std::vector<pid_t>> by_group;
   for (const pid_t child : ChildrenOf(self)) by_group[getpgid(child)].push_back(child);
+  const std::vector<pid_t> monitors = AdoptedMonitors();
   for (auto it = all.begin(); it != all.end();) {
     Watched& watched = it->second;
     // After a setsid, the child leads a group of its own, and the first id may name another group.
     const pid_t group = getpgid(watched.pid) == watched.group ? watched.group : watched.pid;
     std::set<pid_t> roots(by_group[group].begin(), by_group[group].end());
     roots.insert(watched.pid);
-    std::vector<Kin> processes;
+    std::vector<Kin> processes = ContainersOf(watched.pid, monitors);
     for (const pid_t root : roots) {
       processes.push_back({root, self});
       WalkKin(root, [&processes](const Kin& kin) { processes.push_back(kin); });

@@ -106,6 +106,8 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
     process.Stop(now, false);
   }
   if (process.phase() != ToolPhase::kReady || process.wishes().stay) return process.Deadline();
+  // A signal to the group cannot freeze a tool in a container before its next task.
+  if (NeedsContainer(tasks.work())) return process.Deadline();
   const Instant take_back_at = tasks.TakeBackAt();  // R46
   if (now < take_back_at) return std::min(take_back_at, process.Deadline());
   process.StopAtAnswer();

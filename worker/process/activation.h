@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "worker/process/spawn.h"
 #include "worker/process/variables.h"
 
 namespace fanmill {
@@ -13,8 +14,13 @@ struct Activation {
   // These entries win over those of the worker and the batch. A name without "=" removes a
   // variable.
   Variables env = {};
-  std::vector<std::string> words = {};  // They precede the command.
+  std::vector<std::string> words = {};  // They start a container. Empty: the task needs none.
+  Variables batch_env = {};             // These names enter the container, beside Fanmill's own.
 };
+
+// Returns the command that runs `command` in a container. The runtime gets the variables of
+// `worker`. REQUIRES: `command.program` is the path of the first of the software's words.
+Command InContainer(Command command, const Activation& software, const Variables& worker);
 
 }  // namespace fanmill
 

@@ -14,13 +14,19 @@
 
 #include "lib/core/check.h"
 #include "lib/os/kin.h"
+#include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
 
 using Clock = std::chrono::steady_clock;
 
-void KillKin(const Kin& kin) { SignalKin(kin, SIGKILL); }
+// Returns true if the process is going to end.
+bool KillKin(const Kin& kin) {
+  if (IsPodmanPause(kin.pid)) return false;
+  SignalKin(kin, IsContainerMonitor(kin.pid) ? SIGCONT : SIGKILL);
+  return true;
+}
 
 // Takes in all that are dead now. False when there is no child left at all, dead or alive.
 bool ReapDead(const std::function<void(pid_t, int)>& reaped) {
@@ -86,10 +92,13 @@ int KillAllDescendants(const std::function<void(pid_t, int)>& reaped,
     WalkKin(getpid(), [&](const Kin& kin) {
       if (others.contains(kin.parent)) others.insert(kin.pid);
       if (others.contains(kin.pid)) return;
-      ++killed;
-      KillKin(kin);
+      if (KillKin(kin)) {
+        ++killed;
+      } else {
+        others.insert(kin.pid);
+      }
     });
-    if ((killed == 0 && !spared.empty()) || Clock::now() > give_up) return killed;
+    if ((killed == 0 && !others.empty()) || Clock::now() > give_up) return killed;
     WaitAMillisecond();
   }
   return 0;
@@ -105,7 +114,8 @@ uint64_t TagOf(std::string_view mark) {
 
 void HeldProcesses::AddDescendants(pid_t root) {
   WalkKin(root, [this](const Kin& kin) {
-    if (processes_.size() >= kHeldMax) return;
+    if (processes_.size() >= kHeldMax || IsPodmanPause(kin.pid) || IsContainerMonitor(kin.pid))
+      return;
     if (auto held = HeldProcess::IfChildOf(kin.pid, kin.parent)) {
       processes_.push_back(*std::move(held));
     }
@@ -136,11 +146,9 @@ void Sweep::Excuse(std::chrono::microseconds pause) {
 bool Sweep::PassAll() {
   left_ = 0;
   if (!ReapDead({})) return true;
-  WalkKin(getpid(), [this](const Kin& kin) {
-    ++left_;
-    KillKin(kin);
-  });
-  return false;
+  int spared = 0;
+  WalkKin(getpid(), [&](const Kin& kin) { ++(KillKin(kin) ? left_ : spared); });
+  return left_ == 0 && spared > 0;
 }
 
 bool Sweep::PassMarked() {
@@ -150,9 +158,7 @@ bool Sweep::PassMarked() {
   WalkKin(getpid(), [&](const Kin& kin) {
     const Marked marked = HasMark(kin.pid, mark_);
     if (marked == Marked::kUnclear) ++unclear;
-    if (marked != Marked::kYes) return;
-    ++left_;
-    KillKin(kin);
+    if (marked == Marked::kYes && KillKin(kin)) ++left_;
   });
   unclear_looks_ = left_ == 0 && unclear > 0 ? unclear_looks_ + 1 : 0;
   return left_ == 0 && (unclear == 0 || unclear_looks_ > kUnclearLooksMax);

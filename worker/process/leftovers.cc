@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/os/kin.h"
+#include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
@@ -27,7 +28,9 @@ uint64_t TaskOf(pid_t pid) {
 std::vector<Leftover> FindLeftovers(pid_t group) {
   std::vector<Leftover> leftovers;
   WalkKin(getpid(), [&](const Kin& kin) {
-    if (kin.parent != getpid() || (group != 0 && getpgid(kin.pid) != group)) return;
+    if (kin.parent != getpid() && !IsContainerMonitor(kin.parent)) return;
+    if (group != 0 && getpgid(kin.pid) != group) return;
+    if (IsPodmanPause(kin.pid) || IsContainerMonitor(kin.pid)) return;
     Leftover leftover{TaskOf(kin.pid), ArgumentsOf(kin.pid)};
     // Last, because a process that ends meanwhile may have shown only a part of this.
     const ProcessStat stat = StatOf(kin.pid);

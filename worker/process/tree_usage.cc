@@ -16,6 +16,7 @@
 #include "lib/os/file.h"
 #include "lib/os/kin.h"
 #include "lib/os/process_stat.h"
+#include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
@@ -101,13 +102,17 @@ AttemptUsage SampleTree(pid_t child, AttemptUsage before) {
   // Parents come first, so a child that is reaped meanwhile does not count twice.
   uint64_t ticks = first.cpu_ticks;
   std::map<pid_t, std::string> statms = {{child, ReadMemoryFile(child, "statm")}};
-  WalkKin(child, [&](const Kin& kin) {
+  bool has_podman = IsPodman(child);
+  const auto add = [&](const Kin& kin) {
+    has_podman = has_podman || IsPodman(kin.pid);
     ticks += StatOf(kin.pid).cpu_ticks;
     std::string statm = ReadMemoryFile(kin.pid, "statm");
     const auto parent = statms.find(kin.parent);
     if (parent != statms.end() && parent->second == statm && HasMemoryOfParent(kin)) return;
     statms[kin.pid] = std::move(statm);
-  });
+  };
+  WalkKin(child, add);
+  if (has_podman) std::ranges::for_each(ContainersOf(child, AdoptedMonitors()), add);
   uint64_t sum = 0;
   uint64_t largest = 0;
   for (const auto& [pid, statm] : statms) {

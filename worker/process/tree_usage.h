@@ -1,5 +1,5 @@
 // Reads from /proc how much CPU time and memory a child and its descendants use. It does not see a
-// process whose parent has ended, or one that /proc hides. R160
+// process whose parent has ended, except for a container, or one that /proc hides. R160
 #ifndef FANMILL_WORKER_PROCESS_TREE_USAGE_H_
 #define FANMILL_WORKER_PROCESS_TREE_USAGE_H_
 

@@ -54,7 +54,8 @@ spec:
   containers:
   - {name: worker, image: '${container:-$image}', workingDir: /home/fanmill, $common,
     command: [/bin/sh, -ec, '$prepare; exec /bin/sh /fanmill/job/script "\$POD_NAME" /opt/fanmill/bin/fanmill-worker /fanmill/job/key'],
-    env: [{name: HOME, value: /home/fanmill}, {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}],
+    env: [{name: HOME, value: /home/fanmill}, {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}},
+      {name: FANMILL_WORKER_IMAGE, value: '${container:-$image}'}],
     volumeMounts: [$mounts, {name: fanmill-home, mountPath: /home/fanmill}, {name: fanmill-cache, mountPath: /var/tmp}]}
 END
 }

@@ -1,0 +1,44 @@
+#!/bin/bash
+# Tests --container, and the end of containers, with a stand-in for podman.
+#   mock_test.sh FOLDER_OF_PROGRAMS
+# shellcheck disable=SC2016
+here=$(cd "$(dirname "$0")" && pwd)
+programs=$(realpath "$1")
+MOCK=$(mktemp -d) && cd "$MOCK" || exit 1
+export MOCK MOCK_OWNER=$$ PATH=$here/mock:$programs:$PATH
+# shellcheck source=tests/containers/cases.sh
+. "$here/cases.sh"
+trap 'fanmill down --now &>/dev/null; kill "$(cat pause)"; rm -rf "$MOCK"' EXIT
+
+start_cluster 1
+check "a script's container ends at a cancel" ends_at_cancel ./script
+timeout=300ms
+for end in at_cancel at_timeout at_memory_limit with_run; do
+  check "a container ends $end" "ends_$end" --container small:1 sh task
+done
+check "a tool's container ends at down --now" ends_at_down --container small:1 --tool sh task
+check "the pause process outlives its task and its worker" shows '^[SR]' ps -o stat= "$(cat pause)"
+
+check_tasks small:1
+check "the image is pulled once" prints small:1 cat pulls
+check "a missing image" exits '[1-9]+' 'container other: podman cannot pull' fanmill run --container other true ::: 1
+check "a missing runtime" exits '[1-9]+' 'neither podman nor' env PATH="$programs" fanmill run --container small:1 true ::: 1
+check "a pod of that image needs no runtime" prints 1 env FANMILL_WORKER_IMAGE=other fanmill run --container other echo ::: 1
+
+ln -s /bin/true nvidia-smi
+check "a task gets its GPU" prints 3 env PATH="$PATH:$PWD" fanmill run --offer gpu=3 --need gpu --env A=secret --container small:1 \
+  printenv ::: CUDA_VISIBLE_DEVICES
+check "podman gets the devices" grep -q nvidia.com/gpu arguments
+check "no variable is on a command line" exits 1 '^0$' grep -c secret arguments
+
+cat >site <<'END'
+#!/bin/sh
+case $1 in
+  prepare) exit 3 ;;
+  unpack) mkdir "$3" && echo "$2" >"$3/name" ;;
+  run) cd "$2" && shift 2 && exec "$@" ;;
+esac
+END
+chmod +x site
+check "a site's own command" prints lab:7 env FANMILL_CONTAINER_COMMAND="$PWD/site" fanmill run --container lab:7 cat ::: name
+exit $failed

@@ -1,0 +1,90 @@
+#!/bin/bash
+# real_cases.sh FOLDER_OF_PROGRAMS: tests podman and Apptainer within runtimes.sh.
+# shellcheck disable=SC2016,SC2317
+here=$(cd "$(dirname "$0")" && pwd)
+: "${W:?run real.sh instead}"
+PATH=$1:$PATH
+cd "$(mktemp -d -p "$HOME")" || exit 1
+# shellcheck source=tests/containers/cases.sh
+. "$here/cases.sh"
+trap 'fanmill down --now &>/dev/null' EXIT
+
+# ends_with_worker -n|-o OPTION...: kills the newest or the oldest process of the only worker in these namespaces.
+ends_with_worker() {
+  start_batch "${@:2}" && kill -KILL "$(pgrep "$1" -x fanmill-worker)" && soon is_clean && exits 0 . fanmill cancel "$batch"
+}
+
+check_ends() {
+  local end which
+  start_cluster 1
+  for end in at_cancel at_timeout at_memory_limit with_run at_down; do check "$* ends $end" "ends_$end" "$@"; done
+  start_cluster 0
+  fanmill cancel "$batch" &>/dev/null
+  for which in -n -o; do
+    start_cluster 1
+    check "$* ends with its worker ($which)" ends_with_worker $which "$@"
+  done
+}
+
+# The first task starts a new pause process, which the user's own container then shares.
+podman system migrate
+start_cluster 1
+start_batch ./script
+pause=$(pgrep -fx 'catatonit -P')
+podman run -d --name own --entrypoint= small:1 sleep 1000 >/dev/null
+{ fanmill cancel "$batch" && fanmill down --now; } &>/dev/null
+check "the pause process stays" kill -0 "$pause"
+check "another container stays usable" prints first podman exec own cat /edition
+podman rm -f -t 0 own >/dev/null
+
+for image in small:1 "$W/small.sif"; do
+  check_tasks "$image"
+  check_ends --container "$image" sh task
+  check_ends --container "$image" --tool sh task
+  check "$image: SIGTERM reaches the task" shows '^saved' fanmill run --timeout 3s --container "$image" \
+    --shell 'trap "echo saved; exit" TERM; sleep {} & wait' ::: $nap
+done
+check_ends podman run --rm --entrypoint= -v "$PWD:/here" -w /here small:1 sh task
+check_ends --shell "$(tail -n 1 script) {}; true"
+check_ends --tool ./script
+
+for ms in $(seq 20 30 600); do fanmill run --timeout "${ms}ms" --grace 3s --container small:1 sleep ::: $nap $nap &>/dev/null; done
+check "a stop during the start leaves nothing" is_clean
+
+check "podman pulls" prints first fanmill run --container "oci-archive:$W/small.tar" cat ::: /edition
+check "a name without an image" shows 'podman cannot pull' fanmill run --container localhost/absent cat ::: /edition
+check "a missing folder" shows 'lacks the image' fanmill run --container /absent cat ::: /edition
+echo text >bad.sif
+check "a file that is no image" shows 'cannot unpack' fanmill run --container bad.sif cat ::: /edition
+
+cp "$W/small.sif" tools.sif
+fanmill down &>/dev/null
+start_cluster 0
+batch=$(fanmill submit --container tools.sif cat /edition ::: late 2>/dev/null)
+rm tools.sif
+start_cluster 1
+check "a SIF file travels" exits 1 . fanmill wait "$batch"
+touch late
+check "retry keeps the image" exits 0 '^first' fanmill retry --wait "$batch"
+cp "$W/small.sif" tools.sif
+check "exec" exits 0 '^first' fanmill exec --container tools.sif cat /edition
+check "exec keeps the image's variables" exits 0 '^image' env OWN=caller fanmill exec --container small:1 sh -c 'echo $OWN'
+fanmill run --container tools.sif cat /edition ::: later &>/dev/null
+touch later
+check "continue keeps the image" exits 0 '^first' fanmill continue --failed
+
+printf '%s\n' '[[stage]]' 'name = "a"' 'container = "tools.sif"' 'run = "cat /edition late >out"' 'send = "late"' 'return = "out"' >pipeline.toml
+check "a stage runs" exits 0 '1 task run' fanmill pipeline run
+check "a stage is reused" exits 0 '1 reused' fanmill pipeline submit --wait
+cp -r "$W/small" edited && echo second >edited/edition && apptainer -s build --force tools.sif edited >/dev/null
+check "an edited image repeats the stage" exits 0 '1 task run' fanmill pipeline submit --wait
+check "the stage has used it" prints second cat out
+check "a local run uses it" prints second fanmill run --container tools.sif cat ::: /edition
+
+for image in python:1 "$W/python"; do
+  check "$image: the Executor" prints "['first', 'first']" python3 -c 'import fanmill, sys
+with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1]) as pool:
+    print(list(pool.map(lambda path: open(path).read().strip(), ["/edition"] * 2)))' "$image"
+done
+check "no container is left" soon is_clean
+exit $failed

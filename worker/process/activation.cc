@@ -1,0 +1,52 @@
+#include "worker/process/activation.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "lib/core/gpu_names.h"
+
+namespace fanmill {
+namespace {
+
+// A shell inside the container sets the task's variables. They thus appear on no command line, and
+// a batch's PATH or HOME does not affect the runtime.
+constexpr char kInsideContainer[] =
+    R"(eval "$FANMILL_CONTAINER_SETUP"; unset FANMILL_CONTAINER_SETUP; exec "$@")";
+
+bool IsNameForShell(const std::string& name) {
+  return !name.empty() && !absl::ascii_isdigit(static_cast<unsigned char>(name[0])) &&
+         std::ranges::all_of(name,
+                             [](unsigned char c) { return c == '_' || absl::ascii_isalnum(c); });
+}
+
+bool DescribesTask(const std::string& name) {
+  return name.starts_with("FANMILL_") || IsGpuVariable(name) || name == "CUDA_DEVICE_ORDER" ||
+         name == "OMP_NUM_THREADS";
+}
+
+}  // namespace
+
+Command InContainer(Command command, const Activation& software, const Variables& worker) {
+  // The task's directory may be the home, whose Python packages would replace those of the image.
+  std::string setup = "export PYTHONNOUSERSITE=1";
+  const Variables task = std::exchange(command.env, worker);
+  for (const std::string& entry : task) {
+    const std::string name = entry.substr(0, entry.find('='));
+    if (DescribesTask(name)) SetVariable(command.env, name, entry.substr(name.size() + 1));
+    const bool enters = DescribesTask(name) || name == "TMPDIR" ||
+                        FindVariable(software.batch_env, name).has_value();
+    if (!enters || !IsNameForShell(name)) continue;
+    absl::StrAppend(&setup, " '", absl::StrReplaceAll(entry, {{"'", "'\\''"}}), "'");
+  }
+  SetVariable(command.env, "FANMILL_CONTAINER_SETUP", setup);
+  SetVariable(command.env, "FANMILL_CONTAINER_TMPDIR", FindVariable(task, "TMPDIR").value_or(""));
+  SetVariable(command.env, "PWD", command.cwd);
+  command.argv.insert(command.argv.begin(), {"/bin/sh", "-c", kInsideContainer, "container"});
+  command.argv.insert(command.argv.begin(), software.words.begin(), software.words.end());
+  return command;
+}
+
+}  // namespace fanmill
