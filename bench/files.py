@@ -7,6 +7,7 @@
   busy      a small task and a cancel, while a file or an output fills a link of 100 Mbit/s
   prefetch  tasks whose files need that link for three quarters of their run time
   folder    tasks with a common folder of 2,000 small files
+  software  a conda environment with NumPy on one host; it needs micromamba and zstd
   memory    the peak memory of each part with a file of 10 GiB; it needs 50 GiB in /var/tmp
 
 The script needs root, and the Debian packages openssh-server, iproute2, rsync and parallel. It runs
@@ -266,6 +267,35 @@ def folder(args: Options) -> None:
                  own, "without files", peer)
 
 
+def software(args: Options) -> None:
+    if not (os.path.exists("../env") and has_peer("zstd")):
+        print("files.py: the row software needs micromamba and zstd", file=sys.stderr)
+        return
+    count = max(2, round(2000 * args.scale))
+    first = f"FANMILL_CACHE=cache {SUBMIT} --cwd / --software ../env python -c pass ::: 1"
+
+    def turn() -> list[float]:
+        output("rm -rf cache copy; mkdir copy; sync")
+        tar = seconds("tar -c --exclude __pycache__ -C .. env | zstd | tar -x --zstd -C copy")
+        with cluster("h1", 1):
+            output("sync")
+            figures = [tar]
+            for _ in range(2):
+                before = link_bytes()
+                figures += [seconds(first), (link_bytes() - before) / 1000]
+            output("sync")
+            return figures + [
+                seconds(f"seq {count} | FANMILL_CACHE=cache {SUBMIT} --cwd / {option} true")
+                * 1000 / count for option in ("--software ../env", "")]
+
+    tar, took, sent, again, sent_again, task, plain = medians(args.runs, turn)
+    size = output("du -sm --apparent-size copy").split()[0]
+    show(f"first result in an environment of {size} MiB", "s", took, "tar, zstd, tar", tar)
+    show("a later batch in it", "s", again, "the first batch", took)
+    show("its bytes on the link", "kB", sent_again, "the first batch", sent)
+    show("each task in it", "ms", task, "without `--software`", plain)
+
+
 def memory(args: Options) -> None:
     def peaks(size: int) -> dict[str, float]:
         write_random("big", size)
@@ -288,7 +318,7 @@ def memory(args: Options) -> None:
             "the submit", "`submit`"), "MiB", peak, "file of 1 MiB", usual[part])
 
 
-ROWS = {row.__name__: row for row in (small, large, pipe, busy, prefetch, folder, memory)}
+ROWS = {row.__name__: row for row in (small, large, pipe, busy, prefetch, folder, software, memory)}
 
 
 def measure(args: Options, work: pathlib.Path) -> None:
@@ -335,6 +365,8 @@ def main() -> None:
     # When the first process of a namespace ends, the kernel kills all others there.
     work = tempfile.mkdtemp(prefix="fanmill-files-", dir=machine.FOLDER)
     try:
+        if "software" in args.only and shutil.which("micromamba"):  # The namespace has no network.
+            output(f"micromamba create -qy -p {work}/env -c conda-forge python=3.12 numpy file")
         sys.exit(subprocess.call(
             ["unshare", "--net", "--mount-proc", "--pid", "--kill-child", sys.executable, __file__,
              *sys.argv[1:], "--inside", work], start_new_session=True))

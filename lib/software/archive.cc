@@ -32,7 +32,7 @@ absl::Status WriteError(archive* out) {
                                           : TextOrEmpty(archive_error_string(out)));
 }
 
-absl::Status WriteMember(const Member& member, archive* out, const TransferWatch& watch) {
+absl::Status WriteMember(const TarMember& member, archive* out, const TransferWatch& watch) {
   const std::unique_ptr<archive_entry, void (*)(archive_entry*)> entry(archive_entry_new(),
                                                                        archive_entry_free);
   const mode_t mode = member.stamp.mode;
@@ -153,7 +153,7 @@ struct Unpacker {
 
 }  // namespace
 
-absl::Status WriteArchive(std::span<const Member> members, int to, const TransferWatch& watch) {
+absl::Status WriteArchive(std::span<const TarMember> members, int to, const TransferWatch& watch) {
   const Archive out(archive_write_new(), archive_write_free);
   // Unlike pax, GNU's format takes names as bytes, in any locale.
   if (archive_write_set_format_gnutar(out.get()) != ARCHIVE_OK ||
@@ -163,7 +163,7 @@ absl::Status WriteArchive(std::span<const Member> members, int to, const Transfe
       archive_write_open_fd(out.get(), to) != ARCHIVE_OK) {
     return WriteError(out.get());
   }
-  for (const Member& member : members) {
+  for (const TarMember& member : members) {
     if (absl::Status written = WriteMember(member, out.get(), watch); !written.ok()) return written;
   }
   return archive_write_close(out.get()) == ARCHIVE_OK ? absl::OkStatus() : WriteError(out.get());

@@ -13,7 +13,7 @@ namespace fanmill {
 
 // kInvalidArgument: a source is unreadable or has changed. kUnavailable has only the cause of a
 // failed write.
-absl::Status WriteArchive(std::span<const Member> members, int to, const TransferWatch& watch);
+absl::Status WriteArchive(std::span<const TarMember> members, int to, const TransferWatch& watch);
 
 absl::Status ChangedWhilePacking(const std::string& path);
 

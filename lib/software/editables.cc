@@ -18,7 +18,7 @@ namespace {
 
 constexpr int kNamespaceDepthMax = 3;
 
-bool IsClutter(const Member& member) {
+bool IsClutter(const TarMember& member) {
   const std::string_view name = BaseName(member.source);
   return name == ".git" || name == ".ipynb_checkpoints" ||
          (name.starts_with('.') && (name.ends_with("_cache") || name.ends_with(".swp"))) ||
@@ -28,8 +28,7 @@ bool IsClutter(const Member& member) {
 bool IsModule(std::string_view name) { return name.ends_with(".py") || name.ends_with(".so"); }
 
 // A project's top folder also has data and results, so this takes only what Python can import.
-void AddImportable(const std::string& folder, const std::string& below, int depth,
-                   MemberList& list) {
+void AddImportable(const std::string& folder, const std::string& below, int depth, TarList& list) {
   for (const std::string& path : PathsIn(folder)) {
     const std::string_view name = BaseName(path);
     const bool may_be_package = name.find_first_of(".- ") == name.npos && name != "node_modules" &&
@@ -48,7 +47,7 @@ class Editables {
   Editables(const std::string& folder, const PackWatch& watch) : folder_(folder), watch_(watch) {}
 
   // Python adds each line to sys.path, or runs it if it starts with "import".
-  std::string RewritePathFile(const Member& file) {
+  std::string RewritePathFile(const TarMember& file) {
     std::vector<std::string> lines = absl::StrSplit(ReadStart(file.source), '\n');
     for (std::string& line : lines) {
       const std::string entry(
@@ -56,7 +55,7 @@ class Editables {
       const std::string path =
           RealPath(std::filesystem::path(folder_) / FolderOf(file.name) / entry);
       if (entry.empty() || path.empty() || IsWithin(path, folder_)) continue;
-      MemberList list(watch_.on_news, IsClutter);
+      TarList list(watch_.on_news, IsClutter);
       const bool is_zip = S_ISREG(Stamp::Of(path).mode);
       if (is_zip || path.ends_with("/src") || path.ends_with("-packages")) {
         list.Add(path, "src");
@@ -69,7 +68,7 @@ class Editables {
   }
 
   // The finders of setuptools and of the package "editables" have the paths as Python's strings.
-  std::string RewriteFinder(const Member& file) {
+  std::string RewriteFinder(const TarMember& file) {
     std::vector<std::string> lines = absl::StrSplit(ReadStart(file.source), '\n');
     for (std::string& line : lines) {
       if (!line.starts_with("MAPPING") && !line.starts_with("NAMESPACES") &&
@@ -86,7 +85,7 @@ class Editables {
     return absl::StrJoin(lines, "\n");
   }
 
-  absl::StatusOr<std::vector<Members>> Take() {
+  absl::StatusOr<std::vector<TarMembers>> Take() {
     if (!status_.ok()) return status_;
     return std::move(parts_);
   }
@@ -100,7 +99,7 @@ class Editables {
         packages_, [&path](const auto& each) { return IsWithin(path, each.first); });
     if (known == packages_.end()) {
       const std::string top(absl::StripSuffix(path, "/__init__.py"));
-      MemberList list(watch_.on_news, IsClutter);
+      TarList list(watch_.on_news, IsClutter);
       for (const std::string& each : PathsIn(std::string(FolderOf(top)))) {
         if (each == top || (each.starts_with(top + ".") && IsModule(each)))
           list.Add(each, std::string(BaseName(each)));
@@ -112,28 +111,29 @@ class Editables {
 
   // Returns Python's expression for the path of the new part. Without the variable, an import
   // fails.
-  std::string Add(const std::string& path, MemberList& list) {
+  std::string Add(const std::string& path, TarList& list) {
     watch_.on_editable(path);
-    absl::StatusOr<Members> members = list.Take();
+    absl::StatusOr<TarMembers> members = list.Take();
     status_.Update(members.status());
-    parts_.push_back(std::move(members).value_or(Members()));
+    parts_.push_back(std::move(members).value_or(TarMembers()));
     return absl::StrCat("__import__('os').environ.get('", kEditableVariable, parts_.size(),
                         "', '/dev/null')");
   }
 
   const std::string& folder_;
   const PackWatch& watch_;
-  std::vector<Members> parts_;
+  std::vector<TarMembers> parts_;
   std::vector<std::pair<std::string, std::string>> packages_;  // paths with their expressions
   absl::Status status_;
 };
 
 }  // namespace
 
-absl::StatusOr<std::vector<Members>> TakeEditables(const std::string& folder, Members& environment,
-                                                   const PackWatch& watch) {
+absl::StatusOr<std::vector<TarMembers>> TakeEditables(const std::string& folder,
+                                                      TarMembers& environment,
+                                                      const PackWatch& watch) {
   Editables editables(folder, watch);
-  for (Member& member : environment) {
+  for (TarMember& member : environment) {
     if (!S_ISREG(member.stamp.mode) || !FolderOf(member.name).ends_with("/site-packages")) continue;
     const std::string name(BaseName(member.name));
     if (name.ends_with(".pth")) member.text = editables.RewritePathFile(member);

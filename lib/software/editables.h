@@ -14,8 +14,9 @@ namespace fanmill {
 
 // Returns the members of each package, and rewrites the .pth files and finders that name them.
 // `folder` is the environment's real path.
-absl::StatusOr<std::vector<Members>> TakeEditables(const std::string& folder, Members& environment,
-                                                   const PackWatch& watch);
+absl::StatusOr<std::vector<TarMembers>> TakeEditables(const std::string& folder,
+                                                      TarMembers& environment,
+                                                      const PackWatch& watch);
 
 }  // namespace fanmill
 

@@ -15,7 +15,7 @@
 namespace fanmill {
 namespace fs = std::filesystem;
 
-void MemberList::Add(const std::string& path, const std::string& name) {
+void TarList::Add(const std::string& path, const std::string& name) {
   const std::string source = RealPath(path);
   const auto known = names_.find(source);
   if (known == names_.end()) return AddEntry({name, source, Stamp::Of(source)});
@@ -27,16 +27,16 @@ void MemberList::Add(const std::string& path, const std::string& name) {
        fs::path("/" + known->second).lexically_relative(fs::path("/" + name).parent_path())});
 }
 
-void MemberList::AddEntry(const Member& member) {
+void TarList::AddEntry(const TarMember& member) {
   if (!status_.ok()) return;
   const mode_t mode = member.stamp.mode;
   if (!S_ISLNK(mode) && !S_ISREG(mode) && !S_ISDIR(mode)) return;
   names_.emplace(member.source, member.name);
   if (S_ISLNK(mode)) return links_.push_back(member);
   if (!member.name.empty()) members_.push_back(member);
-  if (members_.size() > kMembersMax) {
+  if (members_.size() > kTarMembersMax) {
     status_ = absl::InvalidArgumentError(
-        absl::StrCat("it has more than ", kMembersMax,
+        absl::StrCat("it has more than ", kTarMembersMax,
                      " files; remove data, and links to data, such as ", PathText(member.name)));
   }
   if (!S_ISDIR(mode)) return;
@@ -47,20 +47,20 @@ void MemberList::AddEntry(const Member& member) {
   }
   status_.Update(watch_({}));
   for (const std::string& path : PathsIn(member.source)) {
-    const Member entry{JoinPath(member.name, BaseName(path)), path,
-                       Stamp::OfName(AT_FDCWD, path.c_str())};
+    const TarMember entry{JoinPath(member.name, BaseName(path)), path,
+                          Stamp::OfName(AT_FDCWD, path.c_str())};
     if (BaseName(path) != "__pycache__" && !skips_(entry)) AddEntry(entry);
   }
 }
 
-absl::StatusOr<Members> MemberList::Take() {
+absl::StatusOr<TarMembers> TarList::Take() {
   for (; !links_.empty(); links_.pop_front()) ResolveLink(links_.front());
   if (!status_.ok()) return status_;
-  std::ranges::sort(members_, {}, &Member::name);
+  std::ranges::sort(members_, {}, &TarMember::name);
   return std::exchange(members_, {});
 }
 
-void MemberList::ResolveLink(Member link) {
+void TarList::ResolveLink(TarMember link) {
   std::error_code error;
   const std::string text = fs::read_symlink(link.source, error);
   const std::string target = RealPath(link.source);

@@ -24,55 +24,56 @@ constexpr uint64_t kBytesPerMember = 4096;
 // One file of Software.files.
 struct PackedFile {
   std::string name;
-  std::span<const Member> members;
+  std::span<const TarMember> members;
   std::string entry;  // in the cache
   Parcel::Item item = {};
 };
 
 // Returns the members of the environment, and then those of each editable package.
-absl::StatusOr<std::vector<Members>> ListEnvironment(const std::string& folder,
-                                                     const PackCache& cache,
-                                                     const PackWatch& watch) {
+absl::StatusOr<std::vector<TarMembers>> ListEnvironment(const std::string& folder,
+                                                        const PackCache& cache,
+                                                        const PackWatch& watch) {
   const bool is_venv = IsVenv(folder);
   const absl::StatusOr<VenvBase> base = is_venv ? VenvBase::Find(folder) : VenvBase();
   if (!base.ok()) return base.status();
-  MemberList list(watch.on_news, [&](const Member& member) {
+  TarList list(watch.on_news, [&](const TarMember& member) {
     return is_venv ? base->Skips(member) : member.name == "pkgs" || member.name == "envs";
   });
   if (is_venv) base->AddPython(list);
   list.Add(folder, "");
-  absl::StatusOr<Members> own = list.Take();
+  absl::StatusOr<TarMembers> own = list.Take();
   if (!own.ok()) return own.status();
-  for (Member& member : *own) {
+  for (TarMember& member : *own) {
     if (is_venv && member.name == "pyvenv.cfg") member.text = base->Settings();
   }
-  absl::StatusOr<std::vector<Members>> parts = TakeEditables(folder, *own, watch);
+  absl::StatusOr<std::vector<TarMembers>> parts = TakeEditables(folder, *own, watch);
   if (parts.ok()) parts->insert(parts->begin(), *std::move(own));
   if (!parts.ok() || !is_venv) return parts;
   if (absl::Status added = base->AddLibraries(*parts, cache, watch.on_news, list); !added.ok())
     return added;
-  const absl::StatusOr<Members> libraries = list.Take();
+  const absl::StatusOr<TarMembers> libraries = list.Take();
   if (!libraries.ok()) return libraries.status();
   std::ranges::copy(*libraries, std::back_inserter(parts->front()));
   return parts;
 }
 
 // The cut depends only on the member, so a new package leaves most archives as they are.
-bool EndsArchive(const Member& member) {
+bool EndsArchive(const TarMember& member) {
   uint64_t lot = 0;
   std::memcpy(&lot, Sha256(member.name).data(), sizeof(lot));
   return S_ISREG(member.stamp.mode) &&
          lot % kUsualArchiveBytes < member.stamp.size + kBytesPerMember;
 }
 
-std::vector<PackedFile> CutIntoArchives(const std::vector<Members>& parts, const PackCache& cache) {
+std::vector<PackedFile> CutIntoArchives(const std::vector<TarMembers>& parts,
+                                        const PackCache& cache) {
   std::vector<PackedFile> files;
   for (size_t i = 0; i < parts.size(); ++i) {
     const std::string tree = i == 0 ? kSoftwareVariable : absl::StrCat(kEditableVariable, i);
     size_t number = 0;
     for (auto first = parts[i].begin(); first != parts[i].end();) {
       const auto end = std::find_if(first, parts[i].end() - 1, EndsArchive) + 1;
-      const std::span<const Member> members(std::exchange(first, end), end);
+      const std::span<const TarMember> members(std::exchange(first, end), end);
       files.push_back({absl::StrCat(tree, "/", ++number, ".tar.zst"), members,
                        cache.PathFor(members, "archive")});
     }
@@ -107,14 +108,14 @@ pb::Content AddPackedFiles(std::vector<PackedFile> files, Parcel& parcel) {
   return parcel.AddBytes(list.SerializeAsString());
 }
 
-absl::Status CheckUnchanged(const std::vector<Members>& parts, const std::string& folder,
+absl::Status CheckUnchanged(const std::vector<TarMembers>& parts, const std::string& folder,
                             const PackCache& cache, const PackWatch& watch) {
   const auto now = ListEnvironment(folder, cache, {.on_news = watch.on_news});
   if (!now.ok()) return now.status();
   if (now->size() != parts.size()) return ChangedWhilePacking(folder);
   for (size_t i = 0; i < parts.size(); ++i) {
-    const auto [was, is] =
-        std::ranges::mismatch(parts[i], (*now)[i], [](const Member& one, const Member& other) {
+    const auto [was, is] = std::ranges::mismatch(
+        parts[i], (*now)[i], [](const TarMember& one, const TarMember& other) {
           return one.name == other.name && one.text == other.text &&
                  (!S_ISREG(one.stamp.mode) || one.stamp.HasDataOf(other.stamp));
         });
@@ -144,14 +145,17 @@ absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCa
   if (const std::string why = WhyNoEnvironment(software.folder()); !why.empty())
     return absl::InvalidArgumentError(why);
   const std::string folder = RealPath(software.folder());
-  const absl::StatusOr<std::vector<Members>> parts = ListEnvironment(folder, cache, watch);
+  const absl::StatusOr<std::vector<TarMembers>> parts = ListEnvironment(folder, cache, watch);
   if (!parts.ok()) return parts.status();
   std::vector<PackedFile> files = CutIntoArchives(*parts, cache);
   uint64_t bytes = 0;
   for (const PackedFile& file : files) {
-    if (access(file.entry.c_str(), F_OK) == 0) continue;
-    for (const Member& member : file.members)
-      bytes += S_ISREG(member.stamp.mode) ? member.stamp.size : 0;
+    const bool is_new = access(file.entry.c_str(), F_OK) != 0;
+    for (const TarMember& member : file.members) {
+      if (!S_ISREG(member.stamp.mode)) continue;
+      watch.on_file(member.stamp);
+      if (is_new) bytes += member.stamp.size;
+    }
   }
   watch.on_start(bytes);
   absl::Status packed =
@@ -172,8 +176,9 @@ absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCa
 
 absl::StatusOr<pb::Content> PackImage(const std::string& path, const PackCache& cache,
                                       const PackWatch& watch, Parcel& parcel) {
-  const Member image{"", path, Stamp::Of(path)};
+  const TarMember image{"", path, Stamp::Of(path)};
   PackedFile file{"image.sif", {}, cache.PathFor({&image, 1}, "image"), {0, "", path, ""}};
+  watch.on_file(image.stamp);
   watch.on_start(image.stamp.size);
   if (absl::Status hashed = HashOnce(cache, watch.on_news, file); !hashed.ok()) return hashed;
   return AddPackedFiles({std::move(file)}, parcel);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "lib/os/stamp.h"
 #include "lib/transfer/parcel.h"
 
 namespace fanmill {
@@ -20,6 +21,7 @@ struct PackWatch {
   std::function<void(const std::string&)> on_notice = [](const std::string&) {};
   // It gets the folder of a .pth file's line, or the package or module of a finder.
   std::function<void(const std::string& path)> on_editable = [](const std::string&) {};
+  std::function<void(const Stamp&)> on_file = [](const Stamp&) {};  // for each regular file
 };
 
 // Adds the environment or the SIF file to the parcel, and sets `files` and `aliases`. The same

@@ -23,7 +23,7 @@ absl::Status PackCache::Open() const {
       made.message(), {{"state directory", "cache"}, {"--state DIR", "$FANMILL_CACHE"}}));
 }
 
-std::string PackCache::PathFor(std::span<const Member> members, const std::string& kind) const {
+std::string PackCache::PathFor(std::span<const TarMember> members, const std::string& kind) const {
   std::string facts = absl::StrCat(BootId(), " ", kind);
   for (const auto& [name, source, stamp, text] : members) {
     facts += '\0' + name + '\0' + source + '\0' + text.value_or("");

@@ -15,7 +15,7 @@ class PackCache {
  public:
   absl::Status Open() const;
   // Returns a path that changes with any change of the members or of `kind`.
-  std::string PathFor(std::span<const Member> members, const std::string& kind) const;
+  std::string PathFor(std::span<const TarMember> members, const std::string& kind) const;
   // Calls `write` with a new file, unless the path exists. It waits for another process that is
   // writing it. A kUnavailable of `write` has only the cause.
   absl::Status Provide(const std::string& path, const TransferWatch& watch,

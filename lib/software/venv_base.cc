@@ -26,7 +26,7 @@ constexpr std::string_view kHostLibraries[] = {
     "librt.so",     "libutil.so", "libanl.so",  "libmvec.so",   "libnsl.so.1",
     "libresolv.so", "libcuda.so", "libnvidia-", "libnvcuvid.so"};
 
-bool MayBeProgram(const Member& member) {
+bool MayBeProgram(const TarMember& member) {
   return S_ISREG(member.stamp.mode) &&
          (member.name.ends_with(".so") || absl::StrContains(member.name, ".so.") ||
           BaseName(FolderOf(member.name)) == "bin");
@@ -61,27 +61,27 @@ absl::StatusOr<VenvBase> VenvBase::Find(const std::string& venv) {
   return base;
 }
 
-bool VenvBase::Skips(const Member& member) const {
+bool VenvBase::Skips(const TarMember& member) const {
   const std::string_view name = BaseName(member.name);
   return member.name == kBaseFolder || member.name == kLibraryFolder ||
          ((name == "test" || name.ends_with("-packages") || name.starts_with("config-")) &&
           FolderOf(member.name) == InBase(modules_, 2));
 }
 
-void VenvBase::AddPython(MemberList& list) const {
+void VenvBase::AddPython(TarList& list) const {
   const std::string python = RealPath(venv_ + "/bin/python");
   list.Add(python, JoinPath(JoinPath(kBaseFolder, "bin"), BaseName(python)));
   list.Add(modules_, InBase(modules_, 2));
   if (!IsWithin(extensions_, modules_)) list.Add(extensions_, InBase(extensions_, 3));
 }
 
-absl::Status VenvBase::AddLibraries(const std::vector<Members>& parts, const PackCache& cache,
-                                    const TransferWatch& watch, MemberList& list) const {
-  Members programs;
+absl::Status VenvBase::AddLibraries(const std::vector<TarMembers>& parts, const PackCache& cache,
+                                    const TransferWatch& watch, TarList& list) const {
+  TarMembers programs;
   std::set<std::string, std::less<>> names;
-  for (const Members& part : parts)
+  for (const TarMembers& part : parts)
     std::ranges::copy_if(part, std::back_inserter(programs), MayBeProgram);
-  for (const Member& program : programs) names.emplace(BaseName(program.name));
+  for (const TarMember& program : programs) names.emplace(BaseName(program.name));
   const char* const search_path = std::getenv("LD_LIBRARY_PATH");
   const std::string kind = absl::StrCat("ldd ", Stamp::Of("/etc/ld.so.cache").modified_ns, " ",
                                         Stamp::Of(prefix_ + "/lib").modified_ns, " ",
@@ -110,7 +110,7 @@ absl::Status VenvBase::AddLibraries(const std::vector<Members>& parts, const Pac
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> VenvBase::RunLdd(const Members& programs,
+absl::StatusOr<std::string> VenvBase::RunLdd(const TarMembers& programs,
                                              const TransferWatch& watch) const {
   // The extensions inherit the search path of conda's Python.
   constexpr char kList[] =

@@ -18,15 +18,15 @@ class VenvBase {
   static absl::StatusOr<VenvBase> Find(const std::string& venv);
 
   // Returns true for a part of the base that the venv does not use.
-  bool Skips(const Member& member) const;
-  void AddPython(MemberList& list) const;
-  absl::Status AddLibraries(const std::vector<Members>& parts, const PackCache& cache,
-                            const TransferWatch& watch, MemberList& list) const;
+  bool Skips(const TarMember& member) const;
+  void AddPython(TarList& list) const;
+  absl::Status AddLibraries(const std::vector<TarMembers>& parts, const PackCache& cache,
+                            const TransferWatch& watch, TarList& list) const;
   // Returns a pyvenv.cfg that names the base in the venv's own folder.
   std::string Settings() const;
 
  private:
-  absl::StatusOr<std::string> RunLdd(const Members& programs, const TransferWatch& watch) const;
+  absl::StatusOr<std::string> RunLdd(const TarMembers& programs, const TransferWatch& watch) const;
 
   std::string venv_;
   std::string prefix_;

@@ -31,7 +31,7 @@ python/bin/python -m venv --without-pip --system-site-packages venv
 if PKG_CONFIG_LIBDIR=/none venv/bin/python -m $install "$root" >failure 2>&1; then
   echo "FAILED: the build needs no libzmq" && exit 1
 fi
-packages=$(sed -n '/micromamba create/,/zstd$/p' failure | sed 's/.*-c conda-forge//; s/\\$//' | xargs)
+packages=$(sed -n '/micromamba create/,/[^\\]$/p' failure | sed 's/.*-c conda-forge//; s/\\$//' | xargs)
 [ -n "$packages" ] || { cat failure; echo "FAILED: the message names no cure"; exit 1; }
 
 # With the usual compiler name and build folder, ccache finds what ./run has compiled.

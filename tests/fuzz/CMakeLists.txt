@@ -43,6 +43,7 @@ endfunction()
 
 fuzz_target(decode 100000 fanmill_core)
 target_sources(decode_fuzz PRIVATE ../core/sample_messages.cc)
+fuzz_target(archive 1000 fanmill_software fanmill_zstd absl::str_format)
 fuzz_target(checkpoint 10000 sink_core fanmill_verify)
 fuzz_target(details 5000 fanmill_details)
 fuzz_target(file_list 5000 fanmill_files)

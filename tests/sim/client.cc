@@ -99,6 +99,7 @@ void Client::AskIntake(Outbox& outbox) {
   if (!plan_.plain) spec.add_argv("work");
   spec.set_name(plan_.name());
   if (plan_.has_files) spec.mutable_files()->set_scratch(true);
+  if (plan_.has_files && plan_.retries > 0) spec.mutable_software()->set_image("lab");  // R209
   spec.set_retries(plan_.retries);
   spec.set_no_rerun(plan_.no_rerun);
   spec.set_drops_values(plan_.drops_values);

@@ -39,6 +39,19 @@ TEST_F(WithFiles, AnOlderWorkerGetsNoTask) {  // R175
   EXPECT_EQ(Drain(), (List{0, 1}));
 }
 
+TEST_F(WithFiles, SoftwareNeedsAWorkerThatKnowsIt) {  // R209
+  old_workers = {1};
+  Ready(1);
+  pb::Spec spec = SendingSpec(0);
+  spec.clear_files();
+  spec.mutable_software()->set_image("lab:7");
+  const uint32_t batch = Submit(spec, 2);
+  EXPECT_TRUE(Chunks().empty());
+  EXPECT_EQ(Progress(batch).revision(), kRevisionSoftware);
+  Ready(2);
+  EXPECT_EQ(Drain(), (List{0, 1}));
+}
+
 TEST_F(WithFiles, EachTaskKeepsItsAttachmentAcrossAppends) {  // R177
   const uint32_t batch = Open(SendingSpec(10));
   AppendPayloads(batch, 0, {"plain"});

@@ -1,0 +1,180 @@
+#include "lib/software/pack.h"
+
+#include <gmock/gmock.h>
+
+#include <thread>
+
+#include "lib/software/archive.h"
+#include "lib/software/environment.h"
+#include "tests/os/temp_dir.h"
+#include "worker/files/cached_trees.h"
+
+namespace fanmill {
+namespace {
+
+namespace fs = std::filesystem;
+using ::testing::HasSubstr;
+
+class Packing : public ::testing::Test {
+ protected:
+  Packing() {
+    setenv("FANMILL_CACHE", (dir / "cache").c_str(), 1);
+    Write("env/conda-meta/history", "");
+    software.set_folder(dir / "env");
+  }
+
+  void Write(const std::string& path, const std::string& text) {
+    fs::create_directories(fs::path(dir / path).parent_path());
+    WriteFile(dir / path, text);
+    fs::last_write_time(dir / path,
+                        fs::file_time_type::clock::now() - std::chrono::hours(++writes));
+  }
+  absl::Status Pack() {
+    Parcel parcel;
+    return PackSoftware(software, parcel, watch);
+  }
+  std::string Identity() {
+    EXPECT_EQ(Pack(), absl::OkStatus());
+    return software.files().SerializeAsString();
+  }
+  absl::Status Travel(const TarMembers& members) {
+    const FileDescriptor file(creat((dir / "archive").c_str(), S_IRWXU));
+    EXPECT_EQ(WriteArchive(members, file.get(), watch.on_news), absl::OkStatus());
+    fs::remove_all(dir / "tree");
+    return Unpack({dir / "archive"}, dir / "tree", {}, watch.on_news);
+  }
+
+  TempDir dir;
+  pb::Software software;
+  PackWatch watch;
+  int writes = 0;
+};
+
+TEST_F(Packing, OnlyTheContentDecidesTheIdentity) {  // R209
+  Write("env/lib/a.py", "1");
+  const std::string first = Identity();
+  for (const char* path : {"lib/a.py", "lib/__pycache__/a.pyc", "pkgs/a", "envs/b/c"})
+    Write(std::string("env/") + path, "1");
+  EXPECT_EQ(Identity(), first);
+  Write("env/lib/a.py", "2");
+  EXPECT_NE(Identity(), first);
+}
+
+TEST_F(Packing, ReadsOnlyTheEditedPackageAgain) {
+  Write("env/lib/python3/site-packages/a.pth",
+        "# comment\r\n" + dir / "project" + "\r\n../../../../other/src\n");
+  Write("project/package/__init__.py", "1");
+  Write("other/src/module.py", "other");
+  const std::string first = Identity();
+  uint64_t read = 1;
+  watch.on_start = [&read](uint64_t bytes) { read = bytes; };
+  Write("project/results/1.csv", "is not importable");
+  EXPECT_EQ(Identity(), first);
+  EXPECT_EQ(read, 0);
+  Write("project/package/__init__.py", "22");
+  EXPECT_NE(Identity(), first);
+  EXPECT_EQ(read, 2);
+}
+
+TEST_F(Packing, RefusesFilesThatChangeMeanwhile) {
+  Write("env/old", "1");
+  for (const std::string path : {"env/old", "env/new"}) {
+    watch.on_start = [&](uint64_t) { Write(path, "2"); };
+    EXPECT_THAT(Pack().ToString(), testing::AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr(path),
+                                                  HasSubstr("has changed")));
+  }
+}
+
+TEST_F(Packing, NamesTheFaultOfAnEnvironment) {
+  EXPECT_THAT(WhyNoEnvironment(dir / "missing"), HasSubstr("no such file"));
+  EXPECT_THAT(WhyNoEnvironment(dir / ""), HasSubstr("neither"));
+  Write("venv/pyvenv.cfg", "include-system-site-packages = True\r\n");
+  EXPECT_THAT(WhyNoEnvironment(dir / "venv"), HasSubstr("--system-site-packages"));
+  Write("venv/pyvenv.cfg", "");
+  EXPECT_THAT(WhyNoEnvironment(dir / "venv"), HasSubstr("lost its interpreter"));
+}
+
+TEST_F(Packing, KeepsLinksAndCopiesTheirOutsideTargets) {
+  const std::string odd = "lib/\xff\n" + std::string(200, 'n');
+  Write("env/" + odd, "inside");
+  Write("out/file", "outside");
+  const std::map<std::string, std::string> kept = {{"near", odd},
+                                                   {"chain", "near"},
+                                                   {"dangling", "/no/file"},
+                                                   {"circle", "circle"},
+                                                   {"above", ".."}};
+  for (const auto& [name, target] : kept) fs::create_symlink(target, dir / "env/" + name);
+  fs::create_symlink(dir / "env/lib", dir / "env/absolute");
+  fs::create_symlink("../out/file", dir / "env/file");
+  fs::create_symlink("../out", dir / "env/folder");
+  fs::create_symlink(dir / "out", dir / "out/self");
+  TarList list(watch.on_news, [](const TarMember&) { return false; });
+  list.Add(dir / "env", "");
+  ASSERT_EQ(Travel(list.Take().value()), absl::OkStatus());
+  fs::remove_all(dir / "out");
+  for (const auto& [name, target] : kept) EXPECT_EQ(fs::read_symlink(dir / "tree/" + name), target);
+  EXPECT_EQ(fs::read_symlink(dir / "tree/absolute"), "lib");
+  EXPECT_EQ(ReadFile(dir / "tree/chain"), "inside");
+  EXPECT_EQ(ReadFile(dir / "tree/file"), "outside");
+  EXPECT_EQ(ReadFile(dir / "tree/folder/self/file"), "outside");
+  EXPECT_EQ(Stamp::Of(dir / "tree/file").mode & 0222, 0);
+}
+
+TEST_F(Packing, WritesNothingOutsideTheTree) {
+  Stamp link, file;
+  link.mode = S_IFLNK;
+  file.mode = S_IFREG;
+  for (const std::string& name :
+       std::vector<std::string>{"../escaped", dir / "escaped", "up/escaped", "direct"}) {
+    for (const Stamp& kind : {link, file}) {
+      EXPECT_FALSE(Travel({{"up", "", link, ".."},
+                           {"direct", "", link, "../escaped"},
+                           {name, "", kind, S_ISLNK(kind.mode) ? "env" : ""}})
+                       .ok())
+          << name;
+      EXPECT_FALSE(fs::exists(dir / "escaped")) << name;
+    }
+  }
+}
+
+class Trees : public Packing {
+ protected:
+  std::string Use(WorkFolder& pins) {
+    EXPECT_TRUE(pins.Make().ok());
+    return UseTree("key", pins, watch.on_news,
+                   [this](const std::string& path) {
+                     EXPECT_TRUE(fs::create_directory(path));
+                     WriteFile(path + "/file", "whole");
+                     ++fills;
+                     return absl::OkStatus();
+                   })
+        .value();
+  }
+
+  WorkRoot root{dir / "cache"};
+  WorkFolder first{root}, second{root};
+  std::atomic<int> fills = 0;
+};
+
+TEST_F(Trees, AreFilledOnceForAllUsers) {
+  std::thread other([this] { Use(second); });
+  const std::string tree = Use(first);
+  other.join();
+  fs::create_directory(tree + "/__pycache__");
+  EXPECT_EQ(Use(first), tree);
+  EXPECT_EQ(fills, 1);
+}
+
+TEST_F(Trees, StayWhileTheyArePinnedEvenIfTheyAreDamaged) {
+  const std::string tree = Use(first);
+  WriteFile(tree + "/file", "cut");
+  EXPECT_EQ(ReadFile(Use(second) + "/file"), "whole");
+  EXPECT_FALSE(EvictTree(tree + kSealSuffix));
+  EXPECT_EQ(ReadFile(tree + "/file"), "cut");
+  first.Remove();
+  EXPECT_TRUE(EvictTree(tree + kSealSuffix));
+  EXPECT_FALSE(fs::exists(tree));
+}
+
+}  // namespace
+}  // namespace fanmill
