@@ -50,7 +50,7 @@ check_tasks() {
     --env HOME=/nowhere --env PATH=/bin --shell 'printf %s {} "|$A|$OWN|$UNSENT|$FANMILL_TASK_ID|$HOME"' ::: "$odd"
   check "$1: the directory" prints text "${run[@]}" --cwd "$folder" cat ::: in
   check "$1: stdin" prints text "${run[@]}" --pipe cat <<<text
-  check "$1: files and TMPDIR" env FANMILL_CACHE="$PWD/$folder/cache" "${run[@]}" --send task --return copy \
+  check "$1: files and TMPDIR" env FANMILL_CACHE="$PWD/a cache" "${run[@]}" --send task --return copy \
     --shell 'cp "$FANMILL_FILES"/{} "$TMPDIR" && mv "$TMPDIR"/{} copy' ::: task
   check "$1: the returned file" cmp task copy
   rm -f copy

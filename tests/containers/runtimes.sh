@@ -17,7 +17,8 @@ if [ ! -x "$1/apptainer/bin/apptainer" ]; then
 fi
 isolate "$@"
 
-tar -cC "$1/podman" . | tar -xC / --keep-directory-symlink --no-overwrite-dir
+cp -a "$1"/podman/etc/* /etc && cp -a "$1"/podman/usr/* /usr # Only these folders are overlays.
+[ ! -d "$1/podman/bin" ] || cp "$1"/podman/bin/* /usr/bin
 # The user may have no access to TOOLS, so the test never has it.
 mkdir "$W/apptainer" && mount --bind "$1/apptainer" "$W/apptainer" && mount -t tmpfs none "$1"
 mount --make-rshared /
@@ -32,7 +33,7 @@ mkdir -m 1777 "$W"/small/{tmp,var/tmp}
 ln -s usr/{bin,lib,lib64} "$W/small"
 touch "$W"/small/etc/{passwd,group}
 echo first >"$W/small/edition"
-cp /bin/busybox "$W/small/bin/"
+cp /usr/bin/busybox "$W/small/bin/"
 for name in $(busybox --list); do [ "$name" = busybox ] || ln -s busybox "$W/small/bin/$name"; done
 
 cp -a "$W/small" "$W/python"

@@ -62,6 +62,7 @@ case $verb:$image in
     prepare_podman "${image#docker://}" ;;
   unpack:*)
     case $image in /* | *:/*) ;; *) image=docker://$image ;; esac
+    case $1 in *[,:]*) refuse "Apptainer cannot unpack into a path with a comma or a colon; choose another --cache" ;; esac
     apptainer --silent build --fix-perms --sandbox "$1" "$image" ||
       refuse "Apptainer cannot unpack the image; check it, and the free space in the cache" ;;
   run:*)
