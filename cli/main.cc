@@ -14,6 +14,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec.h"
+#include "cli/batch/pack.h"
 #include "cli/pipeline/verbs.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
@@ -104,6 +105,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   app.lists_cluster_options = true;
   AddAllocate(app, line);
   AddSupervise(app);
+  AddPack(app);
   AddSubmit(app, line);
   AddExec(app, line);
   AddStatus(app, line);

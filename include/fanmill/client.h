@@ -126,6 +126,10 @@ struct Job {
   bool hold = false;         // The batch waits for Batch::Start or `fanmill start`.
   std::string ok_exit = {};  // the exit codes of a command that count as 0: "1", "1,3-5"
   bool allow_stale = false;  // Accepts input files that an earlier batch has yet to update.
+
+  // The tool or command runs in at most one of these two.
+  std::string software = {};   // the path of a conda environment or a venv; it travels to the hosts
+  std::string container = {};  // an image for Apptainer or podman; a .sif file travels to the hosts
 };
 
 // The end of one task.

@@ -64,6 +64,8 @@ void CheckEnvironment(const Job& job) {
     }
   }
   RefuseNul(job.cwd);
+  RefuseNul(job.software);
+  RefuseNul(job.container);
 }
 
 // These return a field as the values of its option. Zero or an empty field has none.
@@ -97,6 +99,8 @@ BatchTerms TermsOf(const Job& job) {
                       {"--memory", Typed(job.memory)},
                       {"--max-running", Typed(job.max_running)},
                       {"--priority", Typed(job.priority)},
+                      {"--software", Typed(job.software)},
+                      {"--container", Typed(job.container)},
                       {"--env", job.env},
                       {"--need", job.need},
                       {"--on", job.on},

@@ -11,6 +11,7 @@
 #include "lib/api/errors.h"
 #include "lib/api/session.h"
 #include "lib/os/clock.h"
+#include "lib/software/pack.h"
 
 namespace fanmill {
 namespace {
@@ -36,11 +37,17 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
   client::InputCheck check = client::OrThrow(
       client::InputCheck::Load(session->cluster(), spec, sends, client::FieldOfJob));
   for (const CommonFile& file : job.files) client::OrThrow(check.CheckSent(spec, ".", file.path));
-  const std::string notice = check.Notice(spec);
-  const Parcel common = client::PlanFiles(*session, job, spec);
+  std::vector<std::string> notices = {check.Notice(spec)};
+  Parcel common = client::PlanFiles(*session, job, spec);
   for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task], spec);
+  if (spec.has_software()) {
+    const auto keep = [&notices](const std::string& notice) { notices.push_back(notice); };
+    client::OrThrow(PackSoftware(*spec.mutable_software(), common, {.on_notice = keep}));
+  }
   auto batch = MakeForThisProcess<BatchSession>(session, spec, std::move(check));
-  if (!notice.empty()) session->ReportWaiting(batch->id(), notice);
+  for (const std::string& notice : notices) {
+    if (!notice.empty()) session->ReportWaiting(batch->id(), notice);
+  }
   batch->SendCommon(common);
   return batch;
 }

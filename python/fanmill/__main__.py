@@ -1,4 +1,5 @@
 """The tool that runs a function for map(), stream() and submit()."""
+import os
 import sys
 
 from ._codec import CHUNKS, IMMUTABLE, snapshot
@@ -6,15 +7,13 @@ from ._function import load
 from ._tool import answer_tasks, take_pipes
 
 
-def main() -> None:
+def main(sent: str = "") -> None:
     if len(sys.argv) < 4:
         sys.exit("usage: python3 -m fanmill /FILE|MODULE FUNCTION CODEC [ARGUMENT...]")
     _, source, name, codec, *arguments = sys.argv
     sys.argv = [source, *arguments]
-    if not getattr(sys.flags, "safe_path", False):
-        del sys.path[0]  # -m adds the working directory, which the client may not search
     pipes = take_pipes()
-    function = load(source, name)
+    function = load(source, name, sent)
     if codec == CHUNKS:
         answer_tasks(lambda items: [value if type(value) in IMMUTABLE else snapshot(value)
                                     for item in items for value in [function(item)]], codec, *pipes)
@@ -22,5 +21,14 @@ def main() -> None:
         answer_tasks(function, codec, *pipes)
 
 
+def main_sent() -> None:
+    """Starts the tool from the files of its batch, which keeps the PYTHONPATH of an image."""
+    sent = os.environ["FANMILL_FILES"]
+    sys.path[1:1] = filter(None, [sent, *os.environ.pop("FANMILL_PATH", "").split(":")])
+    main(sent)
+
+
 if __name__ == "__main__":
+    if not getattr(sys.flags, "safe_path", False):
+        del sys.path[0]  # -m adds the working directory, which the client may not search
     main()

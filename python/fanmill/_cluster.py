@@ -16,12 +16,14 @@ from ._batch import Batch, cancel
 from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import REPEAT_S, Connection, ask_about, await_message
+from ._cures import CURES
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._nested import before_termination, own_worker
-from ._progress import with_bar
+from ._progress import upload_bar, with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
-from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for
+from ._software import Software
+from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for, function_files
 from ._stale import InputCheck
 from ._store import Files, Item, Parcel, Store
 from ._terms import micros, require_terms
@@ -45,7 +47,8 @@ class Cluster:
     after_each, which take a Batch or its number. `expect` has the expected seconds of an item, or
     is a function that returns them for an item. `files` maps names to bytes or paths, and every
     task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has
-    yet to update.
+    yet to update. The tasks run in `software`, the path of a conda environment or a venv (True:
+    that of this program), which travels to the hosts; or in the image `container`.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -107,7 +110,7 @@ class Cluster:
             submission.source.kept = {} if inputs else None
             kept = submission.source.kept
             with self._writing(submission, timeout) as (writer, watch):
-                decoder = ResultDecoder(decode, writer.store)
+                decoder = ResultDecoder(decode, writer.store, submission.cure)
                 for page in read_pages(self._connection, watch, writer.store, writer):
                     for result in decoder.results(page):
                         if kept is not None:
@@ -202,7 +205,15 @@ class Cluster:
         codec = codec_for(work, codec)
         files: Files | None = options.pop("files", None)
         expect = options.pop("expect") if callable(options.get("expect")) else None
-        request = pb.OpenBatch(spec=batch_spec(work, codec, **options))
+        software = options.pop("software", None)
+        if not isinstance(software, Software):  # an Executor packs once for all its batches
+            software = Software(software, options.pop("container", None))
+            if callable(work):
+                software.check_python(options.get("python"))
+            if not (self._connection.is_private or isinstance(work, str)):
+                software.pack()
+        request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
+        own = function_files(work) if callable(work) and software.option else None
 
         def made() -> Iterator[Any]:
             batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)
@@ -212,10 +223,12 @@ class Cluster:
         is_made = callable(items) and not hasattr(items, "__iter__")
         source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0],
                         expect and (lambda item: micros("the result of expect", expect(item))))
-        common = add_files(self._connection, request.spec, files)
+        common = add_files(self._connection, request.spec,
+                           {**(files or {}), **own} if own else files)
         check = InputCheck(self._connection, request.spec)
         check.check_files(files or {})
-        submission = _Submission(request, source, codec, ahead, common, check)
+        submission = _Submission(request, source, codec, ahead, common, check, software,
+                                 CURES[software.option] if callable(work) else "")
         return submission
 
     def _values(self, submission: _Submission, timeout: float | None,
@@ -224,7 +237,7 @@ class Cluster:
         turn = 0
         large = pb.TerminalRow
         with self._writing(submission, timeout) as (writer, watch):
-            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store)
+            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store, submission.cure)
             for page in read_pages(self._connection, watch, writer.store, writer):
                 early.update(decoder.values(page))
                 while turn in early:
@@ -253,7 +266,7 @@ class Cluster:
             opened = submission.open(connection, connection.patience)
             watch = Watch(connection, opened.batch, timeout, self._open_notice)
             store = Store(connection, watch)
-            store.send(submission.common)
+            submission.send_files(store)
             with connection.link("ventilator") as link:
                 yield Writer(link, opened, submission.source, submission.ahead,
                              submission.request.spec, store, submission.check), watch
@@ -276,6 +289,9 @@ class _Submission:
     ahead: int
     common: Parcel
     check: InputCheck
+    software: Software
+    cure: str  # for a function that lacks its interpreter or a module
+    is_stopped: Callable[[], bool] = bool  # another thread can end the upload
     batch: int = 0
     pid: int = 0  # the process that has to cancel the batch
 
@@ -299,6 +315,20 @@ class _Submission:
             raise Error("the cluster runs an older version of Fanmill, which ignores no_rerun; "
                         "run fanmill down, then fanmill up")
         return opened
+
+    def send_files(self, store: Store) -> None:
+        def on_put(left: int) -> None:
+            if self.is_stopped():
+                raise Cancelled(f"batch {self.batch} was stopped while it sent its software")
+            show(left)
+
+        store.send(self.common)
+        with upload_bar("sending the software", self.software.parcel.size) as show:
+            try:
+                store.send(self.software.parcel, on_put)
+            except FileNotFoundError as error:
+                raise Error(f"cannot send the software, because {error.filename} was deleted after "
+                            "the packing; start a new Executor or batch") from None
 
     def abandon(self, connection: Connection) -> None:
         if self.pid != os.getpid():

@@ -135,6 +135,7 @@ class Connection:
         # The thread cannot read the results of these batches while it waits in an upload (R188).
         self.detached: collections.deque[int] = collections.deque(maxlen=1000)
         self._has_ended = has_ended
+        self.is_private = has_ended is not None
         self._endpoints = {"controller": access.endpoint}
         self._wish = pb.RUN
         self._is_closed = False

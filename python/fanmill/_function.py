@@ -9,6 +9,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 FILE_VARIABLE = "FANMILL_FUNCTION_FILE"
+HOME = ".fanmill"  # the folder of a tool's own files, below $FANMILL_FILES
+MODULES_FILE = "modules"  # it has the fingerprint of each module of the user, as JSON
 
 _loading = ""  # the source that load() is running
 
@@ -34,12 +36,19 @@ def locate(function: Any) -> tuple[str, str]:
                     "move it to a module and import it from there")
 
 
-def load(source: str, name: str) -> Any:
-    """Returns the function that locate() has named, or exits with the reason."""
+def load(source: str, name: str, sent: str = "") -> Any:
+    """Returns the function that locate() has named, or exits with the reason.
+
+    `sent` is the folder of the batch's files, if the batch has an environment or an image.
+    """
     global _loading
     _loading = source
     expected = os.environ.pop(FILE_VARIABLE, "")  # it does not apply to the batches of a task
+    if sent and expected:
+        _check_copies(f"{sent}/{HOME}/{MODULES_FILE}")
     if os.path.isabs(source):
+        if sent and not os.path.exists(source):
+            source = f"{sent}/{HOME}/function/{os.path.basename(source)}"
         module = _run_file(source, _read(source, expected))
     else:
         __import__(source)
@@ -66,13 +75,31 @@ def refuse_while_loading(call: str) -> None:
                  'if __name__ == "__main__":')
 
 
+def _check_copies(listing: str) -> None:
+    """An environment or an image may have an old copy of a module of the user."""
+    import importlib.util
+    import json
+    for name, expected in json.loads(_read(listing, "")).items():
+        top, original = name.partition(".")[0], expected.partition(":")[2]
+        if spec := importlib.util.find_spec(top):
+            depth = name.count(".") + original.endswith("/__init__.py")
+            path = spec.origin or ""
+            for folder in list(spec.submodule_search_locations or ())[:1] if depth else ():
+                path = os.path.join(folder, *original.split("/")[-depth:])
+            if path != original and os.path.isfile(path) and (
+                    fingerprint(original, _read(path, "")) != expected):
+                sys.exit(f"{path} is another version of {name} than the program has.\nInstall your "
+                         "package again in the environment or the image; pip install -e also sends "
+                         "later edits")
+
+
 def _read(path: str, expected: str) -> bytes:
     try:
         with open(path, "rb") as file:
             text = file.read()
     except OSError as error:
         sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
-    if expected and fingerprint(path, text) != expected:
+    if expected and fingerprint(expected.partition(":")[2], text) != expected:
         sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: "
                  "restore it, or run the new code with: fanmill retry BATCH")
     return text

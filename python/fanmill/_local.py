@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import re
 import select
 import shutil
 import signal
@@ -15,8 +14,8 @@ from ._cluster import Cluster
 from ._connection import Connection
 from ._discovery import Access
 from ._errors import Unavailable
+from ._software import PACKAGE, find_programs
 
-_PACKAGE = os.path.dirname(os.path.abspath(__file__))
 _SLOTS_MAX = 4096
 _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy machine
 
@@ -24,7 +23,7 @@ _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy m
 def start(slots: int | None, *worker_options: str) -> Cluster:
     if slots is not None and slots not in range(1, _SLOTS_MAX + 1):
         raise ValueError(f"slots must be from 1 to {_SLOTS_MAX}, not {slots!r}")
-    command = [sys.executable, "-I", "-S", f"{_PACKAGE}/_keeper.py", _find_programs(),
+    command = [sys.executable, "-I", "-S", f"{PACKAGE}/_keeper.py", find_programs(),
                *worker_options]
     if slots is not None:
         command += ["--slots", str(slots)]
@@ -61,15 +60,3 @@ def start(slots: int | None, *worker_options: str) -> Cluster:
     except BaseException:
         stop()
         raise
-
-
-def _find_programs() -> str:
-    """Returns the folder of the programs: of the same build or installation, or from PATH."""
-    parent = os.path.dirname(_PACKAGE)
-    # A build has python/ beside bin/, and `pip install --target` has the package itself there.
-    folders = [re.sub(r"/python$|/lib(64)?/python[^/]*/(site|dist)-packages$", "", parent) + "/bin"]
-    worker = shutil.which("fanmill-worker", path=":".join(folders + os.get_exec_path()))
-    if worker is None:
-        raise Unavailable("fanmill.local() needs the program fanmill-worker: install the package "
-                          "fanmill, or add the folder of its programs to PATH")
-    return os.path.dirname(os.path.realpath(worker))

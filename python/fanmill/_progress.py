@@ -4,10 +4,11 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import importlib
+import os
 import sys
 import threading
 import time
-from typing import Any, Generator, Iterator, Sized
+from typing import Any, Callable, Generator, Iterator, Sized
 
 _DRAW_EVERY_S = 0.1
 _SINGLE_CALL_S = 0.5  # a loop that waits for each quick call would print a line for each
@@ -109,6 +110,24 @@ def with_bar(values: Generator[Any, None, None], items: object) -> Generator[Any
     finally:
         progress.add(total=-left)
         progress.release()
+
+
+@contextlib.contextmanager
+def upload_bar(name: str, size: int) -> Iterator[Callable[[int], None]]:
+    """Gives a function that takes the bytes that are left. Only a slow upload shows the bar."""
+    bar, due = _PlainBar(f"{name} (MB)"), time.monotonic() + _TICK_S
+    bar.total, bar.start_t = size // 1_000_000, time.time()
+
+    def show(left: int) -> None:
+        nonlocal due
+        if time.monotonic() > due and os.isatty(2):
+            bar.n, due = max(1, (size - left) // 1_000_000), time.monotonic() + _DRAW_EVERY_S
+            bar.refresh()
+    try:
+        yield show
+    finally:
+        if bar.n:
+            bar.clear()
 
 
 class _PlainBar:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 import signal
 from typing import Any, Callable, Iterable, Iterator
 
@@ -11,6 +12,8 @@ from ._store import Lost, Store
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
 _SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
+_LACKS = {"failed": rb"\n(ModuleNotFound|Import)Error: .*\n$",
+          "not_started": rb"No module named|ImportError|not found|option: -P|needs this file"}
 _ERROR_BYTES_MAX = 64 << 10
 
 
@@ -54,7 +57,9 @@ class Result:
 class ResultDecoder:
     """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
 
-    def __init__(self, decode: Callable[[bytes], Any], store: Store) -> None:
+    def __init__(self, decode: Callable[[bytes], Any], store: Store, cure: str = "") -> None:
+        """`cure` follows the error of a Python tool that lacks its interpreter or a module."""
+        self._cure = cure.encode()
         self._decode = decode
         self._store = store
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
@@ -104,6 +109,8 @@ class ResultDecoder:
             if row.dropped and status == "ok" and not _has_value(row):  # stdout is the value
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
+            if status in _LACKS and self._cure:
+                err = _with_cure(err, status, self._cure)
             data = row.value or out
             if row.attachment:
                 attachment = pb.Attachment.FromString(row.attachment)
@@ -128,6 +135,14 @@ class ResultDecoder:
                         "make room, after an earlier reader had received them")
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")
+
+
+def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:
+    if status == "not_started" and b"--cwd" in error:
+        cure = b'In Python, pass a directory that the hosts have, such as cwd="/"'
+    elif not re.search(_LACKS[status], error):
+        return error
+    return b"%b\n%b\n" % (error.rstrip(), cure)
 
 
 def _has_value(row: pb.TerminalRow) -> bool:

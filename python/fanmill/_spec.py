@@ -1,6 +1,8 @@
 """Turns the arguments of map(), stream() and submit() into the spec of a batch."""
 from __future__ import annotations
 
+import contextlib
+import json
 import os
 import pwd
 import re
@@ -12,14 +14,18 @@ from . import fanmill_pb2 as pb
 from ._batch import require_files
 from ._connection import Connection
 from ._drift import pin_file
-from ._function import locate
-from ._store import Files, Parcel
+from ._function import HOME, MODULES_FILE, fingerprint, locate
+from ._futures.values.modules import is_users
+from ._software import Software, package_files
+from ._store import Data, Files, Parcel
 from ._terms import OWN_HANDLERS, add_terms
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
+_START_SENT = (f"import os, sys; sys.path.insert(0, os.environ['FANMILL_FILES'] + '/{HOME}'); "
+               "sys.path[:] = filter(None, sys.path); import fanmill.__main__ as m; m.main_sent()")
 
 
 class _Program:
@@ -44,15 +50,18 @@ def codec_for(work: Work, codec: str | None) -> str:
 
 def batch_spec(work: Work, codec: str, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
-               python: str = sys.executable, **terms: Any) -> pb.Spec:
+               python: str | None = None, software: Software = Software(), **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
-                        + ", ".join([*batch_spec.__kwdefaults__, "files",
+                        + ", ".join([*batch_spec.__kwdefaults__, "container", "files",
                                      *add_terms.__kwdefaults__]))
     spec = pb.Spec(name=name, owner=_owner())
     if isinstance(work, str):
         if env or cwd != ".":
             raise ValueError(f"cwd and env do not apply to {work!r}, a handler of the workers")
+        if software.option:
+            raise ValueError(f"{software.option} does not apply to {work!r}, a handler of the "
+                             "workers; use a function or a fanmill.Tool")
         spec.handler = work
         add_terms(spec, **terms)
         return spec
@@ -60,14 +69,22 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         source, function = locate(work)
         # The top level of a script may read its arguments.
         arguments = sys.argv[1:] if work.__module__ == "__main__" else []
-        env = {"PYTHONPATH": _module_path(), **pin_file(work), **(env or {})}
-        work = Tool(python, *_SAFE_PATH, "-m", "fanmill", source, function, codec, *arguments)
+        if software.option:
+            own = {"FANMILL_PATH": _module_path(software), "FANMILL_TOOL_NAME": "Python"}
+            start = [python or "python3", "-c", _START_SENT]
+        else:
+            own = {"PYTHONPATH": _module_path(software)}
+            start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
+        env = {**own, **pin_file(work), **(env or {})}
+        work = Tool(*start, source, function, codec, *arguments)
         spec.name = name or function[:60]
     if not isinstance(work, _Program):
         raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
                         f"fanmill.Command, not {type(work).__name__}")
     spec.handler = "tool" if isinstance(work, Tool) else "exec"
     add_terms(spec, **terms)
+    if software.option:
+        spec.software.CopyFrom(software.message)
     spec.argv.extend(work.argv)
     spec.cwd = os.fsencode(os.path.abspath(cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())
@@ -75,6 +92,19 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         raise ValueError(f"the command line and the environment have {spec.ByteSize()} bytes; the "
                          f"limit is {_SPEC_BYTES_MAX}. Put large data into a file")
     return spec
+
+
+def function_files(function: Any) -> dict[str, Data]:
+    """Returns the files that the tool of a function needs beside its environment or image."""
+    modules = {}
+    for name, module in list(sys.modules.items()):
+        if is_users(module) and (spec := module.__spec__) and spec.name == name and spec.origin:
+            with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
+                modules[name] = fingerprint(spec.origin, file.read())
+    files: dict[str, Data] = {MODULES_FILE: json.dumps(modules).encode(), **package_files()}
+    if os.path.isabs(source := locate(function)[0]):
+        files[f"function/{os.path.basename(source)}"] = source
+    return {f"{HOME}/{name}": path for name, path in files.items()}
 
 
 def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Parcel:
@@ -101,7 +131,7 @@ def _owner() -> str:
     return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
 
-def _module_path() -> str:
+def _module_path(software: Software) -> str:
     """Returns the folders of sys.path, without those that the interpreter adds by itself."""
     library = re.escape(os.path.join(sys.base_prefix, sys.platlibdir, "python"))
     standard = re.compile(library + r"3\.?\d+t?(\.zip|/lib-dynload)?")
@@ -110,5 +140,5 @@ def _module_path() -> str:
         sites.add(site.getusersitepackages())
     # The tasks may have another interpreter, which does not add these folders.
     sites -= {os.path.abspath(path) for path in os.environ.get("PYTHONPATH", "").split(":")}
-    paths = [os.path.abspath(path) for path in sys.path]
+    paths = software.search_path()
     return ":".join(path for path in paths if path not in sites and not standard.fullmatch(path))

@@ -88,6 +88,13 @@ class Parcel:
                 size += len(piece)
         return pb.Content(size=size, name=self.add(b"".join(names)).name if size else b"")
 
+    def add_hashed(self, source: bytes | str, size: int, names: bytes) -> None:
+        """Adds bytes or a file whose pieces have these names, and does not read them."""
+        for name, offset in zip(_split(names), range(0, size, _PIECE_BYTES)):
+            if name not in self.pieces:
+                self.pieces[name] = source, offset, min(_PIECE_BYTES, size - offset)
+                self.size += self.pieces[name][2]
+
     def add_list(self, files: Files) -> pb.Content:
         if not isinstance(files, Mapping) or len(files) > _FILES_MAX:
             raise TypeError(f"files must map at most {_FILES_MAX} names to bytes or paths")
@@ -142,13 +149,16 @@ class Store:
         self._refused_at = 0.0  # the sink has lacked space for an upload since then
         self._has_warned = False
 
-    def send(self, parcel: Parcel) -> None:
-        """Returns when the pieces are durable. They stay until the batch has ended."""
-        while not self.try_send(parcel):
+    def send(self, parcel: Parcel, on_put: Callable[[int], None] | None = None) -> None:
+        """Returns when the pieces are durable. They stay until the batch has ended.
+
+        `on_put` gets the approximate number of bytes that are left.
+        """
+        while not self.try_send(parcel, on_put=on_put):
             time.sleep(ASK_FOR_ROOM_S)
 
     def try_send(self, parcel: Parcel, task: int | None = None, is_held: bool = False,
-                 hold: int = 0) -> bool:
+                 hold: int = 0, on_put: Callable[[int], None] | None = None) -> bool:
         """Returns False if the sink lacks space for now. The pieces of a task go at its end.
 
         Other pieces stay until the batch ends, or until drop() names the number `hold`.
@@ -157,12 +167,15 @@ class Store:
         waited = self._refused_at and time.monotonic() - self._refused_at
         unsent = pb.Unsent(kind=kind, task=task, is_held=is_held, waited_us=int(waited * 1e6),
                            unread=self._connection.detached if waited else ())
-        names = iter(parcel.pieces)
+        names, later = iter(parcel.pieces), len(parcel.pieces)
         while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
+            later -= len(group) // _NAME_BYTES
             request = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task, names=group)])
             while (held := [*self._ask([request])][0]).missing:
                 self.input_bytes_max = held.input_bytes_max
                 for reply in self._ask(parcel.puts(held.missing, unsent)):
+                    if on_put:
+                        on_put(unsent.bytes + later * _PIECE_BYTES)
                     if reply.no_room:
                         self._on_refusal(parcel, reply, waited)
                         return False

@@ -20,6 +20,7 @@ from ._errors import Error
 _REVISION_STEERING = 1
 _REVISION = 2
 _REVISION_REPEATS = 4
+_REVISION_SOFTWARE = 6
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -112,6 +113,8 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
         used["halt"] = _REVISION_STEERING
     if spec.HasField("ok_exit"):
         used["ok_exit"] = _REVISION_REPEATS
+    if spec.HasField("software"):
+        used["software" if spec.software.folder else "container"] = _REVISION_SOFTWARE
     revision = connection.revision() if used else 0
     for option, needed in used.items():
         if revision < needed:

@@ -31,7 +31,7 @@ _ABORTED = ("the call was cancelled, because its executor was shut down, or beca
             "of Parallel in the same parallel_backend() has failed or was dropped")
 
 # The last private executor that is not in use. Its setup stays too, because the key has its ids.
-_idle: dict[tuple[int, ...], tuple[fanmill.Executor, Any]] = {}
+_idle: dict[tuple[object, ...], tuple[fanmill.Executor, Any]] = {}
 
 
 class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
@@ -42,9 +42,15 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
     def __init__(self, executor: fanmill.Executor | None = None, nesting_level: int | None = None,
                  inner_max_num_threads: int | None = None,
                  initializer: Callable[..., object] | None = None,
-                 initargs: Iterable[Any] = ()) -> None:
+                 initargs: Iterable[Any] = (),
+                 software: bool | str | os.PathLike[str] | None = None,
+                 container: str | os.PathLike[str] | None = None) -> None:
         if executor is not None and not isinstance(executor, fanmill.Executor):
             raise TypeError(f"executor must be a fanmill.Executor, not {executor!r}")
+        if executor is not None and (software or container):
+            raise ValueError("the processes of a given executor are set up already; pass software= "
+                             "or container= to fanmill.Executor instead of joblib")
+        self._software, self._container = software, container
         super().__init__(nesting_level=nesting_level, inner_max_num_threads=inner_max_num_threads)
         self.default_n_jobs = -1 if executor else 1
         self._given = executor
@@ -136,12 +142,15 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         threads = self.inner_max_num_threads
         if not threads and "OMP_NUM_THREADS" not in os.environ:
             threads = max(1, joblib.cpu_count() // self._size)
-        self._key = os.getpid(), self._size, threads or 0, *map(id, self._setup)
+        folder = (self._software or self._container) and os.getcwd()  # their paths may be relative
+        self._key = (os.getpid(), self._size, threads or 0, self._software, self._container, folder,
+                     *map(id, self._setup))
         executor, _ = _idle.pop(self._key, (None, None))
         _idle.clear()
         if executor and not executor._pump.backlog.is_closing:
             return executor
         return fanmill.Executor(self._size, name="joblib", threads=threads,
+                                software=self._software, container=self._container,
                                 initializer=self._setup[0], initargs=self._setup[1:])
 
 

@@ -37,7 +37,7 @@ class Checks(unittest.TestCase):
         fields = dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
                                  (rig.ROOT / "lib/api/arguments.cc").read_text()))
         self.assertEqual(fields, {row: row.replace("-", "_") for row in rows})
-        options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__}
+        options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__, "container"}
         self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
                          set({**fields, "timeout": "task_timeout"}.values()))
 

@@ -14,6 +14,7 @@ from .._batch import Batch
 from .._cluster import Cluster
 from .._connection import REVISION_CALLS, Connection, pauses
 from .._errors import Cancelled, Error, TaskFailed, printable
+from .._function import HOME
 from .._inputs import Inputs
 from .._result import Result
 from .._spec import _owner
@@ -25,7 +26,6 @@ from .answers import AnswerLoader, check_initializer
 from .dependents import Parent
 from .home import Home
 from .intake import Intake
-from .launch import HOME
 from .messages import ANSWER_LINE, RAISED_CODE, source_file
 from .output import Output
 from .packs import blobs_of, label_of, move_function_to_file, pack_bytes

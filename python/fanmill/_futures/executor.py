@@ -26,7 +26,7 @@ from .shapes import Shapes
 
 T = TypeVar("T")
 
-_LAUNCH_OPTIONS = ("cwd", "env", "python")
+_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container")
 _CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
@@ -119,6 +119,9 @@ class Executor(_Calls):
     `cluster`. Each process runs `initializer(*initargs)` once, gives its numeric libraries
     `threads` threads, and ends after `max_tasks_per_child` calls. `send` lists modules, files and
     folders for workers that lack them. A call that fails runs again, up to `retries` times.
+
+    The calls run in `software`, the path of a conda environment or a venv (True: that of this
+    program), which travels to the hosts; or in the image `container`.
 
     Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
     task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context` has no

@@ -23,7 +23,7 @@ class Home:
         self.most = most
         self.launch = launch
         self.counts = Counts()
-        self.notices = Notices()
+        self.notices = Notices(launch.software.option)
         self._cluster = shared
 
     def open(self, cleanup: contextlib.ExitStack, options: dict[str, Any]) -> Cluster:

@@ -24,7 +24,7 @@ class Intake:
 
     def __init__(self, home: Home, progress: Progress | None) -> None:
         self._folder, self._observer = home.folder, home.observer
-        self._freezer = ClientFreezer(home.folder.add, home.folder, home.is_private)
+        self._freezer = ClientFreezer(home.folder.add, home.folder, home.launch.shares_folder)
         self._with_tokens = self._freezer.with_tokens(home.folder.add)
         self._jobs = Jobs(self._freezer, progress)
         self.dependents = Dependents(self._freezer, home.observer)

@@ -15,6 +15,9 @@ from typing import Any, Iterable, Iterator, Union
 
 import cloudpickle
 
+from .._cures import python_cure
+from .._function import HOME
+from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._store import Data, EmptyFolder
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
@@ -25,10 +28,10 @@ from .values.snapshots import ClientFreezer, Found, throw
 
 Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
 
-HOME = ".fanmill"  # the folder of the tool's own files, below $FANMILL_FILES
-_PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 _START = "_futures/start.py"
 _VERSION = "%d.%d" % sys.version_info[:2]
+_PYTHONS = {"": [sys.executable, f"python{_VERSION}", "python3"], "software": ["python3"],
+            "container": [f"python{_VERSION}", "python3"]}
 _THREAD_VARIABLES = ["POLARS_MAX_THREADS", "LOKY_MAX_CPU_COUNT", *(
     f"{library}_NUM_THREADS"
     for library in ("OMP", "OPENBLAS", "MKL", "BLIS", "NUMBA", "NUMEXPR", "RAYON"))]
@@ -37,11 +40,10 @@ _LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints")
 _MARKS_OF_LEFT_OUT = ("CACHEDIR.TAG", "pyvenv.cfg")
 _FIRST_PYTHON = (
     'export PYTHONPATH="$FANMILL_PATH${FANMILL_PATH:+${PYTHONPATH:+:}}$PYTHONPATH"; '
-    'unset FANMILL_PATH; '
+    'unset FANMILL_PATH; cure=$1; shift; '
     'for p; do case $p in "~/"*) p=$HOME/${p#"~/"};; esac; command -v "$p" >/dev/null && '
     f'exec "$p" "$FANMILL_FILES/{HOME}/fanmill/{_START}" {_VERSION}; done; '
-    'echo "$(uname -n) has none of these interpreters: $*. Name one with Executor(python=...)" >&2;'
-    " exit 127")
+    'echo "$(uname -n) has none of these interpreters: $*" >&2; echo "$cure" >&2; exit 127')
 
 
 class Launch:
@@ -49,22 +51,29 @@ class Launch:
 
     def __init__(self, *, is_private: bool, initializer: object, send: Iterable[Sent],
                  calls_max: int | None, python: str | None = None,
-                 cwd: str | os.PathLike[str] | None = None,
-                 env: dict[str, str] | None = None) -> None:
+                 cwd: Path | None = None, env: dict[str, str] | None = None,
+                 software: bool | Path | None = None, container: Path | None = None) -> None:
         self.has_initializer = initializer is not None
-        self._is_private = is_private
+        # If this is set, the tools read the executor's folder. Otherwise values pass the store.
+        self.shares_folder = is_private and container is None
         self._initializer = initializer
         self._calls_max = calls_max or 0
         self._python = python
         self._cwd = cwd and os.path.abspath(cwd)
         self._sent = _files_to_send(send)
+        # A container sees the directory in which it starts.
+        self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
+        self.software = Software(software, container)
+        self.software.check_python(python, _VERSION)
+        if not is_private:  # the first batch keeps this snapshot in the store for the later ones
+            self.software.pack()
         self._found = Found()
         self._settings = settings.of_program()  # some belong to the caller's thread
         # Two processes have to put equal strings into the same group.
         seed = os.environ.get("PYTHONHASHSEED", "")
         self._variables = {
-            "PYTHONPATH" if is_private or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
-            _module_path(), "FANMILL_TOOL_NAME": "Python",
+            "PYTHONPATH" if self.shares_folder or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
+            _module_path(self.software), "FANMILL_TOOL_NAME": "Python", **self.software.variables,
             "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
         self._env = env or {}
 
@@ -72,14 +81,20 @@ class Launch:
         """Takes the snapshot of the initializer. Returns the observer for the calls."""
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._variables, *_THREAD_VARIABLES, "CUDA_VISIBLE_DEVICES"]
-        observer = Observer(blobs, bool(self._cwd), own_variables if self._is_private else None,
-                            _watched(self._sent))
-        freezer = ClientFreezer(blobs.add_lasting, blobs, self._is_private)
+        if self.shares_folder and self.software.folder:  # it may lack these packages
+            own_variables.append("PATH")
+            os.mkdir(f"{folder}/{HOME}")
+            for package in PACKAGE, _path_of(cloudpickle):
+                os.symlink(package, f"{folder}/{HOME}/{os.path.basename(package)}")
+        observer = Observer(blobs, bool(self._cwd), own_variables if self.shares_folder else None,
+                            [*_watched(self._sent), *self.software.editable_modules()],
+                            self.software)
+        freezer = ClientFreezer(blobs.add_lasting, blobs, self.shares_folder)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None
         if self._found.futures:
             raise TypeError("an initializer cannot take a future; pass the future's result()")
-        authkey = bytes(multiprocessing.current_process().authkey) if self._is_private else b""
+        authkey = bytes(multiprocessing.current_process().authkey) if self.shares_folder else b""
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
             pickle.dump(tuple(Setup(snapshot, observer.for_initializer(self._settings),
                                     bool(self._sent), authkey, self._calls_max)), file)
@@ -89,22 +104,27 @@ class Launch:
 
     def batch(self, *, threads: int | None = None, **options: Any) -> tuple[Tool, dict[str, Any]]:
         """Returns the tool and the options of a batch. REQUIRES: write_setup()."""
-        files = dict(self._sent)
-        if self._is_private:
-            tool = Tool(os.path.expanduser(self._python or sys.executable), f"{_PACKAGE}/{_START}",
+        files, software = dict(self._sent), self.software
+        if self.shares_folder and software.folder:
+            tool = Tool("python3", f"{self._folder}/{HOME}/fanmill/{_START}", _VERSION,
+                        self._folder)
+        elif self.shares_folder:
+            tool = Tool(os.path.expanduser(self._python or sys.executable), f"{PACKAGE}/{_START}",
                         _VERSION, self._folder)
         else:
-            pythons = [self._python] if self._python else [
-                sys.executable, f"python{_VERSION}", "python3"]
-            tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor", *pythons)
-            own = [file for package in (_PACKAGE, _path_of(cloudpickle))
-                   for file in _files_of(package) if file[0].endswith(".py")]
-            files.update((f"{HOME}/{name}", path) for name, path in [*own, *self._own.items()])
+            pythons = [self._python] if self._python else _PYTHONS[software.option]
+            tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor",
+                        f"The calls need Python {_VERSION}. {python_cure(software.option)}",
+                        *pythons)
+            own = [file for file in _files_of(_path_of(cloudpickle)) if file[0].endswith(".py")]
+            files.update((f"{HOME}/{name}", path)
+                         for name, path in [*own, *package_files().items(), *self._own.items()])
         variables = {name: str(threads or os.environ.get(name) or options.get("cpus") or 1)
                      for name in _THREAD_VARIABLES}
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
-        options.update(cwd=self._cwd or "/", env={**self._variables, **variables, **self._env})
+        options.update(cwd=self._first_cwd, software=software,
+                       env={**self._variables, **variables, **self._env})
         if files:
             options["files"] = files
         return tool, options

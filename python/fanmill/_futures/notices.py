@@ -1,13 +1,16 @@
 """Warns the program where its calls may give other results than a plain loop."""
 from __future__ import annotations
 
+import contextlib
+import importlib.util
 import sys
 import warnings
 from typing import Iterator
 
+from .._cures import python_cure
 from .messages import Answer
 from .values import generators
-from .values.modules import version_of
+from .values.modules import is_users_file, version_of
 
 _DRAWS_MAX = 1 << 16
 
@@ -15,7 +18,9 @@ _DRAWS_MAX = 1 << 16
 class Notices:
     """Gives each warning of the answers of one executor once."""
 
-    def __init__(self) -> None:
+    def __init__(self, option: str) -> None:
+        self._has_software = bool(option)
+        self._cure = python_cure(option)
         self._given: set[str] = set()
         self._draws: set[generators.Draw] = set()
         self._place = _place_of_caller()
@@ -36,16 +41,28 @@ class Notices:
                 self._draws.clear()
             self._draws.add(draw)
         for package, theirs in answer.packages.items():
+            if self._has_software and (source := _source_of(package)):
+                yield (f"{host} uses an installed copy of {package}, and the program finds "
+                       f"{source}, so results may differ. Add it to send=[...], or install it with "
+                       "pip install -e")
             pairs = [pair for pair in zip(theirs, version_of(package)) if all(pair)]
             for there, here in pairs[:1]:
                 if there != here:
                     yield (f"{host} has {package} {there}, and the program has {package} {here}, "
-                           "so results may differ. Install the same version there, and name its "
-                           "interpreter with Executor(python=...)")
+                           f"so results may differ. The calls need the same version. {self._cure}")
 
 
 def warn_caller(text: str) -> None:
     warnings.warn(text, RuntimeWarning, _depth_of_caller())
+
+
+def _source_of(package: str) -> str:
+    """Returns the file of a package of the user, or an empty text."""
+    with contextlib.suppress(ImportError, ValueError):
+        spec = importlib.util.find_spec(package)
+        if spec and is_users_file(package, spec.origin or ""):
+            return str(spec.origin)
+    return ""
 
 
 def _place_of_caller() -> tuple[str, int, str]:

@@ -7,12 +7,12 @@ from typing import Any, Iterator
 
 from .._codec import VALUE_BYTES_MAX
 from .._errors import Error, printable
+from .._function import HOME
 from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
 from .._writer import APPEND_BYTES_AIM
 from .answers import failure_of
 from .backlog import Backlog
 from .captures import name_of
-from .launch import HOME
 from .messages import INLINE_BYTES_MAX, Pack
 from .schedule import Calls, Job
 from .uploads import Uploads

@@ -82,7 +82,7 @@ class Pump(threading.Thread):
 
     def recall(self) -> None:
         """Takes the calls back that wait in the cluster, so that they can be cancelled."""
-        if self.steering and not self.home.is_private and self._pid == os.getpid():
+        if self.steering and not self.home.launch.shares_folder and self._pid == os.getpid():
             self.steering.recall()
 
     def report(self) -> CallReport:
@@ -118,7 +118,7 @@ class Pump(threading.Thread):
             raise Error("a private cluster has only one worker; drop min_workers, or pass cluster=")
         self._count_places(connection)
         is_current = connection.revision() >= REVISION_CALLS
-        source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.is_private
+        source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.launch.shares_folder
                          else SharedPacks(self.backlog, home.folder, is_current))
         with cluster._writing(self._submission(cluster, source, is_current), None) as (
                 writer, self._watch):
@@ -150,8 +150,9 @@ class Pump(threading.Thread):
         tool, options = home.launch.batch(**options)
         submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
         submission.source, spec = source, submission.request.spec
+        submission.is_stopped = lambda: bool(self._kill_error)
         spec.drops_values = spec.has_labels = spec.awaits_tools = is_current
-        spec.costs_only_rank = is_current and not home.is_private
+        spec.costs_only_rank = is_current and not home.launch.shares_folder
         if spec.max_running and self.first is not self:
             spec.limit_of = self.first.opened.result()
         return submission

@@ -10,7 +10,7 @@ import tempfile
 from .._batch import Batch, Report
 from .._connection import Connection
 from .._errors import Error, printable
-from .._local import _find_programs
+from .._software import find_programs
 
 
 @dataclasses.dataclass
@@ -55,7 +55,7 @@ def make_report(connection: Connection, batch: int, counts: Counts, withdrawn: i
 def _make_page(connection: Connection, batch: int) -> str:
     access = connection.access
     with tempfile.TemporaryDirectory() as folder:
-        command = [f"{_find_programs()}/fanmill", "report", str(batch), "--html", f"{folder}/page",
+        command = [f"{find_programs()}/fanmill", "report", str(batch), "--html", f"{folder}/page",
                    "--controller", access.endpoint]
         if access.key:
             with open(os.open(f"{folder}/key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:

@@ -9,11 +9,13 @@ import sys
 
 def main(version: str, folder: str = "") -> None:
     own = "%d.%d" % sys.version_info[:2]
-    if own != version:
-        sys.exit("%s on %s is Python %s, and cannot load the functions of Python %s. Install that "
-                 "version there, and name it with Executor(python=...)"
-                 % (sys.executable, os.uname().nodename, own, version))
     home = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+    if own != version:
+        import runpy
+        cures = runpy.run_path(home + "/fanmill/_cures.py")  # the package needs a newer Python
+        sys.exit("%s on %s is Python %s, and cannot load the functions of Python %s.\n%s"
+                 % (sys.executable, os.uname().nodename, own, version,
+                    cures["python_cure"](cures["own_option"]())))
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]
     sys.path.insert(0, home)

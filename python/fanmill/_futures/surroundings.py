@@ -17,6 +17,7 @@ import zlib
 from types import CodeType, FunctionType
 from typing import Any, Container, Iterable, Iterator
 
+from .._software import Software
 from .._spec import _module_path
 from . import stretches
 from .messages import Surroundings, source_file
@@ -51,7 +52,8 @@ class Observer:
     """
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
-                 sent: Iterable[str]) -> None:
+                 sent: Iterable[str], software: Software) -> None:
+        self._software = software
         self._lock = threading.RLock()
         self._folder = folder
         self._has_own_cwd = has_own_cwd
@@ -217,7 +219,7 @@ class Observer:
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
         self._state = Surroundings(
-            cwd, place_of(cwd), _split_path(),
+            cwd, place_of(cwd), _split_path(self._software),
             {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {})
         if self._is_private:  # a process may start after the next edit
@@ -275,10 +277,10 @@ def _codes_of(names: Any, module: str, depth: int) -> Iterator[CodeType]:
             yield from _codes_of(vars(value), module, depth - 1)
 
 
-def _split_path() -> tuple[list[str], list[str]]:
+def _split_path(software: Software) -> tuple[list[str], list[str]]:
     try:
-        added = set(_module_path().split(":"))
-        folders = [os.path.abspath(folder) for folder in sys.path]
+        added = set(_module_path(software).split(":"))
+        folders = software.search_path()
     except OSError:  # the current directory is deleted
         return [], []
     first = next((at for at, folder in enumerate(folders) if folder not in added), len(folders))

@@ -10,6 +10,7 @@ import zlib
 from types import ModuleType
 from typing import Any, Iterator, NamedTuple, Sequence
 
+from ..._cures import own_option
 from ..._errors import Error
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators
@@ -38,6 +39,9 @@ class Imports:
     def __init__(self, folder: str, settings: OwnSettings) -> None:
         self._settings = settings
         self._folder = folder
+        # An environment or an image may have an old copy of a module that the program reads from
+        # its source folder.
+        self._checks_installed = bool(own_option())
         self._imports: dict[str, _Import] = {}
         self._expected: dict[str, int] = {}
         self._differing: list[str] = []
@@ -53,8 +57,9 @@ class Imports:
         finders: list[Any] = sys.meta_path
         for finder in finders[finders.index(self) + 1:]:
             if spec := hasattr(finder, "find_spec") and finder.find_spec(name, path, target):
-                if type(spec.loader) is importlib.machinery.SourceFileLoader and is_users_file(
-                        name, spec.origin):
+                if type(spec.loader) is importlib.machinery.SourceFileLoader and (
+                        is_users_file(name, spec.origin)
+                        or self._checks_installed and name in self._expected):
                     spec.loader = _Loader(name, spec.origin, self)
                 self._settings.on_found(name, spec.loader)
                 return spec  # type: ignore[no-any-return]
@@ -62,6 +67,10 @@ class Imports:
 
     def expect(self, surroundings: Surroundings) -> None:
         self._expected = surroundings.files
+        for name in self._expected.keys() - self._imports.keys() if self._checks_installed else ():
+            path = getattr(sys.modules.get(name), "__file__", None) or ""
+            with contextlib.suppress(OSError), open(path, "rb") as file:  # an earlier import
+                self._imports[name] = _Import(path, zlib.crc32(file.read()), stamp_of(path), {})
         self._differing = [name for name, each in self._imports.items()
                            if self._expected.get(name, each.checksum) != each.checksum]
         self._unchecked, self._has_news = dict(surroundings.fingerprints), True
@@ -170,4 +179,5 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
 def _refusal(path: str) -> Error:
     return Error(f"{path} on {os.uname().nodename} is another version of the module than the "
                  "program had at the call. After an edit, reload the module. For other hosts, make "
-                 "a new Executor with the module in send=[...]")
+                 "a new Executor with the module in send=[...]; software=True also sends editable "
+                 "packages")

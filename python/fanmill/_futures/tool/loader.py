@@ -10,6 +10,7 @@ import sys
 import types
 from typing import Any, Iterator, NamedTuple
 
+from ..._cures import CURES, own_option
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
 from .marks import mark_of
@@ -164,8 +165,8 @@ class _Handle:
 
 def _missing_module(error: ModuleNotFoundError) -> ModuleNotFoundError:
     package = (error.name or "").partition(".")[0]
-    cure = "Install it there, or send your own modules with Executor(send=[...])"
+    cure = f"{CURES[own_option()]}. Send your own modules with Executor(send=[...])"
     if version := getattr(sys.modules.get(package), "__version__", None):
-        cure = f"It has {package} {version}; install the program's version of {package} there"
+        cure = f"It has {package} {version}, and needs the program's version. {CURES[own_option()]}"
     return ModuleNotFoundError(f"{sys.executable} on {os.uname().nodename} lacks the module "
                                f"{error.name!r}. {cure}", name=error.name)

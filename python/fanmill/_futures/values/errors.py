@@ -9,6 +9,7 @@ import sys
 import traceback
 from typing import Any, Callable
 
+from ..._cures import CURES, own_option
 from . import local_files
 from .snapshots import Freezer, Recipe, Snapshot, explain
 
@@ -28,6 +29,9 @@ def freeze_error(error: BaseException, freezer: Freezer) -> tuple[Snapshot, str]
         explain(error, f"{os.uname().nodename} cannot map the file of a np.memmap, so the call has "
                        "a read-only copy. Return the values, or run the call on the program's "
                        "machine and keep the file.")
+    if isinstance(error, ImportError) and error.name and (cure := CURES[own_option()]) not in str(
+            [error.args, vars(error)]):
+        explain(error, f"The call needs the program's version of {error.name}. {cure}.")
     frames = error.__traceback__
     while frames and frames.tb_frame.f_globals.get("__package__") == _TOOL:
         frames = frames.tb_next

@@ -1,0 +1,128 @@
+"""The options software and container. `fanmill pack` checks and packs their values (R209)."""
+from __future__ import annotations
+
+import glob
+import os
+import re
+import shutil
+import subprocess
+import sys
+from typing import Iterator, Union
+
+from . import fanmill_pb2 as pb
+from ._cures import OPTION_VARIABLE
+from ._errors import Error, Unavailable, printable
+from ._store import Parcel
+from ._watch import log
+
+Path = Union[str, "os.PathLike[str]"]
+
+PACKAGE = os.path.dirname(os.path.abspath(__file__))
+_WRONG_USAGE = 2
+_INSTALLED = r"/(site-packages|dist-packages|lib(64)?/python3[.\dt]*)(/|$)|__path_hook__$"
+
+
+class Software:
+    """The environment or the image of some batches. Its `option` is "" if they have neither."""
+
+    def __init__(self, software: bool | Path | None = None, container: Path | None = None) -> None:
+        self.message = pb.Software()
+        self.parcel = Parcel()
+        self.editables: list[str] = []  # the paths of those that travel
+        self.option = ""
+        value: object = container
+        if software is not None and software is not False:
+            if container is not None:
+                raise ValueError("software excludes container; drop one of them")
+            if software is True and sys.prefix == sys.base_prefix and not os.path.isdir(
+                    f"{sys.prefix}/conda-meta"):
+                raise ValueError("software=True needs a conda environment or a venv, and "
+                                 f"{sys.executable} belongs to neither. Run this program in one")
+            self.option, value = "software", sys.prefix if software is True else software
+        elif container is not None:
+            self.option = "container"
+        if self.option:
+            if not isinstance(value, (str, os.PathLike)):
+                kinds = "True or a path" if container is None else "a name or a path"
+                raise TypeError(f"{self.option} must be {kinds}, not {value!r}")
+            self._value = os.path.expanduser(value)
+            self._run("--check")
+        self.folder = os.fsdecode(self.message.folder)
+        self.variables = {OPTION_VARIABLE: self.option} if self.option else {}
+
+    def pack(self) -> None:
+        """Takes the snapshot that travels. Without this call, the workers use the original."""
+        if self.option:
+            self._run()
+
+    def check_python(self, python: str | None, version: str = "") -> None:
+        """Raises ValueError unless an environment can run functions, and has this version."""
+        if not self.folder:
+            return
+        if python:
+            raise ValueError("software brings its own interpreter; drop python")
+        if os.path.samefile(self.folder, sys.prefix):
+            return
+        try:
+            own = subprocess.check_output([f"{self.folder}/bin/python3", "-V"]).decode().strip()
+        except (OSError, subprocess.CalledProcessError) as error:
+            raise ValueError(f"software {self.folder!r} has no working bin/python3; install Python "
+                             "in it") from error
+        if version and not own.startswith(f"Python {version}."):
+            raise ValueError(f"software {self.folder!r} has {printable(own)}, and cannot load the "
+                             f"functions of Python {version}. Run this program with "
+                             f"{self.folder}/bin/python3")
+
+    def search_path(self) -> list[str]:
+        """Returns the program's sys.path, without the folders that this software replaces."""
+        folders = [os.path.abspath(folder) for folder in sys.path]
+        return [each for each in folders if not self.option or not (
+            re.search(_INSTALLED, each) or os.path.realpath(each) in self.editables)]
+
+    def editable_modules(self) -> Iterator[str]:
+        for path in self.editables:
+            yield from filter(os.path.isfile, [path, f"{path}.py"])
+            for folder, folders, names in os.walk(path):
+                folders[:] = [name for name in folders if name.isidentifier()
+                              and not os.path.lexists(f"{folder}/{name}/bin/python")]
+                yield from (f"{folder}/{name}" for name in names if name.endswith((".py", ".so")))
+
+    def _run(self, *flags: str) -> None:
+        program = find_programs(f"the option {self.option}") + "/fanmill"
+        done = subprocess.run([program, "pack", *flags, "--", self.option, self._value],
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+        for line in done.stdout.decode().splitlines():
+            kind, *words = line.split(" ")
+            match kind, [*map(bytes.fromhex, words)]:
+                case "error", [text]:
+                    raise (ValueError if done.returncode == _WRONG_USAGE else Error)(
+                        printable(os.fsdecode(text)))
+                case "notice", [text]:
+                    log.warning("fanmill: %s", printable(os.fsdecode(text)))
+                case "software", [message]:
+                    self.message.ParseFromString(message)
+                case "editable", [path]:
+                    self.editables.append(os.path.realpath(os.fsdecode(path)))
+                case "item", [size, names, path, text]:
+                    self.parcel.add_hashed(os.fsdecode(path) or text, int(size), names)
+        if done.returncode:
+            raise Error(f"`{program} pack` has failed with code {done.returncode}; see stderr. If "
+                        "that program is older than this package, update it")
+
+
+def package_files() -> dict[str, str]:
+    """Returns the path of each module of this package, by a name that starts with fanmill/."""
+    return {f"fanmill/{name}": f"{PACKAGE}/{name}"
+            for name in glob.glob("**/*.py", root_dir=PACKAGE, recursive=True)}
+
+
+def find_programs(user: str = "fanmill.local()") -> str:
+    """Returns the folder of the programs: of the same build or installation, or from PATH."""
+    parent = os.path.dirname(PACKAGE)
+    # A build has python/ beside bin/, and `pip install --target` has the package itself there.
+    folders = [re.sub(r"/python$|/lib(64)?/python[^/]*/(site|dist)-packages$", "", parent) + "/bin"]
+    worker = shutil.which("fanmill-worker", path=":".join(folders + os.get_exec_path()))
+    if worker is None:
+        raise Unavailable(f"{user} needs the program fanmill-worker: install the package fanmill, "
+                          "or add the folder of its programs to PATH")
+    return os.path.dirname(os.path.realpath(worker))
