@@ -7,7 +7,7 @@
   busy      a small task and a cancel, while a file or an output fills a link of 100 Mbit/s
   prefetch  tasks whose files need that link for three quarters of their run time
   folder    tasks with a common folder of 2,000 small files
-  software  a conda environment with NumPy on one host; it needs micromamba and zstd
+  software  a conda environment with NumPy, only with --only; it needs micromamba and zstd
   memory    the peak memory of each part with a file of 10 GiB; it needs 50 GiB in /var/tmp
 
 The script needs root, and the Debian packages openssh-server, iproute2, rsync and parallel. It runs
@@ -349,7 +349,8 @@ def check(args: Options) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=ROWS, default=list(ROWS), metavar="ROW",
+    parser.add_argument("--only", nargs="+", choices=ROWS, metavar="ROW",
+                        default=[name for name in ROWS if name != "software"],
                         help="measure only these rows")
     parser.add_argument("--runs", type=int, default=3, help="runs of each command (default: 3)")
     parser.add_argument("--scale", type=float, default=1, help="factor for the sizes (default: 1)")

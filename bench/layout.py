@@ -117,6 +117,9 @@ TABLES = {
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240,
                       peer_by_fanmill)],
+    "software": [Command("bench/files.py --only software",
+                         "bench/files.py --only software --runs 1 --scale 0.01", 90,
+                         peer_by_fanmill)],
     "graphs": [Command(
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 build-graphs/montage.jsonl:16",
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 --bound 1 --runs 1", 420)],

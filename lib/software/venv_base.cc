@@ -112,10 +112,11 @@ absl::Status VenvBase::AddLibraries(const std::vector<TarMembers>& parts, const 
 
 absl::StatusOr<std::string> VenvBase::RunLdd(const TarMembers& programs,
                                              const TransferWatch& watch) const {
-  // The extensions inherit the search path of conda's Python.
+  // The extensions inherit the search path of conda's Python. glibc loads libgcc_s when Python
+  // ends a thread.
   constexpr char kList[] =
       R"([ ! -d "$0/conda-meta" ] || export LD_LIBRARY_PATH="$0/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-      LD_PRELOAD= PATH=/usr/bin:/bin:$PATH exec ldd "$@")";
+      LD_PRELOAD=libgcc_s.so.1 PATH=/usr/bin:/bin:$PATH exec ldd "$@")";
   std::vector<std::string> outputs(programs.size() / kProgramsPerLdd + 1);
   const absl::Status status = RunParts(outputs.size(), watch, [&](size_t part, const auto& own) {
     ProgramCall call{{"/bin/sh", "-c", kList, prefix_}};

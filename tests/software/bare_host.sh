@@ -12,8 +12,8 @@ if [ ! -d "$root" ]; then
   ln -s /bin/env "$root/usr/bin"
   libraries=$(dirname "$(ldd /bin/sh | grep -o '/.*/libc\.so')")
   cp --parents "$(ldd /bin/sh | grep -o '/[^ ]*/ld-[^ ]*')" "$root"
-  for name in c.so.6 dl.so.2 m.so.6 pthread.so.0 resolv.so.2 rt.so.1 util.so.1; do
-    cp --parents "$libraries/lib$name" "$root"
+  for name in c.so.6 dl.so.2 m.so.6 mvec.so.1 pthread.so.0 resolv.so.2 rt.so.1 util.so.1; do
+    [ ! -e "$libraries/lib$name" ] || cp --parents "$libraries/lib$name" "$root"
   done
 fi
 # shellcheck disable=SC2016  # the inner shell expands the variables
