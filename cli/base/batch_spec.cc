@@ -91,7 +91,7 @@ void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spe
     spec.mutable_argv()->Assign(command.begin(), command.end());
     spec.set_shell(options.shell);
     if (options.shell)
-      MoveProgramToHost(spec.software().folder(), spec.cwd(), *spec.mutable_argv(0));
+      PointProgramAtSoftware(spec.software().folder(), spec.cwd(), *spec.mutable_argv(0));
   }
 }
 

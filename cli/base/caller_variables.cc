@@ -18,7 +18,7 @@ constexpr std::string_view kLocalPrefixes[] = {
 constexpr std::string_view kActivationPrefixes[] = {
     "CONDA_",  "_CONDA_",    "VIRTUAL_ENV",      "PYTHONHOME=", "PYTHONNOUSERSITE=",
     "R_HOME=", "JAVA_HOME=", "LD_LIBRARY_PATH=", "LD_PRELOAD="};
-// Their absolute entries would hide the modules of the software.
+// Their absolute entries would hide the modules of an environment. An image has its own values.
 constexpr std::string_view kModulePathPrefixes[] = {"PYTHONPATH=", "PERL5LIB=", "R_LIBS"};
 
 bool NamesOtherEnvironment(const std::string& text, const std::string& own,
@@ -83,11 +83,11 @@ std::optional<std::string> VariableWithSoftware(const std::string& entry,
                                                 const std::vector<std::string>& all) {
   if (software.folder().empty() && software.image().empty()) return entry;
   const auto starts = [&entry](std::string_view prefix) { return entry.starts_with(prefix); };
+  const bool names_modules = std::ranges::any_of(kModulePathPrefixes, starts);
   if (std::ranges::any_of(kActivationPrefixes, starts) ||
-      (starts("PATH=") && !software.image().empty()))
+      ((names_modules || starts("PATH=")) && !software.image().empty()))
     return std::nullopt;
   const std::string name = entry.substr(0, entry.find('=') + 1);
-  const bool names_modules = std::ranges::any_of(kModulePathPrefixes, starts);
   std::vector<std::string> parts = absl::StrSplit(entry.substr(name.size()), ':');
   const size_t erased = std::erase_if(parts, [&](const std::string& part) {
     return (names_modules && part.starts_with('/')) ||

@@ -9,7 +9,6 @@
 #include "lib/client/earlier_outputs.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
-#include "lib/software/pack.h"
 
 namespace fanmill::cli {
 namespace {
@@ -28,7 +27,8 @@ bool IsInSoftware(const std::string& folder, const std::string& cwd, const std::
   return !folder.empty() && IsWithin(LexicalPath(cwd, path), LexicalPath(cwd, folder));
 }
 
-void MoveProgramToHost(const std::string& folder, const std::string& cwd, std::string& script) {
+void PointProgramAtSoftware(const std::string& folder, const std::string& cwd,
+                            std::string& script) {
   const size_t begin = std::min(script.find_first_not_of(" \t\n("), script.size());
   const std::string word = script.substr(begin, script.find_first_of(" \t\n;&|<>)", begin) - begin);
   if (word.find('/') == word.npos || word.find_first_of("$=~{*?[\\'\"`#") != word.npos ||
@@ -59,10 +59,9 @@ void ExcludeSoftware(pb::Spec& spec) {
     spec.mutable_files()->add_excluded("/" + WithEscapes(path));
 }
 
-absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel) {
+absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel, PackWatch watch) {
   if (!spec.has_software()) return absl::OkStatus();
   std::optional<TransferLine> line;
-  PackWatch watch;
   watch.on_start = [&line](uint64_t bytes) { line.emplace(TransferLine::Work::kPacking, bytes); };
   watch.on_news = [&line](const TransferNews& news) {
     if (line.has_value()) line->Add(news);

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "lib/transfer/parcel.h"
+#include "lib/software/pack.h"
 
 namespace fanmill::cli {
 
@@ -18,7 +18,7 @@ const std::string& SoftwareOf(const pb::Spec& spec);
 bool IsInSoftware(const std::string& folder, const std::string& cwd, const std::string& path);
 
 // If the first word of the script is such a path, it becomes that of the host's copy.
-void MoveProgramToHost(const std::string& folder, const std::string& cwd, std::string& script);
+void PointProgramAtSoftware(const std::string& folder, const std::string& cwd, std::string& script);
 
 // Returns the paths of the software relative to the spec's directory, if it lies below that.
 // Links may give it several.
@@ -26,8 +26,8 @@ std::vector<std::string> SoftwareBelowDirectory(const pb::Spec& spec);
 // Leaves those paths out of the folders of --send.
 void ExcludeSoftware(pb::Spec& spec);
 
-// Calls PackSoftware if the batch has software, and shows the progress.
-absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel);
+// Calls PackSoftware if the batch has software, and shows its progress and notices.
+absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel, PackWatch watch = {});
 
 }  // namespace fanmill::cli
 

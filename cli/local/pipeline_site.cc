@@ -70,6 +70,7 @@ class LocalSite final : public Site, public FileSupply {
   }
 
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override {
+    if (!errand.spec.has_files()) return TaskFiles{};  // The batch has only software.
     const std::shared_ptr<Flight> flight = Find(errand.batch, task.task).first;
     auto own = flight != nullptr ? Locate(errand, flight->sent) : absl::CancelledError("");
     if (!own.ok()) return own.status();

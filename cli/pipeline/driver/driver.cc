@@ -218,7 +218,7 @@ void Driver::CheckSoftware() {
   if (unchecked_.empty() ||
       (began < check_software_at_ && backlog_.has_flights() && why_stopped_.ok()))
     return;
-  project_.software.FindChanged();
+  project_.software.FindChanged(true);
   check_software_at_ = Now() + (Now() - began) * kSoftwarePausePerCost;
   for (const auto& [id, products] : std::exchange(unchecked_, {})) {
     const absl::Status same = project_.software.Check(graph_.SettingsOf(id));
@@ -272,7 +272,7 @@ rows::Summary Driver::Finish() {
   const bool is_whole = why_stopped_.ok() && !is_cancelled_;
   Words changed = is_whole && has_sent_ ? project_.versions.FindChanged() : Words();
   if (is_whole && has_sent_)
-    std::ranges::copy(project_.software.FindChanged(), std::back_inserter(changed));
+    std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed));
   Words leftovers = graph_.Leftovers();
   rows::Summary summary = Summarise();
   if (is_whole) OnError(project_.record.Tidy());

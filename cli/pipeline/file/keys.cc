@@ -190,7 +190,7 @@ absl::Status Keys::Add(Key key) {
   keys_.push_back(std::move(key));
   if (const auto run = std::ranges::find(keys_, "run", &Key::name);
       run != keys_.end() && Find("software") != nullptr)
-    cli::MoveProgramToHost(Text("software"), pipeline_.folder, run->words[0]);
+    cli::PointProgramAtSoftware(Text("software"), pipeline_.folder, run->words[0]);
   return absl::OkStatus();
 }
 

@@ -5,6 +5,13 @@
 #include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
+namespace {
+
+PackWatch SumTimes(uint64_t& sum) {
+  return {.on_file = [&sum](const Stamp& stamp) { sum += stamp.modified_ns; }};
+}
+
+}  // namespace
 
 absl::Status SoftwareVersions::Read(Settings& settings) {
   const auto known = versions_.find(settings.software);
@@ -14,18 +21,21 @@ absl::Status SoftwareVersions::Read(Settings& settings) {
     return absl::OkStatus();
   }
   Parcel unused;
-  absl::Status packed = cli::PackWithProgress(settings.spec, unused);
+  uint64_t times = 0;
+  absl::Status packed = cli::PackWithProgress(settings.spec, unused, SumTimes(times));
   if (settings.spec.software().has_files())
-    versions_[settings.software] = {settings.spec.software()};
+    versions_[settings.software] = {settings.spec.software(), times};
   return packed;
 }
 
-Words SoftwareVersions::FindChanged() {
+Words SoftwareVersions::FindChanged(bool in_place) {
   Words changed;
   for (auto& [name, version] : versions_) {
     pb::Software now = version.software;
     Parcel unused;
-    version.has_changed = version.has_changed || !PackSoftware(now, unused).ok() ||
+    uint64_t times = 0;
+    version.has_changed = version.has_changed || !PackSoftware(now, unused, SumTimes(times)).ok() ||
+                          (in_place && times != version.times) ||
                           !AreEqual(now.files(), version.software.files());
     if (version.has_changed) changed.push_back(name);
   }

@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_SOFTWARE_VERSIONS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_SOFTWARE_VERSIONS_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -15,14 +16,16 @@ class SoftwareVersions {
  public:
   // Packs the software of the settings, and names its files in their spec.
   absl::Status Read(Settings& settings);
-  // Looks at the disk, and returns the software that has changed since Read.
-  Words FindChanged();
+  // Looks at the disk, and returns the software that has changed since Read. With `in_place`, equal
+  // bytes with a new time are a change too, because a task may have seen others in between.
+  Words FindChanged(bool in_place);
   // Returns an error if FindChanged has found the software of the settings.
   absl::Status Check(const Settings& settings) const;
 
  private:
   struct Version {
     pb::Software software;
+    uint64_t times = 0;  // the sum of its files' times
     bool has_changed = false;
   };
 
