@@ -2,14 +2,13 @@
 
 #include <initializer_list>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/software.h"
 #include "cli/base/stdout.h"
-#include "cli/base/transfer_line.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/flags/checks.h"
@@ -30,18 +29,11 @@ std::string HexLine(std::string line, std::initializer_list<std::string> fields)
   return line + "\n";
 }
 
-absl::Status PackAsLines(pb::Software& software, std::string& text) {
-  std::optional<TransferLine> line;
+absl::Status PackAsLines(pb::Spec& spec, std::string& text) {
   PackWatch watch;
-  watch.on_start = [&line](uint64_t bytes) { line.emplace(TransferLine::Work::kPacking, bytes); };
-  watch.on_news = [&line](const TransferNews& news) {
-    if (line.has_value()) line->Add(news);
-    return absl::OkStatus();
-  };
-  watch.on_notice = [&text](const std::string& notice) { text += HexLine("notice", {notice}); };
   watch.on_editable = [&text](const std::string& path) { text += HexLine("editable", {path}); };
   Parcel parcel;
-  absl::Status packed = PackSoftware(software, parcel, watch);
+  absl::Status packed = PackWithProgress(spec, parcel, watch);
   for (const Parcel::Item& item : parcel.items())
     text += HexLine("item", {absl::StrCat(item.size), item.names, item.path, item.text});
   return packed;
@@ -53,7 +45,7 @@ int PrintPacked(const PackOptions& options) {
   const auto as_keyword = [](const std::string& option) { return option.substr(2); };
   absl::Status packed =
       client::WriteTerms({{"--" + options.kind, {options.value}}}, spec, as_keyword);
-  if (packed.ok() && !options.only_checks) packed = PackAsLines(*spec.mutable_software(), text);
+  if (packed.ok() && !options.only_checks) packed = PackAsLines(spec, text);
   if (!packed.ok()) {
     PrintOut(HexLine("error", {std::string(packed.message())}));
     return absl::IsInvalidArgument(packed) ? kExitUsage : kExitUnable;

@@ -7,7 +7,7 @@
 namespace fanmill::cli {
 
 // Each line of its output has a kind, and then fields as hexadecimal bytes:
-//   software MESSAGE | editable PATH | item SIZE NAMES PATH TEXT | notice TEXT | error TEXT
+//   software MESSAGE | editable PATH | item SIZE NAMES PATH TEXT | error TEXT
 // A reader ignores other kinds.
 void AddPack(CommandSpec& app);
 

@@ -7,13 +7,13 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from typing import Iterator, Union
 
 from . import fanmill_pb2 as pb
 from ._cures import OPTION_VARIABLE
 from ._errors import Error, Unavailable, printable
 from ._store import Parcel
-from ._watch import log
 
 Path = Union[str, "os.PathLike[str]"]
 
@@ -89,16 +89,17 @@ class Software:
 
     def _run(self, *flags: str) -> None:
         program = find_programs(f"the option {self.option}") + "/fanmill"
-        done = subprocess.run([program, "pack", *flags, "--", self.option, self._value],
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-        for line in done.stdout.decode().splitlines():
+        with tempfile.TemporaryFile("w+") as output:  # with a pipe, the program shows no progress
+            done = subprocess.run([program, "pack", *flags, "--", self.option, self._value],
+                                  stdin=subprocess.DEVNULL, stdout=output)
+            output.seek(0)
+            lines = output.read().splitlines()
+        for line in lines:
             kind, *words = line.split(" ")
             match kind, [*map(bytes.fromhex, words)]:
                 case "error", [text]:
                     raise (ValueError if done.returncode == _WRONG_USAGE else Error)(
                         printable(os.fsdecode(text)))
-                case "notice", [text]:
-                    log.warning("fanmill: %s", printable(os.fsdecode(text)))
                 case "software", [message]:
                     self.message.ParseFromString(message)
                 case "editable", [path]:
