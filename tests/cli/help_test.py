@@ -46,6 +46,8 @@ NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart",
                    "--may-grow"}
 # These need --hosts in run, and not in the other commands that have them.
 NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
+# Its folder must be an environment. tests/operate/software_test.py has it.
+NOT_IN_DRY_RUN |= {"--software"}
 
 
 def run(*words):
