@@ -4,7 +4,7 @@ target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_graph GTest::
 add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 
 if(NOT FANMILL_SANITIZE)
-  foreach(name bad_input reuse run)
+  foreach(name bad_input reuse run software)
     add_test(NAME pipeline_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
     set_tests_properties(pipeline_${name}_test PROPERTIES TIMEOUT 300 LABELS cluster
                          ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})

@@ -153,6 +153,23 @@ TEST(Lost, TheWaitForFilesIsTakenOutOfTheTransferringTime) {  // R182
   EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kFiles), 500'000u);
 }
 
+TEST(Lost, TheWaitForSoftwareIsACauseOfItsOwn) {  // R209
+  Schedule schedule;
+  schedule.account(0).set_transferring_us(500'000);
+  schedule.account(0).set_files_us(400'000);
+  EXPECT_THAT(ToJson(MakeTimingReport(schedule.report)), Not(HasSubstr("software")));
+
+  schedule.account(0).set_software_us(300'000);
+  const TimingReport timing = MakeTimingReport(schedule.report);
+  ExpectAddsUp(timing);
+  EXPECT_EQ(Lost(timing, Cause::kFiles), 100'000u);
+  EXPECT_EQ(json::parse(ToJson(timing))["lost"]["software"], 0.3);
+  EXPECT_THAT(ToText(timing), ContainsRegex("\n  waiting for software +0.300 s"));
+
+  schedule.account(0).set_software_us(UINT64_MAX);
+  EXPECT_EQ(Lost(MakeTimingReport(schedule.report), Cause::kSoftware), 400'000u);
+}
+
 TEST(Files, TheBytesOfAllAccountsOfAWorkerAddUp) {  // R182
   Schedule schedule;
   pb::FileBytes& bytes = *schedule.account(0).mutable_file_bytes();
@@ -377,7 +394,7 @@ TEST(Json, HasTheFieldsOfItsSchemaInTheirOrder) {
   EXPECT_EQ(parsed["expected_s"], 3.3);
   EXPECT_EQ(parsed["capacity_s"], 4.0);
   EXPECT_EQ(parsed["lost"]["waiting"], 0.5);
-  EXPECT_EQ(parsed["lost"].size(), kCauses - 1) << "all but files";
+  EXPECT_EQ(parsed["lost"].size(), kCauses - 2) << "all but files and software";
   EXPECT_EQ(parsed["per_worker"][1]["name"], "south:200");
   EXPECT_EQ(parsed["task_seconds"]["max"], 0.1);
   EXPECT_NEAR(parsed["task_seconds"]["p50"].get<double>(), 0.1, 0.001);

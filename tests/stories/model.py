@@ -16,6 +16,7 @@ echo half >"$out"
 while [ -e "$STORY/hold-$key" ]; do echo $PPID >>"$STORY/reached"; sleep 0.02; done
 if [ -e "$STORY/break-$key" ] || echo "$rows" | grep -qx x; then exit 1; fi
 line="$key $number $(echo "$rows" | md5sum) $common $(md5sum <job.sh)"
+case $habits in *software*) line="$line $(story-tool)"; esac
 printf '%s\\n' "$line" "$rows" >"$out"
 case $habits in *bulk*) tail -c "+${number}001" "$STORY/noise" >>"$out"; esac
 case $habits in *touch*) chmod 644 ref/*; touch ref/*; esac
@@ -24,6 +25,11 @@ case $habits in *tree*)
   mkdir -p "$out.d/empty"; cd "$out.d"; echo "$line" >key; chmod 600 key; ln -sf key link; esac
 echo "$line"
 """
+# The only program of the environment, and its data.
+TOOL = """#!/bin/sh
+md5sum <"$CONDA_PREFIX/share/rows"
+"""
+TOOL_DATA = "env/share/rows"
 
 
 def md5(data):
@@ -77,6 +83,8 @@ class Job:
         own = b"".join(rows)
         common = b"".join(folder[path].data for path in sorted(folder) if path.startswith("ref/"))
         sums = [f"{md5(data)}  -" for data in (own, common, folder["job.sh"].data)]
+        if "software" in self.habits:
+            sums.append(f"{md5(folder[TOOL_DATA].data)}  -")
         line = " ".join([self.keys[task], str(task + 1), *sums])
         head = f"{line}\n".encode()
         bulk = noise()[(task + 1) * 1000:] if "bulk" in self.habits else b""

@@ -3,7 +3,7 @@ import json
 import re
 import shutil
 
-# Usage: step TASK INPUT... Its output depends on all inputs, and on the script's own text.
+# Usage: step TASK INPUT... Its output depends on all inputs, its own text and its software.
 STEP = """#!/bin/sh
 task=$1
 shift
@@ -11,11 +11,12 @@ echo "start $task" >>{log}
 sleep {pause}
 text=$(cat "$@") || exit
 case $text in *"fail-${{task%%:*}}"*) code=3 ;; esac
-echo "{version} $text" | cksum
+echo "{version} $text ${{FANMILL_SOFTWARE:+$(story-tool)}}" | cksum
 echo "$text" | head -n {lines}
 echo "end $task" >>{log}
 exit ${{code:-0}}
 """
+TOOL = "env/bin/story-tool"
 
 
 class Project:
@@ -28,6 +29,10 @@ class Project:
         for name in "abc":
             self.write(f"in/{name}", self.draw_text())
         self.edit_script()
+        self.write("env/conda-meta/history", "")
+        self.edit_software()
+        for entry in dice.sample(self.entries, dice.choice([0, 2, len(self.entries)])):
+            entry["software"] = "env"
         for _ in range(dice.randint(1, 5)):
             self.edit_file()
 
@@ -82,7 +87,7 @@ class Project:
         for name in names or self.sources:
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(self.sources[name])
-            (folder / name).chmod(0o755 if name == "step" else 0o644)
+            (folder / name).chmod(0o755 if name in ("step", TOOL) else 0o644)
 
     def products_in(self, folder):
         names = [str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()]
@@ -93,6 +98,7 @@ class Project:
         """Makes one random edit, and returns its description."""
         edit = self.dice.choice([self.edit_source, self.edit_source, self.add_or_delete_source,
                                  self.edit_script, self.edit_script, self.edit_file,
+                                 self.edit_software, self.edit_software,
                                  self.damage_product, self.damage_record])
         return f"{edit.__name__}: {edit()}"
 
@@ -112,10 +118,13 @@ class Project:
             log=self.log, pause=self.dice.choice([0, 0.01, 0.05]), version=self.dice.randrange(3),
             lines=self.dice.choice([7, 20])))
 
+    def edit_software(self):
+        return self.write(TOOL, f"#!/bin/sh\necho {self.dice.randrange(3)}\n")
+
     def edit_file(self):
         entry = self.dice.choice(self.entries)
         changes = [{"run": re.sub(r" [>|] ", r" step\g<0>", entry["run"], count=1)},
-                   {"priority": 1}, {"max-running": self.dice.randint(1, 2)}]
+                   {"priority": 1}, {"max-running": self.dice.randint(1, 2)}, {"software": "env"}]
         # A glob may find a leftover, which fails a task without a scratch folder.
         if self.has_shared_disk and "*" not in str(entry):
             changes += [{"scratch": not entry.get("scratch", True)}] * 4

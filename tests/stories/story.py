@@ -3,47 +3,10 @@ import pathlib
 import random
 
 import model
+import user
 
 LARGE_ROWS = 170_000  # They make more than 1 MiB.
 SERVERS = ("controller", "ventilator", "sink")
-
-
-class User:
-    """Writes the script, and keeps the model of the user's folder in step with it."""
-
-    def __init__(self):
-        self.lines = []
-        self.folder = {}
-
-    def do(self, *lines):
-        self.lines += lines
-
-    def make_folders(self, *paths):
-        self.do("mkdir " + " ".join(paths))
-        self.folder |= dict.fromkeys(paths, model.FOLDER)
-
-    def make_program(self):
-        self.do(f"cat >job.sh <<'END'\n{model.PROGRAM}END", "chmod +x job.sh")
-        self.folder["job.sh"] = model.Entry(model.PROGRAM.encode(), "f755")
-
-    def edit_program(self):
-        self.do("echo '# edited' >>job.sh")
-        self.folder["job.sh"] = model.Entry(self.folder["job.sh"].data + b"# edited\n", "f755")
-
-    def make_rows(self, path, first, count):
-        self.do(f"seq {first} {first + count - 1} >{path}")
-        self.folder[path] = model.Entry(b"".join(b"%d\n" % (first + i) for i in range(count)))
-
-    def set_row(self, path, index, text, in_place):
-        edit = f"'{index + 1}s/.*/{text}/' {path}"
-        self.do(f"sed {edit} >../new; cat ../new >{path}" if in_place else f"sed -i {edit}")
-        rows = self.folder[path].data.splitlines(keepends=True)
-        rows[index] = f"{text}\n".encode()
-        self.folder[path] = model.Entry(b"".join(rows))
-
-    def check(self, printed, sieve="cat"):
-        self.do(f"printed {sieve} <<END", *printed, "END")
-        self.do("has_files <<END", *model.listing(self.folder), "END")
 
 
 class Story:
@@ -53,7 +16,7 @@ class Story:
 
     def __init__(self, dice):
         self.dice = dice
-        self.user = User()
+        self.user = user.User()
         self.do = self.user.do
         self.traits = [type(self).__name__]
         self.broken = None  # the task that fails for a reason outside the user's files
@@ -65,6 +28,7 @@ class Story:
         self.has_small_sink = self.is_private and self.draw("small sink", [True] + [False] * 9)
         self.keeps_order = self.draw("-k", [True, False])
         self.needs = self.draw("needs", ["", "", "--cpus 2", "--memory 200M", "--need gpu"])
+        self.has_software = self.draw("software", [True, False, False])
         self.draw_job()
 
     def draw(self, what, choices):
@@ -90,6 +54,9 @@ class Story:
             self.files = f"--send {sent} --return {returned}"
             possible = ["", "touch"] + ["scribble"] * (returned[0] != ".")
             habits.append(self.draw("habit", possible + ["tree"] * (returned[-1] in "./")))
+        if self.has_software:
+            habits.append("software")
+            self.files += " --software env"
         block_rows = self.draw_rows(not self.has_small_sink) if self.is_piped else 0
         self.job = model.Job(keys, keys if self.name == "{}" else numbers, block_rows, habits)
 
@@ -132,8 +99,12 @@ class Story:
 
     def make_files(self):
         self.user.make_folders("in", "out", "ref")
-        self.user.make_program()
+        self.user.make_program("job.sh", model.PROGRAM)
         rows = {"notes": 3, "ref/a": 3, "ref/b": self.dice.choice([500, LARGE_ROWS])}
+        if self.has_software:
+            self.user.make_folders("env", "env/bin", "env/conda-meta", "env/share")
+            self.user.make_program("env/bin/story-tool", model.TOOL)
+            rows[model.TOOL_DATA] = self.draw_rows()
         for task in self.tasks:
             rows[self.job.place(task)[0]] = (self.job.block_rows * len(self.tasks)
                                              or self.draw_rows(task < 2))
@@ -158,13 +129,17 @@ class Story:
 
     def edit(self, inputs_too=True):
         """Changes a file that tasks read. Most changes keep its size."""
-        path = self.dice.choice(["job.sh", "ref/a", "ref/b"] + ["in"] * 2 * inputs_too)
+        path = self.dice.choice(["job.sh", "ref/a", "ref/b"] + ["in"] * 2 * inputs_too
+                                + [model.TOOL_DATA] * 3 * self.has_software)
         if path == "job.sh":
             self.user.edit_program()
         elif path == "in":
             self.set_input(self.dice.choice(self.tasks), self.draw_row())
         else:
-            self.user.set_row(path, 1, self.draw_row(), in_place=self.dice.random() < 0.5)
+            self.edit_rows(path)
+
+    def edit_rows(self, path):
+        self.user.set_row(path, 1, self.draw_row(), in_place=self.dice.random() < 0.5)
 
     def expect(self, tasks=None, sent=None, sieve=None):
         """Runs the tasks in the model, with the files `sent` or the current ones, and compares."""
@@ -324,6 +299,8 @@ class Submit(OnCluster):
         sent = dict(self.user.folder)
         if self.is_private:
             self.edit(inputs_too=self.source != "pipe-part")
+        elif self.has_software:
+            self.edit_rows(model.TOOL_DATA)
         return sent
 
     def repeat(self, task):
@@ -344,7 +321,11 @@ class Submit(OnCluster):
             self.do(f"exits 1 {self.retry()}")  # The task gets its stored input again.
         if self.is_piped:
             return self.expect([])
-        self.do(f"exits 0 {self.retry('--resend last' if self.is_private else 'last')}")
+        option = "--resend " * self.is_private
+        if self.has_software:
+            self.edit_rows(model.TOOL_DATA)
+            option = option or self.dice.choice(["--resend ", "--software env "])
+        self.do(f"exits 0 {self.retry(option + 'last')}")
         self.expect([task])
 
     def pause(self):

@@ -31,6 +31,7 @@ TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
   ran.fetched_bytes = 100;
   ran.cached_bytes = 20;
   ran.in_place_bytes = 3;
+  ran.software_wait = Micros(20);
   const auto run = [&](int64_t wait, int64_t began, int64_t ended, bool idle) {
     ran.files_wait = Micros(wait);
     ran.began = At(began);
@@ -45,6 +46,7 @@ TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
   EXPECT_EQ(Sum(account), 200u);
   EXPECT_EQ(account.transferring_us(), 2u * (40 + 5));
   EXPECT_EQ(account.files_us(), 2u * (30 + 5));
+  EXPECT_EQ(account.software_us(), 2u * (20 + 5));  // R209
   EXPECT_EQ(account.file_bytes().fetched(), 200u);
   EXPECT_EQ(account.file_bytes().cached(), 40u);
   EXPECT_EQ(account.file_bytes().in_place(), 6u);
