@@ -10,7 +10,7 @@ nap=9$$ # These seconds identify the tasks of this test.
 cat >task <<END
 trap '' TERM
 [ -z "\$FANMILL_TOOL" ] || echo ready 1
-[ ! -e greedy ] || { head -c 200000000 /dev/zero; sleep $nap; } | sort
+[ ! -e greedy ] || dd if=/dev/zero bs=200M count=1 | sleep $nap
 sleep $nap
 END
 cat >tool <<'END'
@@ -44,7 +44,7 @@ ends_with_run() {
 
 # check_tasks IMAGE
 check_tasks() {
-  local run=(fanmill run -k --container "$1") odd=$'\'"$(id) `id` \\,\n\xc3\xa4' folder='a b,c:d"e'
+  local run=(fanmill run -k --container "$1") odd=$'\'"$(id) `id` \\,\n\xc3\xa4\xff' folder='a b,c:d"e'
   mkdir -p "$folder" && echo text >"$folder/in"
   check "$1: values and variables stay text" prints "$odd|$odd|image||1|/nowhere" env UNSENT=1 "${run[@]}" --env "A=$odd" \
     --env HOME=/nowhere --env PATH=/bin --shell 'printf %s {} "|$A|$OWN|$UNSENT|$FANMILL_TASK_ID|$HOME"' ::: "$odd"

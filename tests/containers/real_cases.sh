@@ -4,7 +4,7 @@
 here=$(cd "$(dirname "$0")" && pwd)
 : "${W:?run real.sh instead}"
 PATH=$1:$PATH
-cd "$(mktemp -d -p "$HOME")" || exit 1
+mkdir cases && cd cases || exit 1
 # shellcheck source=tests/containers/cases.sh
 . "$here/cases.sh"
 trap 'fanmill down --now &>/dev/null' EXIT
@@ -68,7 +68,7 @@ touch late
 check "retry keeps the image" exits 0 '^first' fanmill retry --wait "$batch"
 cp "$W/small.sif" tools.sif
 check "exec" exits 0 '^first' fanmill exec --container tools.sif cat /edition
-check "exec keeps the image's variables" exits 0 '^image' env OWN=caller fanmill exec --container small:1 sh -c 'echo $OWN'
+check "exec keeps the image's PATH" exits 0 '^/usr/local/sbin' fanmill exec --container small:1 sh -c 'echo $PATH'
 fanmill run --container tools.sif cat /edition ::: later &>/dev/null
 touch later
 check "continue keeps the image" exits 0 '^first' fanmill continue --failed
@@ -82,7 +82,7 @@ check "the stage has used it" prints second cat out
 check "a local run uses it" prints second fanmill run --container tools.sif cat ::: /edition
 
 for image in python:1 "$W/python"; do
-  check "$image: the Executor" prints "['first', 'first']" python3 -c 'import fanmill, sys
+  check "$image: the Executor" prints "['first', 'first']" python3 -W ignore -c 'import fanmill, sys
 with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1]) as pool:
     print(list(pool.map(lambda path: open(path).read().strip(), ["/edition"] * 2)))' "$image"
 done

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_format.h"
 #include "lib/core/gpu_names.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -20,6 +20,22 @@ bool IsNameForShell(const std::string& name) {
   return !name.empty() && !absl::ascii_isdigit(static_cast<unsigned char>(name[0])) &&
          std::ranges::all_of(name,
                              [](unsigned char c) { return c == '_' || absl::ascii_isalnum(c); });
+}
+
+// Both runtimes replace bytes that are not UTF-8, so the shell has to produce those.
+void AppendShellWord(std::string& script, const std::string& word) {
+  const bool is_text = IsUtf8(word);
+  script += " '";
+  for (const char c : word) {
+    if (c == '\'') {
+      script += R"('\'')";
+    } else if (const auto byte = static_cast<unsigned char>(c); !is_text && byte >= 0x80) {
+      absl::StrAppendFormat(&script, R"sh('"$(printf '\%o')"')sh", byte);
+    } else {
+      script += c;
+    }
+  }
+  script += '\'';
 }
 
 bool DescribesTask(const std::string& name) {
@@ -38,8 +54,11 @@ Command InContainer(Command command, const Activation& software, const Variables
     if (DescribesTask(name)) SetVariable(command.env, name, entry.substr(name.size() + 1));
     const bool enters = DescribesTask(name) || name == "TMPDIR" ||
                         FindVariable(software.batch_env, name).has_value();
-    if (!enters || !IsNameForShell(name)) continue;
-    absl::StrAppend(&setup, " '", absl::StrReplaceAll(entry, {{"'", "'\\''"}}), "'");
+    if (enters && IsNameForShell(name)) AppendShellWord(setup, entry);
+  }
+  if (!std::ranges::all_of(command.argv, IsUtf8)) {
+    setup += "; set --";
+    for (const std::string& word : std::exchange(command.argv, {})) AppendShellWord(setup, word);
   }
   SetVariable(command.env, "FANMILL_CONTAINER_SETUP", setup);
   SetVariable(command.env, "FANMILL_CONTAINER_TMPDIR", FindVariable(task, "TMPDIR").value_or(""));
