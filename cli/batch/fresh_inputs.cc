@@ -7,6 +7,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/software.h"
 #include "cli/batch/array_pairs.h"
 #include "cli/batch/retry_order.h"
 #include "cli/output/family_words.h"
@@ -46,7 +47,8 @@ absl::StatusOr<client::InputCheck> PrepareOrder(client::Cluster& cluster,
   if (!ready.ok()) return ready;
   NoteIfPartial(cluster, spec.order());
   const std::string input = use.sends_stdin ? PathOfStdin() : "";
-  const bool sends = use.sends || use.sends_stdin;
+  const bool packs = SoftwareOf(spec).starts_with('/') && !spec.software().has_files();
+  const bool sends = use.sends || use.sends_stdin || packs;
   absl::StatusOr<client::InputCheck> check = client::InputCheck::Load(cluster, spec, sends);
   // The writer of a pipe reads its files now, so a wait would only hide the risk.
   const bool may_wait = use.waits && !spec.hold() && !(use.sends_stdin && input.empty());

@@ -213,7 +213,7 @@ class Cluster:
             if not (self._connection.is_private or isinstance(work, str)):
                 software.pack()
         request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
-        own = function_files(work) if callable(work) and software.option else None
+        own = function_files(work, software) if callable(work) and software.option else None
 
         def made() -> Iterator[Any]:
             batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)
@@ -227,6 +227,8 @@ class Cluster:
                            {**(files or {}), **own} if own else files)
         check = InputCheck(self._connection, request.spec)
         check.check_files(files or {})
+        if software.message.HasField("files"):
+            check.check_files({"software": software.folder or os.fsdecode(software.message.image)})
         submission = _Submission(request, source, codec, ahead, common, check, software,
                                  CURES[software.option] if callable(work) else "")
         return submission

@@ -45,7 +45,7 @@ def load(source: str, name: str, sent: str = "") -> Any:
     _loading = source
     expected = os.environ.pop(FILE_VARIABLE, "")  # it does not apply to the batches of a task
     if sent and expected:
-        _check_copies(f"{sent}/{HOME}/{MODULES_FILE}")
+        sys.meta_path.insert(0, _CopyCheck(sent))
     if os.path.isabs(source):
         if sent and not os.path.exists(source):
             source = f"{sent}/{HOME}/function/{os.path.basename(source)}"
@@ -75,22 +75,25 @@ def refuse_while_loading(call: str) -> None:
                  'if __name__ == "__main__":')
 
 
-def _check_copies(listing: str) -> None:
-    """An environment or an image may have an old copy of a module of the user."""
-    import importlib.util
-    import json
-    for name, expected in json.loads(_read(listing, "")).items():
-        top, original = name.partition(".")[0], expected.partition(":")[2]
-        if spec := importlib.util.find_spec(top):
-            depth = name.count(".") + original.endswith("/__init__.py")
-            path = spec.origin or ""
-            for folder in list(spec.submodule_search_locations or ())[:1] if depth else ():
-                path = os.path.join(folder, *original.split("/")[-depth:])
-            if path != original and os.path.isfile(path) and (
-                    fingerprint(original, _read(path, "")) != expected):
-                sys.exit(f"{path} is another version of {name} than the program has.\nInstall your "
-                         "package again in the environment or the image; pip install -e also sends "
-                         "later edits")
+class _CopyCheck:
+    """Fails an import if the environment or the image has an old copy of a module of the user."""
+
+    def __init__(self, sent: str) -> None:
+        import json
+        from importlib.machinery import PathFinder
+        self._find, self._sent = PathFinder.find_spec, sent
+        self._expected: dict[str, str] = json.loads(_read(f"{sent}/{HOME}/{MODULES_FILE}", ""))
+
+    def find_spec(self, name: str, folders: Any = None, target: Any = None) -> None:
+        spec = self._find(name, folders) if name in self._expected else None
+        if not spec or not os.path.isfile(path := spec.origin or "") or path.startswith(self._sent):
+            return
+        original = self._expected[name].partition(":")[2]
+        if path != original and fingerprint(original, _read(path, "")) != self._expected[name]:
+            # A program may ignore an ImportError.
+            raise RuntimeError(f"{path} is another version of {name} than the program has. Install "
+                               "your package again in the environment or the image; pip install -e "
+                               "also sends later edits")
 
 
 def _read(path: str, expected: str) -> bytes:

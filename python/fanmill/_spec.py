@@ -2,13 +2,14 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import pwd
 import re
 import site
 import sys
-from typing import Any, Callable, Mapping, Union
+from typing import Any, Callable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import require_files
@@ -22,6 +23,7 @@ from ._terms import OWN_HANDLERS, add_terms
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
+_MODULES_MAX = 10_000
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
 _START_SENT = (f"import os, sys; sys.path.insert(0, os.environ['FANMILL_FILES'] + '/{HOME}'); "
@@ -94,17 +96,29 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
     return spec
 
 
-def function_files(function: Any) -> dict[str, Data]:
+def function_files(function: Any, software: Software) -> dict[str, Data]:
     """Returns the files that the tool of a function needs beside its environment or image."""
-    modules = {}
+    paths = dict(itertools.islice(_modules_in(_module_path(software).split(":")), _MODULES_MAX))
     for name, module in list(sys.modules.items()):
         if is_users(module) and (spec := module.__spec__) and spec.name == name and spec.origin:
-            with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
-                modules[name] = fingerprint(spec.origin, file.read())
+            paths[name] = spec.origin
+    modules = {}
+    for name, path in paths.items():
+        with contextlib.suppress(OSError), open(path, "rb") as file:
+            modules[name] = fingerprint(path, file.read())
     files: dict[str, Data] = {MODULES_FILE: json.dumps(modules).encode(), **package_files()}
     if os.path.isabs(source := locate(function)[0]):
         files[f"function/{os.path.basename(source)}"] = source
     return {f"{HOME}/{name}": path for name, path in files.items()}
+
+
+def _modules_in(folders: list[str], package: str = "") -> Iterator[tuple[str, str]]:
+    """Yields the name and the file of each module that a call could import, but imports none."""
+    import pkgutil
+    for finder, name, _ in pkgutil.iter_modules([each for each in folders if each]):
+        if (spec := finder.find_spec(name, None)) and os.path.isfile(spec.origin or ""):
+            yield package + name, str(spec.origin)
+            yield from _modules_in(spec.submodule_search_locations or [], f"{package}{name}.")
 
 
 def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Parcel:

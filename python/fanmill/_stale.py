@@ -29,7 +29,7 @@ class InputCheck:
 
     def __init__(self, connection: Connection, spec: pb.Spec) -> None:
         self._connection, self._spec = connection, spec
-        self._sends = spec.files.HasField("common")
+        self._sends = spec.files.HasField("common") or spec.software.HasField("files")
         # These have the reason for each stale path. A command may name those of `_sent_paths`.
         self._paths: dict[str, str] = {}
         self._globs: dict[str, str] = {}

@@ -39,6 +39,14 @@ class CommandsTest(SoftwareTest):
             self.fanmill("submit", *options, "tool", ":::", ":", code=2)
         self.assertEqual(self.objects("list", "--json"), [])
 
+    def test_software_is_an_input_that_an_earlier_batch_may_change(self):
+        writer = self.submit("--hold", "true", ":::", "1")
+        done = self.fanmill("submit", *ENV, "--after", writer, "tool", ":::", ":")
+        self.assertIn("the inputs are read now", done.stderr)
+        builder = self.submit("--hold", "--return", "env/bin/tool", "true", ":::", "1")
+        done = self.fanmill("submit", *ENV, "--after", builder, "tool", ":::", ":", code=2)
+        self.assertIn("env/bin/tool", done.stderr)
+
     def test_the_software_and_its_program_do_not_travel_as_files(self):
         write_environment(self.folder / "work/e[n]v", "own")
         (self.folder / "work/data").touch()

@@ -124,8 +124,10 @@ class Hosts(executor_rig.HostsTest):
         with self.executor(**self.options, send=[shadowed]) as pool:
             self.assertEqual(call(pool, shadowed.name), "new")
         self.assertEqual(self.warned(), [])
+        del sys.modules["shadowed"]  # Only the call imports it.
         with self.assertRaisesRegex(fanmill.TaskFailed, "another version of shadowed"):
             list(self.cluster.map(sys.modules["own"].name, ["shadowed"], **self.options))
+        sys.modules["shadowed"] = shadowed
 
     def check_edits(self):
         edited = importlib.import_module("edited")
