@@ -1,5 +1,8 @@
 #include "worker/software/container.h"
 
+#include <sys/stat.h>
+
+#include <cerrno>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -83,9 +86,13 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
   const absl::StatusOr<ProgramResult> prepared = call({"prepare", image});
   absl::StatusOr<std::string> ready = image;
   if (prepared.ok() && prepared->code == kNeedsUnpackingCode) {
+    // Apptainer works beside its target, where the cache would delete unknown folders.
     ready = use_tree([&](const std::string& folder) {
-      return RuntimeStatus(spec, call({"unpack", image, folder}));
+      if (mkdir(folder.c_str(), S_IRWXU) != 0)
+        return absl::ErrnoToStatus(errno, "cannot create a folder in the cache");
+      return RuntimeStatus(spec, call({"unpack", image, folder + "/root"}));
     });
+    if (ready.ok()) *ready += "/root";
   } else if (absl::Status status = RuntimeStatus(spec, prepared); !status.ok()) {
     return status;
   } else if (!prepared->output.empty()) {

@@ -63,7 +63,7 @@ case $verb:$image in
   unpack:*)
     case $image in /* | *:/*) ;; *) image=docker://$image ;; esac
     case $1 in *[,:]*) refuse "Apptainer cannot unpack into a path with a comma or a colon; choose another --cache" ;; esac
-    apptainer --silent build --fix-perms --sandbox "$1" "$image" ||
+    APPTAINER_TMPDIR=${1%/*} apptainer --silent build --disable-cache --fix-perms --sandbox "$1" "$image" ||
       refuse "Apptainer cannot unpack the image; check it, and the free space in the cache" ;;
   run:*)
     gpu=''
