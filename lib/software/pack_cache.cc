@@ -24,10 +24,10 @@ absl::Status PackCache::Open() const {
 }
 
 std::string PackCache::PathFor(std::span<const TarMember> members, const std::string& kind) const {
+  const std::string nul(1, '\0');
   std::string facts = absl::StrCat(BootId(), " ", kind);
   for (const auto& [name, source, stamp, text] : members) {
-    facts += '\0' + name + '\0' + source + '\0' + text.value_or("");
-    absl::StrAppend(&facts, " ", stamp.mode);
+    absl::StrAppend(&facts, nul, name, nul, source, nul, text.value_or(""), " ", stamp.mode);
     if (!S_ISREG(stamp.mode)) continue;
     absl::StrAppend(&facts, " ", stamp.inode, " ", stamp.size, " ", stamp.modified_ns, " ",
                     stamp.changed_s, " ", stamp.changed_ns, " ", stamp.is_young ? RandomId() : 0);

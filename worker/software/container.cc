@@ -16,7 +16,7 @@
 namespace fanmill {
 namespace {
 
-constexpr Duration kImageStepTimeMax = Seconds(4 * 3600);
+constexpr Duration kImageStepTimeMax = Seconds(int64_t{4} * 3600);
 constexpr int kNeedsUnpackingCode = 3;
 constexpr size_t kRuntimeLinesShown = 3;
 constexpr size_t kRuntimeBytesShown = 400;  // of each line

@@ -27,7 +27,7 @@ absl::Status FindStages(const Definition& pipeline, const char* option, const au
 absl::Status ReadSoftware(Project& project) {
   for (Settings& settings : project.pipeline.settings) {
     if (!project.graph.dag()[ValuesOf(settings.stage)].is_wanted) continue;
-    const absl::Status read = project.software.Read(settings);
+    absl::Status read = project.software.Read(settings);
     if (absl::IsInvalidArgument(read))
       return project.pipeline.Fault(settings.line, std::string(read.message()));
     if (!read.ok()) return read;
