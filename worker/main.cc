@@ -298,6 +298,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   root.RemoveThoseOfTheDead();
   StoreLink link(flags.common.key, flags.common.insecure_network);
   StoreSupply supply(root, link, flags.cache_bytes);
+  supply.on_notice = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };
   FileStage stage(executor, supply, root, HostName(), flags.slots);
   const SessionOptions options = SessionOptionsOf(flags, *controller);
   Session session(options);

@@ -42,6 +42,10 @@ class LocalSite final : public Site, public FileSupply {
     std::map<uint64_t, std::weak_ptr<Flight>> flights = {};  // by their positions
   };
 
+  LocalSite() {
+    on_notice = [](const std::string& text) { cli::Say(text); };
+  }
+
   client::Options ClientOptions() override {
     client::Options options = cluster->ForClients();
     options.only_reader = true;

@@ -24,6 +24,7 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
     if (absl::Status listed = ListFiles(spec, *paths).status(); !listed.ok()) return listed;
   }
   const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
+  supply_.on_notice = [](const std::string& text) { Say(text); };
   supply_.SetPaths(*std::move(paths), folder.value_or(""));
   if (!folder.ok() || folder->empty()) return folder.status();
   if (!spec.has_numbers()) number_of_ = std::move(place.number_of);

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/files/paths.h"
@@ -15,8 +15,6 @@
 
 namespace fanmill {
 namespace {
-
-constexpr int kNamespaceDepthMax = 3;
 
 bool IsClutter(const TarMember& member) {
   const std::string_view name = BaseName(member.source);
@@ -27,17 +25,46 @@ bool IsClutter(const TarMember& member) {
 
 bool IsModule(std::string_view name) { return name.ends_with(".py") || name.ends_with(".so"); }
 
-// A project's top folder also has data and results, so this takes only what Python can import.
-void AddImportable(const std::string& folder, const std::string& below, int depth, TarList& list) {
-  for (const std::string& path : PathsIn(folder)) {
+bool IsPackage(const std::string& folder) { return Stamp::Of(folder + "/__init__.py").mode != 0; }
+
+bool HasModules(const std::string& folder) {
+  return std::ranges::any_of(PathsIn(folder), [](const std::string& path) {
+    return IsModule(path) ||
+           (S_ISDIR(Stamp::OfName(AT_FDCWD, path.c_str()).mode) && HasModules(path));
+  });
+}
+
+// Returns true if the name of the .pth file has the word, as "_lab_tools.pth" has "lab".
+bool HasWord(std::string_view file, std::string_view word) {
+  const auto padded = [](std::string_view text) {
+    return absl::StrReplaceAll(absl::AsciiStrToLower("_" + std::string(text) + "_"),
+                               {{"-", "_"}, {".", "_"}});
+  };
+  return absl::StrContains(padded(file), padded(word));
+}
+
+// A project's top folder also has data and results, so this takes only what Python can import. A
+// folder without __init__.py gives only its modules, unless it is the project's own package.
+// `path_file` is empty below the top.
+void AddImportable(const std::string& folder, const std::string& below, std::string_view path_file,
+                   TarList& list) {
+  const std::vector<std::string> paths = PathsIn(folder);
+  const bool any_may_be_own =
+      !path_file.empty() && std::ranges::none_of(paths, [&](const std::string& path) {
+        const std::string name(absl::StripSuffix(std::string(BaseName(path)), ".py"));
+        return HasWord(path_file, name) || (IsPackage(path) && !name.starts_with("test"));
+      });
+  for (const std::string& path : paths) {
     const std::string_view name = BaseName(path);
     const bool may_be_package = name.find_first_of(".- ") == name.npos && name != "node_modules" &&
                                 S_ISDIR(Stamp::Of(path).mode) && !IsEnvironment(path);
     if (IsModule(name) || name.ends_with(".egg-info") || name.ends_with(".dist-info") ||
-        (may_be_package && Stamp::Of(path + "/__init__.py").mode != 0)) {
+        (may_be_package &&
+         (IsPackage(path) || ((any_may_be_own || HasWord(path_file, name)) && HasModules(path))))) {
       list.Add(path, JoinPath(below, name));
-    } else if (may_be_package && depth < kNamespaceDepthMax) {
-      AddImportable(path, JoinPath(below, name), depth + 1, list);
+    } else if (may_be_package &&
+               (!path_file.empty() || !S_ISLNK(Stamp::OfName(AT_FDCWD, path.c_str()).mode))) {
+      AddImportable(path, JoinPath(below, name), "", list);  // A deeper link may lead in a circle.
     }
   }
 }
@@ -60,7 +87,7 @@ class Editables {
       if (is_zip || path.ends_with("/src") || path.ends_with("-packages")) {
         list.Add(path, "src");
       } else {
-        AddImportable(path, "src", 0, list);
+        AddImportable(path, "src", BaseName(file.name), list);
       }
       line = absl::StrCat("import sys; sys.path.append(", Add(path, list), " + '/src')");
     }

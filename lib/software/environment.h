@@ -3,6 +3,7 @@
 #define FANMILL_LIB_SOFTWARE_ENVIRONMENT_H_
 
 #include <string>
+#include <utility>
 
 namespace fanmill {
 
@@ -14,6 +15,10 @@ inline constexpr char kEditableVariable[] = "FANMILL_EDITABLE_";  // with a numb
 inline constexpr char kBaseFolder[] = ".base";         // the interpreter and its standard library
 inline constexpr char kLibraryFolder[] = ".libs";      // in the tasks' LD_LIBRARY_PATH
 inline constexpr char kSpareFolder[] = ".libs/spare";  // libraries that a host may have itself
+
+// conda's Python reads this data from its own folder, unless these variables name another place.
+inline constexpr std::pair<const char*, const char*> kDataOfCondaBase[] = {
+    {"PYTHONTZPATH", "share/zoneinfo"}, {"SSL_CERT_FILE", "ssl/cacert.pem"}};
 
 bool IsVenv(const std::string& folder);
 bool IsEnvironment(const std::string& folder);

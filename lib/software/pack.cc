@@ -130,9 +130,12 @@ absl::Status CheckUnchanged(const std::vector<TarMembers>& parts, const std::str
 void FindAliases(const std::string& folder, pb::Software& software) {
   std::set<std::string> paths = {folder};
   for (const std::string& script : PathsIn(folder + "/bin")) {
-    const std::string start = ReadStart(script, 256);
-    if (start.starts_with("#!/"))
-      paths.insert(start.substr(2, start.rfind("/bin/", start.find('\n')) - 2));
+    const std::string start = ReadStart(script, 512);
+    // pip moves a long path, or one with a space, to the second line.
+    const size_t second = start.find("\n'''exec'");
+    const size_t path = start.find('/', second != start.npos ? second : 0);
+    if (start.starts_with("#!") && path != start.npos)
+      paths.insert(start.substr(path, start.rfind("/bin/", start.find('\n', path)) - path));
   }
   software.clear_aliases();
   for (const std::string& path : paths) {
@@ -153,7 +156,7 @@ absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCa
     const bool is_new = access(file.entry.c_str(), F_OK) != 0;
     for (const TarMember& member : file.members) {
       if (!S_ISREG(member.stamp.mode)) continue;
-      watch.on_file(member.stamp);
+      watch.on_file(member.source, member.stamp);
       if (is_new) bytes += member.stamp.size;
     }
   }
@@ -178,7 +181,7 @@ absl::StatusOr<pb::Content> PackImage(const std::string& path, const PackCache& 
                                       const PackWatch& watch, Parcel& parcel) {
   const TarMember image{"", path, Stamp::Of(path)};
   PackedFile file{"image.sif", {}, cache.PathFor({&image, 1}, "image"), {0, "", path, ""}};
-  watch.on_file(image.stamp);
+  watch.on_file(path, image.stamp);
   watch.on_start(image.stamp.size);
   if (absl::Status hashed = HashOnce(cache, watch.on_news, file); !hashed.ok()) return hashed;
   return AddPackedFiles({std::move(file)}, parcel);

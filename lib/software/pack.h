@@ -21,7 +21,8 @@ struct PackWatch {
   std::function<void(const std::string&)> on_notice = [](const std::string&) {};
   // It gets the folder of a .pth file's line, or the package or module of a finder.
   std::function<void(const std::string& path)> on_editable = [](const std::string&) {};
-  std::function<void(const Stamp&)> on_file = [](const Stamp&) {};  // for each regular file
+  // It gets each regular file.
+  std::function<void(const std::string& path, const Stamp&)> on_file = [](auto&, auto&) {};
 };
 
 // Adds the environment or the SIF file to the parcel, and sets `files` and `aliases`. The same

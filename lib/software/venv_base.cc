@@ -73,6 +73,9 @@ void VenvBase::AddPython(TarList& list) const {
   list.Add(python, JoinPath(JoinPath(kBaseFolder, "bin"), BaseName(python)));
   list.Add(modules_, InBase(modules_, 2));
   if (!IsWithin(extensions_, modules_)) list.Add(extensions_, InBase(extensions_, 3));
+  if (!IsEnvironment(prefix_)) return;
+  for (const auto& [variable, path] : kDataOfCondaBase)
+    list.Add(JoinPath(prefix_, path), JoinPath(kBaseFolder, path));
 }
 
 absl::Status VenvBase::AddLibraries(const std::vector<TarMembers>& parts, const PackCache& cache,

@@ -49,6 +49,21 @@ class HostsTest(rig.FilesTest):
         [tree] = self.trees()
         self.assertEqual(done.stdout, f"{tree}/a mine stored {tree}/d {tree}/bin:/bin none\n")
 
+    def test_the_activation_wins_over_the_variables_of_the_caller(self):
+        self.write("env/etc/conda/activate.d/a.sh", 'export A="$A+own"; unset B')
+        self.script("env/bin/show", 'echo "$A ${B-none} ${PYTHONPATH-none}"')
+        self.start_host("a")
+        self.env.update(A="caller", B="caller", PYTHONPATH="/caller")
+        for command in "exec", "run":
+            values = [":::", 1] * (command == "run")
+            done = self.fanmill(command, "--scratch", "--software=env", "env/bin/show", *values)
+            self.assertEqual(done.stdout, "caller+own none none\n")
+
+    def test_a_killed_preparation_fails_no_task(self):
+        self.write("env/etc/conda/activate.d/a.sh", f"mkdir {self.folder}/once && kill -9 0")
+        self.start_host("a")
+        self.assertEqual(self.run_in("word").stdout, "first\n")
+
     def test_an_environment_of_a_linked_folder_has_both_paths_replaced(self):
         (self.work / "link").symlink_to(".")
         (self.work / "env/bin/sh").symlink_to("/bin/sh")

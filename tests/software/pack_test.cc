@@ -76,6 +76,31 @@ TEST_F(Packing, ReadsOnlyTheEditedPackageAgain) {
   EXPECT_EQ(read, 2);
 }
 
+TEST_F(Packing, TakesANamespacePackageWithItsData) {
+  Write("env/lib/python3/site-packages/_lab_data.pth", dir / "project");
+  for (const std::string path :
+       {"lab/part/core.py", "lab/table.json", "a/b/c/d/e/deep.py", "data/1.csv"}) {
+    const std::string before = Identity();
+    Write("project/" + path, "1");
+    EXPECT_EQ(Identity() == before, path == "data/1.csv") << path;
+  }
+}
+
+TEST_F(Packing, TakesEachFolderWithModulesIfNoneHasTheNameOfTheProject) {
+  Write("env/lib/python3/site-packages/other.pth", dir / "project");
+  Write("project/lab/core.py", "1");
+  const std::string before = Identity();
+  Write("project/lab/table.json", "1");
+  EXPECT_NE(Identity(), before);
+}
+
+TEST_F(Packing, FindsAnotherPathOfTheFolderInAScriptOfPip) {
+  fs::create_symlink("env", dir / "a link");
+  Write("env/bin/pip", "#!/bin/sh\n'''exec' \"" + dir / "a link/bin/python\" \"$0\" \"$@\"\n");
+  ASSERT_EQ(Pack(), absl::OkStatus());
+  EXPECT_THAT(software.aliases(), testing::Contains(dir / "a link"));
+}
+
 TEST_F(Packing, RefusesFilesThatChangeMeanwhile) {
   Write("env/old", "1");
   for (const std::string path : {"env/old", "env/new"}) {

@@ -24,6 +24,8 @@ for environment in venv venv-of-conda; do
   check "the standard library of $environment is whole" \
     inside $environment python -c 'import bz2, ctypes, lzma, sqlite3, ssl, sysconfig, zlib; sysconfig.get_paths()'
 done
+check "conda's base brings its time zones and certificates" inside venv-of-conda python -c \
+  'import ssl, zoneinfo; zoneinfo.ZoneInfo("Europe/Paris"); assert ssl.create_default_context().get_ca_certs()'
 check "a script of a venv starts" exits 0 '/software/' inside venv-of-conda pip --version
 check "editable packages arrive" prints "1 1 1" values
 sed -i s/1/2/ projects/{flat/flat,nested/src/nested,hatched/hatched}/__init__.py

@@ -14,6 +14,13 @@
 
 namespace fanmill {
 
+namespace {
+
+constexpr Duration kLongPreparation = Seconds(3);
+constexpr int kKilledStepsMax = 8;
+
+}  // namespace
+
 BatchSoftware::~BatchSoftware() {
   if (pins_.path().empty()) return;
   pins_.Remove();
@@ -24,7 +31,15 @@ absl::StatusOr<std::shared_ptr<const Activation>> BatchSoftware::Get(const Erran
   const auto exists = [](const std::string& path) { return access(path.c_str(), F_OK) == 0; };
   const Instant began = Now();
   if (prepared_.ok() ? std::ranges::all_of(needed_, exists) : began < retry_at_) return prepared_;
-  absl::StatusOr<Activation> activation = Prepare(errand);
+  const TransferWatch watch = [&](const TransferNews& news) {
+    if (Now() - began >= kLongPreparation && !std::exchange(is_announced_, true)) {
+      const pb::Software& software = errand.spec.software();
+      supply_.on_notice("the tasks wait for the preparation of " +
+                        PathText(software.folder() + software.image()));
+    }
+    return errand.watch(news);
+  };
+  absl::StatusOr<Activation> activation = Prepare({errand.batch, errand.spec, watch, errand.bytes});
   const bool is_full = absl::IsResourceExhausted(activation.status());
   if (is_full) supply_.MakeRoom();
   if (is_full || (!pins_.path().empty() && !exists(pins_.path()))) activation = Prepare(errand);
@@ -32,6 +47,9 @@ absl::StatusOr<std::shared_ptr<const Activation>> BatchSoftware::Get(const Erran
   if (activation.ok())
     return prepared_ = std::make_shared<const Activation>(*std::move(activation));
   if (is_full) supply_.MakeRoom();  // The archives would fill the disk for other batches.
+  // The guardian kills a step just before the worker, and the tasks must not fail for that.
+  if (absl::IsAborted(activation.status()) && ++killed_steps_ <= kKilledStepsMax)
+    activation = absl::CancelledError("");
   if (!absl::IsCancelled(activation.status()))
     retry_at_ = Now() + std::max(Seconds(1), 4 * (Now() - began));
   return prepared_ = activation.status();
@@ -58,29 +76,30 @@ absl::StatusOr<Activation> BatchSoftware::PrepareEnvironment(const Errand& erran
     *parts[std::string(FolderOf(file.path()))].add_files() = file;
   pb::Software paths = errand.spec.software();
   paths.clear_files();
-  Variables trees;
+  Variables trees;  // The environment's own tree comes last.
+  std::optional<absl::StatusOr<Activation>> activation;
   for (const auto& part : parts) {
     bool is_cached = true;
-    const auto tree = Use(errand, paths.SerializeAsString() + part.second.SerializeAsString(),
-                          [&](const std::string& path) {
-                            is_cached = false;
-                            const absl::StatusOr<std::vector<std::string>> archives =
-                                Fetch(errand, part.second);
-                            if (!archives.ok()) return archives.status();
-                            return part.first == kSoftwareVariable
-                                       ? InstallEnvironment(paths, *archives, path, errand.watch)
-                                       : Unpack(*archives, path, {}, errand.watch);
-                          });
+    const auto fill = [&](const std::string& path) {
+      is_cached = false;
+      const absl::StatusOr<std::vector<std::string>> archives = Fetch(errand, part.second);
+      if (!archives.ok()) return archives.status();
+      if (part.first != kSoftwareVariable) return Unpack(*archives, path, {}, errand.watch);
+      absl::Status installed = InstallEnvironment(paths, *archives, path, errand.watch);
+      if (!installed.ok()) return installed;
+      // The first activation precedes the seal, because that of R writes into its environment.
+      return activation.emplace(ActivateEnvironment(errand.spec, path, trees, errand.watch))
+          .status();
+    };
+    const auto tree =
+        Use(errand, paths.SerializeAsString() + part.second.SerializeAsString(), fill);
     if (!tree.ok()) return tree.status();
     if (is_cached) errand.bytes.set_cached(errand.bytes.cached() + BytesOf(part.second));
     trees.push_back(part.first + "=" + *tree);
   }
-  const std::string tree = FindVariable(trees, kSoftwareVariable).value_or("");
-  absl::StatusOr<Activation> activation =
-      ActivateEnvironment(errand.spec, tree, trees, errand.watch);
-  // Some scripts write into their environment, such as that of R.
-  if (activation.ok() && !ActivationScripts(tree).empty()) SealTree(tree);
-  return activation;
+  if (activation.has_value()) return *std::move(activation);
+  return ActivateEnvironment(errand.spec, FindVariable(trees, kSoftwareVariable).value_or(""),
+                             trees, errand.watch);
 }
 
 absl::StatusOr<Activation> BatchSoftware::PrepareImage(const Errand& errand,

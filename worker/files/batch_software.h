@@ -38,6 +38,8 @@ class BatchSoftware {
   std::vector<std::string> needed_;  // paths that exist while the activation is valid
   absl::StatusOr<std::shared_ptr<const Activation>> prepared_;
   Instant retry_at_{};
+  int killed_steps_ = 0;
+  bool is_announced_ = false;
 };
 
 }  // namespace fanmill

@@ -35,7 +35,7 @@ void SumUp(const std::string& folder, std::string& sum, uint64_t& bytes) {
     absl::StrAppend(&facts, path, "/", stamp.mode, " ");
     S_ISDIR(stamp.mode) ? SumUp(path, sum, bytes)
                         : absl::StrAppend(&facts, stamp.size, " ", stamp.modified_ns);
-    bytes += stamp.size;
+    if (!S_ISDIR(stamp.mode)) bytes += stamp.size;
   }
   sum = Sha256(sum + facts);
 }
@@ -47,6 +47,14 @@ std::string SealOf(const std::string& tree) {
   uint64_t bytes = 0;
   SumUp(tree, sum, bytes);
   return absl::StrCat(absl::BytesToHexString(sum), " ", bytes, "\n");
+}
+
+// Returns false with errno set.
+bool SealTree(const std::string& tree) {
+  const std::string text = SealOf(tree);
+  const FileDescriptor seal(
+      open((tree + kSealSuffix).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  return seal.get() >= 0 && WriteAll(seal.get(), text);
 }
 
 // REQUIRES: the caller has the lock.
@@ -75,8 +83,7 @@ absl::StatusOr<std::string> UseTree(const std::string& key, const WorkFolder& pi
       if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
       WaitFor(Millis(5));
     }
-    if (const std::string now = SealOf(tree);
-        !ReadStart(seal).starts_with(now.substr(0, now.find(' ')))) {
+    if (ReadStart(seal) != SealOf(tree)) {
       if (!RemoveUnlessPinned(tree)) continue;
       absl::Status filled = fill(tree);
       // If the lock is gone, the user has deleted the cache meanwhile, with a part of the tree.
@@ -91,13 +98,6 @@ absl::StatusOr<std::string> UseTree(const std::string& key, const WorkFolder& pi
       return root.Error(errno);
     return tree;
   }
-}
-
-bool SealTree(const std::string& tree) {
-  const std::string text = SealOf(tree);
-  const FileDescriptor seal(
-      open((tree + kSealSuffix).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  return seal.get() >= 0 && WriteAll(seal.get(), text);
 }
 
 std::vector<SealedTree> ListTrees(const std::string& cache) {

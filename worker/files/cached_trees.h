@@ -23,8 +23,6 @@ using FillTree = absl::FunctionRef<absl::Status(const std::string& path)>;
 // under a lock. A damaged tree stays as long as it has other pins. REQUIRES: `pins` exists.
 absl::StatusOr<std::string> UseTree(const std::string& key, const WorkFolder& pins,
                                     const TransferWatch& watch, FillTree fill);
-// Accepts the tree as it is now. Returns false with errno set.
-bool SealTree(const std::string& tree);
 
 struct SealedTree {
   std::string seal;

@@ -103,6 +103,9 @@ class FileSupply {
   virtual void OnSuccess(const TaskToRun& task) {}
   // Returns when the files are safe, with the attachment for the result.
   virtual absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) = 0;
+
+  // It gets the reason for a long wait.
+  std::function<void(const std::string&)> on_notice = [](const std::string&) {};
 };
 
 }  // namespace fanmill

@@ -106,14 +106,19 @@ absl::Status StagedRun::ExpandPatterns() {
   return absl::OkStatus();
 }
 
+std::unique_lock<std::timed_mutex> StagedRun::LockBatch() {
+  std::unique_lock lock(batch_->mutex, std::defer_lock);
+  // ThreadSanitizer knows timed locks only with the system's clock.
+  while (!lock.try_lock_until(std::chrono::system_clock::now() + kStagedWait) && !is_stopped_)
+    continue;
+  return lock;
+}
+
 absl::Status StagedRun::AwaitSoftware(const Errand& errand) {
   if (!errand.spec.has_software()) return absl::OkStatus();
   const Instant began = Now();
-  std::unique_lock lock(batch_->software_mutex, std::defer_lock);
-  // ThreadSanitizer knows timed locks only with the system's clock.
-  while (!lock.try_lock_until(std::chrono::system_clock::now() + kStagedWait)) {
-    if (is_stopped_) return watch_({});
-  }
+  const auto lock = LockBatch();
+  if (!lock) return watch_({});
   if (batch_->software == nullptr)
     batch_->software = std::make_shared<BatchSoftware>(tools_.supply, tools_.root);
   const auto software = batch_->software->Get(errand);
@@ -150,10 +155,8 @@ absl::Status StagedRun::Furnish(const Errand& errand) {
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> StagedRun::CommonFiles(const Errand& errand) {
-  std::unique_lock lock(batch_->mutex, std::defer_lock);
-  for (; !lock.try_lock(); WaitFor(kStagedWait)) {
-    if (is_stopped_) return watch_({});
-  }
+  const auto lock = LockBatch();
+  if (!lock) return watch_({});
   if (batch_->common != nullptr) return batch_->common;
   auto common = tools_.supply.CommonFiles(errand);
   if (common.ok()) batch_->common = *common;

@@ -26,9 +26,8 @@ class BatchSoftware;
 
 // What the slots of a worker share in one batch.
 struct BatchFiles {
-  std::mutex mutex;                          // One slot fetches the common files for all.
+  std::timed_mutex mutex;  // One slot fetches the software and the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
-  std::timed_mutex software_mutex;
   std::shared_ptr<BatchSoftware> software;
   std::atomic<bool> has_warned{false};  // of a part file with another size or time. R197
   std::atomic<uint32_t> uploads{0};
@@ -74,6 +73,8 @@ class StagedRun {
  private:
   absl::Status AwaitUploads();
   absl::Status ExpandPatterns();
+  // The result has no lock if the tasks were stopped meanwhile.
+  std::unique_lock<std::timed_mutex> LockBatch();
   absl::Status AwaitSoftware(const Errand& errand);
   absl::Status Gather(const Errand& errand);
   absl::Status Furnish(const Errand& errand);

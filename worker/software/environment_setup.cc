@@ -103,19 +103,25 @@ absl::Status RunActivationScripts(const std::string& tree, const TransferWatch& 
   constexpr char kInBash[] = R"sh(exec "$(command -v bash || echo /bin/sh)" -c "$0" sh "$@")sh";
   constexpr char kSource[] =
       R"(for fanmill_script; do set --; . "$fanmill_script" >&2; done; command -p env -0)";
-  ProgramCall call{.argv = ActivationScripts(tree), .variables = {}};
+  ProgramCall call{.argv = PathsIn(tree + "/etc/conda/activate.d"), .variables = {}};
+  std::erase_if(call.argv, [](const std::string& path) { return !path.ends_with(".sh"); });
   if (call.argv.empty()) return absl::OkStatus();
   call.argv.insert(call.argv.begin(), {"/bin/sh", "-c", kInBash, kSource});
   for (const auto& [name, value] : values) call.variables.push_back(absl::StrCat(name, "=", value));
   const absl::StatusOr<ProgramResult> ran = RunStep(call, kSetupTimeMax, watch);
-  if (absl::IsCancelled(ran.status())) return ran.status();
+  if (absl::IsCancelled(ran.status()) || absl::IsAborted(ran.status())) return ran.status();
   if (!ran.ok() || ran->code != 0 || ran->output.empty()) {
     return absl::UnavailableError(
-        absl::StrCat("a script in etc/conda/activate.d has failed (",
+        absl::StrCat("a script in etc/conda/activate.d has ended its shell (",
                      ran.ok() ? ErrorsOf(*ran) : std::string(ran.status().message()),
                      "); correct it. If the host lacks bash, install bash into the environment"));
   }
   Variables entries = absl::StrSplit(ran->output, '\0');
+  // A script may unset a variable. The shell itself drops names that it cannot use.
+  std::erase_if(values, [&entries](const auto& each) {
+    return each.first.find_first_of(".-%") == std::string::npos &&
+           !FindVariable(entries, each.first);
+  });
   for (const char* of_shell : {"_", "SHLVL", "PWD", "OLDPWD"}) EraseVariable(entries, of_shell);
   AddValues(entries, values);
   return absl::OkStatus();
@@ -123,6 +129,19 @@ absl::Status RunActivationScripts(const std::string& tree, const TransferWatch& 
 
 void PutFirst(const std::string& folder, std::string& list) {
   if (!(list + ":").starts_with(folder + ":")) list = list.empty() ? folder : folder + ":" + list;
+}
+
+void AddPathsOf(const std::string& tree, Values& values) {
+  values.erase("VIRTUAL_ENV");
+  values[IsVenv(tree) ? "VIRTUAL_ENV" : "CONDA_PREFIX"] = values[kSoftwareVariable] = tree;
+  const std::string libraries = JoinPath(tree, kLibraryFolder);
+  const auto is_library = [](const std::string& path) { return !path.ends_with(kSpareFolder); };
+  if (std::ranges::any_of(PathsIn(libraries), is_library))
+    PutFirst(libraries, values["LD_LIBRARY_PATH"]);
+  for (const auto& [variable, below] : kDataOfCondaBase) {
+    const std::string path = absl::StrCat(tree, "/", kBaseFolder, "/", below);
+    if (Stamp::Of(path).mode != 0) values.emplace(variable, path);
+  }
 }
 
 }  // namespace
@@ -149,12 +168,6 @@ absl::Status InstallEnvironment(const pb::Software& software,
   return status.ok() ? CheckPython(tree, watch) : status;
 }
 
-std::vector<std::string> ActivationScripts(const std::string& tree) {
-  std::vector<std::string> scripts = PathsIn(tree + "/etc/conda/activate.d");
-  std::erase_if(scripts, [](const std::string& path) { return !path.ends_with(".sh"); });
-  return scripts;
-}
-
 absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::string& tree,
                                                const Variables& editables,
                                                const TransferWatch& watch) {
@@ -163,24 +176,19 @@ absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::
   AddValues(spec.env(), before);
   AddValues(spec.env(), given);
   Values values = before;
-  const bool has_travelled = tree != spec.software().folder();
-  if (has_travelled)
-    values.erase("PYTHONPATH");  // The host's packages would hide those of the tree.
+  values.erase("PYTHONPATH");  // The host's packages would hide those of the tree.
   values.erase("PYTHONHOME");
   values["PYTHONNOUSERSITE"] = "1";
   values.emplace("PATH", kDefaultSearchPath);
-  AddStoredValues(tree, values);
   const Relocation relocation = RelocationTo(tree, spec.software());
+  for (auto& [name, value] : given) values[name] = value = relocation.OfText(value);
+  for (const std::string& name : spec.weak_env()) given.erase(name);  // R200
+  given.erase("PATH");                                                // The scripts may extend it.
+  AddStoredValues(tree, values);
   const auto set_winners = [&] {
-    for (const auto& [name, value] : given) values[name] = relocation.OfText(value);
-    given.erase("PATH");  // The scripts may extend it.
-    values.erase("VIRTUAL_ENV");
-    values[IsVenv(tree) ? "VIRTUAL_ENV" : "CONDA_PREFIX"] = values[kSoftwareVariable] = tree;
+    for (const auto& [name, value] : given) values[name] = value;
     AddValues(editables, values);
-    const std::string libraries = JoinPath(tree, kLibraryFolder);
-    const auto is_library = [](const std::string& path) { return !path.ends_with(kSpareFolder); };
-    if (std::ranges::any_of(PathsIn(libraries), is_library))
-      PutFirst(libraries, values["LD_LIBRARY_PATH"]);
+    AddPathsOf(tree, values);
   };
   set_winners();
   PutFirst(tree + "/bin", values["PATH"]);

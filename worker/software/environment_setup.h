@@ -18,8 +18,6 @@ absl::Status InstallEnvironment(const pb::Software& software,
                                 const std::vector<std::string>& archives, const std::string& tree,
                                 const TransferWatch& watch);
 
-std::vector<std::string> ActivationScripts(const std::string& tree);
-
 // `tree` is the spec's own folder, or the result of InstallEnvironment. `editables` has the
 // variables of the other trees.
 absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::string& tree,

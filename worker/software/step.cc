@@ -1,7 +1,5 @@
 #include "worker/software/step.h"
 
-#include <csignal>
-
 #include "absl/strings/numbers.h"
 
 namespace fanmill {
@@ -18,7 +16,7 @@ absl::StatusOr<ProgramResult> RunStep(ProgramCall call, Duration time_limit,
   const size_t mark = ran->output.rfind(kMark);
   if (mark == std::string::npos ||
       !absl::SimpleAtoi(ran->output.substr(mark + kMark.size()), &ran->code))
-    ran->code = 128 + SIGKILL;
+    return absl::AbortedError("a signal has killed the preparation of the software; try again");
   ran->output = ran->output.substr(0, mark);
   return ran;
 }

@@ -8,7 +8,8 @@
 namespace fanmill {
 
 // Returns as RunProgram does, or the error of the watch. The executor reaps each child that is not
-// a task, so a shell passes the exit code on. A missing program has the code 127.
+// a task, so a shell passes the exit code on. A missing program has the code 127. kAborted: that
+// shell was killed.
 absl::StatusOr<ProgramResult> RunStep(ProgramCall call, Duration time_limit,
                                       const TransferWatch& watch);
 

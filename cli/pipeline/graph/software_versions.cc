@@ -1,17 +1,21 @@
 #include "cli/pipeline/graph/software_versions.h"
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/software.h"
 #include "cli/pipeline/graph/file_version.h"
+#include "lib/files/paths.h"
 #include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
-namespace {
 
-PackWatch SumTimes(uint64_t& sum) {
-  return {.on_file = [&sum](const Stamp& stamp) { sum += stamp.modified_ns; }};
+PackWatch SoftwareVersions::Times::Watch() {
+  return {.on_file = [this](const std::string& path, const Stamp& stamp) {
+    sum += stamp.modified_ns;
+    if (stamp.modified_ns <= newest_ns) return;
+    newest_ns = stamp.modified_ns;
+    newest = path;
+  }};
 }
-
-}  // namespace
 
 absl::Status SoftwareVersions::Read(Settings& settings) {
   const auto known = versions_.find(settings.software);
@@ -21,8 +25,8 @@ absl::Status SoftwareVersions::Read(Settings& settings) {
     return absl::OkStatus();
   }
   Parcel unused;
-  uint64_t times = 0;
-  absl::Status packed = cli::PackWithProgress(settings.spec, unused, SumTimes(times));
+  Times times;
+  absl::Status packed = cli::PackWithProgress(settings.spec, unused, times.Watch());
   if (settings.spec.software().has_files())
     versions_[settings.software] = {settings.spec.software(), times};
   return packed;
@@ -33,10 +37,11 @@ Words SoftwareVersions::FindChanged(bool in_place) {
   for (auto& [name, version] : versions_) {
     pb::Software now = version.software;
     Parcel unused;
-    uint64_t times = 0;
-    version.has_changed = version.has_changed || !PackSoftware(now, unused, SumTimes(times)).ok() ||
-                          (in_place && times != version.times) ||
+    Times times;
+    version.has_changed = version.has_changed || !PackSoftware(now, unused, times.Watch()).ok() ||
+                          (in_place && times.sum != version.times.sum) ||
                           !AreEqual(now.files(), version.software.files());
+    if (times.newest_ns > version.times.newest_ns) version.new_file = times.newest;
     if (version.has_changed) changed.push_back(name);
   }
   return changed;
@@ -44,8 +49,12 @@ Words SoftwareVersions::FindChanged(bool in_place) {
 
 absl::Status SoftwareVersions::Check(const Settings& settings) const {
   const auto known = versions_.find(settings.software);
-  return known != versions_.end() && known->second.has_changed ? InputHasChanged(known->first)
-                                                               : absl::OkStatus();
+  if (known == versions_.end() || !known->second.has_changed) return absl::OkStatus();
+  absl::Status changed = InputHasChanged(known->first);
+  if (known->second.new_file.empty()) return changed;
+  return {changed.code(),
+          absl::StrCat(changed.message(), ". That software includes ",
+                       PathText(known->second.new_file), ", which no task may write")};
 }
 
 Digest SoftwareDigest(const Settings& settings) {

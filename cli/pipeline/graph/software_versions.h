@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "cli/pipeline/file/definition.h"
+#include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
 
@@ -23,10 +24,18 @@ class SoftwareVersions {
   absl::Status Check(const Settings& settings) const;
 
  private:
+  struct Times {
+    PackWatch Watch();
+
+    uint64_t sum = 0;  // of all files
+    int64_t newest_ns = 0;
+    std::string newest;  // the path of that file
+  };
   struct Version {
     pb::Software software;
-    uint64_t times = 0;  // the sum of its files' times
+    Times times;
     bool has_changed = false;
+    std::string new_file = {};  // empty: none is known
   };
 
   std::map<std::string, Version> versions_;  // by Settings::software

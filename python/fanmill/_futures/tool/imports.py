@@ -179,5 +179,5 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
 def _refusal(path: str) -> Error:
     return Error(f"{path} on {os.uname().nodename} is another version of the module than the "
                  "program had at the call. After an edit, reload the module. For other hosts, make "
-                 "a new Executor with the module in send=[...]; software=True also sends editable "
-                 "packages")
+                 "a new Executor with the module in send=[...]; with software=True, a new "
+                 "Executor sends editable packages by itself")
