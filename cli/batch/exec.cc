@@ -40,6 +40,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
@@ -55,7 +56,8 @@ constexpr char kAboutExec[] =
     "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
     "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
     "worker's own Slurm job and GPUs replace those of the caller. With --software or --container, "
-    "it lacks the variables that select other software. The output appears when it has ended.\n\n"
+    "it lacks the variables that select other software, and an image keeps its own values. The "
+    "output appears when it has ended.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
 
@@ -137,6 +139,10 @@ void AddCallerVariables(pb::Spec& spec) {
     if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
     spec.add_env(*sent);
     if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
+    const std::string name = sent->substr(0, sent->find('='));
+    const auto has_name = [&name](const std::string& own) { return own.starts_with(name + "="); };
+    if (spec.has_software() && !IsGpuVariable(*sent) && std::ranges::none_of(typed, has_name))
+      spec.add_weak_env(name);  // R200
   }
   spec.mutable_env()->MergeFrom(typed);
 }

@@ -26,6 +26,7 @@
 #include "lib/core/size_text.h"
 #include "lib/os/process.h"
 #include "lib/software/environment.h"
+#include "lib/software/members.h"
 
 namespace fanmill::client {
 namespace {
@@ -41,12 +42,21 @@ std::string AbsolutePathOf(const std::string& typed) {
   return (path / "").lexically_normal().parent_path();
 }
 
+bool IsSifFile(const std::string& path) {
+  constexpr size_t kMagicOffset = 32;
+  constexpr std::string_view kMagic = "SIF_MAGIC";
+  return ReadStart(path, kMagicOffset + kMagic.size()).find(kMagic) == kMagicOffset;
+}
+
 }  // namespace
 
 bool IsImagePath(const std::string& word, const std::string& folder) {
+  const std::string path = absl::StrCat(folder, "/", word);
+  // A file without an extension may be a program that has the name of its image.
+  if (IsSifFile(path) || (word.find('.') != word.npos && !ReadStart(path, 1).empty())) return true;
   return (word.ends_with(".sif") && word.find("://") == word.npos) || word.starts_with('/') ||
          word.starts_with('.') || word.ends_with('/') ||
-         access(absl::StrCat(folder, "/", word, "/.singularity.d").c_str(), F_OK) == 0;
+         access((path + "/.singularity.d").c_str(), F_OK) == 0;
 }
 
 template <typename... Parts>
@@ -180,6 +190,10 @@ void TermWriter::WriteImage(pb::Spec& spec) {
   } else if (is_path && (is_file || !word.starts_with('/')) && access(word.c_str(), R_OK) != 0) {
     const std::string why = ErrorText(errno);
     Fail(Shown(word), ": ", why, "; check the path of the image");
+  } else if (std::error_code error;
+             is_path && std::filesystem::is_regular_file(word, error) && !IsSifFile(word)) {
+    Fail(Shown(word),
+         " is not a SIF file; create one with apptainer build, or give the name of an image");
   }
 }
 

@@ -42,6 +42,13 @@ ends_with_run() {
   soon is_running && kill -KILL "$(cat run.pid)" && soon is_clean
 }
 
+# check_exec IMAGE: needs a cluster.
+check_exec() {
+  local words=(--container "$1" sh -c 'echo $OWN $OTHER')
+  check "$1: exec keeps the image's variables" prints 'image sent' env OWN=client OTHER=sent fanmill exec "${words[@]}"
+  check "$1: --env replaces them" prints client env OWN=client fanmill exec --env OWN "${words[@]}"
+}
+
 # check_tasks IMAGE
 check_tasks() {
   local run=(fanmill run -k --container "$1") odd=$'\'"$(id) `id` \\,\n\xc3\xa4\xff' folder='a b,c:d"e'
@@ -55,6 +62,9 @@ check_tasks() {
   check "$1: the returned file" cmp task copy
   rm -f copy
   check "$1: the exit code" exits 1 'code 7' "${run[@]}" --shell 'exit {}' ::: 7
+  check "$1: a background process may finish" prints $'early\nlate' "${run[@]}" --shell 'echo early; (sleep 0.2; echo {}) &' ::: late
+  check "$1: but only within the grace" exits 0 'killed after --grace' "${run[@]}" --grace 50ms --shell 'sleep {} &' ::: $nap
+  check "$1: a name that no shell accepts" exits 0 '^a\.b=1$' "${run[@]}" --env a.b=1 env ::: c=2
   check "$1: a tool" prints $'imagea\nimageb' "${run[@]}" --tool sh tool ::: a b
   check "$1: a missing program" exits '[1-9]+' 'absent: command not found; install it in the image' "${run[@]}" absent ::: 1
 }

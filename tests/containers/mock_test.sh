@@ -10,7 +10,9 @@ export MOCK MOCK_OWNER=$$ PATH=$here/mock:$programs:$PATH
 . "$here/cases.sh"
 trap 'fanmill down --now &>/dev/null; kill "$(cat pause)"; rm -rf "$MOCK"' EXIT
 
-start_cluster 1
+OWN=image FANMILL_WORKER_IMAGE=pod start_cluster 1
+check_exec small:1
+check_exec pod
 check "a script's container ends at a cancel" ends_at_cancel ./script
 timeout=300ms
 for end in at_cancel at_timeout at_memory_limit with_run; do
@@ -24,6 +26,13 @@ check "the image is pulled once" prints small:1 cat pulls
 check "a missing image" exits '[1-9]+' 'container other: podman cannot pull' fanmill run --container other true ::: 1
 check "a missing runtime" exits '[1-9]+' 'neither podman nor' env PATH="$programs" fanmill run --container small:1 true ::: 1
 check "a pod of that image needs no runtime" prints 1 env FANMILL_WORKER_IMAGE=other fanmill run --container other echo ::: 1
+
+for file in ./tools.def tools.tar text.sif; do
+  echo 'Bootstrap: scratch' >$file
+  check "$file is refused" exits 2 'not a SIF file' fanmill run --container $file true ::: 1
+done
+printf %32sSIF_MAGIC '' >t.simg
+check "a SIF file may have any name" prints 1 env FANMILL_WORKER_IMAGE="$PWD/t.simg" fanmill run --container t.simg echo ::: 1
 
 ln -s /bin/true nvidia-smi
 check "a task gets its GPU" prints 3 env PATH="$PATH:$PWD" fanmill run --offer gpu=3 --need gpu --env A=secret --container small:1 \

@@ -26,6 +26,31 @@ check_ends() {
   done
 }
 
+# stops_with TEXT OPTION...: a cancelled task writes the text to the file "stopped".
+stops_with() {
+  rm -f stopped
+  batch=$(fanmill submit --grace 30s "${@:2}" ::: "$nap" 2>/dev/null) && soon is_running && exits 0 'have stopped' fanmill cancel "$batch" &&
+    prints "$1" cat stopped
+}
+
+start_cluster 1
+for image in small:1 "$W/small.sif"; do
+  run=(fanmill run -k --container "$image")
+  check_exec "$image"
+  check "$image: each process gets SIGTERM" stops_with term --container "$image" \
+    --shell 'trap "echo term >>stopped" TERM; sleep {}; :'
+  check "$image: a timeout shows no error of the runtime" exits 1 '^0$' grep -c level= <("${run[@]}" --timeout 2s sleep ::: $nap $nap 2>&1)
+  shared=("$W/home/out" /var/tmp/out /dev/shm/out)
+  check "$image: writes to temporary folders" "${run[@]}" --cwd /tmp touch "${shared[@]:1}" ::: "${shared[0]}"
+  check "$image: they reach the host" rm "${shared[@]}"
+  check "$image: other writes fail" prints "$HOME" "${run[@]}" --shell 'for f in ~ / {}; do touch $f/lost 2>&- && echo $f; done; echo ~' ::: /open
+done
+start_batch --container small:1 sh task && kill -KILL "$(pgrep -nx conmon)"
+check "a task fails without conmon" exits 1 'conmon was killed' fanmill wait "$batch"
+check "its container ends" is_clean
+check "Apptainer names a failed pull" shows 'cannot pull the image; check its name' fanmill run --container oras://localhost:1/absent:1 true ::: 1
+fanmill down --now &>/dev/null
+
 # The first task starts a new pause process, which the user's own container then shares.
 podman system migrate
 start_cluster 1
@@ -41,8 +66,6 @@ for image in small:1 "$W/small.sif"; do
   check_tasks "$image"
   check_ends --container "$image" sh task
   check_ends --container "$image" --tool sh task
-  check "$image: SIGTERM reaches the task" shows '^saved' fanmill run --timeout 3s --container "$image" \
-    --shell 'trap "echo saved; exit" TERM; sleep {} & wait' ::: $nap
 done
 check_ends podman run --rm --entrypoint= -v "$PWD:/here" -w /here small:1 sh task
 check_ends --shell "$(tail -n 1 script) {}; true"
@@ -54,8 +77,8 @@ check "a stop during the start leaves nothing" is_clean
 check "podman pulls" prints first fanmill run --container "oci-archive:$W/small.tar" cat ::: /edition
 check "a name without an image" shows 'podman cannot pull' fanmill run --container localhost/absent cat ::: /edition
 check "a missing folder" shows 'lacks the image' fanmill run --container /absent cat ::: /edition
-echo text >bad.sif
-check "a file that is no image" shows 'cannot unpack' fanmill run --container bad.sif cat ::: /edition
+head -c 1000 "$W/small.sif" >bad.sif
+check "a damaged image" shows 'cannot unpack' fanmill run --container bad.sif cat ::: /edition
 
 cp "$W/small.sif" tools.sif
 fanmill down &>/dev/null
@@ -81,7 +104,17 @@ check "an edited image repeats the stage" exits 0 '1 task run' fanmill pipeline 
 check "the stage has used it" prints second cat out
 check "a local run uses it" prints second fanmill run --container tools.sif cat ::: /edition
 
+cat >tidy.py <<'END'
+import os, signal, sys, time
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+try:
+    os.spawnlp(os.P_WAIT, "sleep", "sleep", sys.argv[1])
+finally:
+    time.sleep(1)
+    os.system("echo tidy >stopped")
+END
 for image in python:1 "$W/python"; do
+  check "$image: no second SIGTERM aborts a cleanup" stops_with tidy --container "$image" python3 tidy.py
   check "$image: the Executor" prints "['first', 'first']" python3 -W ignore -c 'import fanmill, sys
 with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1]) as pool:
     print(list(pool.map(lambda path: open(path).read().strip(), ["/edition"] * 2)))' "$image"

@@ -21,6 +21,10 @@ cp -a "$1"/podman/etc/* /etc && cp -a "$1"/podman/usr/* /usr # Only these folder
 [ ! -d "$1/podman/bin" ] || cp "$1"/podman/bin/* /usr/bin
 # The user may have no access to TOOLS, so the test never has it.
 mkdir "$W/apptainer" && mount --bind "$1/apptainer" "$W/apptainer" && mount -t tmpfs none "$1"
+# Both runtimes share /tmp, so a home there would hide a missing mount.
+mkdir /var/alice && mount --bind "$W/home" /var/alice && cd /var/alice || exit
+sed -i "s|$W/home|/var/alice|" /etc/passwd
+as_user() { HOME=/var/alice USER=alice LOGNAME=alice setpriv --reuid 4242 --regid 4242 --clear-groups "$@"; }
 mount --make-rshared /
 export PATH=$PATH:$W/apptainer/bin XDG_RUNTIME_DIR=/run/alice STORAGE_DRIVER=overlay
 install -d -o alice -m 700 $XDG_RUNTIME_DIR
@@ -29,7 +33,7 @@ printf '%s\n' '[containers]' 'netns="host"' '[engine]' 'runtime="runc"' 'events_
   >/etc/containers/containers.conf
 
 mkdir -p "$W"/small/{usr/bin,usr/lib,usr/lib64,etc,dev,proc,sys,var}
-mkdir -m 1777 "$W"/small/{tmp,var/tmp}
+mkdir -m 1777 "$W"/small/{tmp,var/tmp,open}
 ln -s usr/{bin,lib,lib64} "$W/small"
 touch "$W"/small/etc/{passwd,group}
 echo first >"$W/small/edition"

@@ -35,12 +35,13 @@ class SoftwareTest(rig.PipelineTest):
 
     def test_an_image_counts_by_its_bytes_or_else_by_its_name(self):
         for image, reason in (("a.sif", "a software a.sif"), ("lab:7", "")):
-            self.begin(stage("a", "touch a", returns="a", container=image), "echo 1 > a.sif")
+            self.begin(stage("a", "touch a", returns="a", container=image),
+                       "printf %32sSIF_MAGIC 1 > a.sif")
             self.env["FANMILL_WORKER_IMAGE"] = f"{self.work}/{image}" if reason else image
             self.assert_runs(1)
             self.shell("touch a.sif")
             self.assertEqual(self.plan(), "")
-            self.shell("echo 2 > a.sif")
+            self.shell("printf %32sSIF_MAGIC 2 > a.sif")
             self.assertEqual(self.plan(), reason)
         self.shell("sed -i s/:7/:8/ p.toml")
         self.assertEqual(self.plan(), "a software lab:8")

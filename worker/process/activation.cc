@@ -48,17 +48,30 @@ bool DescribesTask(const std::string& name) {
 Command InContainer(Command command, const Activation& software, const Variables& worker) {
   // The task's directory may be the home, whose Python packages would replace those of the image.
   std::string setup = "export PYTHONNOUSERSITE=1";
+  std::string odd_entries;  // A shell cannot set these.
   const Variables task = std::exchange(command.env, worker);
   for (const std::string& entry : task) {
     const std::string name = entry.substr(0, entry.find('='));
     if (DescribesTask(name)) SetVariable(command.env, name, entry.substr(name.size() + 1));
-    const bool enters = DescribesTask(name) || name == "TMPDIR" ||
+    const bool enters = DescribesTask(name) || name == "TMPDIR" || name == "HOME" ||
                         FindVariable(software.batch_env, name).has_value();
-    if (enters && IsNameForShell(name)) AppendShellWord(setup, entry);
+    if (!enters) continue;
+    if (!IsNameForShell(name)) {
+      AppendShellWord(odd_entries, entry);
+      continue;
+    }
+    const bool is_weak = std::ranges::count(software.weak_names, name) > 0;
+    setup += is_weak ? "; [ ${" + name + "+1} ] || export" : "; export";
+    AppendShellWord(setup, entry);
   }
   if (!std::ranges::all_of(command.argv, IsUtf8)) {
     setup += "; set --";
     for (const std::string& word : std::exchange(command.argv, {})) AppendShellWord(setup, word);
+  }
+  if (!odd_entries.empty()) {
+    // env would read a program with "=" in its path as another variable.
+    setup += R"(; case $1 in *=*) set -- nice -n 0 "$@"; esac; set -- /usr/bin/env --)" +
+             odd_entries + R"( "$@")";
   }
   SetVariable(command.env, "FANMILL_CONTAINER_SETUP", setup);
   SetVariable(command.env, "FANMILL_CONTAINER_TMPDIR", FindVariable(task, "TMPDIR").value_or(""));

@@ -16,6 +16,7 @@ struct Activation {
   Variables env = {};
   std::vector<std::string> words = {};  // They start a container. Empty: the task needs none.
   Variables batch_env = {};             // These names enter the container, beside Fanmill's own.
+  std::vector<std::string> weak_names = {};  // The image's own values of these win. R200
 };
 
 // Returns the command that runs `command` in a container. The runtime gets the variables of

@@ -1,6 +1,6 @@
 // Finds and ends every process that stems from this one. Relies on PR_SET_CHILD_SUBREAPER: what
 // was double-forked or left its session comes back to the caller as a child when its parent dies.
-// What a task had started by somebody else (a daemon, cron, Docker) is no descendant.
+// A process that a daemon, such as cron or Docker, starts for a task is not a descendant.
 // All functions spare podman's pause process, and wait for the monitors of killed containers.
 #ifndef FANMILL_WORKER_PROCESS_DESCENDANTS_H_
 #define FANMILL_WORKER_PROCESS_DESCENDANTS_H_

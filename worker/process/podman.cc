@@ -5,8 +5,10 @@
 #include <unistd.h>
 
 #include <string>
+#include <utility>
 
 #include "lib/os/file.h"
+#include "lib/os/held_process.h"
 
 namespace fanmill {
 namespace {
@@ -58,6 +60,25 @@ std::vector<Kin> ContainersOf(pid_t task, const std::vector<pid_t>& monitors) {
     WalkKin(monitor, [&processes](const Kin& kin) { processes.push_back(kin); });
   }
   return processes;
+}
+
+bool SignalPastApptainer(pid_t task, pid_t group, int signal) {
+  if (!ProcessName(task).starts_with("starter")) return false;
+  const std::vector<std::string> words = ArgumentsOf(task);
+  if (words.empty() || !words[0].starts_with("Apptainer runtime parent")) return false;
+  std::vector<HeldProcess> members;
+  const auto add = [&](const Kin& kin) {
+    if (kin.pid == task || getpgid(kin.pid) != group) return;
+    if (auto held = HeldProcess::IfChildOf(kin.pid, kin.parent))
+      members.push_back(*std::move(held));
+  };
+  for (const pid_t child : ChildrenOf(getpid())) {
+    if (getpgid(child) != group) continue;
+    add({child, getpid()});
+    WalkKin(child, add);
+  }
+  for (const HeldProcess& member : members) member.Signal(signal);
+  return !members.empty();
 }
 
 }  // namespace fanmill

@@ -22,6 +22,7 @@
 #include "lib/os/subprocess.h"
 #include "lib/os/system_calls.h"
 #include "lib/os/user.h"
+#include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
@@ -442,7 +443,10 @@ pid_t GroupOf(const Child& child) {
   return getpgid(child.pid) == child.group ? child.group : child.pid;
 }
 
-void SignalGroup(const Child& child, int signal) { kill(-GroupOf(child), signal); }
+void SignalGroup(const Child& child, int signal) {
+  if (signal == SIGTERM && SignalPastApptainer(child.pid, GroupOf(child), signal)) return;
+  kill(-GroupOf(child), signal);
+}
 
 std::optional<Ending> Reap(Child& child, bool spares_rest) {
   siginfo_t seen{};

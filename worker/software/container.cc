@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "lib/command/template.h"
+#include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "worker/software/embedded.h"
 #include "worker/software/step.h"
@@ -75,11 +77,20 @@ absl::Status TryImage(const pb::Spec& spec, const Activation& activation,
   return RuntimeStatus(spec, ran, "; check that this host can run /bin/sh in the image");
 }
 
+// The worker runs in the image, so its variables are those of the image.
+Activation InOwnImage(const pb::Spec& spec) {
+  Variables own = ProcessVariables();
+  std::erase_if(own, [&spec](const std::string& entry) {
+    return std::ranges::count(spec.weak_env(), entry.substr(0, entry.find('='))) == 0;
+  });
+  return {.env = own};
+}
+
 }  // namespace
 
 absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::string& image,
                                             UseImageTree use_tree, const TransferWatch& watch) {
-  if (FindVariable(ProcessVariables(), "FANMILL_WORKER_IMAGE") == image) return Activation();
+  if (FindVariable(ProcessVariables(), "FANMILL_WORKER_IMAGE") == image) return InOwnImage(spec);
   const auto call = [&watch](const std::vector<std::string>& words) {
     return RunStep({.argv = RuntimeWords(words), .directory = "/"}, kImageStepTimeMax, watch);
   };
@@ -99,8 +110,11 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
     ready = prepared->output.substr(0, prepared->output.find('\n'));
   }
   if (!ready.ok()) return ready.status();
-  Activation activation{.words = RuntimeWords({"run", *ready}),
-                        .batch_env = {spec.env().begin(), spec.env().end()}};
+  const uint64_t grace = IsTool(spec.handler()) ? 0 : spec.grace_us() / 10'000;
+  Activation activation{.env = {absl::StrCat("FANMILL_CONTAINER_GRACE=", grace)},
+                        .words = RuntimeWords({"run", *ready}),
+                        .batch_env = {spec.env().begin(), spec.env().end()},
+                        .weak_names = {spec.weak_env().begin(), spec.weak_env().end()}};
   if (absl::Status tried = TryImage(spec, activation, watch); !tried.ok()) return tried;
   return activation;
 }

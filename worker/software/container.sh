@@ -9,6 +9,33 @@ shift 2
 has() { command -v "$1" >/dev/null; }
 refuse() { printf '%s\n' "$1" >&2 && exit 1; }
 
+# podman kills all processes when the first one ends. This script therefore waits for the others of its group, as a worker does.
+# Its arguments are the grace, in hundredths of a second, and the command.
+# shellcheck disable=SC2016
+await_group='exec 2>/dev/null
+trap "set -- 0" TERM
+trap : HUP INT QUIT USR1 USR2
+(shift && exec "$@" 2>&3 3>&-)
+code=$? start=
+has_others() {
+  for process in /proc/[0-9]*; do
+    read -r stat <"$process/stat" || return 0
+    set -- ${stat##*) }
+    [ "$3" != $$ ] || [ "$process" = /proc/$$ ] || return 0
+  done
+  return 1
+}
+while [ "$1" != 0 ] && has_others; do
+  read -r now _ </proc/uptime
+  now=${now%.*}${now#*.}
+  if [ $((now - ${start:=$now})) -ge "$1" ]; then
+    echo "fanmill: this task left processes in the background, which were killed after --grace. Let the task wait for them" >&3
+    break
+  fi
+  sleep 0.02
+done
+exit $code'
+
 prepare_podman() {
   # A kill during the start of a container leaves its record.
   podman container prune --force --filter label=fanmill --filter until=10m >/dev/null 2>&1
@@ -33,13 +60,26 @@ run_podman() {
   read -r id </proc/sys/kernel/random/uuid
   stopped=''
   trap stopped=1 TERM
-  podman run --rm --init -i --name "fanmill-$id" --label fanmill --pull never --log-level fatal --log-driver $log --detach-keys '' \
-    --entrypoint '' --no-healthcheck --user "$user" --network host --uts host --shm-size 1024g --security-opt label=disable \
-    --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
+  # The task's stderr is descriptor 3, because podman reports harmless errors during a stop.
+  { errors=$(start_podman "$@" 3>&2 2>&1 >&4 4>&-); } 4>&1
   code=$?
-  # --rm has no effect if a signal ends podman itself, as it does during the start.
-  if [ -n "$stopped" ] || [ $code -gt 128 ]; then podman rm --force --time 0 "fanmill-$id" >/dev/null 2>&1; fi
+  [ $code = 0 ] || [ -n "$stopped" ] || [ -z "$errors" ] || printf '%s\n' "$errors" >&2
   exit $code
+}
+
+start_podman() {
+  trap stopped=1 TERM
+  podman run --rm --init -i --name "fanmill-$id" --label fanmill --pull never --log-level fatal --log-driver "$log" --detach-keys '' \
+    --entrypoint '' --no-healthcheck --user "$user" --network host --uts host --security-opt label=disable \
+    --read-only --volume /tmp:/tmp --volume /var/tmp:/var/tmp --volume /dev/shm:/dev/shm \
+    --preserve-fds 1 --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
+  code=$?
+  # --rm has no effect if a signal ends conmon, or podman itself, as it does during the start.
+  if [ -n "$stopped" ] || [ $code -ge 125 ] && podman container exists "fanmill-$id"; then
+    podman rm --force --time 0 "fanmill-$id" >/dev/null 2>&1
+    [ -n "$stopped" ] || { echo "fanmill: podman lost control of the container; check whether podman or conmon was killed" >&2 && code=125; }
+  fi
+  return $code
 }
 
 run_apptainer() {
@@ -50,6 +90,8 @@ run_apptainer() {
 case $verb:$image in
   prepare:/*)
     [ -e "$image" ] || refuse "this host lacks the image; copy it here, or use a .sif file, which travels with the batch"
+    # Apptainer would run the commands of a definition file.
+    [ -d "$image" ] || [ "$(head -c 41 "$image" | tail -c 9)" = SIF_MAGIC ] || refuse "this is not a SIF file; create one with apptainer build"
     has apptainer || refuse "apptainer is not in the worker's PATH; install it, or set FANMILL_CONTAINER_COMMAND"
     # Apptainer cannot mount a SIF file without access to /dev/fuse.
     [ -d "$image" ] || apptainer --silent exec --no-mount home,cwd "$image" /bin/sh -c : >/dev/null 2>&1 || exit 3
@@ -63,19 +105,24 @@ case $verb:$image in
   unpack:*)
     case $image in /* | *:/*) ;; *) image=docker://$image ;; esac
     case $1 in *[,:]*) refuse "Apptainer cannot unpack into a path with a comma or a colon; choose another --cache" ;; esac
-    APPTAINER_TMPDIR=${1%/*} apptainer --silent build --disable-cache --fix-perms --sandbox "$1" "$image" ||
-      refuse "Apptainer cannot unpack the image; check it, and the free space in the cache" ;;
+    export TMPDIR="${1%/*}" APPTAINER_TMPDIR="${1%/*}" APPTAINER_CACHEDIR="${1%/*}"
+    apptainer --silent build --disable-cache --fix-perms --sandbox "$1" "$image" && exit
+    [ -e "$image" ] || refuse "Apptainer cannot pull the image; check its name, or use a .sif file"
+    refuse "Apptainer cannot unpack the image; check it, and the free space in the cache" ;;
   run:*)
     gpu=''
     if [ -n "${CUDA_VISIBLE_DEVICES:-}${ROCR_VISIBLE_DEVICES:-}" ]; then
       if has nvidia-smi; then gpu=nv; elif [ -e /dev/kfd ]; then gpu=rocm; fi
     fi
+    # With -g, a second copy of podman's init passes signals to the whole process group.
+    case $image in /*) ;; *) set -- /proc/1/exe -g -- /bin/sh -c "$await_group" container "${FANMILL_CONTAINER_GRACE:-0}" "$@" ;; esac
     set -- "$image" "$@"
     # The folder above the task's files also holds its TMPDIR.
     files=${FANMILL_FILES:+${FANMILL_FILES%/*}} last=/
     for folder in "$files" "$PWD" "$FANMILL_CONTAINER_TMPDIR"; do
       folder=${folder%/}
       case $folder/ in "$last"/* | [!/]*) continue ;; esac
+      case $folder in /tmp | /var/tmp | /dev/shm) [ "${image#/}" != "$image" ] || continue ;; esac # podman refuses a second mount.
       [ -d "$folder" ] || continue
       last=$folder
       # Both runtimes read the option as CSV.
