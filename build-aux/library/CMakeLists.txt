@@ -18,6 +18,8 @@ add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   COMMAND ${CMAKE_OBJCOPY} @unique all.o
   COMMAND ${CMAKE_OBJCOPY} --wildcard -G _ZN7fanmill3api* -G _ZNK7fanmill3api* -G _ZT?N7fanmill3api* all.o
   COMMAND ${CMAKE_LINKER} -r --gc-sections --gc-keep-exported -o fanmill.o all.o
+  # The linker drops libarchive's other formats, but keeps the undefined names that they use.
+  COMMAND ${CMAKE_OBJCOPY} --strip-unneeded --wildcard -K _Z* fanmill.o
   COMMAND ${CMAKE_AR} rcs libfanmill.a fanmill.o)
 add_custom_target(fanmill_archive ALL DEPENDS libfanmill.a)
 
