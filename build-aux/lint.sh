@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=9559c0fb
+passed=6898cf29d82712b42ff254423964974e63e960d0
 build="build-lint"
 
 case $* in
