@@ -6,6 +6,7 @@ set -euo pipefail
 # shellcheck source=tests/schedulers/checks.sh
 . "$(dirname "$0")/../schedulers/checks.sh"
 export FANMILL_STATE=$HOME/state FANMILL_CACHE=$HOME/cache BARE_HOSTS=$HOME/hosts
+unset SSL_CERT_FILE SSL_CERT_DIR # exec would pass them on, and the workers lack these paths
 fanmill up --slots 1 "$@"
 trap 'fanmill down --now' EXIT
 
