@@ -42,6 +42,7 @@ LIMIT_S = 600  # of one command
 PACKAGES = {SSHD: "openssh-server", "scp": "openssh-client", "tc": "iproute2"}
 SSH = "ssh -F ../ssh_config"
 SUBMIT = "fanmill submit --wait"
+SCRIPT = pathlib.Path(sys.argv[0])  # this one, or spread.py
 
 Options = argparse.Namespace
 
@@ -50,7 +51,7 @@ def output(command: str) -> str:
     done = subprocess.run(["bash", "-ec", command], stdin=subprocess.DEVNULL, capture_output=True,
                           text=True, timeout=LIMIT_S)
     if done.returncode:
-        sys.exit(f"files.py: `{command}` exited with {done.returncode}: {done.stderr}")
+        sys.exit(f"{SCRIPT.name}: `{command}` exited with {done.returncode}: {done.stderr}")
     return done.stdout.strip()
 
 
@@ -60,11 +61,11 @@ def seconds(command: str) -> float:
     return time.monotonic() - began
 
 
-def await_true(condition: Callable[[], object], what: str) -> None:
-    give_up = time.monotonic() + 60
+def await_true(condition: Callable[[], object], what: str, limit_s: int = 60) -> None:
+    give_up = time.monotonic() + limit_s
     while not condition():
         if time.monotonic() > give_up:
-            sys.exit(f"files.py: waited a minute for {what}")
+            sys.exit(f"{SCRIPT.name}: waited {limit_s} s for {what}")
         time.sleep(0.01)
 
 
@@ -92,10 +93,20 @@ def write_random(name: str, size: int) -> None:
             file.write((os.urandom(16) + filler)[:size - at])
 
 
+def traffic(pid: int | str = "self") -> tuple[int, int]:
+    """Returns the bytes that the link of the process has received and sent."""
+    fields = pathlib.Path(f"/proc/{pid}/net/dev").read_text().split("uplink:")[1].split()
+    return int(fields[0]), int(fields[8])
+
+
 def link_bytes() -> int:
     """Returns the bytes that have crossed the link, in both directions."""
-    fields = pathlib.Path("/proc/net/dev").read_text().split("uplink:")[1].split()
-    return int(fields[0]) + int(fields[8])
+    return sum(traffic())
+
+
+def rate_limit(bytes_per_s: int) -> str:
+    """Returns the words for `tc qdisc` that limit what a device sends."""
+    return f"root tbf rate {8 * bytes_per_s} burst 64k latency 20ms"
 
 
 def start_hosts(work: pathlib.Path) -> None:
@@ -129,7 +140,7 @@ def cluster(hosts: str, slots: int) -> Iterator[None]:
 
 @contextlib.contextmanager
 def slow_link() -> Iterator[None]:
-    rate = f"root tbf rate {8 * LINK_BYTES_PER_S} burst 64k latency 20ms"
+    rate = rate_limit(LINK_BYTES_PER_S)
     output(f"tc qdisc add dev uplink {rate}; tc -n hosts qdisc add dev downlink {rate}")
     yield
     output("tc qdisc del dev uplink root; tc -n hosts qdisc del dev downlink root")
@@ -321,29 +332,60 @@ def memory(args: Options) -> None:
 ROWS = {row.__name__: row for row in (small, large, pipe, busy, prefetch, folder, software, memory)}
 
 
-def measure(args: Options, work: pathlib.Path) -> None:
+def set_environment(bin_dir: str, work: pathlib.Path) -> None:
     for name in [name for name in os.environ if name.startswith("FANMILL_")]:
         del os.environ[name]
-    os.environ.update(PATH=f"{args.bin}:{os.environ['PATH']}", TMPDIR=str(work),
-                      FANMILL_STATE=str(work / "state"), PARALLEL_HOME=str(work))
+    os.environ.update(PATH=f"{bin_dir}:{os.environ['PATH']}", TMPDIR=str(work))
+
+
+def measure(args: Options, work: pathlib.Path) -> None:
+    set_environment(args.bin, work)
+    os.environ.update(FANMILL_STATE=str(work / "state"), PARALLEL_HOME=str(work))
     start_hosts(work)
     for name in dict.fromkeys(args.only):
         with tempfile.TemporaryDirectory(dir=work) as files, contextlib.chdir(files):
             ROWS[name](args)
 
 
-def check(args: Options) -> None:
+def require(packages: dict[str, str]) -> None:
+    """Exits unless the user is root and has these programs. The values are their packages."""
     if os.geteuid() != 0:
-        sys.exit("files.py: the namespaces of the hosts need root; run this script with sudo")
-    for program, package in PACKAGES.items():
+        sys.exit(f"{SCRIPT.name}: the namespaces of the hosts need root; run this script with sudo")
+    for program, package in packages.items():
         if not shutil.which(program):
-            sys.exit(f"files.py: {program} is missing; install it: apt-get install {package}")
+            sys.exit(f"{SCRIPT.name}: {program} is missing; install it: apt-get install {package}")
+
+
+def check(args: Options) -> None:
+    require(PACKAGES)
     if "pipe" in args.only and not os.path.exists(args.bin + "/bare_splitter"):
         sys.exit("files.py: bare_splitter is missing; run: cmake --build build --target benchmarks")
     needed_gib = 1 + args.scale * (49 if "memory" in args.only else 1 + args.runs)
     if shutil.disk_usage(machine.FOLDER).free < needed_gib * 2**30:
         sys.exit(f"files.py: {machine.FOLDER} needs {needed_gib:.0f} GiB of free space; free some, "
                  "or choose less with --only or --scale")
+
+
+@contextlib.contextmanager
+def work_folder() -> Iterator[str]:
+    """Gives a folder, and deletes it after the block, also if a signal ends the script."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    work = tempfile.mkdtemp(prefix=f"fanmill-{SCRIPT.stem}-", dir=machine.FOLDER)
+    try:
+        yield work
+    except KeyboardInterrupt:
+        sys.exit(130)
+    finally:
+        await_true(lambda: not subprocess.call(["rm", "-rf", work]), "the deletion of " + work)
+
+
+def run_in_namespaces(work: str) -> int:
+    """Runs the script again with --inside, and returns its exit code."""
+    # When the first process of a namespace ends, the kernel kills all others there.
+    return subprocess.call(
+        ["unshare", "--net", "--mount-proc", "--pid", "--kill-child", sys.executable,
+         SCRIPT.resolve(), *sys.argv[1:], "--inside", work], start_new_session=True)
 
 
 def main() -> None:
@@ -361,20 +403,10 @@ def main() -> None:
     if args.inside:
         return measure(args, args.inside)
     check(args)
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
-    # When the first process of a namespace ends, the kernel kills all others there.
-    work = tempfile.mkdtemp(prefix="fanmill-files-", dir=machine.FOLDER)
-    try:
+    with work_folder() as work:
         if "software" in args.only and shutil.which("micromamba"):  # The namespace has no network.
             output(f"micromamba create -qy -p {work}/env -c conda-forge python=3.12 numpy file")
-        sys.exit(subprocess.call(
-            ["unshare", "--net", "--mount-proc", "--pid", "--kill-child", sys.executable, __file__,
-             *sys.argv[1:], "--inside", work], start_new_session=True))
-    except KeyboardInterrupt:
-        sys.exit(130)
-    finally:
-        await_true(lambda: not subprocess.call(["rm", "-rf", work]), "the deletion of " + work)
+        sys.exit(run_in_namespaces(work))
 
 
 if __name__ == "__main__":
