@@ -117,6 +117,11 @@ TABLES = {
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240,
                       peer_by_fanmill)],
+    "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200),
+               Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
+    "placement": [Command(
+        "bench/placement.py build-graphs/montage.jsonl:4x4:12x4:48x1 build-graphs/rnaseq.jsonl:4x4 "
+        "build-graphs/blast.jsonl:25x4", "bench/placement.py build-graphs/rnaseq.jsonl:4x4", 15)],
     "software": [Command("bench/files.py --only software",
                          "bench/files.py --only software --runs 1 --scale 0.01", 90,
                          peer_by_fanmill)],

@@ -180,7 +180,7 @@ def blocked(_: Options) -> None:
     for host in TWELVE:
         output(f"ip netns exec {host} nft delete table ip wall")
     show("all ports between 12 hosts are blocked", "s", own, "`--serve no`", peer)
-    rows.show(files.HEADER, "the delay that this causes", f"{own - peer:.1f} s")
+    rows.show(files.HEADER, "the delay that this causes", f"{max(0, own - peer):.1f} s")
 
 
 def slow(args: Options) -> None:
