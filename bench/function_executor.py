@@ -7,7 +7,7 @@ import contextlib
 import functools
 import gc
 import importlib
-import multiprocessing
+import multiprocessing.pool
 import statistics
 import tempfile
 import time
@@ -16,7 +16,7 @@ from typing import Any, Callable, Iterable
 import fanmill
 import rows
 from function_peers import SLOTS, dask_client
-from function_work import same, sum_of_part
+from function_work import noise, same, sum_of_part
 
 Trial = Callable[[float], float]
 
@@ -27,30 +27,42 @@ ARRAY_BYTES = 100_000_000
 ARRAY_CALLS = 20
 MAPPED_BYTES = 48_000_000
 LINKS = 10_000
+RESULT_BYTES = 10_000_000
+RESULTS = 50
+ROWS = "map", "submits", "call", "chain", "array", "results", "mapped", "search"
 
 
-def compare(cluster: fanmill.Cluster, scale: float) -> None:
+def compare(cluster: fanmill.Cluster, scale: float, names: Iterable[str] = ROWS) -> None:
+    """Measures the rows with these names."""
     # The peers fork, so they start before the threads of the executors.
     with (multiprocessing.Pool(SLOTS) as processes,
           concurrent.futures.ProcessPoolExecutor(SLOTS) as pool):
         pool.submit(same, 0).result()
         with fanmill.Executor(SLOTS) as private, fanmill.Executor(cluster=cluster) as durable:
             ours = {DURABLE: durable, PRIVATE: private}
-            race("`map`", "/s", scale,
-                 {name: per_item(functools.partial(each.map, same), 1_000_000)
-                  for name, each in ours.items()},
-                 {"`cluster.map`": per_item(
-                     functools.partial(cluster.map, "same", codec="json"), 200_000),
-                  "multiprocessing.Pool": per_item(
-                      functools.partial(processes.map, same), 1_000_000)})
-            many_submits(ours, pool, scale)
-            race("one call at a time", " ms", scale,
-                 {PRIVATE: single_calls(private)}, {POOL: single_calls(pool)})
-            race(f"a link in a chain of {int(LINKS * scale):,} calls", " ms", scale,
-                 {PRIVATE: chain(private)}, {"one call at a time": single_calls(private, LINKS)})
-            shared_array(ours, pool, scale)
-            mapped_input(private, scale)
-            grid_search(private, scale)
+            measures: dict[str, Callable[[], None]] = {
+                "map": lambda: maps(ours, cluster, processes, scale),
+                "submits": lambda: many_submits(ours, pool, scale),
+                "call": lambda: race("one call at a time", " ms", scale,
+                                     {PRIVATE: single_calls(private)}, {POOL: single_calls(pool)}),
+                "chain": lambda: race(f"a link in a chain of {int(LINKS * scale):,} calls", " ms",
+                                      scale, {PRIVATE: chain(private)},
+                                      {"one call at a time": single_calls(private, LINKS)}),
+                "array": lambda: shared_array(ours, pool, scale),
+                "results": lambda: large_results(ours, pool, scale),
+                "mapped": lambda: mapped_input(private, scale),
+                "search": lambda: grid_search(private, scale)}
+            for name in names:
+                measures[name]()
+
+
+def maps(ours: dict[str, fanmill.Executor], cluster: fanmill.Cluster,
+         processes: multiprocessing.pool.Pool, scale: float) -> None:
+    race("`map`", "/s", scale,
+         {name: per_item(functools.partial(each.map, same), 1_000_000)
+          for name, each in ours.items()},
+         {"`cluster.map`": per_item(functools.partial(cluster.map, "same", codec="json"), 200_000),
+          "multiprocessing.Pool": per_item(functools.partial(processes.map, same), 1_000_000)})
 
 
 def many_submits(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
@@ -110,6 +122,22 @@ def shared_array(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Exe
          {POOL: functools.partial(trial, pool, same)})
 
 
+def large_results(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
+                  scale: float) -> None:
+    work = f"{RESULTS} results of {RESULT_BYTES * scale / 1e6:g} MB"
+    if not installed("numpy"):
+        return rows.show(HEADER, work, "", "NumPy", rows.NOT_INSTALLED)
+    size = int(RESULT_BYTES * scale) // 8
+
+    def trial(executor: concurrent.futures.Executor, part: float) -> float:
+        # The warm-up has fewer results instead of smaller ones, which would take another path.
+        sizes = [size] * round(RESULTS * part / scale)
+        return timed(lambda: [len(array) for array in executor.map(noise, sizes)], sizes)
+
+    race(work, " ms", scale, {name: functools.partial(trial, each) for name, each in ours.items()},
+         {POOL: functools.partial(trial, pool)}, rival=PRIVATE)
+
+
 def mapped_input(private: fanmill.Executor, scale: float) -> None:
     work = f"{ARRAY_CALLS} joblib calls with a mapped file of {MAPPED_BYTES * scale / 1e6:g} MB"
     if not (installed("numpy") and installed("joblib")):
@@ -156,8 +184,11 @@ def grid_search(private: fanmill.Executor, scale: float) -> None:
 
 
 def race(work: str, unit: str, scale: float, ours: dict[str, Trial],
-         peers: dict[str, Trial | None]) -> None:
-    """Runs the trials in turn, and prints a row for each pair. A missing peer is None."""
+         peers: dict[str, Trial | None], rival: str | None = None) -> None:
+    """Runs the trials in turn, and prints a row for each pair. A missing peer is None.
+
+    `rival` names one of `ours`, which is also a peer of the others.
+    """
     trials = ours | {name: trial for name, trial in peers.items() if trial}
     times: dict[str, list[float]] = {name: [] for name in trials}
     for _ in range(3 if scale >= 0.1 else 1):
@@ -170,8 +201,9 @@ def race(work: str, unit: str, scale: float, ours: dict[str, Trial],
     shown = {name: rows.rounded(1 / median if unit == "/s" else median * 1e3) + unit
              for name, median in medians.items()}
     for name in ours:
-        for peer in peers:
-            rows.show(HEADER, f"{work}, {name}", shown[name], peer,
+        for peer in [*peers, rival] if rival and rival != name else [*peers]:
+            rows.show(HEADER, f"{work}, {name}", shown[name],
+                      f"`Executor`, {peer}" if peer == rival else peer,
                       shown.get(peer, rows.NOT_INSTALLED),
                       medians[peer] / medians[name] if peer in medians else "")
 

@@ -21,6 +21,12 @@ def sum_of_part(array: "Any", part: int, parts: int) -> int:
     return int(array[len(array) * part // parts:len(array) * (part + 1) // parts].sum())
 
 
+def noise(count: int) -> "Any":
+    """Returns a new array of random integers, so neither a cache nor compression helps."""
+    import numpy
+    return numpy.random.SFC64().random_raw(count)
+
+
 def nap(crashes: bool) -> None:
     time.sleep(0.01)
     if crashes:

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Measures Python functions on Fanmill and on its peers, each with two processes that work.
 
-  PYTHONPATH=build/python bench/functions.py [--only PART]... [--scale FACTOR] [--bin DIR]
+  PYTHONPATH=build/python bench/functions.py [--only PART]... [--row ROW]... [--scale FACTOR]
+                                             [--bin DIR]
 
 Fanmill runs as `fanmill up` starts it: over TCP, encrypted, each result synced to the disk. Its
 times include the start of the batch and of the tools. The peers are running when the clock starts,
@@ -147,17 +148,20 @@ def cancel(cluster: fanmill.Cluster, scale: float) -> None:
 
 def main() -> None:
     parts = {part.__name__: part for part in (call, cancel, crash, noop, peers)}
-    parts["executor"] = function_executor.compare
+    parts["executor"] = lambda cluster, scale: function_executor.compare(
+        cluster, scale, args.row or function_executor.ROWS)
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, action="append")
+    parser.add_argument("--row", choices=function_executor.ROWS, action="append",
+                        help="measures only these rows of the part `executor`")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the numbers of tasks")
     parser.add_argument("--bin", default=f"{PACKAGES}/../bin", help="folder of the executables")
     args = parser.parse_args()
     os.environ["PYTHONPATH"] = f"{PACKAGES}:{HERE}"
     warnings.simplefilter("ignore")  # Dask warns of large batches
     with ring(args.bin) as cluster:
-        for name in args.only or parts:
+        for name in args.only or (["executor"] if args.row else parts):
             parts[name](cluster, args.scale)
 
 
