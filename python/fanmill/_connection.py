@@ -12,11 +12,12 @@ import math
 import os
 import threading
 import time
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterator, Sequence
 
 import zmq
 from google.protobuf.message import DecodeError
 
+from . import _store_wire
 from . import fanmill_pb2 as pb
 from ._discovery import Access
 from ._errors import Error, Unavailable, printable
@@ -67,8 +68,8 @@ class Link:
         self._silent_since: float | None = None
         self._open()
 
-    def send(self, message: pb.Envelope) -> None:
-        """Never blocks. The message may get lost."""
+    def send(self, message: pb.Envelope, fields: Sequence[bytes] = ()) -> None:
+        """Never blocks. The message may get lost. `fields` has further fields, encoded already."""
         now = time.monotonic()
         if self._silent_since is None:
             self._silent_since = now
@@ -83,7 +84,7 @@ class Link:
         message.role = pb.CLIENT
         message.cluster = self._connection.cluster  # R3: a later cluster has other batches
         with contextlib.suppress(zmq.Again):
-            self.socket.send(message.SerializeToString(), zmq.NOBLOCK)
+            self.socket.send(b"".join([message.SerializeToString(), *fields]), zmq.NOBLOCK)
 
     def receive(self) -> Iterator[pb.Envelope]:
         """Yields the messages that have arrived."""
@@ -92,10 +93,16 @@ class Link:
                 message = pb.Envelope.FromString(self.socket.recv())
             except DecodeError:  # R1
                 continue
-            if message.HasField("refused"):  # R2
-                raise Error(printable(message.refused.reason))
-            self._silent_since = None
-            yield message
+            yield self._accept(message)
+
+    def receive_pieces(self) -> Iterator[tuple[pb.StoreReply, list[memoryview]]]:
+        """Yields the store's replies that have arrived, each with the bytes of its pieces."""
+        while zmq.zmq_poll([(self.socket, zmq.POLLIN)], 0):
+            try:
+                message, pieces = _store_wire.parse(self.socket.recv(copy=False).buffer)
+            except DecodeError:  # R1
+                continue
+            yield self._accept(message).store_reply, pieces
 
     def ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool],
             patience: float) -> pb.Envelope:
@@ -114,6 +121,12 @@ class Link:
                       "`fanmill down`, unless `fanmill up` has --keep-key")
         raise Unavailable(f"no {self._peer} replied at {printable(self._endpoint)} within "
                           f"{patience:g} s. {advice}")
+
+    def _accept(self, message: pb.Envelope) -> pb.Envelope:
+        if message.HasField("refused"):  # R2
+            raise Error(printable(message.refused.reason))
+        self._silent_since = None
+        return message
 
     def _open(self) -> None:
         self._endpoint = self._connection.endpoint_of(self._peer)

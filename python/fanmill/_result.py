@@ -57,7 +57,7 @@ class Result:
 class ResultDecoder:
     """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
 
-    def __init__(self, decode: Callable[[bytes], Any], store: Store, cure: str = "") -> None:
+    def __init__(self, decode: Callable[[Any], Any], store: Store, cure: str = "") -> None:
         """`cure` follows the error of a Python tool that lacks its interpreter or a module."""
         self._cure = cure.encode()
         self._decode = decode
@@ -111,7 +111,7 @@ class ResultDecoder:
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
             if status in _LACKS and self._cure:
                 err = _with_cure(err, status, self._cure)
-            data = row.value or out
+            data: bytes | memoryview = row.value or out
             if row.attachment:
                 attachment = pb.Attachment.FromString(row.attachment)
                 self._store.has_returned_files |= attachment.HasField("files")

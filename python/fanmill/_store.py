@@ -4,6 +4,7 @@ It sends plain pieces, and needs zstd only for the pieces that other parts have 
 """
 from __future__ import annotations
 
+import collections
 import contextlib
 import ctypes
 import dataclasses
@@ -12,22 +13,27 @@ import hashlib
 import importlib
 import io
 import itertools
+import mmap
 import os
 import stat
 import time
-from typing import Any, BinaryIO, Callable, Iterable, Iterator, Mapping, Union
+from typing import Any, Callable, Iterable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._connection import Connection, await_message
 from ._errors import Cancelled, Error, Unavailable, printable
+from ._pieces import (NAME_BYTES, PIECE_BYTES, OwnFile, Source, name_pieces, open_source,
+                      read_piece, split_names)
+from ._store_wire import Request
 from ._watch import Watch, log
+from ._window import REQUESTS_MAX, Window
 
-_PIECE_BYTES = 256 << 10
 _INLINE_BYTES_MAX = 256
-_NAME_BYTES = 32
 _HOLD_PIECES_MAX = 4096
+_PIECE_HEAD_BYTES = 44  # the name and the framing of a piece in a put
 _FILES_MAX = 100_000
-_WINDOW = 4
+_HUGE_PAGE_BYTES = 2 << 20
+_MAPPED_BYTES_MIN = 4 * _HUGE_PAGE_BYTES
 _FIRST_REPEAT_S = 1.0
 _WARN_OF_NO_ROOM_S = 1.0
 ASK_FOR_ROOM_S = 0.05
@@ -72,27 +78,23 @@ class Parcel:
     """Bytes and files that are ready for the store. It keeps no file open."""
 
     def __init__(self) -> None:
-        self.pieces: dict[bytes, tuple[bytes | str, int, int]] = {}  # the source, offset and size
+        self.pieces: dict[bytes, tuple[Source, int, int]] = {}  # the source, offset and size
         self.size = 0  # of the distinct pieces
 
     def add(self, data: Data) -> pb.Content:
         source = _source_of(data)
-        names, size = [], 0
-        with _open(source) as file:
-            while piece := file.read(_PIECE_BYTES):
-                if not size and len(piece) <= _INLINE_BYTES_MAX:
-                    return pb.Content(size=len(piece), name=piece)
-                names.append(hashlib.sha256(piece).digest())
-                self.size += len(piece) * (names[-1] not in self.pieces)
-                self.pieces[names[-1]] = source, size, len(piece)
-                size += len(piece)
-        return pb.Content(size=size, name=self.add(b"".join(names)).name if size else b"")
+        with open_source(source) as file:
+            if len(first := file.read(_INLINE_BYTES_MAX + 1)) <= _INLINE_BYTES_MAX:
+                return pb.Content(size=len(first), name=first)
+            size, names = name_pieces(source, file)
+        self.add_hashed(source, size, names)
+        return pb.Content(size=size, name=self.add(names).name)
 
-    def add_hashed(self, source: bytes | str, size: int, names: bytes) -> None:
+    def add_hashed(self, source: Source, size: int, names: bytes) -> None:
         """Adds bytes or a file whose pieces have these names, and does not read them."""
-        for name, offset in zip(_split(names), range(0, size, _PIECE_BYTES)):
+        for name, offset in zip(split_names(names), range(0, size, PIECE_BYTES)):
             if name not in self.pieces:
-                self.pieces[name] = source, offset, min(_PIECE_BYTES, size - offset)
+                self.pieces[name] = source, offset, min(PIECE_BYTES, size - offset)
                 self.size += self.pieces[name][2]
 
     def add_list(self, files: Files) -> pb.Content:
@@ -115,24 +117,33 @@ class Parcel:
                     os.stat(data).st_mode & stat.S_IXUSR))
         return self.add(listed.SerializeToString())
 
-    def puts(self, names: bytes, unsent: pb.Unsent) -> Iterator[pb.StoreRequest]:
+    def puts(self, names: bytes, unsent: pb.Unsent) -> Iterator[Request]:
         """Only the count of the first put is exact, because the others travel beside it (R188)."""
-        unsent.bytes = sum(self.pieces[name][2] for name in _split(names))
-        request = pb.StoreRequest(unsent=unsent)
-        request.unsent.is_exact = True
-        for name in _split(names):
-            source, offset, _ = self.pieces[name]
-            with _open(source) as file:
-                file.seek(offset)
-                piece = file.read(_PIECE_BYTES)
-            if isinstance(source, str) and hashlib.sha256(piece).digest() != name:
-                raise Error(f"{source!r} has changed while it was being sent; send a copy")
-            if request.put and request.ByteSize() + len(piece) > _PIECE_BYTES:
-                yield request
-                request = pb.StoreRequest(unsent=unsent)
-            request.put.add(name=name, bytes=piece)
+        unsent.bytes = sum(self.pieces[name][2] for name in split_names(names))
+        message = pb.StoreRequest(unsent=unsent)
+        message.unsent.is_exact = True
+        pieces: list[tuple[bytes, bytes]] = []
+        size = 0
+        for name, piece in self._read(names):
+            if pieces and size + len(piece) > PIECE_BYTES:
+                yield Request(message, pieces)
+                message, pieces, size = pb.StoreRequest(unsent=unsent), [], 0
+            pieces.append((name, piece))
+            size += len(piece) + _PIECE_HEAD_BYTES
             unsent.bytes -= len(piece)
-        yield request
+        yield Request(message, pieces)
+
+    def _read(self, names: bytes) -> Iterator[tuple[bytes, bytes]]:
+        for _, same in itertools.groupby(split_names(names), lambda name: id(self.pieces[name][0])):
+            source = self.pieces[(run := [*same])[0]][0]
+            may_change = isinstance(source, str) and not isinstance(source, OwnFile)
+            with open_source(source) as file:
+                for name in run:
+                    _, offset, size = self.pieces[name]
+                    piece = read_piece(file, offset)
+                    if len(piece) != size or may_change and hashlib.sha256(piece).digest() != name:
+                        raise Error(f"{source!r} has changed while it was being sent; send a copy")
+                    yield name, piece
 
 
 class Store:
@@ -141,9 +152,12 @@ class Store:
     def __init__(self, connection: Connection, watch: Watch) -> None:
         self._connection = connection
         self._watch = watch
+        self._window = Window()
         self._has_large_results = False
         self.has_returned_files = False  # these wait for `fanmill results`
-        self.releases_results = False  # no other reader needs them
+        # No other reader needs the results. They arrive as buffers, and the caller calls deliver().
+        self.owns_results = False
+        self._undelivered: list[int] = []  # tasks
         self.kept: list[int] | None = None  # if set, results stay unread, and it notes their tasks
         self.input_bytes_max = 0  # the sink's space for uploads; 0: unknown
         self._refused_at = 0.0  # the sink has lacked space for an upload since then
@@ -169,13 +183,13 @@ class Store:
                            unread=self._connection.detached if waited else ())
         names, later = iter(parcel.pieces), len(parcel.pieces)
         while group := b"".join(itertools.islice(names, _HOLD_PIECES_MAX)):
-            later -= len(group) // _NAME_BYTES
+            later -= len(group) // NAME_BYTES
             request = pb.StoreRequest(holds=[pb.Hold(kind=kind, task=task, names=group)])
-            while (held := [*self._ask([request])][0]).missing:
+            while (held := self._ask_all([request])[0]).missing:
                 self.input_bytes_max = held.input_bytes_max
-                for reply in self._ask(parcel.puts(held.missing, unsent)):
+                for reply, _ in self._ask(parcel.puts(held.missing, unsent)):
                     if on_put:
-                        on_put(unsent.bytes + later * _PIECE_BYTES)
+                        on_put(unsent.bytes + later * PIECE_BYTES)
                     if reply.no_room:
                         self._on_refusal(parcel, reply, waited)
                         return False
@@ -184,47 +198,41 @@ class Store:
 
     def drop(self, holds: list[pb.Hold]) -> None:
         """Frees the space of uploads (R205)."""
-        [*self._ask(pb.StoreRequest(dropped=holds[at:at + _HOLD_PIECES_MAX])
-                    for at in range(0, len(holds), _HOLD_PIECES_MAX))]
+        self._ask_all(pb.StoreRequest(dropped=holds[at:at + _HOLD_PIECES_MAX])
+                      for at in range(0, len(holds), _HOLD_PIECES_MAX))
 
     def get(self, content: pb.Content | Reference) -> bytes:
         if content.size <= _INLINE_BYTES_MAX:
             return content.name
-        count = -(-content.size // _PIECE_BYTES)
-        names = _split(self.get(Reference(count * _NAME_BYTES, content.name)))
-        if len(names) != count or len(names[-1]) != _NAME_BYTES:
-            raise ValueError("invalid Reference; use one that put() has returned")
         whole = io.BytesIO()
-        for at, reply in enumerate(self._ask(pb.StoreRequest(get=name) for name in names)):
-            piece = b"".join(_decompressor()(each.bytes, _PIECE_BYTES) if each.is_compressed
-                             else each.bytes for each in reply.pieces)
-            if hashlib.sha256(piece).digest() != names[at]:
-                raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was deleted, "
-                           "perhaps to make room after an earlier reader had received it, or the "
-                           "disk is damaged (see fanmill verify)")
-            whole.write(piece)
+        whole.writelines(self._get_pieces(content))
         return whole.getvalue()
 
-    def take_result(self, task: int, content: pb.Content) -> bytes:
+    def take_result(self, task: int, content: pb.Content) -> bytes | memoryview:
         """Returns a large value. The sink may then delete it if it needs space (R187)."""
         self._has_large_results = True
-        value = self.get(content)
-        if self.kept is None:
-            self._deliver(task)
-        else:
-            self.kept.append(task)
+        value = self._get_buffer(content) if self.owns_results else self.get(content)
+        (self._undelivered if self.kept is None else self.kept).append(task)
+        if not self.owns_results:
+            self.deliver()
         return value
 
     def stop_keeping(self) -> None:
-        tasks, self.kept = self.kept, None
-        for task in tasks or ():
-            self._deliver(task)
+        self._undelivered += self.kept or ()
+        self.kept = None
+        self.deliver()
 
-    def _deliver(self, task: int) -> None:
+    def deliver(self) -> None:
+        """Reports the values that were taken since the last call. It waits for the sink's disk."""
+        if not self._undelivered:
+            return
+        tasks, self._undelivered = self._undelivered, []
         if not self.has_returned_files:
-            hold = pb.Hold(kind=pb.Hold.RETURNED, task=task, is_delivered=True)
+            holds = [pb.Hold(kind=pb.Hold.RETURNED, task=task, is_delivered=True) for task in tasks]
             with contextlib.suppress(Cancelled):  # an older sink takes no hold after the end
-                [*self._ask([pb.StoreRequest(holds=[hold], release=self.releases_results)])]
+                self._ask_all(pb.StoreRequest(holds=holds[at:at + _HOLD_PIECES_MAX],
+                                              release=self.owns_results)
+                              for at in range(0, len(holds), _HOLD_PIECES_MAX))
 
     def on_all_read(self) -> None:
         """Allows the sink to delete the large results. Without this, it keeps them for longer."""
@@ -232,6 +240,40 @@ class Store:
             request = pb.StoreRequest(batch=self._watch.batch, is_delivered=True)
             with contextlib.suppress(Unavailable):
                 self._connection.ask("sink", "store", request)
+
+    def _get_buffer(self, content: pb.Content) -> bytes | memoryview:
+        if content.size <= _INLINE_BYTES_MAX:
+            return content.name
+        buffer, at = _new_buffer(content.size), 0
+        for piece in self._get_pieces(content):
+            buffer[at:at + len(piece)] = piece
+            at += len(piece)
+        return buffer[:at]
+
+    def _get_pieces(self, content: pb.Content | Reference) -> Iterator[bytes | memoryview]:
+        count = -(-content.size // PIECE_BYTES)
+        names = self.get(Reference(count * NAME_BYTES, content.name))
+        if len(names) != count * NAME_BYTES:
+            raise ValueError("invalid Reference; use one that put() has returned")
+        asked: collections.deque[bytes] = collections.deque()
+
+        def requests() -> Iterator[Request]:
+            unasked = io.BytesIO(names)
+            # A reply has room for two pieces (R179), but a slow link needs short messages.
+            while group := unasked.read(NAME_BYTES * (1 + (self._window.size == REQUESTS_MAX))):
+                asked.append(group)
+                yield Request(pb.StoreRequest(get=group))
+
+        for reply, views in self._ask(requests()):
+            for at, name in enumerate(split_names(asked.popleft())):
+                piece: bytes | memoryview = views[at] if at < len(views) else b""
+                if piece and reply.pieces[at].is_compressed:
+                    piece = _decompressor()(bytes(piece), PIECE_BYTES)
+                if hashlib.sha256(piece).digest() != name:
+                    raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was "
+                               "deleted, perhaps to make room after an earlier reader had received "
+                               "it, or the disk is damaged (see fanmill verify)")
+                yield piece
 
     def _on_refusal(self, parcel: Parcel, reply: pb.StoreReply, waited: float) -> None:
         if reply.shortage:
@@ -246,57 +288,60 @@ class Store:
             log.warning("fanmill: batch %d cannot send files yet: %s", self._watch.batch,
                         printable(reply.no_room))
 
-    def _ask(self, requests: Iterable[pb.StoreRequest]) -> Iterator[pb.StoreReply]:
+    def _ask_all(self, messages: Iterable[pb.StoreRequest]) -> list[pb.StoreReply]:
+        return [reply for reply, _ in self._ask(map(Request, messages))]
+
+    def _ask(self, requests: Iterable[Request]) -> Iterator[tuple[pb.StoreReply, list[memoryview]]]:
         """Yields the replies in the order of the requests. It waits for a sink that restarts."""
-        waiting = iter(requests)
-        asked: dict[int, pb.Envelope] = {}
-        replies: dict[int, pb.StoreReply] = {}
+        waiting, window = iter(requests), self._window
+        asked: dict[int, tuple[Request, float]] = {}  # with the time at which it was first sent
+        replies: dict[int, tuple[pb.StoreReply, list[memoryview]]] = {}
         pause = _FIRST_REPEAT_S
         with self._connection.link("sink") as link:
             heard = time.monotonic()
             while True:
-                for request in itertools.islice(waiting, _WINDOW - len(asked)):
-                    request.batch = self._watch.batch
-                    request.request = next(self._connection.requests)
-                    asked[request.request] = pb.Envelope(store_request=request)
-                    link.send(asked[request.request])
+                for request in itertools.islice(waiting, max(0, window.size - len(asked))):
+                    request.message.batch = self._watch.batch
+                    request.message.request = number = next(self._connection.requests)
+                    asked[number] = request, time.monotonic()
+                    link.send(pb.Envelope(), request.as_field())
                 if not asked:
                     return
-                if (reply := replies.pop(oldest := next(iter(asked)), None)) is not None:
+                if (oldest := next(iter(asked))) in replies:
+                    reply, views = replies.pop(oldest)
                     if reply.has_ended:
                         raise Cancelled(f"batch {self._watch.batch} has ended or was cancelled, "
                                         "and takes no more files")
-                    del asked[oldest]
+                    request, sent = asked.pop(oldest)
+                    window.on_reply(time.monotonic() - sent, bool(request.pieces or views))
                     self._watch.on_progress()
-                    yield reply
+                    yield reply, views
                     heard = time.monotonic()
                 elif time.monotonic() > heard + pause:  # a slow network needs ever longer pauses
                     for number in asked.keys() - replies.keys():
-                        link.send(asked[number])
+                        link.send(pb.Envelope(), asked[number][0].as_field())
                     heard, pause = time.monotonic(), pause * 1.5
                 else:
                     await_message(link)
-                replies.update((each.store_reply.request, each.store_reply)
-                               for each in link.receive() if each.store_reply.request in asked)
+                replies.update((each[0].request, each) for each in link.receive_pieces()
+                               if each[0].request in asked)
                 self._watch.check()
 
 
-def _source_of(data: Data) -> bytes | str:
+def _source_of(data: Data) -> Source:
     if isinstance(data, (str, os.PathLike)):
         return os.fsdecode(data)
     return data if isinstance(data, bytes) else memoryview(data).tobytes()
 
 
-def _open(source: bytes | str) -> BinaryIO:
-    if isinstance(source, bytes):
-        return io.BytesIO(source)
-    if not stat.S_ISREG(os.stat(source).st_mode):
-        raise ValueError(f"cannot send {source!r}, because it is not a regular file")
-    return open(source, "rb")
-
-
-def _split(names: bytes) -> list[bytes]:
-    return [names[at:at + _NAME_BYTES] for at in range(0, len(names), _NAME_BYTES)]
+def _new_buffer(size: int) -> memoryview:
+    """Asks for huge pages, because the faults of small pages take longer than the hash."""
+    if size < _MAPPED_BYTES_MIN:
+        return memoryview(bytearray(size))
+    memory = mmap.mmap(-1, size + -size % _HUGE_PAGE_BYTES, mmap.MAP_PRIVATE)
+    with contextlib.suppress(AttributeError, OSError):
+        memory.madvise(mmap.MADV_HUGEPAGE)
+    return memoryview(memory)[:size]
 
 
 @functools.cache

@@ -18,7 +18,12 @@ if TYPE_CHECKING:
     from typing import Any, Callable
 
 _READ_BYTES = 64 << 10
+_COPIED_BYTES_MAX = 1 << 20  # a smaller answer takes a single write
 _REASON_BYTES_MAX = 60 << 10
+
+
+class Parts(list):  # type: ignore[type-arg]  # Python 3.8 cannot subscript a list
+    """A large answer. The tool writes its parts one by one, so it needs no copy of the whole."""
 
 
 def serve(function: Callable[[Any], Any], *, codec: str = "bytes") -> None:
@@ -62,18 +67,30 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
             if len(value) < size:
                 return  # the worker has died
             try:
-                value = encode(function(decode(value)))
-                size = len(value)
-                if size > LARGE_VALUE_BYTES_MAX:  # the worker knows the limit of the batch
-                    raise Failed(f"the result has {size} bytes; the limit is 1 GiB. Put it into a "
-                                 "file and return the file's name")
-                answer = b"ok %b %d\n%b" % (words[1], size, value)
+                result = function(decode(value))
+                if type(result) is not Parts:
+                    result = encode(result)
+                if type(result) is Parts or len(result) > _COPIED_BYTES_MAX:
+                    parts = _large_answer(words[1], result if type(result) is Parts else [result])
+                else:
+                    parts = (b"ok %b %d\n%b" % (words[1], len(result), result),)
             except Exception as error:
-                answer = _failure(words[1], error)
-            while (written := write(target, answer)) < len(answer):
-                answer = answer[written:]
+                parts = (_failure(words[1], error),)
+            for part in parts:
+                while (written := write(target, part)) < len(part):
+                    part = memoryview(part)[written:]
             if is_over and is_over():
                 return
+
+
+def _large_answer(task: bytes, parts: list[Any]) -> tuple[Any, ...]:
+    """Returns the bytes for each write."""
+    size = sum(map(len, parts))
+    if size > LARGE_VALUE_BYTES_MAX:  # the worker knows the limit of the batch
+        raise Failed(f"the result has {size} bytes; the limit is 1 GiB. Put it into a file and "
+                     "return the file's name")
+    answer = b"ok %b %d\n" % (task, size), *parts
+    return answer if size > _COPIED_BYTES_MAX else (b"".join(answer),)
 
 
 def _failure(task: bytes, error: Exception) -> bytes:

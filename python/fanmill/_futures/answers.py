@@ -15,7 +15,7 @@ from .messages import Answer
 from .notices import Notices
 from .output import Output
 from .schedule import Calls
-from .values import blobs
+from .values import blobs, buffers
 from .values.snapshots import Snapshot, explain, thaw
 
 _FRAME_WITHOUT_LINE = re.compile(r'^  File "(.*)", line (\d+), in .*\n(?!    )', re.MULTILINE)
@@ -42,7 +42,11 @@ class AnswerLoader:
 
     def answer_of(self, result: Result) -> Answer:
         message = pickle.loads(result.value)
-        return Answer(*(pickle.loads(self._take(message)) if type(message) is str else message))
+        if type(message) is str:
+            message = pickle.loads(self._take(message))
+        elif type(message) is list:
+            message = buffers.load(result.value, message)
+        return Answer(*message)
 
     def load(self, answer: Answer, host: str, skipped: int = 0,
              is_repeat: bool = False) -> tuple[list[Any], dict[int, BaseException]]:

@@ -126,7 +126,7 @@ class Pump(threading.Thread):
                 folder = home.folder.path if self.first is self else ""
                 cleanup.callback(guard.start(connection.access, writer.batch, folder))
             source.begin(writer.store)
-            writer.store.releases_results = True
+            writer.store.owns_results = True
             self._live = LiveOutput(cleanup.enter_context(connection.link("ventilator")),
                                     writer.batch, connection.requests, self.backlog, self._on_stall)
             self.steering = Steering(connection, writer, self.backlog, self._live)
@@ -159,7 +159,7 @@ class Pump(threading.Thread):
 
     def _serve(self, connection: Connection, writer: Writer, watch: Watch, source: Packs,
                cursor: Cursor) -> None:
-        backlog, decoder = self.backlog, ResultDecoder(bytes, writer.store)
+        backlog, decoder = self.backlog, ResultDecoder(lambda value: value, writer.store)
         count_at = math.inf if self.home.is_private else time.monotonic() + _COUNT_PLACES_S
         nudge_at = 0.0
         while not self._kill_error:
@@ -169,6 +169,7 @@ class Pump(threading.Thread):
                     self._on_result(result)
                     del result
                 if page.HasField("closed"):
+                    writer.store.deliver()
                     if page.closed.cancelled:
                         raise watch.cancellation()
                     return
@@ -179,6 +180,7 @@ class Pump(threading.Thread):
                 pass
             if source.is_over:
                 writer.step()  # sends the seal
+            writer.store.deliver()  # this waits, so the workers have received their next packs
             if writer.refusal:
                 raise Cancelled(writer.refusal)
             if writer.is_sealed and not source.taken:

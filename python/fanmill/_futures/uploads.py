@@ -8,6 +8,7 @@ import weakref
 from typing import Iterable
 
 from .. import fanmill_pb2 as pb
+from .._pieces import OwnFile
 from .._store import NoRoom, Parcel, Reference, Store
 from .values.blobs import Blob
 
@@ -15,7 +16,7 @@ from .values.blobs import Blob
 def reference_to(blob: Blob) -> Reference:
     """Returns a reference whose pieces travel with each task that uses it."""
     parcel = Parcel()
-    content = parcel.add(blob.path)
+    content = parcel.add(OwnFile(blob.path))
     return Reference(content.size, content.name, parcel)
 
 

@@ -13,13 +13,13 @@ import types
 from typing import Any, Callable
 
 from ..._errors import Failed
-from ..._tool import answer_tasks, take_pipes
+from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
                         Answer, Frame, Pack, Setup, Style, Surroundings)
-from ..values import blobs, generators, local_files
+from ..values import blobs, buffers, generators, local_files
 from ..values.errors import freeze_error
 from ..values.filters import ToolFilters
-from ..values.snapshots import ATOMS, Freezer, Snapshot, explain
+from ..values.snapshots import ATOMS, Freezer, Snapshot, Store, explain
 from .copies import Copy, key_of
 from .imports import Imports
 from .loader import Loader
@@ -35,10 +35,10 @@ _EXIT_S = 5.0
 
 
 class _Calls:
-    """Runs the calls of packs. `store` puts a large result into a file."""
+    """Runs the calls of packs. `store` keeps a large part of a result outside of its pickle."""
 
     def __init__(self, loader: Loader, imports: Imports, printer: Printer, filters: ToolFilters,
-                 store: Callable[[blobs.Buffer], str] | None) -> None:
+                 store: Store) -> None:
         self._loader = loader
         self._imports = imports
         self._printer = printer
@@ -152,7 +152,7 @@ class _Runner:
         self._is_private = is_private
         self._store = functools.partial(blobs.write, folder) if is_private else None
         self._calls = _Calls(self._loader, self._imports, self.printer,
-                             self._process.settings.filters, self._store)
+                             self._process.settings.filters, self._store or buffers.keep)
         self._initializer = setup.initializer
         self._breakage: tuple[Snapshot, str] | None = None
         self._calls_left = setup.calls_max or sys.maxsize
@@ -168,7 +168,7 @@ class _Runner:
                 self._breakage = freeze_error(error, Freezer(has_no_client=True))
             self.printer.send(Frame.INITIALIZED)
 
-    def answer(self, message: bytes) -> bytes:
+    def answer(self, message: bytes) -> bytes | Parts:
         self.printer.begin_tasks()
         fields = pickle.loads(memoryview(message)[message.index(b"\n") + 1:])
         pack = Pack(*pickle.loads(self._loader.read(fields)) if type(fields) is str else fields)
@@ -182,13 +182,14 @@ class _Runner:
             self._loader.after_pack(len(message))
         warnings = [*self._imports.take_warnings(), *self._process.warnings, *self._loader.warnings]
         del self._process.warnings[:], self._loader.warnings[:]
-        data = pickle.dumps((*answer[:5], self.printer.take(), warnings, generators.take_draws(),
-                             self._imports.take_packages(), answer.is_broken), 5)
+        chunks, large = buffers.dump((
+            *answer[:5], self.printer.take(), warnings, generators.take_draws(),
+            self._imports.take_packages(), answer.is_broken))
         if answer.errors and pack.retries is not None:
-            self._fail(answer, data)
-        if self._store and len(data) > INLINE_BYTES_MAX:
-            return pickle.dumps(self._store(data))
-        return data
+            self._fail(answer, b"".join(chunks))
+        if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:
+            return pickle.dumps(self._store(b"".join(chunks)))
+        return Parts(buffers.join(chunks, large)) if large or len(chunks) > 1 else chunks[0]
 
     def _fail(self, answer: Answer, data: bytes) -> None:
         """Without a client, only a failed task shows the exception in `fanmill status`."""

@@ -50,7 +50,7 @@ class StallWatch:
         at = len(values)
         before = Answer(values, [each for each in answer.snapshots[:] if each < at],
                         {each: error for each, error in answer.errors.copy().items() if each < at})
-        data = pickle.dumps(tuple(Stall(at, tuple(before) if is_final else None)))
+        data = pickle.dumps(tuple(Stall(at, tuple(before) if is_final else None)), 5)
         if len(data) > INLINE_BYTES_MAX:
             data = pickle.dumps(tuple(Stall(at, None)))
         self._printer.send_hidden(Frame.STALL, data)

@@ -1,7 +1,8 @@
 """Turns objects into snapshots, and back.
 
 A snapshot is a tuple of a pickle and its large buffers. A part that is not bytes stands for a file:
-it is a Blob in the client, and the name of the file in a message.
+it is a Blob in the client, and the name of the file in a message. Only a result on a shared cluster
+has its buffers themselves (buffers.py).
 """
 from __future__ import annotations
 
