@@ -106,7 +106,10 @@ Frame Encode(const Message& message) {
   const Wire* wire = std::get_if<Wire>(&message);
   FANMILL_CHECK(wire != nullptr, "a local message cannot be encoded");
   if (wire->frame.owner != nullptr) return wire->frame;
-  return Frame::Own(wire->envelope->SerializeAsString());
+  const size_t size = wire->envelope->ByteSizeLong();
+  const std::shared_ptr<char[]> bytes(new char[size]);  // A string would fill it with zeros first.
+  wire->envelope->SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes.get()));
+  return Frame{bytes, {bytes.get(), size}};
 }
 
 // R1

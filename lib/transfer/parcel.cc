@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <deque>
+#include <functional>
 #include <future>
 #include <optional>
 #include <utility>
@@ -25,10 +26,13 @@ constexpr size_t kStripesAtOnceMax = 4;
 // A part of a file that one thread has hashed.
 struct Stripe {
   std::string names;
+  std::vector<size_t> sums;
   std::string last_piece;
   uint64_t bytes = 0;
   std::optional<int> error;  // 0: the file has become shorter
 };
+
+size_t QuickSum(std::string_view piece) { return std::hash<std::string_view>()(piece); }
 
 Stripe HashStripe(int fd, uint64_t file_size, uint64_t first) {
   Stripe stripe;
@@ -37,6 +41,7 @@ Stripe HashStripe(int fd, uint64_t file_size, uint64_t first) {
     stripe.last_piece.resize(PieceSize(file_size, piece));
     if (!ReadAllAt(fd, stripe.last_piece, piece * kPieceBytesMax)) stripe.error = errno;
     stripe.names += Sha256(stripe.last_piece);
+    stripe.sums.push_back(QuickSum(stripe.last_piece));
     stripe.bytes += stripe.last_piece.size();
   }
   return stripe;
@@ -73,6 +78,7 @@ absl::StatusOr<bool> HashFile(const TransferWatch& watch, Parcel::Item& item, st
     if (stripe.error == 0) return false;
     if (stripe.error.has_value()) return CannotRead(item.path, ErrorText(*stripe.error));
     item.names += stripe.names;
+    item.sums.insert(item.sums.end(), stripe.sums.begin(), stripe.sums.end());
     if (item.size <= kInlineContentBytesMax) item.text = std::move(stripe.last_piece);
     if (absl::Status goes_on = watch({.hashed = stripe.bytes}); !goes_on.ok()) return goes_on;
   }
@@ -156,7 +162,8 @@ absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece) 
   const FileDescriptor file = OpenToSend(item.path);
   std::string bytes(PieceSize(item.size, piece), '\0');
   if (file.get() >= 0 && ReadAllAt(file.get(), bytes, piece * kPieceBytesMax) &&
-      Sha256(bytes) == PieceName(item.names, piece)) {
+      (item.sums.empty() ? Sha256(bytes) == PieceName(item.names, piece)
+                         : QuickSum(bytes) == item.sums[piece])) {
     return bytes;
   }
   return absl::AbortedError(absl::StrCat(PathText(item.path),

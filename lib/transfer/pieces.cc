@@ -8,6 +8,31 @@
 #include <utility>
 
 namespace fanmill {
+namespace {
+
+constexpr size_t kSampleSlices = 16;
+constexpr size_t kSampleSliceBytes = 512;
+
+// The result is valid until the thread's next call. After an error, it is the argument.
+std::string_view Compress(std::string_view bytes) {
+  thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
+                                                                                  ZSTD_freeCCtx);
+  thread_local std::string packed(ZSTD_compressBound(kPieceBytesMax), '\0');
+  const size_t size =
+      ZSTD_compressCCtx(context.get(), packed.data(), packed.size(), bytes.data(), bytes.size(), 1);
+  return ZSTD_isError(size) == 0 ? std::string_view(packed).substr(0, size) : bytes;
+}
+
+// Returns true if a sample from all parts of a large piece cannot be compressed.
+bool SeemsRandom(std::string_view bytes) {
+  if (bytes.size() < 4 * kSampleSlices * kSampleSliceBytes) return false;
+  std::string sample;
+  for (size_t slice = 0; slice < kSampleSlices; ++slice)
+    sample += bytes.substr(slice * (bytes.size() / kSampleSlices), kSampleSliceBytes);
+  return Compress(sample).size() > sample.size() - sample.size() / 64;
+}
+
+}  // namespace
 
 std::string Sha256(std::string_view bytes) {
   sha256_ctx context;
@@ -24,15 +49,11 @@ std::string Sha256(std::string_view bytes) {
 }
 
 pb::Piece PackPiece(std::string_view name, std::string bytes) {
-  thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
-                                                                                  ZSTD_freeCCtx);
-  thread_local std::string packed(ZSTD_compressBound(kPieceBytesMax), '\0');
-  const size_t size =
-      ZSTD_compressCCtx(context.get(), packed.data(), packed.size(), bytes.data(), bytes.size(), 1);
+  const std::string_view packed = SeemsRandom(bytes) ? std::string_view(bytes) : Compress(bytes);
   pb::Piece piece;
   piece.set_name(std::string(name));
-  piece.set_is_compressed(ZSTD_isError(size) == 0 && size <= bytes.size() - bytes.size() / 8);
-  piece.set_bytes(piece.is_compressed() ? packed.substr(0, size) : std::move(bytes));
+  piece.set_is_compressed(packed.size() < bytes.size() - bytes.size() / 8);
+  piece.set_bytes(piece.is_compressed() ? std::string(packed) : std::move(bytes));
   return piece;
 }
 

@@ -12,7 +12,7 @@ namespace fanmill {
 
 std::string Sha256(std::string_view bytes);
 
-// Compresses the bytes if that saves an eighth.
+// Compresses the bytes if that saves an eighth, unless a sample of them seems random.
 pb::Piece PackPiece(std::string_view name, std::string bytes);
 // Returns the plain bytes, or nullopt unless they have this name and size.
 std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, size_t size);

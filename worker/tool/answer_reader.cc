@@ -1,7 +1,10 @@
 #include "worker/tool/answer_reader.h"
 
+#include <sys/mman.h>
+
 #include <algorithm>
 #include <charconv>
+#include <memory>
 
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -20,6 +23,18 @@ bool TakeNumber(std::string_view& line, Number& number) {
   const std::string_view word = TakeWord(line);
   const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
   return error == std::errc() && end == word.data() + word.size();
+}
+
+// A tool may announce far more than it sends, so a huge answer grows as it arrives. Faults of small
+// pages would cost more than the answer's hash.
+void Reserve(std::string& bytes, uint64_t size) {
+  constexpr uint64_t kReservedBytesMax = 256 << 20;
+  constexpr size_t kHugePageBytes = 2 << 20;
+  bytes.reserve(std::min(size, kReservedBytesMax));
+  void* first = bytes.data();
+  size_t room = bytes.capacity();
+  if (std::align(kHugePageBytes, kHugePageBytes, first, room) != nullptr)
+    madvise(first, room - room % kHugePageBytes, MADV_HUGEPAGE);
 }
 
 bool MayBeginAnswer(std::string_view bytes) {
@@ -49,6 +64,7 @@ AnswerReader::Got AnswerReader::Next() {
     }
     begin_ += end + 1;
     missing_ = answer_.size;
+    if (answer_.size <= bytes_max_) Reserve(answer_.bytes, answer_.size);
   }
   const std::string_view bytes = rest().substr(0, *missing_);
   if (answer_.size <= bytes_max_) answer_.bytes.append(bytes);

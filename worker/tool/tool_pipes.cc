@@ -19,6 +19,9 @@ enum PipeEnd { kReadEnd = 0, kWriteEnd = 1 };
 
 // The largest pipe that a tool can ask for, by the default of /proc/sys/fs/pipe-max-size.
 constexpr size_t kPipeBytesMax = 1 << 20;
+// A pipe that has been full gets this size. All pipes of a user share 64 MiB, see pipe(7).
+constexpr int kUsualPipeBytes = 64 << 10;
+constexpr int kBusyPipeBytes = 256 << 10;
 
 // Returns false with errno set if it fails.
 bool OpenToolPipe(PipeEnd our_end, FileDescriptor& ours, FileDescriptor& tools) {
@@ -91,6 +94,8 @@ std::string ToolPipes::Read(FileDescriptor& pipe) {
   if (pipe.get() < 0) return "";
   static thread_local const std::unique_ptr<char[]> buffer(new char[kPipeBytesMax]);
   const ssize_t size = read(pipe.get(), buffer.get(), kPipeBytesMax);
+  if (size == kUsualPipeBytes && fcntl(pipe.get(), F_GETPIPE_SZ) == kUsualPipeBytes)
+    fcntl(pipe.get(), F_SETPIPE_SZ, kBusyPipeBytes);
   if (size == 0) pipe = FileDescriptor();
   return {buffer.get(), static_cast<size_t>(std::max<ssize_t>(size, 0))};
 }
