@@ -33,6 +33,10 @@ target_link_libraries(scale_sim PRIVATE virtual_cluster fanmill_flags)
 add_executable(sharing_sim sharing_sim.cc)
 target_link_libraries(sharing_sim PRIVATE virtual_cluster fanmill_flags)
 
+# The sink's rule for peers with 1,000 hosts, likewise.
+add_executable(spread_sim spread_sim.cc ${PROJECT_SOURCE_DIR}/tests/sim/spread.cc)
+target_link_libraries(spread_sim PRIVATE sink_core)
+
 # Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
 add_executable(forecast_tape forecast_tape.cc)
 target_link_libraries(forecast_tape PRIVATE fanmill_cli_dashboard fanmill_version)
@@ -46,7 +50,7 @@ endif()
 
 # No test runs these, so they are built only on demand: cmake --build build --target benchmarks
 add_custom_target(benchmarks)
-foreach(name bare_splitter forecast_tape nodes_bench recovery_bench spawn_bench)
+foreach(name bare_splitter forecast_tape nodes_bench recovery_bench spawn_bench spread_sim)
   if(TARGET ${name})
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(benchmarks ${name})

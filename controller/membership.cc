@@ -91,6 +91,10 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   if (hello.search_path().size() <= kSearchPathBytesMax) kept.set_search_path(hello.search_path());
   kept.set_number(hello.number());
   if (hello.has_offer()) CopyOffer(hello.offer(), *kept.mutable_offer());
+  if (const pb::FilePort& port = hello.file_port(); !port.endpoint().empty()) {
+    kept.mutable_file_port()->set_endpoint(Printable(port.endpoint(), kTextBytesMax));
+    kept.mutable_file_port()->set_network(port.network());
+  }
   kept.set_durability(hello.durability());
   if (hello.has_endpoints()) CopyEndpoints(hello.endpoints(), *kept.mutable_endpoints());
   return kept;

@@ -81,6 +81,7 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     case pb::Envelope::kPruneRequest:
       return deletions_.OnPrune(from, envelope.prune_request(), SceneNow(now, outbox));
     case pb::Envelope::kStoreRequest:
+      if (envelope.store_request().has_source()) return OnSource(now, from, envelope, outbox);
       return OnStore(now, from, envelope.store_request(), outbox);
     default:
       Count("unexpected");
@@ -214,6 +215,15 @@ void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, 
   room_.OnPiecesChanged(piece_bytes);
 }
 
+void Ledger::OnSource(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+  Count("R210");
+  pb::Envelope answer = NewEnvelope(member_.identity());
+  pb::StoreReply& reply = *answer.mutable_store_reply();
+  reply.set_request(envelope.store_request().request());
+  *reply.mutable_source() = sources_.Ask(now, envelope.epoch(), envelope.store_request().source());
+  outbox.Send(from, std::move(answer));
+}
+
 void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {
   Count("undeliverable");
   if (undeliverable.to.channel == Channel::kAcks) ack_link_.OnUndeliverable(now, outbox);
@@ -249,6 +259,7 @@ void Ledger::CheckInvariants() const {
   FANMILL_CHECK(commit_.durable() <= commit_.written(), "a durable row must have been written");
   FANMILL_CHECK(reads_.open() <= options_.reads.readers, "too many readers");
   FANMILL_CHECK(askers_.size() <= options_.askers_max, "too many waiting requests");
+  sources_.CheckInvariants();
   for (const auto& [number, batch] : batches_.all()) {
     // A checkpoint's pieces add up only together.
     if (phase_ != Phase::kRecovering) batch.fold.CheckInvariants();

@@ -5,7 +5,7 @@
 //   results ---> Commit (journal) ---durable---> BatchFold ---> Acks ---> ventilator
 //   facts   ---> records through the same Commit; AnswerFacts once they are durable
 //   reads   ---> Reads (rows again from the journal, judged by the fold)
-//   files   ---> Store (rows through the same Commit)
+//   files   ---> Store (rows through the same Commit), Sources (peers that have them)
 //   space   ---> Admission (what comes in), Deletions (what goes), SinkRoom (the counts)
 //
 //   recovering --checkpoint, pages--> serving --stage 3 of a cluster wish--> leaving --> done
@@ -33,6 +33,7 @@
 #include "sink/options.h"
 #include "sink/reads.h"
 #include "sink/room.h"
+#include "sink/sources.h"
 #include "sink/store.h"
 
 namespace fanmill {
@@ -77,6 +78,7 @@ class Ledger final : public Node {
   void AnswerAskers(Instant now, Outbox& outbox);
   void OnRows(Instant now, const JournalRows& rows, Outbox& outbox);
   void OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox);
+  void OnSource(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
   LedgerScene SceneNow(Instant now, Outbox& outbox);
 
   // known.cc: which batches there are, and which are over
@@ -130,6 +132,7 @@ class Ledger final : public Node {
   Acks acks_;
   Reads reads_;
   Store store_{batches_, commit_};
+  Sources sources_{options_.endpoints.facts()};
   CheckpointPace pace_;
   uint64_t saved_through_ = 0;               // by the last checkpoint since the start
   uint64_t loaded_bytes_ = 0;                // of the checkpoint that is read

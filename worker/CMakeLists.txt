@@ -2,6 +2,7 @@ add_subdirectory(process)
 add_subdirectory(tool)
 add_subdirectory(software)
 add_subdirectory(exec)
+add_subdirectory(peers)
 add_subdirectory(files)
 
 # The worker's side of the protocol: decides what runs, never runs it.

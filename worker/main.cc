@@ -25,8 +25,10 @@
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/own_controller.h"
+#include "lib/flags/checks.h"
 #include "lib/flags/option_text.h"
 #include "lib/net/address.h"
+#include "lib/net/free_ports.h"
 #include "lib/net/keys.h"
 #include "lib/net/loop.h"
 #include "lib/net/own_cluster.h"
@@ -45,6 +47,7 @@
 #include "worker/files/store_supply.h"
 #include "worker/handler_flags.h"
 #include "worker/offer_flags.h"
+#include "worker/peers/peers.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
@@ -57,8 +60,10 @@ namespace {
 
 constexpr char kAbout[] =
     "A worker of a Fanmill cluster. It runs tasks, as many at once as it has slots.\n\n"
-    "It needs only the address of the controller, opens no port, and can join and leave at any "
-    "time. Tasks run with the rights and the environment of this process. They also get the "
+    "It needs only the address of the controller, and can join and leave at any "
+    "time. With a key, it opens one port, on which other workers fetch large files from its cache; "
+    "it also works if they cannot reach that port. Tasks run with the rights and the environment "
+    "of this process. They also get the "
     "variables FANMILL_BATCH_ID, FANMILL_TASK_ID (from 1, as {#}), FANMILL_ATTEMPT and "
     "FANMILL_SLOT (from 1, as {%}).\n\n"
     "When the worker ends, even by SIGKILL to its process group, all processes of its tasks end "
@@ -97,6 +102,8 @@ struct WorkerFlags {
   std::string spill_dir = TemporaryDirectory();
   std::string cache = DefaultCache();
   uint64_t cache_bytes = 0;
+  std::string serve = "yes";
+  std::string serve_ports = "any";
   worker::DepartureOptions departure;
   Duration time_limit = Duration::max();
   Instant started = Now();
@@ -160,6 +167,15 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->Check(Bytes(1, kMemoryBytesMax))
       ->ValueName("SIZE")
       ->Default("a quarter of the free space, at most 50G");
+  OneOf(app.AddOption("--serve", flags.serve,
+                      "let other workers of a cluster with a key fetch large files from the cache"),
+        {"yes", "no"})
+      ->ValueName("yes|no")
+      ->Default("yes");
+  app.AddOption("--serve-ports", flags.serve_ports, "take the port for --serve from this range")
+      ->Check(CheckPortRange)
+      ->ValueName("FIRST-LAST")
+      ->Default("any");
   AddTimeFlags(app, flags.departure);
   AddDuration(app, "--time-limit", flags.time_limit, Seconds(1),
               "expect to be killed after this time, as at the end of a job, and take only tasks "
@@ -207,6 +223,23 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.departure = flags.departure;
   options.departure.lifetime = LifetimeOf(flags.departure);
   return options;
+}
+
+// Returns nullopt if the worker serves no files. It works without a port, so an error is a warning.
+std::optional<OpenPort> OpenFilePort(const WorkerFlags& flags, const Address& controller) {
+  if (flags.serve == "no" || !flags.common.key.has_value() || !controller.tcp())
+    return std::nullopt;
+  PortRange range;
+  ReadPortRange(flags.serve_ports, range);
+  const absl::StatusOr<std::string> host = OwnHostTowards(controller);
+  std::optional<OpenPort> port = host.ok() ? ListenWithin(*host, range) : std::nullopt;
+  if (port.has_value()) return port;
+  const std::string why =
+      host.ok() ? absl::StrCat("cannot listen on ", *host, " with --serve-ports ",
+                               flags.serve_ports, ": ", ErrorText(errno), "; choose other ports")
+                : std::string(host.status().message());
+  spdlog::warn("event=notice text={}", Quoted("this worker serves no files to others: " + why));
+  return std::nullopt;
 }
 
 ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
@@ -258,20 +291,25 @@ class GuardedSession final : public WrappedNode {
 // The session, from which the files learn where the sink is and which batches have ended.
 class SessionWithFiles final : public WrappedNode {
  public:
-  SessionWithFiles(Node& node, const Session& session, StoreLink& link, FileStage& stage)
-      : WrappedNode(node), session_(session), link_(link), stage_(stage) {}
+  SessionWithFiles(Node& node, const Session& session, StoreLink& link, Peers& peers,
+                   FileStage& stage)
+      : WrappedNode(node), session_(session), link_(link), peers_(peers), stage_(stage) {}
 
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
     WrappedNode::Handle(now, from, message, outbox);
     if (from.channel != Channel::kControl) return;
     const pb::ClusterState& state = session_.member().state();
     link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch());
+    const auto* wire = std::get_if<Wire>(&message);
+    peers_.OnControl(now, session_.member().identity(),
+                     wire != nullptr && !wire->envelope->heartbeat_reply().peers().empty());
     stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });
   }
 
  private:
   const Session& session_;
   StoreLink& link_;
+  Peers& peers_;
   FileStage& stage_;
 };
 
@@ -297,22 +335,26 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   WorkRoot root(flags.cache);
   root.RemoveThoseOfTheDead();
   StoreLink link(flags.common.key, flags.common.insecure_network);
-  StoreSupply supply(root, link, flags.cache_bytes);
-  supply.on_notice = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };
+  const auto log = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };
+  Peers peers(link, flags.common.key, *controller, OpenFilePort(flags, *controller), log);
+  StoreSupply supply(root, link, peers, flags.cache_bytes);
+  supply.on_notice = log;
   FileStage stage(executor, supply, root, HostName(), flags.slots);
-  const SessionOptions options = SessionOptionsOf(flags, *controller);
+  SessionOptions options = SessionOptionsOf(flags, *controller);
+  options.file_port = peers.port();
   Session session(options);
   GuardedSession guarded(session, table, options);
   HostHealth host(flags.spill_dir, false);
-  SessionWithFiles with_files(guarded, session, link, stage);
+  SessionWithFiles with_files(guarded, session, link, peers, stage);
   HealthReporter reporter(with_files, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
   Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
   spdlog::info(
-      "event=started version={} name={} slots={} handlers={} controller={} memory={} items={}",
+      "event=started version={} name={} slots={} handlers={} controller={} memory={} items={} "
+      "serves={}",
       Version(), Quoted(flags.name), flags.slots, absl::StrJoin(flags.executor.handlers, ","),
       controller->Endpoint(), Quoted(SizeText(flags.resources.memory_bytes)),
-      ItemsText(flags.resources));
+      ItemsText(flags.resources), peers.port().endpoint().empty() ? "no" : peers.port().endpoint());
   WarnWithoutKey(flags.common, *controller);
   flags.offer.Warn();
   int code = 0;

@@ -23,6 +23,7 @@ struct SessionOptions {
   uint32_t slots = 1;
   std::vector<std::string> handlers;
   std::string search_path;           // its PATH. R195
+  pb::FilePort file_port;            // R212
   Resources resources;               // R164
   Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168
   uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun

@@ -63,7 +63,7 @@ class SlotAccounts {
 
   // Adds the slot's wait for files and their bytes. Call it before Ran. R182
   void AddFiles(const TasksRan& ran);
-  void AddReturned(uint32_t batch, uint64_t bytes);
+  void AddReturned(uint32_t batch, const Uploaded& uploaded);
 
   bool Knows(uint32_t batch) const { return batches_.contains(batch); }
   std::vector<uint32_t> BatchesOutside(const RangeSet& set) const;

@@ -17,12 +17,16 @@ void SlotAccounts::AddFiles(const TasksRan& ran) {
   bytes.set_fetched(bytes.fetched() + ran.fetched_bytes);
   bytes.set_cached(bytes.cached() + ran.cached_bytes);
   bytes.set_in_place(bytes.in_place() + ran.in_place_bytes);
+  bytes.set_from_peers(bytes.from_peers() + ran.peer_bytes);
+  bytes.set_link_us(bytes.link_us() + ran.link_us);
 }
 
-void SlotAccounts::AddReturned(uint32_t batch, uint64_t bytes) {
+void SlotAccounts::AddReturned(uint32_t batch, const Uploaded& uploaded) {
   const auto known = batches_.find(batch);
   if (known == batches_.end()) return;
-  known->second.file_bytes.set_returned(known->second.file_bytes.returned() + bytes);
+  pb::FileBytes& bytes = known->second.file_bytes;
+  bytes.set_returned(bytes.returned() + uploaded.bytes);
+  bytes.set_link_us(bytes.link_us() + uploaded.link_us);
 }
 
 }  // namespace fanmill::worker

@@ -228,7 +228,7 @@ void TaskFlow::OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox)
   HeldChunk* const chunk = held_.Find(uploaded.chunk);
   if (chunk == nullptr || !chunk->uploading.contains(uploaded.handle)) return;  // It was dropped.
   context_.Count("R183");
-  accounts_.AddReturned(chunk->batch(), uploaded.bytes);
+  accounts_.AddReturned(chunk->batch(), uploaded);
   SlotOutcome outcome = std::move(chunk->uploading.extract(uploaded.handle).mapped());
   outcome.upload = 0;
   outcome.attachment = uploaded.attachment;

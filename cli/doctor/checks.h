@@ -31,6 +31,8 @@ bool CheckController(const Examined& examined, Findings& findings);
 void CheckRing(const Examined& examined, Findings& findings);
 // The ways to and from each worker.
 void CheckWorkers(const Examined& examined, Findings& findings);
+// The ways between the workers' file ports. Batches work without them, so it finds no problem.
+void CheckPeers(const Examined& examined, Findings& findings);
 // What the processes report about themselves: versions, invalid messages, limits, disks, clocks.
 void CheckHosts(const Examined& examined, Findings& findings);
 

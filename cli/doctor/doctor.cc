@@ -66,6 +66,7 @@ bool Judge(const doctor::Evidence& evidence, const Address& controller,
   CheckRing(examined, findings);
   if (is_found) {
     CheckWorkers(examined, findings);
+    CheckPeers(examined, findings);
   } else {
     findings.Skip("workers", "there is no worker " + options.worker);
   }

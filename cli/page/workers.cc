@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
 #include "lib/core/size_text.h"
@@ -97,15 +98,12 @@ Section WorkerSection(const BatchView& batch) {
 Section FileSection(const BatchView& batch) {  // R182
   if (!batch.timing.has_files) return {};
   std::vector<const WorkerView*> workers;
-  uint64_t fetched = 0;
-  uint64_t returned = 0;
   for (const WorkerView& worker : batch.workers) {
     if (worker.has_account) workers.push_back(&worker);
-    fetched += worker.timing.file_bytes.fetched();
-    returned += worker.timing.file_bytes.returned();
   }
   std::ranges::stable_sort(workers, std::greater(), [](const WorkerView* worker) {
-    return worker->timing.file_bytes.fetched() + worker->timing.file_bytes.returned();
+    const pb::FileBytes& bytes = worker->timing.file_bytes;
+    return bytes.fetched() + bytes.from_peers() + bytes.returned();
   });
   workers.resize(std::min(workers.size(), kFileRowsShown));
   const auto size = [](uint64_t bytes) { return Escape(SizeText(bytes), 32); };
@@ -114,19 +112,23 @@ Section FileSection(const BatchView& batch) {  // R182
     const pb::FileBytes& bytes = worker->timing.file_bytes;
     rows += Fill(
         "<tr><th scope=row>{}</th><td class=n>{}</td><td class=n>{}</td><td class=n>{}</td>"
-        "<td class=n>{}</td></tr>",
-        worker->Name(), size(bytes.fetched()), size(bytes.cached()), size(bytes.in_place()),
-        size(bytes.returned()));
+        "<td class=n>{}</td><td class=n>{}</td></tr>",
+        worker->Name(), size(bytes.fetched()), size(bytes.from_peers()), size(bytes.cached()),
+        size(bytes.in_place()), size(bytes.returned()));
   }
   const size_t omitted = batch.workers.size() - workers.size();
+  const pb::FileBytes& all = batch.timing.file_bytes;
   return {
-      Fill("The workers fetched {} of files and returned {}", size(fetched), size(returned)),
-      Fill("<table><thead><tr><th scope=col>worker</th><th class=n scope=col>fetched</th>"
+      Fill("The workers fetched {} of files and returned {}",
+           size(all.fetched() + all.from_peers()), size(all.returned())),
+      Fill("<table><thead><tr><th scope=col>worker</th><th class=n scope=col>from sink</th>"
+           "<th class=n scope=col>from peers</th>"
            "<th class=n scope=col>cached</th><th class=n scope=col>in place</th>"
            "<th class=n scope=col>returned</th></tr></thead><tbody>{}</tbody></table>"
            "<p class=cap>A worker does not fetch a file that is in its cache, or in place at "
-           "the submitter's path.{}</p>",
-           rows, omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker"))),
+           "the submitter's path.{} {}</p>",
+           rows, omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker")),
+           Escape(absl::StrReplaceAll(LinkSentence(batch.timing), {{"\n", " "}}), 400)),
       200 + 36 * workers.size()};
 }
 

@@ -241,6 +241,7 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   reply.set_revision(kRevision);  // R153
   reply.set_heartbeat_us(static_cast<uint64_t>(TellHowOften(member).count()));
   reply.set_checkup(state_.checkup.OnHeartbeat(now, member, heartbeat));
+  if (reply.checkup() != 0) Checkup::AddPeers(member, state_.members, reply);
   if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172
     *reply.mutable_missing() = state_.unknown.Pack();
   }

@@ -1,6 +1,11 @@
 #include "controller/status/checkup.h"
 
 #include <algorithm>
+#include <string_view>
+#include <vector>
+
+#include "lib/core/limits.h"
+#include "lib/files/sharing.h"
 
 namespace fanmill::control {
 namespace {
@@ -8,6 +13,7 @@ namespace {
 // Each signal makes every member send a heartbeat, so they become rarer.
 constexpr Duration kSignalEveryMin = Millis(25);
 constexpr Duration kSignalEveryMax = Millis(400);
+constexpr size_t kVisitedWorkersMax = 256;  // in the search for the peers of one worker
 
 }  // namespace
 
@@ -31,6 +37,7 @@ void Checkup::OnDoctor(Instant now, uint64_t id, const Membership& members,
     const Member& member = *members.Find(shown.role(), shown.incarnation());
     shown.set_reports_health(member.hello.reports_health());
     shown.set_left(member.left);
+    shown.set_file_port(member.hello.file_port().endpoint());
     const auto report = reports_.find({member.role, member.incarnation});
     if (report == reports_.end() || report->second.checkup < doctor.checkup) continue;
     shown.set_health(report->second.health);
@@ -50,6 +57,26 @@ uint64_t Checkup::OnHeartbeat(Instant now, const Member& member, const pb::Heart
     reports_bytes_ += report.health.size();
   }
   return report.checkup == number_ ? 0 : number_;
+}
+
+void Checkup::AddPeers(const Member& worker, const Membership& members, pb::HeartbeatReply& reply) {
+  if (!worker.hello.has_file_port()) return;
+  const pb::FilePort& own = worker.hello.file_port();
+  std::vector<std::string_view> hosts{HostOfEndpoint(own.endpoint())};
+  const std::map<uint64_t, Member>& workers = members.workers();
+  auto next = workers.upper_bound(worker.incarnation);
+  for (size_t left = std::min(workers.size(), kVisitedWorkersMax);
+       left > 0 && reply.peers_size() < kTriedPeersMax; --left, ++next) {
+    if (next == workers.end()) next = workers.begin();
+    const pb::FilePort& port = next->second.hello.file_port();
+    const std::string_view host = HostOfEndpoint(port.endpoint());
+    if (!next->second.live() || host.empty() || port.network() != own.network() ||
+        std::ranges::count(hosts, host) > 0) {
+      continue;
+    }
+    hosts.push_back(host);
+    reply.add_peers(port.endpoint());
+  }
 }
 
 bool Checkup::Tick(Instant now) {

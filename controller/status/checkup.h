@@ -26,6 +26,8 @@ class Checkup {
   // Takes the report that the heartbeat may contain. Returns the checkup that the member still has
   // to answer, or 0.
   uint64_t OnHeartbeat(Instant now, const Member& member, const pb::Heartbeat& heartbeat);
+  // Adds the file ports of the next few other hosts, so that each host is tried by some. R212
+  static void AddPeers(const Member& worker, const Membership& members, pb::HeartbeatReply& reply);
   // Returns true if the signal ASK is due.
   bool Tick(Instant now);
   Instant NextDeadline() const { return std::min(signal_at_, ends_); }

@@ -267,10 +267,16 @@ void DescribeFacts(const pb::Envelope& e, Line& line) {
       if (const int dropped = e.store_request().dropped_size(); dropped > 0) {
         line.Number("dropped", static_cast<uint64_t>(dropped));
       }
+      if (e.store_request().has_source()) {
+        const pb::SourceRequest& source = e.store_request().source();
+        line.Number("have", source.have()).Number("of", source.pieces());
+        line.Number("source", source.source()).Number("state", source.state());
+      }
       break;
     case pb::Envelope::kStoreReply:
       line.Number("missing", e.store_reply().missing().size() / kPieceNameBytes);
       line.Number("pieces", static_cast<uint64_t>(e.store_reply().pieces_size()));
+      if (e.store_reply().has_source()) line.Number("source", e.store_reply().source().source());
       break;
     case pb::Envelope::kReadReply:
       line.Number("batch", e.read_reply().batch()).Number("next", e.read_reply().next());

@@ -68,6 +68,7 @@ inline constexpr uint32_t kSlotsPerWorkerMax = 4096;
 inline constexpr uint32_t kHandlersPerWorkerMax = 64;
 inline constexpr size_t kNameBytesMax = 255;
 inline constexpr size_t kHealthBytesMax = 8 << 10;  // of Heartbeat.health
+inline constexpr int kTriedPeersMax = 8;            // of a worker in a checkup
 inline constexpr uint32_t kRetriesMax = 1000;
 inline constexpr uint32_t kExitCodeMax = 255;
 inline constexpr uint32_t kSignalNumberMax = 64;

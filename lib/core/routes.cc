@@ -67,7 +67,7 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kPruneReply, "PruneReply", Channel::kFacts, From(v1::SINK)},
     {v1::Envelope::kStoreRequest, "StoreRequest", Channel::kFacts,
      From(v1::CLIENT) | From(v1::WORKER)},
-    {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK)},
+    {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK) | From(v1::WORKER)},
 };
 
 // Every message that arrives is looked up, so the table is indexed by the number of the body.

@@ -153,6 +153,7 @@ const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
       !IsName(hello.via()) || !IsName(hello.user())) {
     return "name too long";
   }
+  if (!IsName(hello.file_port().endpoint())) return "endpoint too long";
   if (hello.slots() > kSlotsPerWorkerMax) return "too many slots";
   if (role == v1::WORKER && hello.slots() == 0) return "worker without slots";
   if (!AreHandlers(hello.handlers())) return "too many handlers, or a handler name too long";
@@ -172,6 +173,10 @@ const char* WhyInvalid(const v1::Welcome& welcome) {
 const char* WhyInvalid(const v1::HeartbeatReply& reply) {
   if (reply.heartbeat_us() > kDurationMax) return "invalid heartbeat interval";
   if (!RangeSet::IsValid(reply.missing(), kNumberLimit)) return "invalid batch ranges";
+  if (reply.peers_size() > kTriedPeersMax) return "too many peers";
+  for (const std::string& endpoint : reply.peers()) {
+    if (!IsName(endpoint)) return "endpoint too long";
+  }
   return WhyInvalid(reply.state());
 }
 

@@ -35,10 +35,29 @@ const char* WhyDroppedInvalid(const v1::StoreRequest& request) {  // R205
   return nullptr;
 }
 
+const char* WhySourceInvalid(const v1::SourceRequest& request) {  // R210
+  if (request.port().endpoint().size() > kNameBytesMax) return "endpoint too long";
+  if (!request.name().empty() && request.name().size() != kPieceNameBytes)
+    return "invalid name of files";
+  if (request.have() > request.pieces() || request.pieces() > kFileBytesMax / kPieceBytesMax)
+    return "piece number out of range";
+  return v1::SourceRequest_State_IsValid(request.state()) ? nullptr : "unknown state of a download";
+}
+
+const char* WhyPieceInvalid(const v1::CachedPiece& wanted) {  // R211
+  const uint64_t size = wanted.file().size();
+  if (size > kFileBytesMax || wanted.file().name().size() > kInlineContentBytesMax)
+    return "invalid content";
+  const bool exists = wanted.piece() <= (std::max<uint64_t>(size, 1) - 1) / kPieceBytesMax;
+  return exists ? nullptr : "piece number out of range";
+}
+
 }  // namespace
 
 const char* WhyInvalid(const v1::StoreRequest& request) {
   if (request.batch() == 0) return "missing batch id";
+  if (const char* why = WhySourceInvalid(request.source())) return why;
+  if (const char* why = WhyPieceInvalid(request.from_cache())) return why;
   size_t names = 0;
   for (const v1::Hold& hold : request.holds()) {
     if (!v1::Hold_Kind_IsValid(hold.kind())) return "unknown kind of hold";
@@ -58,6 +77,9 @@ const char* WhyInvalid(const v1::StoreRequest& request) {
 }
 
 const char* WhyInvalid(const v1::StoreReply& reply) {
+  if (reply.source().endpoint().size() > kNameBytesMax) return "endpoint too long";
+  if (reply.source().report_us() > kDurationMax || reply.waited_us() > kDurationMax)
+    return "duration above 10 years";
   return ArePieceNames(reply.missing()) ? WhyPiecesInvalid(reply.pieces()) : "invalid piece names";
 }
 

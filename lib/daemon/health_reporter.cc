@@ -17,8 +17,8 @@ void HealthReporter::Start(Instant now, Outbox& outbox) {
 
 void HealthReporter::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
   if (const auto* wire = std::get_if<Wire>(&message)) {
-    const pb::Envelope& envelope = *wire->envelope;
-    if (envelope.has_heartbeat_reply()) OnCheckup(now, envelope.heartbeat_reply().checkup());
+    const pb::HeartbeatReply& reply = wire->envelope->heartbeat_reply();
+    if (wire->envelope->has_heartbeat_reply()) OnCheckup(now, reply.checkup(), reply.peers());
   } else if (const auto* bad = std::get_if<BadFrame>(&message)) {
     OnBadFrame(now, from.channel, *bad);
   } else if (std::holds_alternative<Signal>(message)) {
@@ -36,10 +36,14 @@ void HealthReporter::Tick(Instant now, Outbox& outbox) {
 }
 
 // Only a reply makes a member deaf: it proves that the controller runs, and so sends signals.
-void HealthReporter::OnCheckup(Instant now, uint64_t checkup) {
+void HealthReporter::OnCheckup(Instant now, uint64_t checkup,
+                               const google::protobuf::RepeatedPtrField<std::string>& peers) {
   const uint64_t before = std::exchange(checkup_, checkup);
   if (checkup == 0) return;
-  if (checkup != before) source_.Begin(now);
+  if (checkup != before) {
+    source_.Begin(now);
+    for (const std::string& endpoint : peers) source_.TryPeer(endpoint);
+  }
   if (before == 0) {
     asked_ = now;
     deaf_.reset();
@@ -89,7 +93,7 @@ std::optional<pb::Envelope> HealthReporter::Completed(Instant now, const pb::Env
   }
   const uint64_t of_controller = envelope.command_reply().checkup();
   if (of_controller != 0) {
-    OnCheckup(now, of_controller);
+    OnCheckup(now, of_controller, {});
     deaf_ = false;  // it sends the signals
   } else if (!envelope.has_heartbeat() || checkup_ == 0) {
     return std::nullopt;

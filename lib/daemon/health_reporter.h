@@ -14,11 +14,13 @@
 
 namespace fanmill {
 
-// Measures the host. Neither call blocks.
+// Measures the host. No call blocks.
 class HealthSource {
  public:
   virtual ~HealthSource() = default;
   virtual void Begin(Instant now) = 0;
+  // Adds an attempt to connect to this file port to the measurement. R212
+  virtual void TryPeer(const std::string& endpoint) {}
   // Returns the measurement with the clock of this moment, or nullopt if it is not finished.
   virtual std::optional<pb::Health> Result(Instant now) = 0;
 };
@@ -42,7 +44,8 @@ class HealthReporter final : public WrappedNode {
     Instant newest;
   };
 
-  void OnCheckup(Instant now, uint64_t checkup);
+  void OnCheckup(Instant now, uint64_t checkup,
+                 const google::protobuf::RepeatedPtrField<std::string>& peers);
   void OnBadFrame(Instant now, Channel channel, const BadFrame& bad);
   // Looks at the messages of the outbox from `first` on.
   void Complete(Instant now, size_t first, Outbox& outbox);

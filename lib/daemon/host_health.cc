@@ -11,6 +11,7 @@
 
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/files/sharing.h"
 #include "lib/journal/disk.h"
 #include "lib/net/knock.h"
 #include "lib/os/clock.h"
@@ -52,6 +53,32 @@ pb::DiskHealth MeasureDisk(const std::string& folder, bool syncs) {
   return disk;
 }
 
+// Returns why the port accepts no connection, or "".
+std::string ErrorOfPort(const std::string& endpoint) {
+  const absl::StatusOr<Address> address = ParseEndpoint(endpoint);
+  return std::string(
+      (address.ok() ? ConnectPlain(*address, kPeerPatience).status() : address.status()).message());
+}
+
+// Runs the work on a thread of its own. The future is invalid if the limit of processes is reached,
+// which the report shows.
+template <class Work>
+auto Detach(Work work) {
+  std::packaged_task task(std::move(work));
+  auto result = task.get_future();
+  try {
+    std::thread(std::move(task)).detach();
+  } catch (const std::system_error&) {
+    result = {};
+  }
+  return result;
+}
+
+template <class Result>
+bool IsReady(const std::future<Result>& result) {
+  return result.wait_for(Duration{0}) == std::future_status::ready;
+}
+
 void SetLimit(const LimitUse& use, pb::Limit& limit) {
   limit.set_used(use.used);
   limit.set_max(use.max);
@@ -68,22 +95,27 @@ void HostHealth::Begin(Instant now) {
   SetLimit(OpenFilesUse(), *health_.mutable_files());
   if (const auto processes = ProcessesUse()) SetLimit(*processes, *health_.mutable_processes());
   // A disk that hangs gets one thread, however many doctors ask.
-  if (!disk_.valid() || disk_.wait_for(Duration{0}) == std::future_status::ready) BeginDisk(now);
+  if (disk_.valid() && !IsReady(disk_)) return;
+  disk_ = Detach([folder = folder_, syncs = syncs_] { return MeasureDisk(folder, syncs); });
+  disk_began_ = now;
 }
 
-void HostHealth::BeginDisk(Instant now) {
-  std::packaged_task<pb::DiskHealth(const std::string&, bool)> measure(MeasureDisk);
-  disk_ = measure.get_future();
-  disk_began_ = now;
-  try {
-    std::thread(std::move(measure), folder_, syncs_).detach();
-  } catch (const std::system_error&) {
-    disk_ = {};  // the limit of processes is reached, which the report shows
-  }
+void HostHealth::TryPeer(const std::string& endpoint) {
+  std::future<std::string>& trial = trials_[endpoint];
+  if (!trial.valid() || IsReady(trial))
+    trial = Detach([endpoint] { return ErrorOfPort(endpoint); });
 }
 
 std::optional<pb::Health> HostHealth::Result(Instant now) {
-  if (disk_.valid() && disk_.wait_for(Duration{0}) == std::future_status::ready) {
+  for (; !trials_.empty(); trials_.erase(trials_.begin())) {
+    auto& [endpoint, error] = *trials_.begin();
+    if (!error.valid() || health_.peers_size() == kTriedPeersMax) continue;
+    if (!IsReady(error)) return std::nullopt;
+    pb::PeerTrial& trial = *health_.add_peers();
+    trial.set_endpoint(Printable(endpoint, kNameBytesMax));
+    trial.set_error(Printable(error.get(), kNameBytesMax));
+  }
+  if (disk_.valid() && IsReady(disk_)) {
     *health_.mutable_disk() = disk_.get();
   } else if (disk_.valid()) {
     if (now < disk_began_ + kDiskPatience) return std::nullopt;

@@ -1,9 +1,10 @@
-// HostHealth: measures what only a process's own host can see: its limits, its disk and its clock.
-// The disk is measured on a thread, so that a disk that hangs does not stop the process.
+// HostHealth: measures what only a process's own host can see: its limits, its disk, its clock and
+// its peers. Threads measure the disk and the peers, so that neither can stop the process.
 #ifndef FANMILL_LIB_DAEMON_HOST_HEALTH_H_
 #define FANMILL_LIB_DAEMON_HOST_HEALTH_H_
 
 #include <future>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,16 +22,16 @@ class HostHealth final : public HealthSource {
   HostHealth(std::string folder, bool syncs) : folder_(std::move(folder)), syncs_(syncs) {}
 
   void Begin(Instant now) override;
+  void TryPeer(const std::string& endpoint) override;
   std::optional<pb::Health> Result(Instant now) override;
 
  private:
-  void BeginDisk(Instant now);
-
   const std::string folder_;
   const bool syncs_;
   pb::Health health_;
   std::future<pb::DiskHealth> disk_;  // valid until the thread's result is taken
   Instant disk_began_{};
+  std::map<std::string, std::future<std::string>> trials_;  // the error for each endpoint
 };
 
 }  // namespace fanmill

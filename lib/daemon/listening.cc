@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
-
 #include "lib/daemon/flags.h"
+#include "lib/net/free_ports.h"
 
 namespace fanmill {
 
@@ -31,29 +30,17 @@ absl::StatusOr<std::string> AdvertisedHost(const std::string& advertise, const A
 Option* AddLanePortsFlag(CommandSpec& app, std::string& ports) {
   return app
       .AddOption("--lane-ports", ports, "ports for the connections to workers: a range, or any")
-      ->Check([](const std::string& text) {
-        LaneOptions lanes;
-        return ReadLanePorts(text, lanes);
-      })
+      ->Check(CheckPortRange)
       ->ValueName("FIRST-LAST")
       ->Group(kClusterOptions);
 }
 
 std::string ReadLanePorts(const std::string& text, LaneOptions& lanes) {
-  if (text == "any") {
-    lanes.first_port = 0;
-    return "";
-  }
-  unsigned first = 0;
-  unsigned last = 0;
-  int used = 0;
-  if (std::sscanf(text.c_str(), "%5u-%5u%n", &first, &last, &used) != 2 ||
-      static_cast<size_t>(used) != text.size() || first == 0 || first > last || last > 65535) {
-    return "invalid port range '" + text + "' (expected FIRST-LAST or any)";
-  }
-  lanes.first_port = static_cast<uint16_t>(first);
-  lanes.last_port = static_cast<uint16_t>(last);
-  return "";
+  PortRange range;
+  std::string error = ReadPortRange(text, range);
+  lanes.first_port = range.first;
+  lanes.last_port = range.last;
+  return error;
 }
 
 }  // namespace fanmill

@@ -33,9 +33,14 @@ absl::StatusOr<Line> ConnectLine(Sockets& sockets, Channel channel, const std::s
   return Line(channel, false, *std::move(socket));
 }
 
-bool SendEnvelope(Line& line, const v1::Envelope& envelope) {
-  const Message message = Wire{std::make_shared<const v1::Envelope>(envelope), {}};
-  return line.Send(0, Encode(message)) == Sent::kTaken;
+bool SendEnvelope(Line& line, const v1::Envelope& envelope, uint64_t to = 0) {
+  const Wire borrowed{{std::shared_ptr<void>(), &envelope}, {}};
+  return line.Send(to, Encode(borrowed)) == Sent::kTaken;
+}
+
+// Decode has just made the envelope, so no other code sees that it is moved.
+v1::Envelope TakeEnvelope(const Wire& wire) {
+  return std::move(const_cast<v1::Envelope&>(*wire.envelope));
 }
 
 class ConnectedDealer final : public Dealer {
@@ -49,7 +54,7 @@ class ConnectedDealer final : public Dealer {
     do {
       while (std::optional<Received> received = line_.Receive()) {
         const Message message = Decode(line_.channel(), std::move(received->frame));
-        if (const auto* wire = std::get_if<Wire>(&message)) return *wire->envelope;
+        if (const auto* wire = std::get_if<Wire>(&message)) return TakeEnvelope(*wire);
         if (const auto* bad = std::get_if<BadFrame>(&message)) last_bad_frame_ = bad->reason;
       }
     } while (Wait(deadline - Now()));
@@ -66,6 +71,29 @@ class ConnectedDealer final : public Dealer {
   Line line_;
   std::vector<pollfd> news_{{line_.event_fd(), POLLIN, 0}};
   std::string last_bad_frame_;
+};
+
+class BoundRouter final : public Router {
+ public:
+  explicit BoundRouter(Line line) : line_(std::move(line)) {}
+
+  std::optional<std::pair<uint64_t, v1::Envelope>> Receive() override {
+    while (std::optional<Received> received = line_.Receive()) {
+      if (!received->bad.empty()) continue;
+      const Message message = Decode(line_.channel(), std::move(received->frame));
+      if (const auto* wire = std::get_if<Wire>(&message))
+        return std::pair(received->from.id, TakeEnvelope(*wire));
+    }
+    return std::nullopt;
+  }
+
+  bool Send(uint64_t connection, const v1::Envelope& envelope) override {
+    return SendEnvelope(line_, envelope, connection);
+  }
+  int event_fd() const override { return line_.event_fd(); }
+
+ private:
+  Line line_;
 };
 
 class ConnectedEar final : public Ear {
@@ -108,6 +136,14 @@ absl::StatusOr<std::unique_ptr<Ear>> ClientSockets::ConnectEar(
   absl::StatusOr<Line> line = ConnectLine(*sockets_, Channel::kSignal, endpoint, prefixes);
   if (!line.ok()) return line.status();
   return std::make_unique<ConnectedEar>(*std::move(line));
+}
+
+absl::StatusOr<std::unique_ptr<Router>> ClientSockets::Serve(Channel channel, OpenPort& port) {
+  absl::StatusOr<Sockets::Bound> bound =
+      sockets_->Bind(channel, port.address, 0, port.socket.get());
+  if (!bound.ok()) return bound.status();
+  port.socket.Release();
+  return std::make_unique<BoundRouter>(Line(channel, true, std::move(bound->socket)));
 }
 
 absl::Status SendOnce(Channel channel, const std::string& endpoint, const KeyPair* key,

@@ -1,4 +1,4 @@
-// Single connected sockets for programs that have no Loop, such as the command and the guardian.
+// Single sockets for programs and threads that have no Loop, such as the command and the guardian.
 // Each socket belongs to one thread.
 #ifndef FANMILL_LIB_NET_CLIENT_SOCKETS_H_
 #define FANMILL_LIB_NET_CLIENT_SOCKETS_H_
@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -13,6 +14,7 @@
 #include "lib/core/instant.h"
 #include "lib/core/peer.h"
 #include "lib/core/signal.h"
+#include "lib/net/free_ports.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -44,6 +46,18 @@ class Ear {
   virtual std::optional<Signal> Receive() = 0;
 };
 
+// Receives requests, and sends replies to their connections. It skips invalid frames.
+class Router {
+ public:
+  virtual ~Router() = default;
+  // Returns the connection and its request, or nullopt if none waits.
+  virtual std::optional<std::pair<uint64_t, v1::Envelope>> Receive() = 0;
+  // Returns false if the connection is closed, or its queue is full.
+  virtual bool Send(uint64_t connection, const v1::Envelope& envelope) = 0;
+  // Becomes readable when Receive may have a message again, after it has returned none.
+  virtual int event_fd() const = 0;
+};
+
 // Creates the sockets of one client, which share the threads of one context. It outlives them.
 class ClientSockets {
  public:
@@ -59,6 +73,8 @@ class ClientSockets {
   // `prefixes` selects the signals; see SignalPrefix.
   absl::StatusOr<std::unique_ptr<Ear>> ConnectEar(const std::string& endpoint,
                                                   const std::vector<std::string>& prefixes);
+  // Takes over the port's socket, unless it fails.
+  absl::StatusOr<std::unique_ptr<Router>> Serve(Channel channel, OpenPort& port);
 
  private:
   explicit ClientSockets(std::unique_ptr<Sockets> sockets);

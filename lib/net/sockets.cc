@@ -263,8 +263,8 @@ absl::Status Sockets::Allow(const Address& address) const {
                    "process, or use --insecure-network"));
 }
 
-absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& address,
-                                             uint64_t lane) {
+absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& address, uint64_t lane,
+                                             int listening) {
   if (absl::Status allowed = Allow(address); !allowed.ok()) return allowed;
   // Binding would take the path away from whoever listens there, without a word.
   if (!address.path.empty() && SomebodyListens(address)) {
@@ -273,6 +273,7 @@ absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& add
   try {
     if (absl::Status posted = PostDoorkeeper(); !posted.ok()) return posted;
     Bound bound{NewSocket(channel, true, lane), address};
+    bound.socket.set(zmq::sockopt::use_fd, listening);
     bound.socket.bind(address.Endpoint());
     if (address.tcp() && address.port == 0) bound.address.port = BoundPort(bound.socket);
     return bound;

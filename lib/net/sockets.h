@@ -62,7 +62,9 @@ class Sockets {
   // Not before a doorkeeper stands; with a key, one that was seen to refuse a stranger. `lane`: of
   // a lane, its token. Without a key that is the password, since a PUSH shares its messages out
   // among all who come in: a stranger must get none.
-  absl::StatusOr<Bound> Bind(Channel channel, const Address& address, uint64_t lane = 0);
+  // `listening`, unless it is -1, is a socket that listens at the address. The result then owns it.
+  absl::StatusOr<Bound> Bind(Channel channel, const Address& address, uint64_t lane = 0,
+                             int listening = -1);
   absl::StatusOr<zmq::socket_t> Connect(Channel channel, const Address& address,
                                         const std::vector<std::string>& prefixes = {},
                                         uint64_t lane = 0);

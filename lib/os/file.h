@@ -26,6 +26,8 @@ class FileDescriptor {
     if (fd_ >= 0) close(fd_);
   }
   int get() const { return fd_; }
+  // Leaves the closing to the caller.
+  int Release() { return std::exchange(fd_, -1); }
 
  private:
   int fd_;

@@ -46,7 +46,9 @@ Json WorkerJson(const TimingReport& report, const WorkerTiming& worker) {
   json["file_bytes"] = {{"fetched", worker.file_bytes.fetched()},
                         {"cached", worker.file_bytes.cached()},
                         {"in_place", worker.file_bytes.in_place()},
-                        {"returned", worker.file_bytes.returned()}};
+                        {"returned", worker.file_bytes.returned()},
+                        {"from_peers", worker.file_bytes.from_peers()}};
+  json["link_s"] = InSeconds(worker.file_bytes.link_us());
   return json;
 }
 
@@ -133,6 +135,7 @@ std::string ToJson(const TimingReport& report) {
   AddUsage(report, json);
   json["longest_first"] = AdviceJson(report.advice);
   AddSharing(report, json);
+  if (report.has_files) json["is_link_bound"] = report.link_bound.has_value();
   return json.dump(2) + "\n";
 }
 

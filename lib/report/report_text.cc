@@ -153,17 +153,24 @@ std::string Workers(const TimingReport& report) {
 
 std::string FileRows(const TimingReport& report) {  // R182
   if (!report.has_files) return "";
-  std::string text = absl::StrFormat("\nFiles\n%6s  %-17s %12s %12s %12s %12s\n", "worker", "name",
-                                     "fetched", "cached", "in place", "returned");
+  std::string text = "\nFiles\n";
+  const auto add_row = [&text](const std::string& number, const std::string& name, auto... cells) {
+    absl::StrAppendFormat(&text, "%6s  %-17s %10s %10s %10s %10s %10s\n", number, name, cells...);
+  };
+  const auto add_bytes = [&](const std::string& number, const std::string& name,
+                             const pb::FileBytes& bytes, bool is_known) {
+    const auto size = [&](uint64_t count) { return is_known ? SizeText(count) : "?"; };
+    add_row(number, name, size(bytes.fetched()), size(bytes.cached()), size(bytes.in_place()),
+            size(bytes.returned()), size(bytes.from_peers()));
+  };
+  add_row("worker", "name", "fetched", "cached", "in place", "returned", "from peers");
   for (size_t i = 0; i < std::min(report.per_worker.size(), kWorkerLinesMax); ++i) {
     const WorkerTiming& worker = report.per_worker[i];
-    const pb::FileBytes& bytes = worker.file_bytes;
-    const auto size = [&](uint64_t count) { return worker.slots == 0 ? "?" : SizeText(count); };
-    absl::StrAppendFormat(&text, "%6d  %-17s %12s %12s %12s %12s\n", worker.number,
-                          Printable(worker.name, 17), size(bytes.fetched()), size(bytes.cached()),
-                          size(bytes.in_place()), size(bytes.returned()));
+    add_bytes(absl::StrCat(worker.number), Printable(worker.name, 17), worker.file_bytes,
+              worker.slots != 0);
   }
-  return text;
+  if (report.per_worker.size() > 1) add_bytes("", "all workers", report.file_bytes, true);
+  return report.link_bound.has_value() ? text + "\n" + LinkSentence(report) + "\n" : text;
 }
 
 std::string Missing(const TimingReport& report) {
@@ -185,6 +192,22 @@ std::string Missing(const TimingReport& report) {
 }
 
 }  // namespace
+
+std::string LinkSentence(const TimingReport& report) {
+  if (!report.link_bound.has_value()) return "";
+  const WorkerTiming& worker = report.per_worker[*report.link_bound];
+  const pb::FileBytes& own = worker.file_bytes;
+  const pb::FileBytes& all = report.file_bytes;
+  const auto rate = [](uint64_t bytes, uint64_t us) {
+    return SizeText(static_cast<uint64_t>(static_cast<double>(bytes) / InSeconds(us))) + "/s";
+  };
+  const uint64_t link_us = std::min(own.link_us(), report.elapsed_us);
+  return absl::StrCat("Links decided the time: ", Printable(worker.name, 17), " waited ",
+                      Short(link_us), " for its transfers.\nIts link moved ",
+                      rate(own.fetched() + own.from_peers() + own.returned(), link_us),
+                      ", and the sink's ", rate(all.fetched() + all.returned(), report.elapsed_us),
+                      " on average.");
+}
 
 std::string ToText(const TimingReport& report) {
   return absl::StrCat(ExpectedLine(report), ElapsedLine(report), Work(report), Wall(report),

@@ -134,7 +134,10 @@ struct TimingReport {
   uint64_t capacity_us = 0;
   uint64_t longest_us = 0;
   LostTime lost_us{};
-  bool has_files = false;  // false: no output names Cause::kFiles or the bytes of files
+  bool has_files = false;    // false: no output names Cause::kFiles or the bytes of files
+  pb::FileBytes file_bytes;  // of all workers
+  // The index in `per_worker` of the longest wait for transfers, if these decided the time. R182
+  std::optional<size_t> link_bound;
   // The largest parts come first. Older workers name none, so the parts may add up to less.
   std::vector<NamedTime> other_owners;
   std::vector<NamedTime> scarce;
@@ -161,6 +164,9 @@ struct TimingReport {
 };
 
 TimingReport MakeTimingReport(const pb::BatchReport& report);
+
+// Returns the sentence for `link_bound`, or "". It contains a worker's printable name.
+std::string LinkSentence(const TimingReport& report);
 
 // For people, 80 columns wide; opens with the two lines of the ZeroMQ Guide's pipeline.
 std::string ToText(const TimingReport& report);

@@ -1,9 +1,9 @@
 #include "lib/transfer/download.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
@@ -11,12 +11,6 @@
 
 namespace fanmill {
 namespace {
-
-struct AskedPiece {
-  size_t file;
-  std::string name;
-  size_t size;
-};
 
 absl::Status PieceIsLost(std::string_view label) {
   return absl::DataLossError(
@@ -26,53 +20,70 @@ absl::Status PieceIsLost(std::string_view label) {
 
 }  // namespace
 
-absl::Status Downloader::Files(
-    std::span<const pb::FileEntry* const> files,
-    absl::FunctionRef<absl::Status(size_t, std::string_view)> write) const {
-  StoreLink::Exchange exchange(link_, batch_, watch_);
-  std::deque<std::vector<AskedPiece>> asked;  // for each open request
-  std::vector<AskedPiece> filling;
-  uint64_t filled = 0;
-  // Sends the request that is being filled, and waits until at most `open` lack a reply.
-  const auto flush = [&](size_t open) -> absl::Status {
-    if (!filling.empty()) {
-      pb::StoreRequest request;
-      for (const AskedPiece& piece : filling) request.mutable_get()->append(piece.name);
-      exchange.Send(std::move(request), std::exchange(filled, 0));
-      asked.push_back(std::exchange(filling, {}));
-    }
-    for (; asked.size() > open; asked.pop_front()) {
-      absl::StatusOr<pb::StoreReply> reply = exchange.Receive();
-      if (!reply.ok()) return reply.status();
-      for (int i = 0; const auto& [file, name, size] : asked.front()) {
-        std::optional<std::string> bytes;
-        if (i < reply->pieces_size())
-          bytes = UnpackPiece(std::move(*reply->mutable_pieces(i++)), name, size);
-        absl::Status written = bytes ? write(file, *bytes) : PieceIsLost(files[file]->path());
-        if (written.ok()) written = watch_({.moved = size});
-        if (!written.ok()) return written;
-      }
-    }
-    return absl::OkStatus();
-  };
+void PieceList::Add(const pb::FileEntry& file, std::string_view names) {
+  files_.push_back(&file);
+  firsts_.push_back(size());
+  names_ += names;
+}
+
+PieceList::Piece PieceList::operator[](uint64_t piece) const {
+  const size_t file = std::ranges::upper_bound(firsts_, piece) - firsts_.begin() - 1;
+  const uint64_t number = piece - firsts_[file];
+  return {file, number, PieceName(names_, piece),
+          PieceSize(files_[file]->content().size(), number)};
+}
+
+absl::Status Downloader::Files(std::span<const pb::FileEntry* const> files,
+                               WriteBytes write) const {
   for (size_t file = 0; file < files.size(); ++file) {
-    const pb::Content& content = files[file]->content();
-    if (IsInline(content)) {
-      if (absl::Status written = write(file, content.name()); !written.ok()) return written;
-      continue;
-    }
-    const absl::StatusOr<std::string> names = Bytes(IndexOf(content), files[file]->path());
+    if (!IsInline(files[file]->content())) continue;
+    if (absl::Status written = write(file, files[file]->content().name()); !written.ok())
+      return written;
+  }
+  const absl::StatusOr<PieceList> pieces = PiecesOf(files);
+  return pieces.ok() ? Pieces(*pieces, 0, write) : pieces.status();
+}
+
+absl::StatusOr<PieceList> Downloader::PiecesOf(std::span<const pb::FileEntry* const> files) const {
+  PieceList pieces;
+  for (const pb::FileEntry* file : files) {
+    const absl::StatusOr<std::string> names =
+        IsInline(file->content()) ? std::string() : Bytes(IndexOf(file->content()), file->path());
     if (!names.ok()) return names.status();
-    for (uint64_t piece = 0; piece < PieceCount(content.size()); ++piece) {
-      const size_t size = PieceSize(content.size(), piece);
-      if (filled + size > kPieceBytesMax) {
-        if (absl::Status sent = flush(kStoreRequestsMax); !sent.ok()) return sent;
+    pieces.Add(*file, *names);
+  }
+  return pieces;
+}
+
+absl::Status Downloader::Pieces(const PieceList& pieces, uint64_t first, WriteBytes write) const {
+  StoreLink::Exchange exchange(link_, batch_, watch_);
+  std::deque<uint64_t> ends;  // of the pieces of each open request
+  for (uint64_t next = first, asked = first; next < pieces.size(); ends.pop_front()) {
+    while (asked < pieces.size() && ends.size() <= kStoreRequestsMax) {
+      pb::StoreRequest request;
+      uint64_t bytes = 0;
+      for (; asked < pieces.size() && bytes + pieces[asked].size <= kPieceBytesMax; ++asked) {
+        request.mutable_get()->append(pieces[asked].name);
+        bytes += pieces[asked].size;
       }
-      filling.push_back({file, std::string(PieceName(*names, piece)), size});
-      filled += size;
+      exchange.Send(std::move(request), bytes);
+      ends.push_back(asked);
+    }
+    absl::StatusOr<pb::StoreReply> reply = exchange.Receive();
+    if (!reply.ok()) return reply.status();
+    for (int i = 0; next < ends.front(); ++i, ++next) {
+      const auto [file, number, name, size] = pieces[next];
+      pb::Piece piece =
+          i < reply->pieces_size() ? std::move(*reply->mutable_pieces(i)) : pb::Piece();
+      const uint64_t packed = piece.bytes().size();
+      const std::optional<std::string> bytes = UnpackPiece(std::move(piece), name, size);
+      absl::Status written =
+          bytes ? write(file, *bytes) : PieceIsLost(pieces.files()[file]->path());
+      if (written.ok()) written = watch_({.moved = size, .packed = packed});
+      if (!written.ok()) return written;
     }
   }
-  return flush(0);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> Downloader::Bytes(const pb::Content& content,

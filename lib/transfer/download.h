@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -15,16 +16,42 @@
 
 namespace fanmill {
 
+// The pieces of some files, in their order. The files outlive it.
+class PieceList {
+ public:
+  struct Piece {
+    size_t file;
+    uint64_t number;  // within the file
+    std::string_view name;
+    size_t size;
+  };
+
+  // `names` is empty for an inline file.
+  void Add(const pb::FileEntry& file, std::string_view names);
+  Piece operator[](uint64_t piece) const;
+  uint64_t size() const { return names_.size() / kPieceNameBytes; }
+  std::span<const pb::FileEntry* const> files() const { return files_; }
+
+ private:
+  std::vector<const pb::FileEntry*> files_;
+  std::vector<uint64_t> firsts_;  // the first piece of each file
+  std::string names_;
+};
+
+// It gets the index of a file, and the next bytes of that file.
+using WriteBytes = absl::FunctionRef<absl::Status(size_t, std::string_view)>;
+
 // The link and the watch outlive it. REQUIRES: all content is valid.
 class Downloader {
  public:
   Downloader(StoreLink& link, uint32_t batch, const TransferWatch& watch)
       : link_(link), batch_(batch), watch_(watch) {}
 
-  // Passes the bytes of each file to `write`, in their order, with the file's index. The label of a
-  // file is its path.
-  absl::Status Files(std::span<const pb::FileEntry* const> files,
-                     absl::FunctionRef<absl::Status(size_t, std::string_view)> write) const;
+  // The label of a file is its path.
+  absl::Status Files(std::span<const pb::FileEntry* const> files, WriteBytes write) const;
+  absl::StatusOr<PieceList> PiecesOf(std::span<const pb::FileEntry* const> files) const;
+  // Writes the pieces from `first` on.
+  absl::Status Pieces(const PieceList& pieces, uint64_t first, WriteBytes write) const;
   absl::StatusOr<std::string> Bytes(const pb::Content& content, std::string_view label) const;
   absl::StatusOr<pb::FileList> List(const pb::Content& content) const;
   // Returns the names of all pieces that the content needs, side by side.

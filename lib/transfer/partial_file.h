@@ -15,6 +15,9 @@
 
 namespace fanmill {
 
+// In a cache, a partial file has the name of its entry and this suffix.
+inline constexpr char kPartSuffix[] = ".part";
+
 class PartialFile {
  public:
   // Returns null with errno set, to EWOULDBLOCK if another writer has the name. The folder's

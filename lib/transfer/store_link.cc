@@ -15,6 +15,7 @@ namespace fanmill {
 namespace {
 
 constexpr uint64_t kSmallRequestBytesMax = 32 << 10;  // The window does not count these.
+constexpr size_t kWaitingNoticesMax = 256;
 constexpr Duration kWatchEvery = Millis(50);
 constexpr Duration kLinkIdleWait = Seconds(3600);
 
@@ -27,24 +28,13 @@ StoreLink::Exchange::~Exchange() {
 }
 
 void StoreLink::Exchange::Send(pb::StoreRequest request, uint64_t bytes) {
-  auto queued = std::make_shared<Request>();
-  request.set_batch(batch_);
-  *queued->envelope.mutable_store_request() = std::move(request);
-  queued->is_large = bytes > kSmallRequestBytesMax;
-  queued->owner = this;
   const Lock lock(link_.mutex_);
-  queued->envelope.mutable_store_request()->set_request(++link_.last_request_);
-  open_.push_back(queued);
-  link_.waiting_.push_back(std::move(queued));
-  if (link_.thread_.joinable()) return link_.wake_->Wake();
-  try {
-    link_.wake_.emplace();
-    link_.trouble_ = absl::OkStatus();
-    link_.thread_ = std::thread(&StoreLink::Serve, &link_);
-  } catch (const std::system_error&) {
-    link_.trouble_ = absl::UnavailableError(
-        "cannot create a thread for files; raise the limit of processes (ulimit -u)");
-  }
+  open_.push_back(link_.Enqueue(this, batch_, std::move(request), bytes));
+}
+
+bool StoreLink::Exchange::HasReply() const {
+  const Lock lock(link_.mutex_);
+  return !open_.empty() && open_.front()->reply.has_value();
 }
 
 absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
@@ -83,6 +73,36 @@ void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64
   needs_socket_ = true;
   window_ = {};
   if (thread_.joinable()) wake_->Wake();
+}
+
+void StoreLink::Notify(uint32_t batch, pb::StoreRequest request) {
+  const Lock lock(mutex_);
+  if (waiting_.size() < kWaitingNoticesMax) Enqueue(this, batch, std::move(request), 0);
+}
+
+// REQUIRES: the caller holds the lock.
+std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32_t batch,
+                                                       pb::StoreRequest request, uint64_t bytes) {
+  auto queued = std::make_shared<Request>();
+  request.set_batch(batch);
+  request.set_request(++last_request_);
+  *queued->envelope.mutable_store_request() = std::move(request);
+  queued->is_large = bytes > kSmallRequestBytesMax;
+  queued->owner = owner;
+  waiting_.push_back(queued);
+  if (thread_.joinable()) {
+    wake_->Wake();
+    return queued;
+  }
+  try {
+    wake_.emplace();
+    trouble_ = absl::OkStatus();
+    thread_ = std::thread(&StoreLink::Serve, this);
+  } catch (const std::system_error&) {
+    trouble_ = absl::UnavailableError(
+        "cannot create a thread for files; raise the limit of processes (ulimit -u)");
+  }
+  return queued;
 }
 
 void StoreLink::Serve() {

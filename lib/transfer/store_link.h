@@ -41,6 +41,9 @@ class StoreLink {
     void Send(pb::StoreRequest request, uint64_t bytes = 0);
     // Waits for the reply to the oldest open request. REQUIRES: there is one.
     absl::StatusOr<pb::StoreReply> Receive();
+    // Returns true if Receive would return a reply at once.
+    bool HasReply() const;
+    size_t open() const { return open_.size(); }
 
    private:
     StoreLink& link_;
@@ -56,17 +59,21 @@ class StoreLink {
 
   // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
   void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch);
+  // Sends a small request whose reply does not matter. It drops the request if many are waiting.
+  void Notify(uint32_t batch, pb::StoreRequest request);
 
  private:
   struct Request {
     pb::Envelope envelope;
     bool is_large = false;
-    const void* owner = nullptr;  // its Exchange; null: withdrawn
+    const void* owner = nullptr;  // its Exchange, or the link; null: withdrawn
     Instant sent{};
     std::optional<pb::StoreReply> reply;
   };
   using Lock = std::unique_lock<std::mutex>;
 
+  std::shared_ptr<Request> Enqueue(const void* owner, uint32_t batch, pb::StoreRequest request,
+                                   uint64_t bytes);
   void Serve();
   absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
   void RepeatLate();

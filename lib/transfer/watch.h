@@ -13,6 +13,7 @@ namespace fanmill {
 
 struct TransferNews {
   uint64_t moved = 0;    // plain bytes that were sent or received since the last call
+  uint64_t packed = 0;   // the size of received bytes on the link
   uint64_t skipped = 0;  // those that the store had already
   uint64_t hashed = 0;
   Duration silence{0};            // for how long the sink has not replied

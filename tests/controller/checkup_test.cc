@@ -54,6 +54,32 @@ TEST_F(CheckupTest, BeginsAgainForANewDoctorButNotForTwoInTurn) {  // R136
   EXPECT_EQ(answer_.members(0).health(), "old") << "it is new enough for the first doctor";
 }
 
+TEST_F(CheckupTest, NamesOnePortOfEachOfTheNextHostsInTheSameNetwork) {  // R212
+  const auto join = [this](uint64_t incarnation, const std::string& endpoint, uint64_t network) {
+    pb::Envelope hello = WorkerHello(incarnation);
+    hello.mutable_hello()->set_reports_health(true);
+    hello.mutable_hello()->mutable_file_port()->set_endpoint(endpoint);
+    hello.mutable_hello()->mutable_file_port()->set_network(network);
+    Give(incarnation, hello);
+  };
+  const auto peers_of = [this](uint64_t incarnation) {
+    Report(incarnation);
+    return Lines(heard_.peers().begin(), heard_.peers().end());
+  };
+  join(1, "tcp://a:1", 7);
+  join(2, "tcp://b:1", 7);
+  join(3, "tcp://b:2", 7);
+  join(4, "tcp://c:1", 8);
+  join(5, "", 7);
+  EXPECT_EQ(peers_of(1), Lines{});
+  Examine(77);
+  EXPECT_EQ(peers_of(1), Lines{"tcp://b:1"});
+  EXPECT_EQ(peers_of(2), Lines{"tcp://a:1"});
+  EXPECT_EQ(peers_of(4), Lines{});
+  for (uint64_t more = 10; more < 30; ++more) join(more, "tcp://" + std::to_string(more) + ":1", 7);
+  EXPECT_EQ(peers_of(1).size(), static_cast<size_t>(kTriedPeersMax));
+}
+
 TEST_F(CheckupTest, EndsWhenNoDoctorAsks) {  // R136
   JoinReporting(1);
   Examine(77);

@@ -29,6 +29,43 @@ TEST(StoreDecoding, TakesWholeNamesUpToTheLimit) {
                      [](auto& e) { e.mutable_store_reply()->set_missing("short"); }));
 }
 
+TEST(StoreDecoding, TakesOnlySourcesAndCachedPiecesThatCanExist) {  // R210, R211
+  const auto takes_source = [](size_t name, uint64_t have, uint64_t pieces, int state = 0) {
+    return TakesStoreRequest([&](v1::StoreRequest& request) {
+      v1::SourceRequest& source = *request.mutable_source();
+      source.mutable_name()->assign(name, 'n');
+      source.set_have(have);
+      source.set_pieces(pieces);
+      source.set_state(static_cast<v1::SourceRequest::State>(state));
+    });
+  };
+  constexpr uint64_t kPiecesMax = kFileBytesMax / kPieceBytesMax;
+  EXPECT_TRUE(takes_source(0, 0, 0));
+  EXPECT_TRUE(takes_source(32, kPiecesMax, kPiecesMax, 3));
+  EXPECT_FALSE(takes_source(31, 0, 1));
+  EXPECT_FALSE(takes_source(32, 2, 1));
+  EXPECT_FALSE(takes_source(32, 0, kPiecesMax + 1));
+  EXPECT_FALSE(takes_source(32, 0, 1, 4));
+  const auto takes_piece = [](uint64_t size, uint64_t piece) {
+    return TakesStoreRequest([&](v1::StoreRequest& request) {
+      request.mutable_from_cache()->mutable_file()->set_size(size);
+      request.mutable_from_cache()->set_piece(piece);
+    });
+  };
+  EXPECT_TRUE(takes_piece(kPieceBytesMax + 1, 1));
+  EXPECT_FALSE(takes_piece(kPieceBytesMax, 1));
+  EXPECT_FALSE(takes_piece(0, 1));
+  EXPECT_FALSE(takes_piece(kFileBytesMax + 1, 0));
+  EXPECT_FALSE(Takes(v1::Envelope::kStoreReply, [](auto& e) {
+    e.mutable_store_reply()->mutable_source()->mutable_endpoint()->assign(kNameBytesMax + 1, 'e');
+  }));
+  EXPECT_FALSE(Takes(v1::Envelope::kStoreReply,
+                     [](auto& e) { e.mutable_store_reply()->set_waited_us(kDurationMax + 1); }));
+  EXPECT_FALSE(Takes(v1::Envelope::kHeartbeatReply, [](auto& e) {
+    for (int i = 0; i <= kTriedPeersMax; ++i) e.mutable_heartbeat_reply()->add_peers("p");
+  }));
+}
+
 TEST(StoreDecoding, NeedsABatchAKnownKindAndATaskInRange) {
   EXPECT_FALSE(TakesStoreRequest([](auto& r) { r.set_batch(0); }));
   EXPECT_FALSE(

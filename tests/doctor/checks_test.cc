@@ -51,6 +51,7 @@ class DoctorChecks : public testing::Test {
                             "1",       Micros(kUnixUs),    {}};
     Findings findings;
     CheckWorkers(examined, findings);
+    CheckPeers(examined, findings);
     CheckHosts(examined, findings);
     return findings;
   }
@@ -73,6 +74,20 @@ TEST_F(DoctorChecks, TakeALateReportForNoWrongClock) {
   EXPECT_THAT(Causes(), ElementsAre("clocks_differ"));
   evidence_.status.set_checkup_age_us(3'000'000);
   EXPECT_THAT(Causes(), IsEmpty());
+}
+
+TEST_F(DoctorChecks, NameHostsThatCannotReachEachOtherWithoutAProblem) {  // R212
+  pb::Health health = Healthy();
+  health.add_peers()->set_endpoint("tcp://10.0.0.3:5");
+  AddWorker("a", health);
+  AddWorker("c").set_file_port("tcp://10.0.0.3:5");
+  EXPECT_THAT(Judge().ToText(), HasSubstr("the hosts reached each other in 1 trial"));
+  health.mutable_peers(0)->set_error("connection timed out");
+  AddWorker("b", health);
+  AddWorker("d", health);
+  EXPECT_THAT(Judge().ToText(),
+              HasSubstr("b, d cannot reach c at tcp://10.0.0.3:5: connection timed out"));
+  EXPECT_EQ(Judge().ExitCode(), 0);
 }
 
 TEST_F(DoctorChecks, ForgetRefusedMessagesAfterTenMinutes) {

@@ -177,11 +177,36 @@ TEST(Files, TheBytesOfAllAccountsOfAWorkerAddUp) {  // R182
   bytes.set_cached(1024);
   bytes.set_in_place(5);
   bytes.set_returned(7);
+  bytes.set_from_peers(9);
   *schedule.report.add_workers() = schedule.report.workers(0);
   const TimingReport timing = MakeTimingReport(schedule.report);
-  EXPECT_EQ(json::parse(ToJson(timing))["per_worker"][0]["file_bytes"],
-            (json{{"fetched", 6 << 20}, {"cached", 2048}, {"in_place", 10}, {"returned", 14}}));
-  EXPECT_THAT(ToText(timing), ContainsRegex("1  north:100 +6 MiB +2 KiB +10 bytes +14 bytes\n"));
+  EXPECT_EQ(json::parse(ToJson(timing))["per_worker"][0]["file_bytes"], (json{{"fetched", 6 << 20},
+                                                                              {"cached", 2048},
+                                                                              {"in_place", 10},
+                                                                              {"returned", 14},
+                                                                              {"from_peers", 18}}));
+  EXPECT_THAT(ToText(timing),
+              ContainsRegex("1  north:100 +6 MiB +2 KiB +10 bytes +14 bytes +18 bytes\n"));
+}
+
+TEST(Files, ALinkDecidesTheTimeOnlyIfTransfersOutlastTheTasks) {  // R182
+  Schedule schedule;
+  schedule.report.mutable_summary()->set_elapsed_us(10'000'000);
+  pb::FileBytes& bytes = *schedule.account(1).mutable_file_bytes();
+  bytes.set_fetched(10 << 20);
+  bytes.set_from_peers(6 << 20);
+  const auto is_bound = [&] {
+    return json::parse(ToJson(MakeTimingReport(schedule.report)))["is_link_bound"];
+  };
+  bytes.set_link_us(4'999'999);
+  EXPECT_EQ(is_bound(), false);
+  bytes.set_link_us(8'000'000);
+  EXPECT_EQ(is_bound(), true);
+  EXPECT_THAT(ToText(MakeTimingReport(schedule.report)),
+              ContainsRegex("Links decided the time: south:200 waited 8[.0]* s for its transfers.\n"
+                            "Its link moved 2 MiB/s, and the sink's 1 MiB/s on average."));
+  schedule.report.mutable_summary()->mutable_workers(1)->set_run_us(9'000'000);
+  EXPECT_EQ(is_bound(), false) << "the transfers ran beside the tasks";
 }
 
 TEST(Lost, TheIdleTimeAfterAHaltIsTailAndNoPause) {  // R156

@@ -2,7 +2,7 @@
 add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc
-            group_checker.cc sharing_plan.cc steering.cc)
+            group_checker.cc sharing_plan.cc spread.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
@@ -13,7 +13,7 @@ add_test(NAME sim_version COMMAND fanmill-sim --version)
 set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
                      "^fanmill-sim ${PROJECT_VERSION}\n$")
 
-add_executable(sim_test sharing_test.cc sim_test.cc small_sink_test.cc)
+add_executable(sim_test sharing_test.cc sim_test.cc small_sink_test.cc spread_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 add_pure_test(sim_test sim_test)
 

@@ -12,6 +12,8 @@ constexpr Duration kAskStoreEvery = Millis(400);
 constexpr Duration kStoreSilence = Seconds(3);
 constexpr int kPiecesPerHold = 2;
 constexpr uint64_t kPieceNames = 20;
+constexpr uint64_t kDownloadersMax = 4;
+constexpr uint64_t kDownloadedPieces = 3;
 
 // The sink does not hash, so any name serves.
 std::string BytesOfPiece(std::string_view name) {
@@ -77,7 +79,8 @@ FileClient::FileClient(const BatchPlan& plan, Checker& checker, const FileChecke
       checker_(checker),
       files_(files),
       facts_(std::move(facts)),
-      self_{pb::CLIENT, epoch, 0} {
+      self_{pb::CLIENT, epoch, 0},
+      random_(plan.seed ^ 11) {
   Random random(plan.seed ^ 7);
   for (const pb::Hold::Kind kind : {pb::Hold::COMMON, pb::Hold::OF_TASK, pb::Hold::RETURNED,
                                     pb::Hold::OF_TASK, pb::Hold::OF_TASK, pb::Hold::OF_TASK}) {
@@ -102,6 +105,7 @@ void FileClient::Tick(Instant now, Outbox& outbox) {
     reconnect_at_ = now + kStoreSilence;
   }
   Ask(outbox);
+  AskForSource(outbox);
   pb::StoreRequest request;
   for (got_holds_ = 0; got_holds_ < durable_; ++got_holds_) {
     request.mutable_get()->append(holds_[got_holds_].names());
@@ -147,6 +151,7 @@ void FileClient::Handle(Instant now, PeerId, const Message& message, Outbox& out
     ++counters_["store_full"];
     hold_request_ = 0;  // The next tick asks again.
   }
+  if (reply.request() == source_request_) OnSource(reply);
   if (reply.request() == get_request_) OnPieces(reply);
   if (reply.request() == hold_request_) OnHeld(reply, outbox);
 }
@@ -197,10 +202,37 @@ void FileClient::OnPieces(const pb::StoreReply& reply) {
   }
 }
 
-void FileClient::Send(pb::StoreRequest request, Outbox& outbox) {
+void FileClient::AskForSource(Outbox& outbox) {  // R210
+  asking_ = 1 + random_.Uniform(kDownloadersMax);
+  pb::SourceRequest& download = downloads_[asking_];
+  download.mutable_port()->set_endpoint(std::to_string(asking_));
+  download.mutable_name()->assign(kPieceNameBytes, 'f');
+  download.set_pieces(kDownloadedPieces);
+  download.set_have((download.have() + 1) % (kDownloadedPieces + 1));
+  download.set_speed(random_.Uniform(2) << random_.Uniform(8));
+  const auto state = static_cast<int>(random_.Uniform(16));
+  download.set_state(static_cast<pb::SourceRequest::State>(
+      pb::SourceRequest::State_IsValid(state) ? state : pb::SourceRequest::READING));
+  pb::StoreRequest request;
+  *request.mutable_source() = download;
+  Send(std::move(request), outbox, asking_);
+  source_request_ = request_;
+}
+
+void FileClient::OnSource(const pb::StoreReply& reply) {
+  const uint64_t source = reply.source().source();
+  downloads_[asking_].set_source(source);
+  if (source == 0) return;
+  if (source == asking_ || reply.source().endpoint() != std::to_string(source))
+    checker_.Fail("the sink has named a wrong source");
+  ++counters_["peer_named"];
+}
+
+void FileClient::Send(pb::StoreRequest request, Outbox& outbox, uint64_t worker) {
   request.set_batch(batch_);
   request.set_request(++request_);
   pb::Envelope envelope = NewEnvelope(self_);
+  if (worker != 0) envelope.set_epoch(worker);
   *envelope.mutable_store_request() = std::move(request);
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
 }

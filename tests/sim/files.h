@@ -46,7 +46,8 @@ class FileChecker {
 };
 
 // It uploads the pieces of a few holds, one hold after the other, and then reads them again and
-// again. Holds and batches share some of their pieces.
+// again. Holds and batches share some of their pieces. It also asks for sources in the names of a
+// few workers.
 class FileClient final : public Node {
  public:
   FileClient(const BatchPlan& plan, Checker& checker, const FileChecker& files, uint64_t epoch,
@@ -64,7 +65,10 @@ class FileClient final : public Node {
   void Ask(Outbox& outbox);
   void OnHeld(const pb::StoreReply& reply, Outbox& outbox);
   void OnPieces(const pb::StoreReply& reply);
-  void Send(pb::StoreRequest request, Outbox& outbox);
+  void AskForSource(Outbox& outbox);
+  void OnSource(const pb::StoreReply& reply);
+  // `worker` 0: the client sends it in its own name.
+  void Send(pb::StoreRequest request, Outbox& outbox, uint64_t worker = 0);
 
   const BatchPlan& plan_;
   Checker& checker_;
@@ -78,7 +82,11 @@ class FileClient final : public Node {
   uint64_t request_ = 0;
   uint64_t hold_request_ = 0;
   uint64_t get_request_ = 0;
-  size_t got_holds_ = 0;  // The last get asks for so many holds.
+  size_t got_holds_ = 0;                             // The last get asks for so many holds.
+  std::map<uint64_t, pb::SourceRequest> downloads_;  // by worker
+  uint64_t source_request_ = 0;
+  uint64_t asking_ = 0;  // the worker of that request
+  Random random_;
   Instant next_{};
   Instant reconnect_at_{};
   std::map<std::string, uint64_t> counters_;

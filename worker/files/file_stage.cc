@@ -187,18 +187,20 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
                             TaskOutcome& outcome) {
   outcome.upload = ++last_handle_;
   auto report = [uploaded = Uploaded{outcome.upload, outcome.chunk}](
-                    const absl::StatusOr<std::string>& attachment, uint64_t bytes) mutable -> Step {
+                    const absl::StatusOr<std::string>& attachment,
+                    const pb::FileBytes& bytes) mutable -> Step {
     uploaded.attachment = attachment.value_or("");
-    uploaded.bytes = bytes;
+    uploaded.bytes = bytes.returned();
+    uploaded.link_us = bytes.link_us();
     if (!attachment.ok()) uploaded.error = absl::StrCat("fanmill: ", attachment.status().message());
     return [uploaded](std::vector<Message>& messages) { messages.emplace_back(uploaded); };
   };
   const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
     returned->Clear();
-    return report(attachment, errand.bytes.returned());
+    return report(attachment, errand.bytes);
   };
-  if (!StartTransfer(outcome.upload, {batch, false}, upload)) Post(report(NoThreadForFiles(), 0));
+  if (!StartTransfer(outcome.upload, {batch, false}, upload)) Post(report(NoThreadForFiles(), {}));
 }
 
 // A task that waits for its files comes first, so nothing is fetched ahead beside it.

@@ -14,9 +14,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/transfer/parcel.h"
-#include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
 #include "worker/files/cached_trees.h"
 
@@ -27,10 +27,18 @@ constexpr uint64_t kDefaultCacheBytesMax = uint64_t{50} << 30;
 constexpr size_t kFetchedAtOnceMax = 32;  // Each has two descriptors.
 constexpr size_t kCheckedMax = 4 * kFilesPerListMax;
 constexpr Duration kAwaitOtherFetch = Millis(5);
-constexpr char kPartSuffix[] = ".part";
+constexpr uint64_t kEntriesMax = 4 * kFilesPerListMax;
 
 std::string KeyOf(const pb::Content& content) {
   return absl::StrCat(absl::BytesToHexString(Sha256(content.name())), "-", content.size());
+}
+
+// Such a file is fetched alone, so that it has the same name in the downloads of all workers.
+bool IsLarge(const pb::FileEntry& file) { return !IsInline(IndexOf(file.content())); }
+
+// A small entry counts as a share of the cache, which limits the number of entries.
+uint64_t WeightOf(uint64_t bytes, uint64_t bytes_max) {
+  return std::max(bytes, bytes_max / kEntriesMax);
 }
 
 uint64_t FreeBytesAt(const std::string& path) {
@@ -41,16 +49,15 @@ uint64_t FreeBytesAt(const std::string& path) {
 }  // namespace
 
 struct HostCache::Request {
-  const Downloader& store;
+  Peers& peers;
   const Errand& errand;
   bool is_ahead;
   WorkFolder& pins;
 };
 
-absl::Status HostCache::Locate(const pb::FileList& list, const std::string& origin,
-                               const Downloader& store, const Errand& errand, bool is_ahead,
-                               Furnishing& found) {
-  const Request request{store, errand, is_ahead, found.pins};
+absl::Status HostCache::Locate(const pb::FileList& list, const std::string& origin, Peers& peers,
+                               const Errand& errand, bool is_ahead, Furnishing& found) {
+  const Request request{peers, errand, is_ahead, found.pins};
   found.folders = list.folders();
   found.sources.reserve(list.files().size());
   std::vector<Source*> missing;
@@ -107,12 +114,15 @@ absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source)
     unlink(source.path.c_str());
     return false;
   }
+  request.peers.Offer(source.entry.content(), entry);
   const std::lock_guard lock(mutex_);
   Checked& checked = checked_[key];
-  checked = {source.stamp, key, checked.is_unused};
+  checked.stamp = source.stamp;
+  checked.key = key;
   pb::FileBytes& bytes = request.errand.bytes;
   if (!request.is_ahead && std::exchange(checked.is_unused, false)) {
-    bytes.set_fetched(bytes.fetched() + source.stamp.size);
+    bytes.set_fetched(bytes.fetched() + source.stamp.size - checked.peer_bytes);
+    bytes.set_from_peers(bytes.from_peers() + checked.peer_bytes);
   } else {
     bytes.set_cached(bytes.cached() + source.stamp.size);
   }
@@ -124,12 +134,10 @@ absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& 
   const FileDescriptor folder(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (folder.get() < 0) return root_.Error(errno);
   std::vector<Source*> later;
-  std::vector<const pb::FileEntry*> files;
-  std::vector<std::unique_ptr<PartialFile>> partials;
-  uint64_t bytes = 0;
-  uint64_t dense_bytes = 0;
-  for (; !missing.empty() && files.size() < kFetchedAtOnceMax; missing.pop_back()) {
+  std::vector<Fetch> fetches;
+  for (; !missing.empty() && fetches.size() < kFetchedAtOnceMax; missing.pop_back()) {
     Source& source = *missing.back();
+    if (!fetches.empty() && (IsLarge(source.entry) || IsLarge(*fetches.back().file))) break;
     const absl::StatusOr<bool> is_cached = UseEntry(request, source);
     if (!is_cached.ok()) return is_cached.status();
     if (*is_cached) continue;
@@ -138,37 +146,68 @@ absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& 
     auto partial = PartialFile::TryCreate(folder.get(), key + kPartSuffix, S_IRUSR | S_IWUSR);
     if (partial == nullptr && errno != EWOULDBLOCK) return root_.Error(errno);
     if (partial == nullptr || faccessat(folder.get(), key.c_str(), F_OK, 0) == 0) continue;
-    files.push_back(&source.entry);
-    partials.push_back(std::move(partial));
-    bytes += source.entry.content().size();
-    if (!source.entry.is_sparse()) dense_bytes += source.entry.content().size();
+    fetches.push_back({&source.entry, key, std::move(partial)});
   }
   missing.insert(missing.end(), later.rbegin(), later.rend());
-  if (files.empty()) {
-    if (!later.empty()) WaitFor(kAwaitOtherFetch);
-    return request.errand.watch({});
+  if (!fetches.empty()) return Download(request, fetches);
+  if (!later.empty()) {
+    WaitFor(kAwaitOtherFetch);
+    request.errand.AddLinkTime(later.front()->entry.content().size(), kAwaitOtherFetch);
+  }
+  return request.errand.watch({});
+}
+
+absl::Status HostCache::Download(const Request& request, std::vector<Fetch>& fetches) {
+  std::vector<WantedFile> wanted;
+  uint64_t bytes = 0;
+  uint64_t dense_bytes = 0;
+  for (const Fetch& fetch : fetches) {
+    wanted.push_back({fetch.file, JoinPath(folder_, fetch.key)});
+    bytes += fetch.file->content().size();
+    if (!fetch.file->is_sparse()) dense_bytes += fetch.file->content().size();
   }
   if (dense_bytes > FreeBytesAt(folder_)) return root_.Error(ENOSPC);
-  absl::Status got = request.store.Files(files, [&](size_t file, std::string_view piece) {
-    return AppendBytes(partials[file]->fd(), piece, files[file]->is_sparse()) ? absl::OkStatus()
-                                                                              : root_.Error(errno);
-  });
+  const auto write = [&](size_t file, std::string_view piece, bool is_from_peer) {
+    Fetch& fetch = fetches[file];
+    if (is_from_peer) fetch.peer_bytes += piece.size();
+    return AppendBytes(fetch.partial->fd(), piece, fetch.file->is_sparse()) ? absl::OkStatus()
+                                                                            : root_.Error(errno);
+  };
+  const Instant began = Now();
+  absl::Status got =
+      request.peers.Download(request.errand.batch, wanted, request.errand.watch, write);
+  request.errand.AddLinkTime(bytes, Now() - began);
   if (!got.ok()) return got;
-  for (size_t i = 0; i < files.size(); ++i) {
-    const std::string key = KeyOf(files[i]->content());
-    const std::string partial = JoinPath(folder_, partials[i]->name());
+  for (const auto& [file, key, partial, peer_bytes] : fetches) {
+    const std::string path = JoinPath(folder_, partial->name());
     // A worker of revision 3 may give its tasks a link to the entry.
-    fchmod(partials[i]->fd(), S_IRUSR);
-    SetModified(partials[i]->fd(), files[i]->modified_ns());
-    Remember(key, {Stamp::Of(partials[i]->fd()), key, true});
-    if (link(partial.c_str(), JoinPath(request.pins.path(), key).c_str()) != 0 ||
-        !partials[i]->Rename(key)) {
+    fchmod(partial->fd(), S_IRUSR);
+    SetModified(partial->fd(), file->modified_ns());
+    Remember(key, {Stamp::Of(partial->fd()), key, true, peer_bytes});
+    if (link(path.c_str(), JoinPath(request.pins.path(), key).c_str()) != 0 ||
+        !partial->Rename(key)) {
       return root_.Error(errno);
     }
+    CountAdded(file->content().size());
   }
-  const std::lock_guard lock(mutex_);
-  added_bytes_ += bytes;
   return absl::OkStatus();
+}
+
+// The entry's first use checks its hash, because a process of the task may still write to it. A
+// file with a further link may belong to the user, and keeps its mode.
+void HostCache::Keep(const std::string& path, const pb::Content& content, Peers& peers) {
+  if (IsInline(content) || Stamp::Of(path).links != 1 || !HasRoomAhead(content.size())) return;
+  const std::string entry = JoinPath(folder_, KeyOf(content));
+  mkdir(folder_.c_str(), S_IRWXU);
+  if (chmod(path.c_str(), S_IRUSR) != 0 || link(path.c_str(), entry.c_str()) != 0) return;
+  CountAdded(content.size());
+  peers.Offer(content, entry);
+}
+
+void HostCache::CountAdded(uint64_t bytes) {
+  const uint64_t weight = WeightOf(bytes, BytesMax());
+  const std::lock_guard lock(mutex_);
+  added_bytes_ += weight;
 }
 
 absl::StatusOr<bool> HostCache::Check(const std::string& name, const TransferWatch& watch,
@@ -216,10 +255,10 @@ void HostCache::Trim(bool deletes_all) {
        next.increment(error)) {
     struct stat status = {};
     if (lstat(next->path().c_str(), &status) != 0) continue;
-    bytes += static_cast<uint64_t>(status.st_size);
+    const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), most);
+    bytes += weight;
     if (status.st_nlink > 1) continue;
-    unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, status.st_size,
-                          next->path());
+    unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, weight, next->path());
   }
   for (const auto& [seal, size] : ListTrees(root_.cache())) {
     const Stamp stamp = Stamp::Of(seal);

@@ -5,6 +5,7 @@
 #define FANMILL_WORKER_FILES_HOST_CACHE_H_
 
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -13,8 +14,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "lib/transfer/download.h"
+#include "lib/transfer/partial_file.h"
 #include "worker/files/file_supply.h"
+#include "worker/peers/peers.h"
 
 namespace fanmill {
 
@@ -24,9 +26,11 @@ class HostCache {
   HostCache(WorkRoot& root, uint64_t bytes_max) : root_(root), bytes_max_(bytes_max) {}
 
   // Finds a source for each file: the submitter's original in `origin`, an entry, or a new entry
-  // from `store`. `is_ahead`: the bytes count as fetched only when a task uses them.
-  absl::Status Locate(const pb::FileList& list, const std::string& origin, const Downloader& store,
+  // from `peers`. `is_ahead`: the bytes count as fetched only when a task uses them.
+  absl::Status Locate(const pb::FileList& list, const std::string& origin, Peers& peers,
                       const Errand& errand, bool is_ahead, Furnishing& found);
+  // Makes an entry of a file of this worker, which has this content, if there is room for it.
+  void Keep(const std::string& path, const pb::Content& content, Peers& peers);
   // Deletes the least recently used entries without a pin, down to the limit or to nothing.
   void Trim(bool deletes_all = false);
   // Trims it after a change of the trees, which also count as entries.
@@ -40,16 +44,25 @@ class HostCache {
     Stamp stamp;
     std::string key;         // of its content
     bool is_unused = false;  // It was fetched, and no task has had it yet.
+    uint64_t peer_bytes = 0;
   };
   struct Request;
+  struct Fetch {
+    const pb::FileEntry* file;
+    std::string key;
+    std::unique_ptr<PartialFile> partial;
+    uint64_t peer_bytes = 0;
+  };
 
   absl::StatusOr<bool> UseOriginal(const Request& request, const std::string& origin,
                                    Source& source);
   absl::StatusOr<bool> UseEntry(const Request& request, Source& source);
   absl::Status FetchSome(const Request& request, std::vector<Source*>& missing);
+  absl::Status Download(const Request& request, std::vector<Fetch>& fetches);
   // Returns true if the source's path has the bytes of its entry, and sets its stamp.
   absl::StatusOr<bool> Check(const std::string& name, const TransferWatch& watch, Source& source);
   void Remember(const std::string& name, Checked checked);
+  void CountAdded(uint64_t bytes);
   uint64_t BytesMax();
 
   WorkRoot& root_;

@@ -203,6 +203,8 @@ void StagedRun::AddWait(TasksRan& ran) {
   ran.fetched_bytes = bytes_.fetched();
   ran.cached_bytes = bytes_.cached();
   ran.in_place_bytes = bytes_.in_place();
+  ran.peer_bytes = bytes_.from_peers();
+  ran.link_us = bytes_.link_us();
   bytes_.Clear();
 }
 

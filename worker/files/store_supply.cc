@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/os/clock.h"
 #include "lib/transfer/download.h"
 #include "lib/transfer/upload.h"
 
@@ -85,8 +86,7 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   }
   if (returned.value.has_value())
     *attachment.mutable_value() = parcel.AddBytes(*std::move(returned.value));
-  const Shipment shipment{pb::Hold::RETURNED, returned.task, &parcel};
-  const absl::Status sent = Upload(link_, errand.batch, {&shipment, 1}, errand.watch).status();
+  const absl::Status sent = Upload(errand, returned.task, parcel);
   if (absl::IsResourceExhausted(sent)) {
     const auto& files = returned.list.files();
     const auto largest =
@@ -99,7 +99,26 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   }
   if (!sent.ok()) return sent;
   errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
+  for (int i = 0; i < returned.list.files_size(); ++i)
+    cache_.Keep(returned.PathOf(i), returned.list.files(i).content(), peers_);
+  returned.Clear();
+  cache_.Trim();
   return attachment.SerializeAsString();
+}
+
+absl::Status StoreSupply::Upload(const Errand& errand, uint64_t task, const Parcel& parcel) {
+  uint64_t moved = 0;
+  bool has_waited_for_room = false;
+  const TransferWatch watch = [&](const TransferNews& news) {
+    moved += news.moved;
+    has_waited_for_room |= !news.no_room.empty();
+    return errand.watch(news);
+  };
+  const Shipment shipment{pb::Hold::RETURNED, task, &parcel};
+  const Instant began = Now();
+  absl::Status sent = fanmill::Upload(link_, errand.batch, {&shipment, 1}, watch).status();
+  if (!has_waited_for_room) errand.AddLinkTime(moved, Now() - began);
+  return sent;
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::Locate(const Errand& errand,
@@ -112,8 +131,7 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::Locate(const Erra
     delete used;
     if (has_pins) cache_.Trim();
   });
-  const Downloader store(link_, errand.batch, errand.watch);
-  const absl::Status located = cache_.Locate(list, origin, store, errand, is_ahead, *found);
+  const absl::Status located = cache_.Locate(list, origin, peers_, errand, is_ahead, *found);
   if (!located.ok()) return located;
   return found;
 }

@@ -1,4 +1,5 @@
-// StoreSupply: the files of a cluster's worker. They come from the store through the host's cache.
+// StoreSupply: the files of a cluster's worker. They come from the store or from peers, through
+// the host's cache.
 #ifndef FANMILL_WORKER_FILES_STORE_SUPPLY_H_
 #define FANMILL_WORKER_FILES_STORE_SUPPLY_H_
 
@@ -6,6 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "lib/transfer/download.h"
+#include "lib/transfer/parcel.h"
 #include "lib/transfer/store_link.h"
 #include "worker/files/file_supply.h"
 #include "worker/files/host_cache.h"
@@ -15,9 +18,9 @@ namespace fanmill {
 
 class StoreSupply final : public FileSupply {
  public:
-  // The root and the link outlive it. `cache_bytes_max` is as for HostCache.
-  StoreSupply(WorkRoot& root, StoreLink& link, uint64_t cache_bytes_max)
-      : root_(root), link_(link), cache_(root, cache_bytes_max) {}
+  // All references outlive it. `cache_bytes_max` is as for HostCache.
+  StoreSupply(WorkRoot& root, StoreLink& link, Peers& peers, uint64_t cache_bytes_max)
+      : root_(root), link_(link), peers_(peers), cache_(root, cache_bytes_max) {}
 
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override;
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
@@ -43,11 +46,13 @@ class StoreSupply final : public FileSupply {
                                                            bool is_ahead);
   absl::StatusOr<std::shared_ptr<const Furnishing>> LocateList(const Errand& errand,
                                                                const pb::Content& list);
+  absl::Status Upload(const Errand& errand, uint64_t task, const Parcel& parcel);
   void RemoveIdleFiles(const Furnishing& own);
   absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
 
   WorkRoot& root_;
   StoreLink& link_;
+  Peers& peers_;
   HostCache cache_;
   IdleFiles idle_files_;
 };

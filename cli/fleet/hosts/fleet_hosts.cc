@@ -137,7 +137,7 @@ void HostOptions::AddTo(CommandSpec& app) {
 }
 
 absl::StatusOr<std::vector<fleet::Host>> HostOptions::Read() const {
-  if (const std::string error = worker.CheckResources(); !error.empty()) {
+  if (const std::string error = worker.CheckValues(); !error.empty()) {
     return absl::InvalidArgumentError(error);
   }
   std::vector<fleet::Host> hosts;

@@ -15,7 +15,7 @@ namespace {
 constexpr char kBlanks[] = " \t\r";
 constexpr char kLineForm[] =
     "a line is: HOST [slots=N], and may also have setup=, host-dir=, route=, spill-dir=, "
-    "spool-bytes=, cache=, cache-size=, tool=, offer=, memory= and tag=";
+    "spool-bytes=, cache=, cache-size=, serve=, serve-ports=, tool=, offer=, memory= and tag=";
 constexpr std::string_view kNewerMark = "#newer:";
 constexpr char kTunnelAt[] = "tunnel:";
 constexpr char kVia[] = "via:";
@@ -174,7 +174,7 @@ absl::StatusOr<std::optional<Host>> ParseHost(std::string_view line) {
   for (const std::string& word : *words) {
     if (absl::Status read = ReadSetting(word, host); !read.ok()) return read;
   }
-  if (const std::string error = host.worker.CheckResources(); !error.empty()) {
+  if (const std::string error = host.worker.CheckValues(); !error.empty()) {
     return absl::InvalidArgumentError(absl::StrCat("host ", name, ": ", error));
   }
   return host;

@@ -8,6 +8,7 @@
 #include "lib/core/printable.h"
 #include "lib/core/resources.h"
 #include "lib/core/size_text.h"
+#include "lib/net/free_ports.h"
 #include "lib/os/usable_memory.h"
 
 namespace fanmill::fleet {
@@ -34,7 +35,9 @@ bool IsWorkerOption(const std::string& name) {
                              [&name](const WorkerOption& option) { return name == option.name; });
 }
 
-bool IsNewerOption(const std::string& name) { return name == "--cache" || name == "--cache-size"; }
+bool IsNewerOption(const std::string& name) {
+  return name.starts_with("--cache") || name.starts_with("--serve");
+}
 
 WorkerSettings WorkerSettings::KeptBeside(const WorkerSettings& later) const {
   WorkerSettings kept{later.setup.empty() ? setup : "", options};
@@ -82,12 +85,17 @@ std::set<std::string> WorkerSettings::Tags() const {
   return {resources.tags.begin(), resources.tags.end()};
 }
 
-std::string WorkerSettings::CheckResources() const {
+std::string WorkerSettings::CheckValues() const {
   Resources resources;
   for (const auto& [name, value] : options) {
     std::string error;
     if (name == "--offer") error = resources.AddOffer(value);
     if (name == "--tag") error = resources.AddTags(value);
+    if (name == "--serve-ports") error = CheckPortRange(value);
+    if (name == "--serve" && value != "yes" && value != "no") {
+      error = absl::StrCat("invalid value '", Printable(value, kTypedBytesShown),
+                           "' for --serve (expected yes or no)");
+    }
     if (name == "--memory" && !ParseSize(value).has_value()) {
       error = absl::StrCat("invalid memory size '", Printable(value, kTypedBytesShown),
                            "' (expected a number and a unit, such as 512M or 60G)");

@@ -27,6 +27,9 @@ inline constexpr WorkerOption kWorkerOptions[] = {
      false},
     {"--cache-size", "SIZE", "space on each host for files that no task needs at the moment",
      false},
+    {"--serve", "yes|no", "let the hosts fetch large files from each other's caches (default: yes)",
+     false},
+    {"--serve-ports", "FIRST-LAST", "ports on each host for --serve (default: any)", false},
     {"--tool", "NAME=COMMAND", "let each worker offer the handler NAME, which runs this tool",
      true},
     {"--offer", "NAME=ITEMS",
@@ -68,8 +71,8 @@ struct WorkerSettings {
   WorkerSettings Sorted() const;
   std::vector<std::string> ValuesOf(const std::string& option) const;
   std::set<std::string> Tags() const;
-  // Returns why a worker would refuse the values of --offer, --memory or --tag, or an empty text.
-  std::string CheckResources() const;
+  // Returns why a worker would refuse the values of these options, or an empty text.
+  std::string CheckValues() const;
 
   // A record has lines of a key and a text. An option takes two lines, which have `option_key`.
   void WriteLines(const char* option_key,
