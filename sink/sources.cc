@@ -60,7 +60,8 @@ pb::SourceReply Sources::Continue(Instant now, uint64_t id, File& file,
   Worker& worker = workers_.at(id);
   if (!file.downloads.contains(id)) {
     file.holders.erase(id);
-    file.downloads.emplace(id, Download{worker.endpoint.empty() ? UINT64_MAX : ++last_place_, now});
+    file.downloads.emplace(id,
+                           Download{worker.endpoint.empty() ? UINT64_MAX : ++file.last_place, now});
     ++downloads_, ++sink_readers_;
   }
   Download& download = file.downloads.at(id);
@@ -145,43 +146,46 @@ void Sources::Demote(Instant now, File& file, uint64_t id) {
   workers_.at(id).suspect_until = now + kSuspectFor;
   const auto download = file.downloads.find(id);
   if (download != file.downloads.end())
-    download->second.place = std::max(download->second.place, ++last_place_);
+    download->second.place = std::max(download->second.place, ++file.last_place);
 }
 
-// A worker changes its source only for a cheaper one. Among equals, it takes a whole copy, and then
-// its nearest predecessor, so that the line closes behind a worker that has left.
 void Sources::Choose(const Step& step) {
   Download& download = step.download;
   const uint64_t before = download.source;
   SetSource(download, kSink);
-  if (step.now >= download.tries_sink_until && !IsCutOff(step)) {
-    const uint32_t of_sink = kSinkCost + kReaderCost * (sink_readers_ - 1);
-    // The cost, then 0 for the present source and otherwise a rank, and then the source.
-    std::tuple<uint32_t, uint64_t, uint64_t> best(of_sink, 0, kSink);
-    const auto consider = [&](uint64_t peer, uint64_t rank) {
-      if (const std::optional<uint32_t> cost = CostOf(step, peer))
-        best = std::min(best, {*cost, peer == before ? 0 : rank, peer});
-    };
-    const auto present = step.file.downloads.find(before);
-    if (present == step.file.downloads.end() ? step.file.holders.contains(before)
-                                             : present->second.place < download.place) {
-      consider(before, 0);
-    }
-    if (std::get<0>(best) > 0) {
-      const uint64_t pieces = step.request.pieces();
-      for (const uint64_t holder : step.file.holders) consider(holder, 1);
-      for (const auto& [peer, other] : step.file.downloads) {
-        if (other.place < download.place && other.have + pieces / 4 >= download.have &&
-            other.depth < std::max(pieces, kLineDepthMin)) {
-          consider(peer, 2 + last_place_ - other.place);
-        }
-      }
-    }
-    SetSource(download, std::get<2>(best));
-  }
+  if (step.now >= download.tries_sink_until && !IsCutOff(step))
+    SetSource(download, CheapestSource(step, before));
   const auto source = step.file.downloads.find(download.source);
   download.depth = source != step.file.downloads.end() ? source->second.depth + 1
                                                        : (download.source == kSink ? 0 : 1);
+}
+
+// Among equals, a worker takes a holder unless it is in the line already, and otherwise its nearest
+// predecessor. The line thus closes behind a worker that has left it, and has no needless fork.
+uint64_t Sources::CheapestSource(const Step& step, uint64_t before) const {
+  const File& file = step.file;
+  const Download& download = step.download;
+  // The cost, the distance in the line, and the source.
+  std::tuple<uint32_t, uint64_t, uint64_t> best(kSinkCost + kReaderCost * (sink_readers_ - 1), 0,
+                                                kSink);
+  const auto consider = [&](uint64_t peer, uint64_t distance) {
+    if (const std::optional<uint32_t> cost = CostOf(step, peer))
+      best = std::min(best, {*cost, distance, peer});
+  };
+  const auto present = file.downloads.find(before);
+  const bool is_in_line = present != file.downloads.end() && present->second.place < download.place;
+  if (is_in_line) consider(before, download.place - present->second.place);
+  if (file.holders.contains(before)) consider(before, 0);
+  if (std::get<0>(best) == 0 && std::get<1>(best) <= 1) return before;
+  for (const uint64_t holder : file.holders) consider(holder, is_in_line ? UINT64_MAX : 1);
+  const uint64_t pieces = step.request.pieces();
+  for (const auto& [peer, other] : file.downloads) {
+    if (other.place < download.place && other.have + pieces / 4 >= download.have &&
+        other.depth < std::max(pieces, kLineDepthMin)) {
+      consider(peer, download.place - other.place + (is_in_line ? 0 : 1));
+    }
+  }
+  return std::get<2>(best);
 }
 
 std::optional<uint32_t> Sources::CostOf(const Step& step, uint64_t id) const {

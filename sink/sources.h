@@ -58,6 +58,7 @@ class Sources {
     std::map<uint64_t, Download> downloads;  // by worker
     std::set<uint64_t> holders;
     uint64_t sink_speed = 0;  // the best of these downloads
+    uint64_t last_place = 0;
     bool has_tried_sink = false;
   };
   using Key = std::pair<uint64_t, std::string>;  // the network and the name
@@ -78,6 +79,8 @@ class Sources {
   void Avoid(const Step& step, uint64_t peer);
   void Demote(Instant now, File& file, uint64_t id);
   void Choose(const Step& step);
+  // REQUIRES: the download counts as a reader of the sink, and no longer of `before`.
+  uint64_t CheapestSource(const Step& step, uint64_t before) const;
   // Returns nullopt if the worker must not read from that peer.
   std::optional<uint32_t> CostOf(const Step& step, uint64_t peer) const;
   bool IsCutOff(const Step& step) const;
@@ -97,7 +100,6 @@ class Sources {
   std::deque<std::pair<Key, uint64_t>> copies_;  // of holders, the oldest first
   uint32_t sink_readers_ = 0;
   size_t downloads_ = 0;
-  uint64_t last_place_ = 0;
   Instant next_sweep_{};
 };
 

@@ -78,8 +78,8 @@ TEST(Spread, ASlowHostDelaysTheOthersOnlyBriefly) {
         Spread spread = SimulateSpread(plan);
         EXPECT_LT(spread.LastEnd(), Duration::max());
         spread.ends[slow] = {};
-        // A slow uplink at the start may leave two readers at the sink, or at one peer.
-        EXPECT_LE(spread.LastEnd(), usual * 3 / 2)
+        // The slow host may still take its tenth of another link.
+        EXPECT_LE(spread.LastEnd(), usual * 11 / 10 + Seconds(5))
             << hosts << " hosts, the slow one is " << slow << " with " << up << " and " << down;
       }
     }

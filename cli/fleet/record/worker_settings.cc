@@ -91,7 +91,8 @@ std::string WorkerSettings::CheckValues() const {
     std::string error;
     if (name == "--offer") error = resources.AddOffer(value);
     if (name == "--tag") error = resources.AddTags(value);
-    if (name == "--serve-ports") error = CheckPortRange(value);
+    if (name == "--serve-ports" && !CheckPortRange(value).empty())
+      error = "--serve-ports: " + CheckPortRange(value);
     if (name == "--serve" && value != "yes" && value != "no") {
       error = absl::StrCat("invalid value '", Printable(value, kTypedBytesShown),
                            "' for --serve (expected yes or no)");
