@@ -4,7 +4,8 @@ restarts, workers that come and go, cancelled batches, connections cut in mid-fr
 doubled. Then the faults stop, every batch has to end,
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
 batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
-tasks have to obey. Other batches send and return files, which have to arrive byte by byte.
+tasks have to obey. Other batches send and return files, which have to arrive byte by byte,
+also when the workers pass them to each other.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -238,6 +239,22 @@ class Run:
 
     # ---- what came of it
 
+    async def check_peers(self):
+        """The faults of a short run may keep all peers apart. Then a later batch must use them."""
+        for batch in self.file_batches:
+            if batch.is_read:
+                self.figures["bytes_from_peers"] += await batch.bytes_from_peers(self.cluster)
+        if self.figures["bytes_from_peers"] or self.figures["hung"]:
+            return
+        while len(self.cluster.workers()) < 3:  # Two of them are then on one side of the relay.
+            self.cluster.add_worker()
+        await self.cluster.await_ready(len(self.cluster.workers()))
+        for _ in range(3):
+            await self.see_files_through()
+            if await self.file_batches[-1].bytes_from_peers(self.cluster):
+                return
+        self.wrong.append("no worker got a file from a peer, not even after the faults")
+
     async def judge(self):
         starts = work.Starts(f"{self.folder}/starts")
         verdict = work.Verdict()
@@ -306,6 +323,8 @@ class Run:
                 return
             await self.storm()
             await self.settle()
+            if self.args.keyed:
+                await self.check_peers()
             await self.judge()
             await self.end()
         finally:
@@ -321,7 +340,7 @@ def replay_line(args):
              f"--workers {args.workers}", f"--slots {args.slots}", f"--batch {args.batch}",
              f"--task-max {args.task_max}s"]
     words += ["--no-net"] if not args.net else []
-    words += ["--keyed"] if args.keyed else []
+    words += ["--no-key"] if not args.keyed else []
     words += [f"--for {args.seconds}s"] if args.seconds else [f"--tasks {args.tasks}"]
     return "tests/chaos/chaos.py " + " ".join(words)
 
@@ -332,7 +351,7 @@ def summary(run, args):
     for name in ("tasks", "ok", "failed", "attempts", "begun_again", "ended_again", "lost",
                  "doubled", "wrong_values", "given_up", "outputs_lost", "orphans",
                  "receipts_missing", "hung", "submits_failed", "file_batches", "readers_killed",
-                 "limits_reached", "settled_s"):
+                 "bytes_from_peers", "limits_reached", "settled_s"):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)
@@ -368,7 +387,8 @@ def main():
     parser.add_argument("--task-max", type=seconds_of, default=0.1, help="longest task")
     parser.add_argument("--no-net", dest="net", action="store_false",
                         help="without a proxy between the parts, and its faults")
-    parser.add_argument("--keyed", action="store_true", help="with a cluster key: encrypted")
+    parser.add_argument("--no-key", dest="keyed", action="store_false",
+                        help="without a cluster key, and thus without encryption and peers")
     parser.add_argument("--bin", default=ROOT + "/build/bin", type=os.path.abspath)
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--keep", action="store_true", help="keep state and logs in any case")

@@ -1,6 +1,9 @@
 """A batch whose tasks get files and return files. Every returned file must have its exact bytes,
-and a reader that is killed must not leave a partial file under its final name."""
+and a reader that is killed must not leave a partial file under its final name. All tasks of a
+batch also read one large file, which workers with a key pass to each other."""
 import asyncio
+import hashlib
+import json
 import os
 import random
 import shutil
@@ -9,10 +12,12 @@ import work
 
 TASKS = 8
 SIZES = (0, 200, 3000, 300_000, 2_500_000)  # inline, one piece, two pieces, and with an index
+LARGE_BYTES = 5_000_000
 SCRIPT = """#!/bin/sh
 trap 'exit 0' TERM
 sleep 0.1
 cat common "$1" > "$1.out"
+sha256sum < large
 """
 
 
@@ -24,6 +29,8 @@ class Batch:
         self.name, self.folder = f"files-{number}", f"{folder}/files-{number}"
         self.common = random.Random(seed).randbytes(1000)
         self.inputs = {f"in{task}": self._bytes() for task in range(1, TASKS + 1)}
+        self.large = self.rng.randbytes(LARGE_BYTES)
+        self.output = hashlib.sha256(self.large).hexdigest() + "  -\n"
         self.id = None
         self.ended = self.is_read = False
         self.readers_killed = 0
@@ -38,13 +45,16 @@ class Batch:
         """Returns an error, or "". The originals go at once, so that workers need the store."""
         source = self.folder + "/source"
         os.makedirs(source)
-        for name, data in {**self.inputs, "common": self.common, "job": SCRIPT.encode()}.items():
+        common = {"common": self.common, "large": self.large, "job": SCRIPT.encode()}
+        self.large = None
+        for name, data in {**self.inputs, **common}.items():
             with open(f"{source}/{name}", "wb") as file:
                 file.write(data)
         os.chmod(source + "/job", 0o755)
         code, out, said = await cluster.fanmill(
-            "submit", "--hold", "--name", self.name, "--send", "common", "--send", "{}", "--return",
-            "{}.out", "./job", "{}", ":::", *self.inputs, cwd=source, timeout=300)
+            "submit", "--hold", "--name", self.name, "--send", "common", "--send", "large",
+            "--send", "{}", "--return", "{}.out", "./job", "{}", ":::", *self.inputs, cwd=source,
+            timeout=300)
         shutil.rmtree(source)
         if code != 0:
             return f"{code} {said.strip()}"
@@ -78,6 +88,12 @@ class Batch:
                 return [f"{self.name}: {text}" for text in wrong]
             await asyncio.sleep(0.05)
 
+    async def bytes_from_peers(self, cluster):
+        """The report lacks the bytes of a worker that has died before it sent its account."""
+        code, out, _ = await cluster.fanmill("report", "--json", str(self.id))
+        workers = json.loads(out)["per_worker"] if code == 0 else []
+        return sum(worker.get("file_bytes", {}).get("from_peers", 0) for worker in workers)
+
     def _wrong_files(self, target):
         wrong = []
         for name, data in self.inputs.items():
@@ -90,6 +106,8 @@ class Batch:
     def _wrong_end(self, target, rows):
         """A task is lost if its worker has died under it several times."""
         wrong = [f"a task ended as {row}" for row in rows if row["status"] not in ("ok", "lost")]
+        wrong += [f"a task read other bytes in its large file: {row}" for row in rows
+                  if row["status"] == "ok" and row.get("stdout") != self.output]
         if sorted(row["task"] for row in rows) != list(range(1, TASKS + 1)):
             wrong.append(f"its results are {rows}")
         expected = sorted(f"in{row['task']}.out" for row in rows if row["status"] == "ok")
