@@ -55,6 +55,7 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
     """Returns at the end of the tasks, or after an answer if `is_over` returns True."""
     encode, decode = codec_named(codec)
     write = os.write
+    answer: Any
     write(target, b"\n%b\n" % ready)  # the program may have begun a line
     # The worker stops a tool that closes a pipe long before its exit.
     with open(source, "rb", _READ_BYTES, closefd=False) as tasks:
@@ -68,29 +69,36 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
                 return  # the worker has died
             try:
                 result = function(decode(value))
-                if type(result) is not Parts:
-                    result = encode(result)
-                if type(result) is Parts or len(result) > _COPIED_BYTES_MAX:
-                    parts = _large_answer(words[1], result if type(result) is Parts else [result])
+                if type(result) is not Parts and len(result := encode(result)) <= _COPIED_BYTES_MAX:
+                    answer = b"ok %b %d\n%b" % (words[1], len(result), result)
                 else:
-                    parts = (b"ok %b %d\n%b" % (words[1], len(result), result),)
+                    answer = _large_answer(words[1], result)
             except Exception as error:
-                parts = (_failure(words[1], error),)
-            for part in parts:
-                while (written := write(target, part)) < len(part):
-                    part = memoryview(part)[written:]
+                answer = _failure(words[1], error)
+            if type(answer) is Parts:
+                _write_parts(target, answer)
+            else:
+                while (written := write(target, answer)) < len(answer):
+                    answer = answer[written:]
             if is_over and is_over():
                 return
 
 
-def _large_answer(task: bytes, parts: list[Any]) -> tuple[Any, ...]:
-    """Returns the bytes for each write."""
+def _large_answer(task: bytes, result: Parts | bytes) -> Any:
+    """Returns Parts, or bytes for a single write."""
+    parts = result if type(result) is Parts else [result]
     size = sum(map(len, parts))
     if size > LARGE_VALUE_BYTES_MAX:  # the worker knows the limit of the batch
         raise Failed(f"the result has {size} bytes; the limit is 1 GiB. Put it into a file and "
                      "return the file's name")
-    answer = b"ok %b %d\n" % (task, size), *parts
-    return answer if size > _COPIED_BYTES_MAX else (b"".join(answer),)
+    answer = Parts([b"ok %b %d\n" % (task, size), *parts])
+    return answer if size > _COPIED_BYTES_MAX else b"".join(answer)
+
+
+def _write_parts(target: int, parts: Parts) -> None:
+    for part in map(memoryview, parts):
+        while part:
+            part = part[os.write(target, part):]
 
 
 def _failure(task: bytes, error: Exception) -> bytes:
