@@ -204,6 +204,7 @@ absl::Status RowStore::Write(uint64_t sequence, uint32_t batch, bool is_frame,
   if (bytes.size() <= kRowInlineBytesMax) return statements_[kWrite].Bind(5, bytes).Run();
   const absl::StatusOr<SegmentSpan> span = segments_.Append(bytes);
   if (!span.ok()) return span.status();
+  if (durability_ == Durability::kFull) segments_.BeginSync(*span);
   absl::Status written = statements_[kWriteLarge]
                              .Bind(1, sequence)
                              .Bind(2, span->segment)

@@ -125,6 +125,16 @@ absl::StatusOr<SegmentSpan> Segments::Append(std::string_view bytes) {
   return span;
 }
 
+// Without a flag to wait, the call leaves any error to the next fdatasync. See sync_file_range(2).
+void Segments::BeginSync(const SegmentSpan& span) const {
+  constexpr uint64_t kStepBytes = 1 << 20;
+  const uint64_t first = span.offset / kStepBytes * kStepBytes;
+  const uint64_t end = (span.offset + span.size) / kStepBytes * kStepBytes;
+  if (end == first) return;
+  (void)sync_file_range(segments_.at(span.segment).file.get(), static_cast<off_t>(first),
+                        static_cast<off_t>(end - first), SYNC_FILE_RANGE_WRITE);
+}
+
 absl::Status Segments::Sync() {
   for (auto& [number, segment] : segments_) {
     if (!std::exchange(segment.unsynced, false)) continue;
@@ -145,7 +155,16 @@ absl::Status Segments::Sync() {
 
 void Segments::Settle() {
   appended_.clear();
+  std::vector<SegmentSpan> joined;  // One large hole costs far less than many small ones.
   for (const SegmentSpan& span : std::exchange(dropped_, {})) {
+    if (!joined.empty() && joined.back().segment == span.segment &&
+        joined.back().offset + joined.back().size == span.offset) {
+      joined.back().size += span.size;
+    } else {
+      joined.push_back(span);
+    }
+  }
+  for (const SegmentSpan& span : joined) {
     Segment& segment = segments_[span.segment];
     segment.live -= span.size;
     if (segment.live > 0) {

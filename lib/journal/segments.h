@@ -41,6 +41,8 @@ class Segments {
 
   // kResourceExhausted: the disk is full. kUnavailable: it fails. Nothing was appended.
   absl::StatusOr<SegmentSpan> Append(std::string_view bytes);
+  // Lets the disk write while further bytes are appended, so that Sync has less to wait for.
+  void BeginSync(const SegmentSpan& span) const;
   // All that was appended survives a crash of the machine. Not to be tried again after an error:
   // what was written may be gone.
   absl::Status Sync();

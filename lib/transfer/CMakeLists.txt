@@ -2,7 +2,7 @@
 add_library(fanmill_transfer STATIC download.cc fetch_files.cc listing.cc parcel.cc partial_file.cc pieces.cc
             store_link.cc target_folder.cc upload.cc)
 target_link_libraries(fanmill_transfer PUBLIC fanmill_files fanmill_net fanmill_os
-                      PRIVATE fanmill_nettle fanmill_zstd)
+                      PRIVATE fanmill_crc32c fanmill_nettle fanmill_zstd)
 
 # The client library has no --pipe-part.
 add_library(fanmill_part_file STATIC part_file.cc)

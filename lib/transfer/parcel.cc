@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <deque>
-#include <functional>
 #include <future>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/journal/crc32c.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/transfer/pieces.h"
@@ -26,13 +26,11 @@ constexpr size_t kStripesAtOnceMax = 4;
 // A part of a file that one thread has hashed.
 struct Stripe {
   std::string names;
-  std::vector<size_t> sums;
+  std::vector<uint32_t> sums;
   std::string last_piece;
   uint64_t bytes = 0;
   std::optional<int> error;  // 0: the file has become shorter
 };
-
-size_t QuickSum(std::string_view piece) { return std::hash<std::string_view>()(piece); }
 
 Stripe HashStripe(int fd, uint64_t file_size, uint64_t first) {
   Stripe stripe;
@@ -41,7 +39,7 @@ Stripe HashStripe(int fd, uint64_t file_size, uint64_t first) {
     stripe.last_piece.resize(PieceSize(file_size, piece));
     if (!ReadAllAt(fd, stripe.last_piece, piece * kPieceBytesMax)) stripe.error = errno;
     stripe.names += Sha256(stripe.last_piece);
-    stripe.sums.push_back(QuickSum(stripe.last_piece));
+    stripe.sums.push_back(Crc32c(stripe.last_piece));
     stripe.bytes += stripe.last_piece.size();
   }
   return stripe;
@@ -163,7 +161,7 @@ absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece) 
   std::string bytes(PieceSize(item.size, piece), '\0');
   if (file.get() >= 0 && ReadAllAt(file.get(), bytes, piece * kPieceBytesMax) &&
       (item.sums.empty() ? Sha256(bytes) == PieceName(item.names, piece)
-                         : QuickSum(bytes) == item.sums[piece])) {
+                         : Crc32c(bytes) == item.sums[piece])) {
     return bytes;
   }
   return absl::AbortedError(absl::StrCat(PathText(item.path),

@@ -23,8 +23,8 @@ class Parcel {
     std::string names;  // of its pieces, side by side
     std::string path;   // empty: the text has its bytes
     std::string text;
-    // A quick checksum of each piece, which shows a later change of the file; empty: the names do.
-    std::vector<size_t> sums = {};
+    // The CRC32C of each piece, which shows a later change of the file; empty: the names do.
+    std::vector<uint32_t> sums = {};
   };
 
   pb::Content AddBytes(std::string bytes);

@@ -21,6 +21,17 @@ TEST(Crc32c, IsThatOfTheStandard) {  // RFC 3720, B.4
   EXPECT_EQ(Crc32c("456789", Crc32c("123")), Crc32c("123456789"));
 }
 
+TEST(Crc32c, IsTheSameForALongInputAsForItsShortParts) {
+  std::string bytes;
+  uint32_t sum = 0;
+  for (int i = 0; bytes.size() < 80'000; ++i) {
+    const std::string part(1021, static_cast<char>(i * 37));
+    bytes += part;
+    sum = Crc32c(part, sum);
+    ASSERT_EQ(Crc32c(bytes), sum) << bytes.size();
+  }
+}
+
 TEST(DurableJournal, GivesBackAfterARestartWhatWasDurable) {
   const TempDir dir;
   {
