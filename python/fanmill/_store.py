@@ -50,6 +50,10 @@ class Reference:
     unsent: Parcel | None = dataclasses.field(default=None, compare=False, repr=False)
 
 
+class ReadOnly(Reference):
+    """No task writes to its file, so the slots of a host may share one copy (R184)."""
+
+
 Data = Union[bytes, bytearray, memoryview, str, "os.PathLike[str]"]  # a str is a path
 Files = Mapping[str, Union[Data, Reference]]
 
@@ -111,6 +115,7 @@ class Parcel:
                 self.size += data.unsent.size
             listed.files.add(
                 path=path, is_folder=type(data) is EmptyFolder,
+                mode=stat.S_IRUSR if isinstance(data, ReadOnly) else 0,
                 content=pb.Content(size=data.size, name=data.name)
                 if isinstance(data, Reference) else self.add(data),
                 is_executable=isinstance(data, (str, os.PathLike)) and bool(

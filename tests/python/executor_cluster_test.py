@@ -41,6 +41,24 @@ class Workers(SharedTest):
         self.addCleanup(sys.modules.pop, "own")
         return home, importlib.import_module("own")
 
+    def test_slots_map_one_file_of_a_shared_array_and_cannot_change_it(self):  # R184
+        def spoil(array):
+            with open("/proc/self/maps") as maps:
+                inodes = {line.split()[4] for line in maps if "/cache/work/" in line}
+            total = int(array.sum())
+            with contextlib.suppress(ValueError):  # it may be read-only
+                array[:] = 0
+            return inodes, total
+
+        pool = self.executor()
+        array = numpy.arange(1_200_000)
+        shared = pool.share(array)
+        answers = [pool.submit(spoil, shared).result() for _ in range(3)]
+        entries = {str(path.stat().st_ino) for path in self.folder.glob("cache/files/*")}
+        for inodes, total in answers:
+            self.assertEqual(total, array.sum())
+            self.assertTrue(inodes and inodes <= entries, (inodes, entries))
+
     def test_needs_none_of_the_files_of_the_client(self):
         home, own = self.write_package()
         hidden = [home, self.folder / "tmp", rig.BUILD / "python", rig.ROOT / "python",

@@ -31,7 +31,8 @@ struct Source {
   pb::FileEntry entry;
   Kind kind = Kind::kInEntry;
   std::string path = {};
-  Stamp stamp = {};  // of `path`, when it had the right bytes
+  Stamp stamp = {};            // of `path`, when it had the right bytes
+  bool may_be_linked = false;  // No task writes to it, so it needs no copy. R184
 };
 
 // The cache keeps the files of `sources` as long as this exists.

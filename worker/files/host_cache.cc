@@ -102,6 +102,7 @@ absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source)
   const std::string entry = JoinPath(folder_, key);
   source.kind = Source::Kind::kCached;
   source.path = JoinPath(request.pins.path(), key);
+  source.may_be_linked = request.errand.spec.drops_values() && source.entry.mode() == S_IRUSR;
   const bool is_new_pin = link(entry.c_str(), source.path.c_str()) == 0;
   if (const int error = errno; !is_new_pin && access(source.path.c_str(), F_OK) != 0) {
     if (error == ENOENT && access(request.pins.path().c_str(), F_OK) == 0) return false;

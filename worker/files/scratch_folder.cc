@@ -152,6 +152,10 @@ absl::Status ScratchFolder::Place(const Source& source, bool is_own, const Trans
                                                "directory with --cache DIR or $FANMILL_CACHE"));
   }
   const std::string to = JoinPath(path(), entry.path());
+  if (is_own && source.may_be_linked && link(source.path.c_str(), to.c_str()) == 0) {
+    copies_.emplace(entry.path(), SentCopy{.entry = entry, .is_own = true});
+    return absl::OkStatus();
+  }
   std::optional<SentCopy> spare = TakeSpare(entry, to);
   SentCopy copy = spare.value_or(SentCopy{entry});
   copy.is_own = is_own;

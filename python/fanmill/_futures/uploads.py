@@ -9,7 +9,7 @@ from typing import Iterable
 
 from .. import fanmill_pb2 as pb
 from .._pieces import OwnFile
-from .._store import NoRoom, Parcel, Reference, Store
+from .._store import NoRoom, Parcel, ReadOnly, Reference, Store
 from .values.blobs import Blob
 
 
@@ -96,4 +96,5 @@ class Uploads:
 
     def _reference_of(self, blob: Blob) -> Reference:
         reference = self._references[blob]
-        return Reference(reference.size, reference.name) if blob.name in self._whole else reference
+        unsent = None if blob.name in self._whole else reference.unsent
+        return ReadOnly(reference.size, reference.name, unsent)
