@@ -23,6 +23,7 @@
 #include "lib/core/task_set.h"
 #include "lib/core/wire.h"
 #include "lib/net/keys.h"
+#include "lib/net/listener.h"
 #include "lib/os/file.h"
 #include "tests/cluster/local_cluster.h"
 #include "tests/cluster/open_ports.h"
@@ -51,12 +52,17 @@ std::string Noise(Random& random, size_t bytes) {
   return noise;
 }
 
-FileDescriptor ConnectTcp(uint16_t port) {
+// A worker listens at the address from which it reaches the controller.
+std::string HostOfPort(uint16_t port) {
+  return ListenerOwner({OwnLoopback(), port, ""}).has_value() ? OwnLoopback() : "127.0.0.1";
+}
+
+FileDescriptor ConnectTcp(const std::string& host, uint16_t port) {
   FileDescriptor fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address = {};
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
-  inet_pton(AF_INET, OwnLoopback().c_str(), &address.sin_addr);
+  inet_pton(AF_INET, host.c_str(), &address.sin_addr);
   EXPECT_EQ(connect(fd.get(), reinterpret_cast<sockaddr*>(&address), sizeof address), 0) << port;
   return fd;
 }
@@ -68,15 +74,16 @@ void SendBytes(const FileDescriptor& fd, const std::string& bytes) {
 
 // One who knows no ZMTP, or not enough of it, on one port.
 void WriteNoise(Random& random, uint16_t port, std::vector<FileDescriptor>& open) {
+  const std::string host = HostOfPort(port);
   const std::string large("\x02\x7f\xff\xff\xff\xff\xff\xff\xff", 9);  // a frame of 2^63 bytes
   for (const std::string& bytes :
        {Noise(random, kNoiseBytes), std::string("GET / HTTP/1.1\r\n\r\n"),
         Greeting() + Noise(random, kNoiseBytes), Greeting() + large, std::string()}) {
-    open.push_back(ConnectTcp(port));
+    open.push_back(ConnectTcp(host, port));
     SendBytes(open.back(), bytes);
   }
-  SendBytes(ConnectTcp(port), Greeting().substr(0, 32));  // half of it, and closed
-  SendBytes(ConnectTcp(port), Greeting());
+  SendBytes(ConnectTcp(host, port), Greeting().substr(0, 32));  // half of it, and closed
+  SendBytes(ConnectTcp(host, port), Greeting());
 }
 
 // Who speaks ZMTP well and nothing else: every type of socket, right and wrong ones alike, with
@@ -85,12 +92,13 @@ class Strangers {
  public:
   void Visit(Random& random, uint16_t port) {
     using enum zmq::socket_type;
+    const std::string host = HostOfPort(port);
     for (const zmq::socket_type type :
          {push, pull, dealer, router, req, rep, pub, sub, pair, xpub, xsub}) {
       zmq::socket_t& socket = sockets_.emplace_back(context_, type);
       socket.set(zmq::sockopt::linger, 0);
       if (type == sub) socket.set(zmq::sockopt::subscribe, "");
-      socket.connect(absl::StrCat("tcp://", OwnLoopback(), ":", port));
+      socket.connect(absl::StrCat("tcp://", host, ":", port));
       if (type == pull || type == sub || type == router || type == rep) continue;  // cannot begin
       for (int i = 0; i < kFramesEach; ++i) {
         const std::string frame = Noise(random, 1 + random.Uniform(2000));
@@ -109,10 +117,10 @@ class Strangers {
   std::vector<zmq::socket_t> sockets_;
 };
 
-void ThrowGarbageAt(LocalCluster& cluster) {
+void ThrowGarbageAt(LocalCluster& cluster, size_t file_ports) {
   const std::map<uint16_t, pid_t> ports = OpenPorts(cluster.Processes());
-  // Control and signal; acks, lease, intake and two lanes; results and facts.
-  ASSERT_EQ(ports.size(), 9u);
+  // Control and signal; acks, lease, intake and two lanes; results and facts; the workers' files.
+  ASSERT_EQ(ports.size(), 9 + file_ports);
 
   std::string values;
   for (int i = 1; i <= kTasksAmongGarbage; ++i) absl::StrAppend(&values, i, "\n");
@@ -157,7 +165,7 @@ void ThrowGarbageAt(LocalCluster& cluster) {
 TEST(Garbage, OnEveryOpenPortHurtsNoTask) {
   LocalCluster cluster({.workers = 2, .slots = 2});
   cluster.StartAll();
-  ThrowGarbageAt(cluster);
+  ThrowGarbageAt(cluster, 0);
 }
 
 TEST(Garbage, OnEveryOpenPortHurtsNoTaskWhereThereIsAKey) {
@@ -166,7 +174,7 @@ TEST(Garbage, OnEveryOpenPortHurtsNoTaskWhereThereIsAKey) {
   {
     LocalCluster cluster({.workers = 2, .slots = 2, .key = key});
     cluster.StartAll();
-    ThrowGarbageAt(cluster);
+    ThrowGarbageAt(cluster, 2);
   }
   std::filesystem::remove(key);
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Hosts pass files to each other. Workers with different caches stand for the hosts."""
+"""Hosts pass files to each other. Workers with different caches stand for the hosts.
+R210, R211, R212"""
 import contextlib
 import hashlib
 import json

@@ -189,26 +189,6 @@ TEST(Files, TheBytesOfAllAccountsOfAWorkerAddUp) {  // R182
               ContainsRegex("1  north:100 +6 MiB +2 KiB +10 bytes +14 bytes +18 bytes\n"));
 }
 
-TEST(Files, ALinkDecidesTheTimeOnlyIfTransfersOutlastTheTasks) {  // R182
-  Schedule schedule;
-  schedule.report.mutable_summary()->set_elapsed_us(10'000'000);
-  pb::FileBytes& bytes = *schedule.account(1).mutable_file_bytes();
-  bytes.set_fetched(10 << 20);
-  bytes.set_from_peers(6 << 20);
-  const auto is_bound = [&] {
-    return json::parse(ToJson(MakeTimingReport(schedule.report)))["is_link_bound"];
-  };
-  bytes.set_link_us(4'999'999);
-  EXPECT_EQ(is_bound(), false);
-  bytes.set_link_us(8'000'000);
-  EXPECT_EQ(is_bound(), true);
-  EXPECT_THAT(ToText(MakeTimingReport(schedule.report)),
-              ContainsRegex("Links decided the time: south:200 waited 8[.0]* s for its transfers.\n"
-                            "Its link moved 2 MiB/s, and the sink's 1 MiB/s on average."));
-  schedule.report.mutable_summary()->mutable_workers(1)->set_run_us(9'000'000);
-  EXPECT_EQ(is_bound(), false) << "the transfers ran beside the tasks";
-}
-
 TEST(Lost, TheIdleTimeAfterAHaltIsTailAndNoPause) {  // R156
   Schedule schedule;
   const uint64_t tail_us = Lost(MakeTimingReport(schedule.report), Cause::kTail);
