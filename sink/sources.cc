@@ -16,7 +16,7 @@ constexpr Duration kSuspectFor = Seconds(60);
 constexpr Duration kFailureMemory = Seconds(600);
 constexpr size_t kFailuresMax = 16;  // that one worker remembers
 constexpr int kFailuresInRowMax = 2;
-constexpr uint64_t kSlowFactor = 4;
+constexpr uint64_t kSlowFactor = 2;
 // Each peer delays the pieces by one, so a line that is as deep as the file has pieces takes twice
 // the time. Then it branches.
 constexpr uint64_t kLineDepthMin = 16;
@@ -106,7 +106,7 @@ void Sources::JudgeSpeed(const Step& step) {
     download.tries_sink_until = {};
     if (!IsBesideSink(step.worker)) file.sink_speed = std::max(file.sink_speed, speed);
   }
-  if (speed >= file.sink_speed / kSlowFactor) {
+  if (speed >= file.sink_speed / kSlowFactor / ReadersOf(download.source)) {
     download.slow_links = 0;
     if (download.source != kSink) workers_.at(download.source).suspect_until = {};
   } else if (download.slow_links == 0 && download.source != kSink) {

@@ -28,7 +28,7 @@ void CheckPeers(const Examined& examined, Findings& findings) {
       const auto peer = by_port.find(trial.endpoint());
       if (peer != by_port.end() && peer->second->IsSilent()) continue;  // Another check names it.
       ++trials;
-      const std::string host = peer == by_port.end() ? "a host" : peer->second->host;
+      const std::string host = peer == by_port.end() ? "the host" : peer->second->host;
       if (!trial.error().empty())
         failures[{host + " at " + trial.endpoint(), trial.error()}].insert(part.host);
     }
@@ -47,9 +47,10 @@ void CheckPeers(const Examined& examined, Findings& findings) {
         "peers",
         "there are more: " + CountText(failures.size() - kUnreachedHostsShownMax, "further port"));
   }
-  findings.Remark("peers",
-                  "large files therefore come from the sink, once for each host. To let the hosts "
-                  "pass them on, open some ports between them, and name those with --serve-ports");
+  findings.Remark(
+      "peers",
+      "these hosts get large files from others or from the sink, which may take longer. "
+      "To cure that, open some ports between them, and name those with --serve-ports");
 }
 
 }  // namespace fanmill::cli

@@ -15,7 +15,7 @@ inline constexpr uint64_t kSharedBytesMin = 1 << 20;
 // A peer has this time for its first reply, and at least kPeerSilenceMin for each later one.
 inline constexpr Duration kPeerPatience = Millis(750);
 inline constexpr Duration kPeerSilenceMin = Seconds(1);
-// A worker that has files to serve sends a request to the sink at least so often.
+// A worker that has files to serve reports to the sink about so often, with a heartbeat.
 inline constexpr Duration kHolderReportsEvery = Seconds(5);
 
 // A StoreRequest needs a batch, although those for sources and peers concern none.

@@ -163,7 +163,7 @@ std::string FileRows(const TimingReport& report) {  // R182
     add_row(number, name, size(bytes.fetched()), size(bytes.cached()), size(bytes.in_place()),
             size(bytes.returned()), size(bytes.from_peers()));
   };
-  add_row("worker", "name", "fetched", "cached", "in place", "returned", "from peers");
+  add_row("worker", "name", "fetched", "cached", "in place", "returned", "via peers");
   for (size_t i = 0; i < std::min(report.per_worker.size(), kWorkerLinesMax); ++i) {
     const WorkerTiming& worker = report.per_worker[i];
     add_bytes(absl::StrCat(worker.number), Printable(worker.name, 17), worker.file_bytes,
@@ -199,13 +199,13 @@ std::string LinkSentence(const TimingReport& report) {
   const pb::FileBytes& own = worker.file_bytes;
   const pb::FileBytes& all = report.file_bytes;
   const auto rate = [](uint64_t bytes, uint64_t us) {
-    return SizeText(static_cast<uint64_t>(static_cast<double>(bytes) / InSeconds(us))) + "/s";
+    return absl::StrFormat("%.1f MB/s", static_cast<double>(bytes) / static_cast<double>(us));
   };
   const uint64_t link_us = std::min(own.link_us(), report.elapsed_us);
   return absl::StrCat("Links decided the time: ", Printable(worker.name, 17), " waited ",
-                      Short(link_us), " for its transfers.\nIts link moved ",
+                      Short(link_us), " for its transfers.\nIt moved files at ",
                       rate(own.fetched() + own.from_peers() + own.returned(), link_us),
-                      ", and the sink's ", rate(all.fetched() + all.returned(), report.elapsed_us),
+                      ", and the sink at ", rate(all.fetched() + all.returned(), report.elapsed_us),
                       " on average.");
 }
 

@@ -31,7 +31,7 @@ TEST(Links, DecideTheTimeOnlyIfTransfersOutlastTheTasks) {
   EXPECT_THAT(
       ToText(MakeTimingReport(report)),
       testing::ContainsRegex("Links decided the time: south waited 8[.0]* s for its transfers.\n"
-                             "Its link moved 2 MiB/s, and the sink's 1 MiB/s on average."));
+                             "It moved files at 2.1 MB/s, and the sink at 1.0 MB/s on average."));
   tasks.set_run_us(9'000'000);
   EXPECT_FALSE(is_bound()) << "the transfers ran beside the tasks";
   worker.mutable_account()->set_transferring_us(10'000'000);

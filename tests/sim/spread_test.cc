@@ -86,6 +86,14 @@ TEST(Spread, ASlowHostDelaysTheOthersOnlyBriefly) {
   }
 }
 
+TEST(Spread, AFirstHostWithAThirdOfTheSpeedGoesToTheEnd) {
+  SpreadPlan plan = PlanOf(5, 400);
+  plan.hosts[0] = {.up = 0.3, .down = 0.3};
+  Spread spread = SimulateSpread(plan);
+  spread.ends[0] = {};
+  EXPECT_LE(Over(spread.LastEnd(), PlanOf(5, 400)), 1.5);
+}
+
 TEST(Spread, ARestartOfTheSinkKeepsTheLine) {
   SpreadPlan plan = PlanOf(12, 200);
   plan.sink_restarts = Seconds(3);

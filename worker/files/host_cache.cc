@@ -27,6 +27,7 @@ constexpr uint64_t kDefaultCacheBytesMax = uint64_t{50} << 30;
 constexpr size_t kFetchedAtOnceMax = 32;  // Each has two descriptors.
 constexpr size_t kCheckedMax = 4 * kFilesPerListMax;
 constexpr Duration kAwaitOtherFetch = Millis(5);
+constexpr uint64_t kPackingOfLinkMax = 8;  // Above it, the processors decide a download's time.
 constexpr uint64_t kEntriesMax = 4 * kFilesPerListMax;
 
 std::string KeyOf(const pb::Content& content) {
@@ -168,16 +169,23 @@ absl::Status HostCache::Download(const Request& request, std::vector<Fetch>& fet
     if (!fetch.file->is_sparse()) dense_bytes += fetch.file->content().size();
   }
   if (dense_bytes > FreeBytesAt(folder_)) return root_.Error(ENOSPC);
+  Instant began = Now();  // It moves on by the time of the disk, which is not that of the link.
   const auto write = [&](size_t file, std::string_view piece, bool is_from_peer) {
     Fetch& fetch = fetches[file];
     if (is_from_peer) fetch.peer_bytes += piece.size();
-    return AppendBytes(fetch.partial->fd(), piece, fetch.file->is_sparse()) ? absl::OkStatus()
-                                                                            : root_.Error(errno);
+    const Instant before = Now();
+    if (!AppendBytes(fetch.partial->fd(), piece, fetch.file->is_sparse()))
+      return root_.Error(errno);
+    began += Now() - before;
+    return absl::OkStatus();
   };
-  const Instant began = Now();
-  absl::Status got =
-      request.peers.Download(request.errand.batch, wanted, request.errand.watch, write);
-  request.errand.AddLinkTime(bytes, Now() - began);
+  uint64_t packed = 0;
+  const TransferWatch watch = [&](const TransferNews& news) {
+    packed += news.packed;
+    return request.errand.watch(news);
+  };
+  absl::Status got = request.peers.Download(request.errand.batch, wanted, watch, write);
+  if (packed >= bytes / kPackingOfLinkMax) request.errand.AddLinkTime(packed, Now() - began);
   if (!got.ok()) return got;
   for (const auto& [file, key, partial, peer_bytes] : fetches) {
     const std::string path = JoinPath(folder_, partial->name());

@@ -46,6 +46,7 @@ absl::StatusOr<std::optional<std::string>> PeerReader::Next() {
   }
   if (reply->pieces().empty()) return absl::NotFoundError("no longer has the file");
   const PieceList::Piece piece = pieces_[next_++];
+  packed_bytes_ = reply->pieces(0).bytes().size();
   auto bytes = UnpackPiece(std::move(*reply->mutable_pieces(0)), piece.name, piece.size);
   asked_.erase(asked_.begin());
   if (!bytes.has_value()) return absl::DataLossError("has sent wrong bytes");

@@ -27,6 +27,8 @@ class PeerReader {
   // Returns the next piece, or nullopt after a short wait. Errors: kNotFound if the peer lacks the
   // piece, and otherwise the peer has failed. REQUIRES: a piece is left.
   absl::StatusOr<std::optional<std::string>> Next();
+  // Returns the size on the link of the piece that Next has returned last.
+  uint64_t packed_bytes() const { return packed_bytes_; }
 
  private:
   struct Asked {
@@ -43,6 +45,7 @@ class PeerReader {
   LinkSpeed& speed_;
   uint64_t next_;                    // The caller has all pieces before this one.
   std::map<uint64_t, Asked> asked_;  // by piece, which is also the number of the request
+  uint64_t packed_bytes_ = 0;
   Window window_;
   Instant heard_;
   Instant last_piece_{};

@@ -81,7 +81,7 @@ absl::Status SharedDownload::ReadFromPeer(const PieceList& pieces, Write write) 
       if (absl::Status written = write(pieces[request_.have()], *piece, true); !written.ok())
         return written;
       request_.set_have(request_.have() + 1);
-      news.moved = piece->size();
+      news = {.moved = piece->size(), .packed = reader.packed_bytes()};
     }
     if (absl::Status goes_on = means_.watch(news); !goes_on.ok()) return goes_on;
   }
