@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 #include "lib/files/sharing.h"
 
 namespace fanmill {
@@ -17,6 +18,7 @@ constexpr Duration kFailureMemory = Seconds(600);
 constexpr size_t kFailuresMax = 16;  // that one worker remembers
 constexpr int kFailuresInRowMax = 2;
 constexpr uint64_t kSlowFactor = 2;
+constexpr uint64_t kWorthAChangeSeconds = 2;  // A download that ends sooner keeps a slow link.
 // Each peer delays the pieces by one, so a line that is as deep as the file has pieces takes twice
 // the time. Then it branches.
 constexpr uint64_t kLineDepthMin = 16;
@@ -37,7 +39,7 @@ pb::SourceReply Sources::Ask(Instant now, uint64_t id, const pb::SourceRequest& 
   Worker& worker = workers_[id];
   worker.endpoint = request.port().endpoint();
   worker.heard = now;
-  worker.alive_until = now + kMissedReportsMax * kHolderReportsEvery;
+  worker.late_at = worker.alive_until = now + kMissedReportsMax * kHolderReportsEvery;
   if (request.name().empty()) return {};
   const Key key(request.port().network(), request.name());
   File& file = files_[key];
@@ -78,7 +80,8 @@ pb::SourceReply Sources::Continue(Instant now, uint64_t id, File& file,
 
   const Duration every =
       std::max(kReportEveryMin, static_cast<int64_t>(downloads_) * kReportPausePerDownload);
-  worker.alive_until = download.stale_at = now + kMissedReportsMax * every;
+  worker.late_at = now + kMissedReportsMax * every;
+  download.stale_at = worker.alive_until = std::max(worker.alive_until, worker.late_at);
   pb::SourceReply reply;
   reply.set_source(download.source);
   if (download.source != kSink) reply.set_endpoint(workers_.at(download.source).endpoint);
@@ -106,6 +109,8 @@ void Sources::JudgeSpeed(const Step& step) {
     download.tries_sink_until = {};
     if (!IsBesideSink(step.worker)) file.sink_speed = std::max(file.sink_speed, speed);
   }
+  const uint64_t left_bytes = (step.request.pieces() - download.have) * kPieceBytesMax;
+  if (left_bytes / speed < kWorthAChangeSeconds) return;
   if (speed >= file.sink_speed / kSlowFactor / ReadersOf(download.source)) {
     download.slow_links = 0;
     if (download.source != kSink) workers_.at(download.source).suspect_until = {};
@@ -194,7 +199,8 @@ std::optional<uint32_t> Sources::CostOf(const Step& step, uint64_t id) const {
   const Worker& peer = found->second;
   if (step.now >= peer.alive_until || peer.readers >= kReadersMax || peer.endpoint.empty())
     return std::nullopt;
-  return kReaderCost * peer.readers + (step.now < peer.suspect_until ? kSuspectCost : 0);
+  const bool is_suspect = step.now < peer.suspect_until || step.now >= peer.late_at;
+  return kReaderCost * peer.readers + (is_suspect ? kSuspectCost : 0);
 }
 
 // Returns true if the worker seems to reach no peer. A peer that has died since proves nothing.
@@ -202,7 +208,7 @@ bool Sources::IsCutOff(const Step& step) const {
   return std::ranges::count_if(step.worker.failures, [&](const auto& failure) {
            const auto peer = workers_.find(failure.first);
            return failure.second >= step.worker.served_at && peer != workers_.end() &&
-                  (peer->second.heard > failure.second || step.now < peer->second.alive_until);
+                  (peer->second.heard > failure.second || step.now < peer->second.late_at);
          }) >= kFailuresInRowMax;
 }
 

@@ -39,6 +39,7 @@ class Sources {
     std::string endpoint;  // empty: it serves nothing
     uint32_t readers = 0;
     Instant heard{};
+    Instant late_at{};  // It has missed some reports then, and may be dead.
     Instant alive_until{};
     Instant suspect_until{};
     Instant served_at{};                     // when it last got a piece from a peer

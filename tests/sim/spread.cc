@@ -12,6 +12,7 @@ namespace fanmill::sim {
 namespace {
 
 constexpr int kStepsPerPiece = 4;
+constexpr Duration kKnock = Millis(100);  // of a PeerReader at a silent port
 
 // The host with the index 0 is the sink, so that an index is also the id of a source.
 class SpreadRun {
@@ -75,7 +76,7 @@ class SpreadRun {
       return;
     }
     const Host& source = hosts_[host.source];
-    if (Lives(source) && source.plan.is_open) host.gives_up = now_ + kPeerSilenceMin;
+    if (Lives(source) && source.plan.is_open) host.gives_up = now_ + kPeerSilenceMin + kKnock;
     if (now_ >= host.gives_up || (!source.plan.is_right && source.have > host.have)) {
       Report(id, pb::SourceRequest::SOURCE_FAILED);
     } else if (now_ >= host.reports) {
@@ -103,7 +104,7 @@ class SpreadRun {
     host.bytes = 0;
     host.took = {};
     host.speed = {};
-    host.gives_up = now_ + kPeerPatience;
+    host.gives_up = now_ + kPeerPatience + kKnock;
   }
 
   // The readers of a host share its link in proportion to their own rates.

@@ -65,6 +65,17 @@ TEST_F(SourcesTest, NamesAHolderUntilItIsSilentOrLacksTheFile) {
   EXPECT_EQ(Ask(4), 2u);
 }
 
+TEST_F(SourcesTest, PassesALateWorkerButPrefersItToASecondReaderOfTheSink) {
+  for (const uint64_t worker : {1, 2, 3}) Ask(worker);
+  now_ += Seconds(1);
+  Ask(1);
+  EXPECT_EQ(Ask(3), 1u);
+  now_ += Seconds(20);
+  EXPECT_EQ(Ask(4), 0u);
+  now_ += Seconds(14);
+  EXPECT_EQ(Ask(5), 4u);
+}
+
 TEST_F(SourcesTest, KeepsNetworksAndFilesApartAndSkipsAWorkerThatServesNothing) {
   pb::SourceRequest request = Of(1);
   request.mutable_port()->clear_endpoint();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/net/knock.h"
 #include "lib/os/clock.h"
 #include "lib/transfer/pieces.h"
 
@@ -11,14 +12,17 @@ namespace {
 
 constexpr uint64_t kGreeting = UINT64_MAX;  // the number of the first request, which names no file
 constexpr Duration kPeerWait = Millis(25);
+constexpr Duration kKnockPatience = Millis(100);
+constexpr Duration kBusyPeerSilenceMax = Seconds(3);
 // Requests share this host's link with the pieces that it serves, so a single one would leave gaps.
 constexpr size_t kAskedPiecesMin = 2;
 
 }  // namespace
 
-PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, const Identity& self,
+PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, std::string endpoint, const Identity& self,
                        const PieceList& pieces, uint64_t first, LinkSpeed& speed)
     : dealer_(std::move(dealer)),
+      endpoint_(std::move(endpoint)),
       self_(self),
       pieces_(pieces),
       speed_(speed),
@@ -41,7 +45,7 @@ absl::StatusOr<std::optional<std::string>> PeerReader::Next() {
   if (!reply.has_value()) {
     std::optional<pb::Envelope> envelope = dealer_->Receive(kPeerWait);
     if (envelope.has_value()) OnReply(std::move(*envelope->mutable_store_reply()));
-    if (Now() > heard_ + patience_) return absl::UnavailableError("does not reply");
+    if (IsGone()) return absl::UnavailableError("does not reply");
     if (!reply.has_value()) return std::nullopt;
   }
   if (reply->pieces().empty()) return absl::NotFoundError("no longer has the file");
@@ -60,6 +64,15 @@ void PeerReader::Send(uint64_t number, pb::CachedPiece wanted) {
   request.set_batch(kNoBatchInParticular);
   *request.mutable_from_cache() = std::move(wanted);
   dealer_->Send(envelope);
+}
+
+// The kernel accepts connections for a peer that is only busy, so such a peer gets more time.
+bool PeerReader::IsGone() {
+  if (Now() < std::max(heard_, knocked_) + patience_) return false;
+  if (Now() >= heard_ + kBusyPeerSilenceMax) return true;
+  knocked_ = Now();
+  const absl::StatusOr<Address> address = ParseEndpoint(endpoint_);
+  return !address.ok() || !ConnectPlain(*address, kKnockPatience).ok();
 }
 
 void PeerReader::OnReply(pb::StoreReply reply) {

@@ -20,9 +20,10 @@ namespace fanmill {
 
 class PeerReader {
  public:
-  // It starts with the piece `first`. The list and the speed outlive it.
-  PeerReader(std::unique_ptr<Dealer> dealer, const Identity& self, const PieceList& pieces,
-             uint64_t first, LinkSpeed& speed);
+  // It starts with the piece `first`. The dealer leads to `endpoint`. The list and the speed
+  // outlive it.
+  PeerReader(std::unique_ptr<Dealer> dealer, std::string endpoint, const Identity& self,
+             const PieceList& pieces, uint64_t first, LinkSpeed& speed);
 
   // Returns the next piece, or nullopt after a short wait. Errors: kNotFound if the peer lacks the
   // piece, and otherwise the peer has failed. REQUIRES: a piece is left.
@@ -37,9 +38,11 @@ class PeerReader {
   };
 
   void Send(uint64_t number, pb::CachedPiece wanted);
+  bool IsGone();
   void OnReply(pb::StoreReply reply);
 
   const std::unique_ptr<Dealer> dealer_;
+  const std::string endpoint_;
   const Identity self_;
   const PieceList& pieces_;
   LinkSpeed& speed_;
@@ -48,6 +51,7 @@ class PeerReader {
   uint64_t packed_bytes_ = 0;
   Window window_;
   Instant heard_;
+  Instant knocked_{};
   Instant last_piece_{};
   Duration patience_ = kPeerPatience;
 };
