@@ -125,16 +125,19 @@ void Sources::JudgeSpeed(const Step& step) {
   }
 }
 
-// Only a second reader of the sink can show that the start of the line is slow.
+// Only a second reader of the sink can show that the start of the line is slow. A source that has
+// sent nothing may be dead, which its reader is about to report.
 void Sources::TrySinkIfLong(const Step& step) {
   Download& download = step.download;
-  const Duration age = step.now - download.began;
+  const Duration age = step.now - download.since;
   if (step.file.has_tried_sink || download.source == kSink || download.depth > 2 ||
-      age < kTrySinkAfter || IsBesideSink(step.worker)) {
+      age < kTrySinkAfter || download.have <= download.had || IsBesideSink(step.worker)) {
     return;
   }
   const auto left = static_cast<double>(step.request.pieces() - download.have);
-  if (age * left < kLongDownload * static_cast<double>(download.have + download.depth)) return;
+  if (age * left <
+      kLongDownload * static_cast<double>(download.have - download.had + download.depth))
+    return;
   step.file.has_tried_sink = true;
   download.tries_sink_until = step.now + kTrySinkMax;
 }
@@ -160,6 +163,7 @@ void Sources::Choose(const Step& step) {
   SetSource(download, kSink);
   if (step.now >= download.tries_sink_until && !IsCutOff(step))
     SetSource(download, CheapestSource(step, before));
+  if (download.source != before) download.since = step.now, download.had = download.have;
   const auto source = step.file.downloads.find(download.source);
   download.depth = source != step.file.downloads.end() ? source->second.depth + 1
                                                        : (download.source == kSink ? 0 : 1);

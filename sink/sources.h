@@ -46,8 +46,9 @@ class Sources {
     std::map<uint64_t, Instant> failures{};  // the peers that have failed it, and when
   };
   struct Download {
-    uint64_t place;  // in the line; a source has a lower one, so there is no circle
-    Instant began;
+    uint64_t place;    // in the line; a source has a lower one, so there is no circle
+    Instant since;     // It has had its present source since then,
+    uint64_t had = 0;  // when it had so many pieces.
     Instant stale_at{};
     uint64_t have = 0;
     uint64_t source = kSink;

@@ -76,6 +76,20 @@ TEST_F(SourcesTest, PassesALateWorkerButPrefersItToASecondReaderOfTheSink) {
   EXPECT_EQ(Ask(5), 4u);
 }
 
+TEST_F(SourcesTest, TriesTheSinkOnlyIfThePresentSourceSendsSlowly) {
+  for (const uint64_t holder : {1, 2}) Ask(holder, kPieces);
+  EXPECT_EQ(Ask(3), 1u);
+  now_ += Seconds(3);
+  EXPECT_EQ(Ask(3, Of(3, 0, 1)), 1u);
+  EXPECT_EQ(Fail(3, 1), 2u);
+  now_ += Millis(250);
+  EXPECT_EQ(Ask(3, Of(3, 1, 2)), 2u);
+  now_ += Millis(750);
+  EXPECT_EQ(Ask(3, Of(3, 2, 2)), 0u);
+  now_ += Seconds(2);
+  EXPECT_EQ(Ask(3, Of(3, 3, 0)), 2u);
+}
+
 TEST_F(SourcesTest, KeepsNetworksAndFilesApartAndSkipsAWorkerThatServesNothing) {
   pb::SourceRequest request = Of(1);
   request.mutable_port()->clear_endpoint();
