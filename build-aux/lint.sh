@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=6898cf29d82712b42ff254423964974e63e960d0
+passed=b2a49aa409c03911936263011d135406ae69a9de
 build="build-lint"
 
 case $* in
