@@ -1,14 +1,53 @@
 // The verbs that show the summary of the last run.
 #include "cli/pipeline/views/report.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/base/stdout.h"
 #include "cli/output/text_file.h"
 #include "cli/pipeline/views/status.h"
 #include "cli/pipeline/watcher.h"
+#include "lib/client/await.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::pipeline {
+namespace {
+
+// The rest of the report needs no cluster, so it does not wait long for one.
+constexpr Duration kTransfersPatience = Seconds(2);
+
+// Returns nullopt unless the cluster has the report of each batch of the run.
+std::optional<rows::Transfers> AskForTransfers(const Request& request,
+                                               const rows::Summary& summary) {
+  const auto has_batches = [](const auto& stage) { return !stage.batches().empty(); };
+  if (std::ranges::none_of(summary.stages(), has_batches)) return std::nullopt;
+  const absl::StatusOr<rows::Order> order = request.folder.ReadOrder();
+  const auto cluster =
+      order.ok() ? Reach(request.state, *order, kTransfersPatience) : order.status();
+  if (!cluster.ok()) return std::nullopt;
+  rows::Transfers transfers;
+  for (const rows::StageSummary& stage : summary.stages()) {
+    bool is_link_bound = false;
+    for (const uint32_t batch : stage.batches()) {
+      const absl::StatusOr<pb::BatchReport> report =
+          client::AwaitReport(**cluster, batch, summary.state() == rows::Summary::DONE);
+      // A new cluster may have another batch with this number.
+      if (!report.ok() || report->group() != order->run()) return std::nullopt;
+      const TimingReport timing = MakeTimingReport(*report);
+      AddFileBytes(timing.file_bytes, *transfers.mutable_bytes());
+      is_link_bound |= timing.link_bound.has_value();
+    }
+    if (is_link_bound) transfers.add_link_bound(stage.name());
+  }
+  return transfers;
+}
+
+}  // namespace
 
 int Status(const Request& request) {
   const absl::StatusOr<rows::Summary> summary = PresentSummary(request);
@@ -17,8 +56,10 @@ int Status(const Request& request) {
 }
 
 int Report(const Request& request) {
-  const absl::StatusOr<rows::Summary> summary = PresentSummary(request);
+  absl::StatusOr<rows::Summary> summary = PresentSummary(request);
   if (!summary.ok()) return cli::Complain(summary.status());
+  if (std::optional<rows::Transfers> transfers = AskForTransfers(request, *summary))
+    *summary->mutable_transfers() = *std::move(transfers);
   if (!request.html.empty()) {
     absl::StatusOr<cli::TextFile> file = cli::TextFile::CreatePrivate(request.html);
     absl::Status written = file.ok() ? file->Append(ReportHtml(*summary)) : file.status();

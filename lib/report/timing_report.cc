@@ -40,15 +40,6 @@ struct Sources {
   uint64_t failed_us = 0;  // attempts that failed and were repeated, likewise
 };
 
-void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
-  sum.set_fetched(sum.fetched() + bytes.fetched());
-  sum.set_cached(sum.cached() + bytes.cached());
-  sum.set_in_place(sum.in_place() + bytes.in_place());
-  sum.set_returned(sum.returned() + bytes.returned());
-  sum.set_from_peers(sum.from_peers() + bytes.from_peers());
-  sum.set_link_us(sum.link_us() + bytes.link_us());
-}
-
 void AddAccount(const pb::WorkerReport& worker, bool is_halted, Sources& sources) {
   const pb::SlotAccount& account = worker.account();
   sources.name = worker.name();
@@ -270,6 +261,15 @@ std::optional<size_t> FindLinkBound(const TimingReport& timing) {
 }
 
 }  // namespace
+
+void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
+  sum.set_fetched(sum.fetched() + bytes.fetched());
+  sum.set_cached(sum.cached() + bytes.cached());
+  sum.set_in_place(sum.in_place() + bytes.in_place());
+  sum.set_returned(sum.returned() + bytes.returned());
+  sum.set_from_peers(sum.from_peers() + bytes.from_peers());
+  sum.set_link_us(sum.link_us() + bytes.link_us());
+}
 
 TimingReport MakeTimingReport(const pb::BatchReport& report) {
   const pb::BatchSummary& summary = report.summary();

@@ -165,6 +165,8 @@ struct TimingReport {
 
 TimingReport MakeTimingReport(const pb::BatchReport& report);
 
+void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum);
+
 // Returns the sentence for `link_bound`, or "". It contains a worker's printable name.
 std::string LinkSentence(const TimingReport& report);
 

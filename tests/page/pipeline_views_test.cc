@@ -126,6 +126,24 @@ s1     12.0 s  20.0 s  14.0 s  2 ok
   EXPECT_THAT(ReportText(summary), Not(HasSubstr("bound")));
 }
 
+TEST(PipelineViews, TheReportNamesTheSourcesOfFilesAndTheStagesThatLinksDecided) {
+  Summary summary = MakePipeline(2, 2);
+  EXPECT_THAT(ReportJson(summary), HasSubstr(R"("file_bytes":null,"link_bound_stages":null)"));
+  v1::FileBytes& bytes = *summary.mutable_transfers()->mutable_bytes();
+  EXPECT_THAT(ReportText(summary), Not(HasSubstr("sink")));
+  bytes.set_fetched(8 << 20);
+  bytes.set_from_peers(56 << 20);
+  bytes.set_cached(3 << 20);
+  const std::string sources =
+      "The hosts got 8 MiB from the sink, 56 MiB from peers and 3 MiB from their caches.";
+  EXPECT_THAT(ReportText(summary), HasSubstr(sources + "\n\nSTAGE"));
+  summary.mutable_transfers()->add_link_bound("s1");
+  EXPECT_THAT(ReportText(summary), HasSubstr("\nLinks decided the time of 1 stage: s1.\n"));
+  EXPECT_THAT(ReportHtml(summary), HasSubstr(sources + " Links decided"));
+  EXPECT_THAT(ReportJson(summary),
+              HasSubstr(R"("from_peers":58720256},"link_bound_stages":["s1"])"));
+}
+
 TEST(PipelineViews, AReusedRunNamesTheLimitsOfReuse) {
   Summary summary = MakePipeline(1, 0);
   summary.mutable_stages(0)->set_reused(3);
@@ -147,6 +165,8 @@ TEST(PipelineViews, ADamagedSummaryStaysText) {
   summary.set_why_stopped(text);
   summary.add_changed(text);
   summary.add_leftovers(text);
+  summary.mutable_transfers()->mutable_bytes()->set_fetched(UINT64_MAX);
+  summary.mutable_transfers()->add_link_bound(text);
   summary.mutable_stages(0)->set_obstacle(text);
   summary.mutable_stages(1)->set_ok(UINT64_MAX);
   summary.mutable_chain(0)->set_stage(UINT32_MAX);

@@ -59,6 +59,13 @@ std::string ReportJson(const Summary& summary) {
   json["critical_path_s"] = ToSeconds(summary.critical_path_us());
   json["work_s"] = ToSeconds(summary.work_us());
   json["slots"] = summary.slots();
+  const v1::FileBytes& bytes = summary.transfers().bytes();
+  json["file_bytes"] = OrNull(summary.has_transfers(), {{"fetched", bytes.fetched()},
+                                                        {"cached", bytes.cached()},
+                                                        {"in_place", bytes.in_place()},
+                                                        {"returned", bytes.returned()},
+                                                        {"from_peers", bytes.from_peers()}});
+  json["link_bound_stages"] = OrNull(summary.has_transfers(), summary.transfers().link_bound());
   json["bound_s"] = BoundSeconds(summary);
   Json& chain = json["chain"] = Json::array();
   for (const Link& link : summary.chain()) {

@@ -12,6 +12,7 @@
 #include "cli/pipeline/views/phrases.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -93,6 +94,20 @@ std::string Conclusion(const Summary& summary) {
   if (sum.ok() == 0) return sum.reused() > 0 ? "All tasks were reused." : "No task ran.";
   const double saved = ToSeconds(summary.elapsed_us()) - ToSeconds(summary.critical_path_us());
   return "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + ".";
+}
+
+// Returns no line if the run has moved no files, or if that is not known.
+Texts TransferLines(const Summary& summary) {
+  const v1::FileBytes& bytes = summary.transfers().bytes();
+  if (bytes.ByteSizeLong() == 0) return {};
+  Texts lines = {absl::StrCat("The hosts got ", SizeText(bytes.fetched()), " from the sink, ",
+                              SizeText(bytes.from_peers()), " from peers and ",
+                              SizeText(bytes.cached()), " from their caches.")};
+  const auto& stages = summary.transfers().link_bound();
+  if (stages.empty()) return lines;
+  lines.push_back(absl::StrCat("Links decided the time of ", CountText(stages.size(), "stage"),
+                               ": ", ListText({stages.begin(), stages.end()}, stages.size()), "."));
+  return lines;
 }
 
 // REQUIRES: the text is printable, and has a bounded size.
@@ -190,6 +205,7 @@ std::string ReportText(const Summary& summary) {
                     ChainTimes(summary));
   }
   lines.push_back(Conclusion(summary));
+  for (const std::string& line : TransferLines(summary)) lines.push_back(line);
   std::vector<Texts> rows = {{"STAGE", "START", "END", "WORK", "TASKS"}};
   for (const StageSummary& stage : summary.stages()) {
     const auto time = [&](int64_t us) {
@@ -219,6 +235,8 @@ std::string ReportHtml(const Summary& summary) {
   if (BoundSeconds(summary) > 0) {
     lead += Fill("The elapsed time is {}{}. ", elapsed, Phrase(BoundText(summary)));
   }
+  lead += Phrase(Conclusion(summary));
+  for (const std::string& line : TransferLines(summary)) lead += Fill(" {}", Phrase(line));
   Html failures;
   for (const std::string& line : FailureLines(summary)) {
     failures += Fill("<p><bdi dir=ltr>{}</bdi></p>", Phrase(line));
@@ -230,9 +248,8 @@ std::string ReportHtml(const Summary& summary) {
            UserText(summary.file(), kTextBytesShown),
            page::Date(std::max<int64_t>(summary.began_unix_us(), 0))),
       {sign, Fill("The pipeline {} {}", verb, elapsed)}, kPipelineCss);
-  return Fill("{}<p class=lead>{}{}</p></header>\n<main>{}{}{}</main>\n{}", top, lead,
-              Phrase(Conclusion(summary)), failures, StageSection(summary), ChainSection(summary),
-              page::PageEnd())
+  return Fill("{}<p class=lead>{}</p></header>\n<main>{}{}{}</main>\n{}", top, lead, failures,
+              StageSection(summary), ChainSection(summary), page::PageEnd())
       .text();
 }
 
