@@ -226,7 +226,8 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
 }
 
 // Returns nullopt if the worker serves no files. It works without a port, so an error is a warning.
-std::optional<OpenPort> OpenFilePort(const WorkerFlags& flags, const Address& controller) {
+std::optional<OpenPort> OpenFilePort(const WorkerFlags& flags, const Address& controller,
+                                     std::string& error) {
   if (flags.serve == "no" || !flags.common.key.has_value() || !controller.tcp())
     return std::nullopt;
   PortRange range;
@@ -234,11 +235,11 @@ std::optional<OpenPort> OpenFilePort(const WorkerFlags& flags, const Address& co
   const absl::StatusOr<std::string> host = OwnHostTowards(controller);
   std::optional<OpenPort> port = host.ok() ? ListenWithin(*host, range) : std::nullopt;
   if (port.has_value()) return port;
-  const std::string why =
-      host.ok() ? absl::StrCat("cannot listen on ", *host, " with --serve-ports ",
-                               flags.serve_ports, ": ", ErrorText(errno), "; choose other ports")
-                : std::string(host.status().message());
-  spdlog::warn("event=notice text={}", Quoted("this worker serves no files to others: " + why));
+  error = host.ok()
+              ? absl::StrCat("cannot listen on ", *host, " with --serve-ports ", flags.serve_ports,
+                             ": ", ErrorText(errno), "; choose other ports")
+              : std::string(host.status().message());
+  spdlog::warn("event=notice text={}", Quoted("this worker serves no files to others: " + error));
   return std::nullopt;
 }
 
@@ -336,7 +337,9 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   root.RemoveThoseOfTheDead();
   StoreLink link(flags.common.key, flags.common.insecure_network);
   const auto log = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };
-  Peers peers(link, flags.common.key, *controller, OpenFilePort(flags, *controller), log);
+  std::string port_error;
+  Peers peers(link, flags.common.key, *controller, OpenFilePort(flags, *controller, port_error),
+              log);
   StoreSupply supply(root, link, peers, flags.cache_bytes);
   supply.on_notice = log;
   FileStage stage(executor, supply, root, HostName(), flags.slots);
@@ -344,7 +347,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   options.file_port = peers.port();
   Session session(options);
   GuardedSession guarded(session, table, options);
-  HostHealth host(flags.spill_dir, false);
+  HostHealth host(flags.spill_dir, false, port_error);
   SessionWithFiles with_files(guarded, session, link, peers, stage);
   HealthReporter reporter(with_files, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });

@@ -1,8 +1,10 @@
 // The check of the ways between hosts, over which they pass large files. R212
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -12,11 +14,28 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr size_t kUnreachedHostsShownMax = 8;
+constexpr size_t kPeerLinesMax = 8;
+
+void AddPeerLines(const std::vector<std::string>& lines, const char* what, Findings& findings) {
+  for (size_t i = 0; i < std::min(lines.size(), kPeerLinesMax); ++i)
+    findings.Remark("peers", lines[i]);
+  if (lines.size() > kPeerLinesMax)
+    findings.Remark("peers", "there are more: " + CountText(lines.size() - kPeerLinesMax, what));
+}
+
+void CheckFilePorts(const Examined& examined, Findings& findings) {
+  std::vector<std::string> lines;
+  for (const Part& part : examined.parts) {
+    if (part.health.has_value() && !part.health->file_port_error().empty())
+      lines.push_back(part.name + " serves no files to others: " + part.health->file_port_error());
+  }
+  AddPeerLines(lines, "further worker", findings);
+}
 
 }  // namespace
 
 void CheckPeers(const Examined& examined, Findings& findings) {
+  CheckFilePorts(examined, findings);
   std::map<std::string, const Part*> by_port;
   for (const Part& part : examined.parts) by_port[part.member.file_port()] = &part;
   // For each port and error, the hosts that have tried it in vain.
@@ -36,17 +55,13 @@ void CheckPeers(const Examined& examined, Findings& findings) {
   if (trials == 0) return;
   if (failures.empty())
     return findings.Pass("peers", "the hosts reached each other in " + CountText(trials, "trial"));
-  size_t shown = 0;
+  std::vector<std::string> lines;
+  lines.reserve(failures.size());
   for (const auto& [failure, hosts] : failures) {
-    if (++shown > kUnreachedHostsShownMax) break;
-    findings.Remark("peers", absl::StrCat(absl::StrJoin(hosts, ", "), " cannot reach ",
-                                          failure.first, ": ", failure.second));
+    lines.push_back(absl::StrCat(absl::StrJoin(hosts, ", "), " cannot reach ", failure.first, ": ",
+                                 failure.second));
   }
-  if (failures.size() > kUnreachedHostsShownMax) {
-    findings.Remark(
-        "peers",
-        "there are more: " + CountText(failures.size() - kUnreachedHostsShownMax, "further port"));
-  }
+  AddPeerLines(lines, "further port", findings);
   findings.Remark(
       "peers",
       "these hosts get large files from others or from the sink, which may take longer. "

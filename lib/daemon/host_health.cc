@@ -92,6 +92,7 @@ void HostHealth::Begin(Instant now) {
   health_.set_version(Version());
   health_.set_host(HostName());
   health_.set_libzmq(LibzmqVersion());
+  health_.set_file_port_error(Printable(file_port_error_, kNameBytesMax));
   SetLimit(OpenFilesUse(), *health_.mutable_files());
   if (const auto processes = ProcessesUse()) SetLimit(*processes, *health_.mutable_processes());
   // A disk that hangs gets one thread, however many doctors ask.

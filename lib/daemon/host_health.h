@@ -19,7 +19,8 @@ inline constexpr Duration kSlowSync = Millis(200);
 class HostHealth final : public HealthSource {
  public:
   // `syncs`: the process waits for fdatasync in that folder.
-  HostHealth(std::string folder, bool syncs) : folder_(std::move(folder)), syncs_(syncs) {}
+  HostHealth(std::string folder, bool syncs, std::string file_port_error = "")
+      : folder_(std::move(folder)), syncs_(syncs), file_port_error_(std::move(file_port_error)) {}
 
   void Begin(Instant now) override;
   void TryPeer(const std::string& endpoint) override;
@@ -28,6 +29,7 @@ class HostHealth final : public HealthSource {
  private:
   const std::string folder_;
   const bool syncs_;
+  const std::string file_port_error_;
   pb::Health health_;
   std::future<pb::DiskHealth> disk_;  // valid until the thread's result is taken
   Instant disk_began_{};

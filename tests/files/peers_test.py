@@ -178,6 +178,24 @@ class SpreadTest(PeersTest):
         self.assert_source("a", "cache", "out")
         self.assertLess(self.gate.moved[DOWN] - before, MIB)
 
+    def test_the_report_of_a_pipeline_has_the_sources_while_its_cluster_runs(self):
+        self.env["FANMILL_STATE"] = str(self.folder / "state")
+        self.start_peers("a", "b")
+        stages = [("first", "a", "in"), ("second", "b", "first"), ("third", "b", "second")]
+        self.write("pipeline.toml", "".join(
+            f'[[stage]]\nname = "{name}"\non = "{host}"\nsend = "{source}"\nreturn = "{name}"\n'
+            f'run = "echo {name} | cat - {source} > {name}"\n'
+            for name, host, source in stages).encode())
+        self.fanmill("pipeline", "submit", "--wait")
+        self.assertEqual((self.work / "third").read_bytes(), b"third\nsecond\nfirst\n" + self.data)
+        counts = json.loads(self.fanmill("pipeline", "report", "--json").stdout)["file_bytes"]
+        self.assertEqual([counts[name] // SIZE for name in ("fetched", "from_peers", "cached",
+                                                            "returned")], [1, 1, 1, 3])
+        self.assertIn("6 MiB from peers", self.fanmill("pipeline", "report").stdout)
+        self.kill("controller")
+        report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)
+        self.assertEqual((report["state"], report["file_bytes"]), ("done", None))
+
 
 class FaultTest(PeersTest):
     def setUp(self):
@@ -271,6 +289,16 @@ class PortTest(PeersTest):
         self.assertEqual(self.endpoint("b"), f"tcp://{host}:{port}")
         self.assert_source("b", "sink")
         self.assert_source("a", "peers")
+
+    def test_the_doctor_names_a_worker_that_found_no_free_port(self):
+        self.start_peers("a")
+        [port] = self.ports("a")
+        self.start_peers("b", options=("--serve-ports", f"{port}-{port}"))
+        checks = json.loads(self.fanmill("doctor", "--json").stdout)["checks"]
+        [text] = [check["text"] for check in checks if check["check"] == "peers"]
+        self.assertRegex(text, rf"\(b\) serves no files .* --serve-ports {port}-{port}: address")
+        self.assert_source("a", "sink")
+        self.assert_source("b", "peers")
 
     def test_bad_values_are_refused(self):
         bad = [("--serve", "maybe"), *(("--serve-ports", ports)
