@@ -181,6 +181,15 @@ check "up to its end" says 'event=left'
 echo 'of a job' >"$FANMILL_STATE/log/job-7_1.log"
 check "so is a job's log" test "$(fanmill logs --host 7_1) $(fanmill logs slurm-7_1)" = "of a job of a job"
 check "all logs are listed" test "$(fanmill logs | grep -cxE '7_1|s[1-4]|controller')" = 6
+
+export FANMILL_STATE=$work/later
+check "a host comes up" code_of 0 fanmill up "${mock[@]}" t1
+check "the running cluster gets a new worker option" code_of 0 fanmill up --serve no
+check "which its worker does not take" says "t1: its running worker keeps its settings"
+check "the cluster stops and starts" code_of 0 sh -c 'fanmill down && fanmill up'
+read -r victim _ <"$(ls "$MOCK_HOMES"/t1/.cache/fanmill/*/t1/worker)"
+check "the next worker has the option" grep -qF -- "--serve no" <<<"$(settings_of "$victim")"
+check "the cluster stops" code_of 0 fanmill down
 export FANMILL_STATE=$work/state
 
 # Hosts that share one home.

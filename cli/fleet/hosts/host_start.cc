@@ -116,13 +116,17 @@ absl::Status CheckReach(const Address& controller, const std::vector<Host>& host
       "other hosts: fanmill down, then fanmill up HOST...; its batches continue. Or pass --tunnel");
 }
 
-// Whatever happens after this, `fanmill down` looks for the workers and relays.
+// Whatever happens after this, `fanmill down` looks for the workers and relays. If a running worker
+// keeps its settings, the host's next worker gets the `requested` slots and options.
 absl::Status PutOnRecord(fleet::ClusterRecord& record, const fleet::HostPlan& plan,
-                         const std::vector<Host>& hosts) {
+                         const std::vector<Host>& hosts, const std::vector<Host>& requested) {
   absl::Status recorded = RecordSsh(record, plan.ssh);
-  for (const Host& host : hosts) {
-    recorded.Update(record.PutHost(host));
-    recorded.Update(record.PutReachedHost(host));
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    Host next = hosts[i];
+    next.slots = requested[i].slots;
+    next.worker = requested[i].worker;
+    recorded.Update(record.PutHost(next));
+    recorded.Update(record.PutReachedHost(hosts[i]));
   }
   for (const Host& relay : plan.relays) recorded.Update(record.PutReachedHost(relay));
   return recorded;
@@ -171,12 +175,13 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
   if (!program.ok()) return missing(program.status());
   fleet::HostPlan plan{ssh, *id, *controller, fleet::RecordText(record.KeyFile()),
                        *std::move(program)};
-  std::vector<Host> wanted = WithRecordedSettings(hosts, record.hosts());
+  const std::vector<Host> requested = WithRecordedSettings(hosts, record.hosts());
+  std::vector<Host> wanted = requested;
   PlanChanges(record, cluster, wanted, plan);
   if (absl::Status reach = CheckReach(*controller, wanted, ssh); !reach.ok()) return missing(reach);
 
   const std::vector<Host> reached_before = record.reached_hosts();
-  absl::Status recorded = PutOnRecord(record, plan, wanted);
+  absl::Status recorded = PutOnRecord(record, plan, wanted, requested);
   if (!recorded.ok()) return missing(recorded);
   fleet::HostStart start(plan, cluster, HooksOfCommand());
   const absl::StatusOr<size_t> failed = start.Run(wanted, patience);
